@@ -8,43 +8,43 @@ internal import Messages
 /// program whose processes run tasks for the node. A flow is a task that runs a multi-step script.
 package enum Limits {
   /// The number of one coordinator's tasks that an event loop starts before it serves the next coordinator.
-  static let startsOfSender = 16
+  static let startsPerCoordinator = 16
   /// The number of tasks that start from a newly arrived shard before older shards continue.
-  static let startsOfNewLine = 32
+  static let startsPerNewQueue = 32
   /// The number of tasks that start from an older shard before the next shard is served.
-  static let startsOfLine = 256
+  static let startsPerQueue = 256
   /// The maximum number of tasks that wait in an event loop's executor to start. Further tasks stay queued, where other
   /// tasks can still overtake them.
-  static let startsAhead = 64
+  static let maxPendingStarts = 64
   /// The number of canceled tasks that may accumulate in a start queue before they are removed from it.
-  static let cancelledInLine = 64
+  static let maxCancelledInQueue = 64
   /// The CPU time that flows may use in one event loop iteration. Further flows then wait for the next iteration. (A
   /// single flow step may take longer; see `FlowLimits.work`.)
-  static let computingShare = Duration.milliseconds(20)
+  static let flowTimeSlice = Duration.milliseconds(20)
   /// The maximum size of one task's JSON, including its arguments.
-  package static let taskBytes = TaskLimits.maxBytes
+  package static let maxTaskBytes = TaskLimits.maxBytes
   /// The maximum size of a task's result value as JSON. A coordinator accepts lines several times this size.
-  package static let valueBytes = 64 << 20
+  package static let maxValueBytes = 64 << 20
   /// The maximum total size of result values that are buffered for WebSocket and `?wait=` clients, or a quarter of the
   /// node's memory if that is less. Beyond this size, the client with the largest backlog is dropped: its WebSocket is
   /// closed with 1008, or its `?wait=` request gets a response without results. Buffered values are exempt from
-  /// `keptFor` and `keptBytes`.
-  package static let waitingBytes = 256 << 20
+  /// `taskRetention` and `maxRetainedBytes`.
+  package static let maxBufferedValueBytes = 256 << 20
   /// The memory overhead of a buffered finished task, in addition to its value.
-  static let recordBytes = 512
+  static let recordOverheadBytes = 512
   /// The maximum nesting depth of a result value. It is below the JSON parser's limit, so that messages that wrap the
   /// value can still be parsed.
-  package static let valueDepth = JSONLimits.depth - 8
+  package static let maxValueDepth = JSONLimits.depth - 8
   /// The maximum size of an error message. A longer message is truncated.
-  package static let messageBytes = 16 << 10
+  package static let maxErrorMessageBytes = 16 << 10
   /// A result value larger than this is sent as a separate buffer instead of being copied into the surrounding JSON.
-  static let valueBytesCopied = 64 << 10
+  static let maxCopiedValueBytes = 64 << 10
   /// A response or result larger than this is processed off the event loop.
-  static let answerReadAtOnce = 256 << 10
+  static let maxBytesOnLoop = 256 << 10
   /// The longest timeout of a request that a `FetchLayer` sends for its own use.
   static let sideRequestTimeout = Duration.seconds(30)
   /// Steps of matching selectors or link rules against one page that may run on the event loop.
-  static let pageStepsOnLoop = 1 << 20
+  static let maxPageStepsOnLoop = 1 << 20
   /// A JSON request body is validated in slices, one per event loop iteration. A slice ends after this many tasks, or
   /// once it reaches `taskBytesPerTurn`.
   package static let tasksPerTurn = 1_000
@@ -53,44 +53,44 @@ package enum Limits {
   /// event loop yields to other work.
   static let expandedBytesPerTurn = 64 << 10
   /// The bytes that a line of a shard may contain in addition to its task.
-  package static let envelopeBytes = 1024
+  package static let maxEnvelopeBytes = 1024
   /// The bytes of a shard's results that are buffered before they are written to the shard's connection.
-  package static let shardPieceBytes = 64 << 10
-  /// A steady trickle of results is sent at this interval, or as soon as a shard has `coalescedResults` of them.
+  package static let shardChunkBytes = 64 << 10
+  /// A steady trickle of results is sent at this interval, or as soon as a shard has `maxCoalescedResults` of them.
   static let resultInterval = Duration.milliseconds(50)
-  static let coalescedResults = 64
+  static let maxCoalescedResults = 64
   /// The bytes of large results, per event loop, that coordinators may leave unacknowledged before the node pauses its
   /// outgoing HTTP requests.
   static let resultWindowBytes = 2 << 20
   /// The minimum time for which an unacknowledged result counts toward `resultWindowBytes`.
   static let receiptTimeout = Duration.milliseconds(500)
-  /// Each loop searches at most `pagesSearchedAtOnce` pages above this size for links at a time.
+  /// Each loop searches at most `maxConcurrentPageSearches` pages above this size for links at a time.
   static let largePageBytes = 64 << 10
-  static let pagesSearchedAtOnce = 4
+  static let maxConcurrentPageSearches = 4
   /// The default of `--grace`. A coordinator that reconnects within this time finds its tasks still running.
   static let shardGrace = Duration.seconds(60)
   /// How long a finished shard is retained, unless its coordinator acknowledges all results earlier.
-  static let shardResultsKeptFor = Duration.seconds(3_600)
+  static let shardResultRetention = Duration.seconds(3_600)
   /// A shard's connection counts as broken when the coordinator's host acknowledges no data for this long.
-  static let shardSilence = Duration.seconds(15)
+  static let shardAckTimeout = Duration.seconds(15)
   /// The maximum total size of the retained results of finished shards, or an eighth of the node's memory budget if
   /// that is less.
-  static let endedShardBytes = 1 << 30
+  static let maxFinishedShardBytes = 1 << 30
   /// The maximum total size of the retained results of running shards. Beyond it, the oldest sent lines are dropped.
-  static let shardResultBytes = 64 << 20
+  static let maxRunningShardBytes = 64 << 20
   /// The number of shard IDs that the node remembers after reporting them as unknown to a coordinator, so that it can
   /// reject those shards if they arrive later. A late shard can only come from the node's own receive buffers, so a
   /// short history is enough.
-  static let deniedShards = 4_096
+  static let maxDeniedShards = 4_096
   /// The bytes of results that a shard may buffer while its coordinator is disconnected, before it stops starting
   /// tasks.
-  static let shardBacklogBytes = 4 << 20
+  static let maxShardBacklogBytes = 4 << 20
   /// The maximum size of a JSON body of `POST /tasks`. An NDJSON stream has no size limit, because the node stops
   /// reading it while the pool is full.
-  package static let bodyBytes = 64 << 20
+  package static let maxRequestBodyBytes = 64 << 20
   /// The maximum number of concurrent NDJSON streams to `POST /tasks`, which may idle indefinitely. A further stream
   /// gets a 503.
-  static let streams = 1_024
+  static let maxStreams = 1_024
   /// The number of task IDs that a stream collects for its response before the IDs of evicted tasks are removed.
   static let identifiersBeforeSweep = 4_096
   /// The default number of concurrently running tasks per event loop (see `--capacity`). The same number may be queued.
@@ -100,37 +100,37 @@ package enum Limits {
   static func capacity(within memory: Int) -> Int { max(1, memory / 2 / (16 << 10)) }
   /// The measured size of one parsed step of a flow.
   static let flowStepBytes = 600
-  package static let largestCapacity = 10_000_000
-  package static let mostLoops = 256
+  package static let maxCapacity = 10_000_000
+  package static let maxLoops = 256
   /// The default of `--connections-per-host`: the maximum number of concurrent requests to one host and port. It avoids
   /// overloading a server by default.
   package static let connectionsPerHost = 256
 
   /// The maximum total size of the response bodies that tasks are receiving, and of the unsent result values made from
   /// them.
-  static let unfinishedBodies = 512 << 20
-  /// How often a task checks for free space while it waits to reserve memory from `unfinishedBodies`.
-  static let roomLook: Duration = .milliseconds(20)
+  static let maxInFlightBodyBytes = 512 << 20
+  /// How often a task checks for free space while it waits to reserve memory from `maxInFlightBodyBytes`.
+  static let bodyBudgetPollInterval: Duration = .milliseconds(20)
 
   /// The number of connections that tasks may use, given the process's open file limit. The remaining file descriptors
   /// are reserved for the API, workers and DNS.
   static func connections(within openFiles: Int) -> Int { max(16, (openFiles - 64) / 4 * 3) }
   /// A task that waits this long for a connection or a worker process is reported as still queued.
-  static let heldToldAfter: Duration = .milliseconds(100)
+  static let heldReportDelay: Duration = .milliseconds(100)
   /// The assumed maximum transit time of a shard. A deadline expires later on the node than on the coordinator by up to
   /// this much.
   static let deadlineLag: Duration = .milliseconds(500)
   /// The delay before task starts are reported to a coordinator that waits for them before it sends more tasks.
-  static let startsToldAfter: Duration = .milliseconds(10)
+  static let startReportDelay: Duration = .milliseconds(10)
   /// How often a shard checks whether the set of its tasks that have not started has changed.
   static let heldReportInterval: Duration = .milliseconds(500)
   /// The longest `Retry-After` that pauses a key.
-  static let longestKeyPause: Duration = .seconds(3600)
+  static let maxKeyPause: Duration = .seconds(3600)
   /// The number of batches per coordinator whose changed priority and rate limits the node remembers.
-  static let changedBatches = 1_000
+  static let maxBatchOverrides = 1_000
   /// A host's tasks run on one preferred event loop, unless that loop's attempts exceed 1.25 times those of the least
   /// busy loop by more than this number.
-  static let loopImbalance = 32
+  static let maxLoopImbalance = 32
   /// A key whose rate limit (per second) is at most `oneLoopRate`, or whose concurrency limit is at most
   /// `oneLoopConcurrency`, stays on one event loop, however many of its tasks wait.
   static let oneLoopRate = 2_000.0
@@ -138,79 +138,79 @@ package enum Limits {
   /// A worker process that has left its input unread for this long gets no rate-limited task. The node checks such a
   /// process again at the same interval.
   static let workerReadDelay: Duration = .milliseconds(20)
-  package static let mostConnectionsPerHost = 1_000_000
+  package static let maxConnectionsPerHost = 1_000_000
   /// The arguments of all queued and running tasks may use a quarter of the memory budget. One shard may exceed that,
   /// up to this total.
-  package static let heldBytes = 512 << 20
+  package static let maxArgumentBytes = 512 << 20
 
-  /// Finished tasks are evicted when their number exceeds `keptTasks`, their age exceeds `keptFor`, or the total size
-  /// of their values exceeds `keptBytes` (or an eighth of the node's memory, if that is less).
-  package static let keptTasks = 100_000
-  package static let keptFor = Duration.seconds(600)
-  package static let keptBytes = 256 << 20
+  /// Finished tasks are evicted when their number exceeds `maxRetainedTasks`, their age exceeds `taskRetention`, or the
+  /// total size of their values exceeds `maxRetainedBytes` (or an eighth of the node's memory, if that is less).
+  package static let maxRetainedTasks = 100_000
+  package static let taskRetention = Duration.seconds(600)
+  package static let maxRetainedBytes = 256 << 20
 
   /// The maximum number of invalid tasks that the error response to one submission lists.
-  package static let problemsListed = 10
+  package static let maxListedErrors = 10
   /// The maximum `limit` of `GET /tasks`.
-  package static let listedTasks = 1_000
+  package static let maxListedTasks = 1_000
   package static let listedTasksByDefault = 100
-  package static let longestWait = Duration.seconds(3600)
-  package static let longestTimeout = Duration.seconds(30 * 86_400)
+  package static let maxWait = Duration.seconds(3600)
+  package static let maxTimeout = Duration.seconds(30 * 86_400)
 
   /// How long a canceled task's cleanup may take. After this time its result is reported, but its slot stays occupied
   /// until the task ends.
-  package static let cleanUp = Duration.seconds(5)
-  /// The delay between two attempts is random. Its upper bound starts at `firstBackoff` and doubles with each attempt,
-  /// up to `longestBackoff`.
-  package static let firstBackoff = Duration.milliseconds(200)
-  package static let longestBackoff = Duration.seconds(30)
+  package static let cleanupTimeout = Duration.seconds(5)
+  /// The delay between two attempts is random. Its upper bound starts at `initialBackoff` and doubles with each
+  /// attempt, up to `maxBackoff`.
+  package static let initialBackoff = Duration.milliseconds(200)
+  package static let maxBackoff = Duration.seconds(30)
 
   /// The allowed number of processes per worker.
   static let workerProcesses = 1...1_024
   /// The allowed number of concurrent tasks per worker process.
   static let workerTasks = 1...10_000
-  static let mostWorkers = 64
-  /// The maximum size of a line of a worker's standard output. It exceeds `valueBytes` so that the node can report by
-  /// how much a value is too large.
-  static let workerLineBytes = valueBytes + (1 << 20)
-  /// A worker process that exits is restarted after a random delay. The upper bound starts at `workerFirstBackoff` and
-  /// doubles with each exit without a response, up to `workerLongestBackoff`.
-  static let workerFirstBackoff = Duration.milliseconds(100)
-  static let workerLongestBackoff = Duration.seconds(30)
+  static let maxWorkers = 64
+  /// The maximum size of a line of a worker's standard output. It exceeds `maxValueBytes` so that the node can report
+  /// by how much a value is too large.
+  static let maxWorkerLineBytes = maxValueBytes + (1 << 20)
+  /// A worker process that exits is restarted after a random delay. The upper bound starts at `workerInitialBackoff`
+  /// and doubles with each exit without a response, up to `workerMaxBackoff`.
+  static let workerInitialBackoff = Duration.milliseconds(100)
+  static let workerMaxBackoff = Duration.seconds(30)
   /// After this many consecutive exits without a response, tasks no longer wait for a worker process to restart.
-  static let workerDeaths = 3
+  static let maxWorkerCrashes = 3
   /// A task that this many consecutive worker processes have failed to read is not sent to another process.
-  static let workerReturns = 3
+  static let maxWorkerRedeliveries = 3
   /// A worker process is terminated after it writes this many lines of other output to stdout since its last response.
-  static let workerNoise = 10_000
+  static let maxWorkerStrayLines = 10_000
   /// How long a worker process that is no longer usable gets to exit on its own. Together with the timeouts after
   /// SIGTERM and SIGKILL, this fits into the time that `ignareo up` allows a member after its drain.
-  static let workerExitPatience = Duration.seconds(2)
+  static let workerExitTimeout = Duration.seconds(2)
   /// How long a worker process gets to exit after SIGTERM.
-  static let workerKillPatience = Duration.seconds(2)
+  static let workerKillTimeout = Duration.seconds(2)
   /// If a task still runs this long after a cancel message, its worker process is retired (gets no new tasks).
-  static let workerCancelPatience = Duration.seconds(2)
+  static let workerCancelTimeout = Duration.seconds(2)
   /// How long the node waits for the `hello` message of a worker process that starts on demand.
-  static let workerHelloPatience = Duration.seconds(120)
+  static let workerHelloTimeout = Duration.seconds(120)
   /// The maximum number of one worker's retired processes that are still finishing other tasks.
-  static let workersRetiring = 8
+  static let maxRetiringProcesses = 8
   /// The maximum number of permits that one process holds or waits for. A permit is the gate's permission to send one
   /// request.
-  static let permits = 50_000
+  static let maxPermits = 50_000
   /// How long a permit under a rate limit may remain unused. This equals the gate's own maximum tolerance.
   static let permitMilliseconds: Int64 = 100
   /// How long a host's `Retry-After` or quota may delay a permit before the requesting process is notified.
-  static let permitNotice = Duration.seconds(5)
+  static let permitNoticeDelay = Duration.seconds(5)
   /// The maximum size of an input line of `ignareo gate`.
   static let permitLineBytes = 64 << 10
   /// Size limits for a task's traceback or exception, and for the tail of its output.
   static let workerDiagnosticBytes = 16 << 10
   static let workerOutputBytes = 4 << 10
   /// How long the node waits for a worker process to disappear after SIGKILL.
-  static let workerReapPatience = Duration.milliseconds(500)
+  static let workerReapTimeout = Duration.milliseconds(500)
   /// Limits on a worker's log output: the size of a line, and the lines per second. Excess output is only counted.
   static let workerLogLineBytes = 2_048
-  static let workerLogLinesASecond = 100
+  static let maxWorkerLogLinesPerSecond = 100
 
   /// How often a draining node checks whether clients have read the last responses.
   package static let drainPoll = Duration.milliseconds(10)
@@ -218,8 +218,8 @@ package enum Limits {
   /// An event loop lag above this marks the node as `slow`.
   package static let slowLag = Duration.milliseconds(500)
   /// How long a node must stay healthy before it reports to the cluster that it is no longer `slow`.
-  package static let wellBeforeTold = Duration.seconds(5)
+  package static let slowRecoveryDelay = Duration.seconds(5)
   /// The maximum number of coordinators whose epoch (generation number) the node remembers. Beyond this number, the
   /// least recently seen coordinator is evicted.
-  package static let coordinators = 1_024
+  package static let maxCoordinators = 1_024
 }

@@ -9,18 +9,18 @@ import Messages
 func fuzzWorkerLines(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let now = Timestamp(milliseconds: 1_709_251_200_000)
   for line in input(start, count).split(separator: 0x0a) {
-    let answer = WorkerAnswer(line, now: now)
+    let answer = WorkerMessage(line, now: now)
     switch answer {
-    case .answer(_, .success(let success)): requireJSON(success.value.bytes)
-    case .answer(_, .failure(let failure)):
+    case .response(_, .success(let success)): requireJSON(success.value.bytes)
+    case .response(_, .failure(let failure)):
       requirePause(failure.retryAfter)
       if let diagnostics = failure.diagnostics { requireJSON(diagnostics[...]) }
     case .stillRunning(_, let diagnostics): if let diagnostics { requireJSON(diagnostics[...]) }
     case .log(_, let text): require(text.utf8.count <= Limits.workerLogLineBytes + 6, "a log line is not cut")
     case .permit(let message): check(message)
-    case .hello, .noise: break
+    case .hello, .invalid: break
     }
-    if case .answer(_, .success) = WorkerAnswer(line, isCut: true, now: now) { requireJSON(line) }
+    if case .response(_, .success) = WorkerMessage(line, isTruncated: true, now: now) { requireJSON(line) }
   }
   return 0
 }

@@ -18,7 +18,7 @@ struct BadInputTests {
         #expect(answer.json["line"]?.int == line)
         #expect(answer.json["status"]?.int == 400)
       }
-      #expect(node.pool.table.running + node.pool.table.kept == 0)
+      #expect(node.pool.registry.running + node.pool.registry.retained == 0)
     }
   }
 
@@ -34,7 +34,7 @@ struct BadInputTests {
         let answer = try await node.ask("POST", "/tasks", body)
         #expect(answer.status == status && answer.json["line"]?.int == line, "\(answer.json.text.prefix(300))")
       }
-      #expect(node.pool.table.running + node.pool.table.kept == 151)
+      #expect(node.pool.registry.running + node.pool.registry.retained == 151)
     }
   }
 
@@ -46,7 +46,7 @@ struct BadInputTests {
       #expect(answer.status == 400)
       #expect(answer.json["pointer"]?.string == "/1/args/seconds")
       #expect(answer.json["errors"]?.elements?.map { $0["pointer"]?.string } == ["/1/args/seconds", "/2/task"])
-      #expect(node.pool.table.running + node.pool.table.kept == 0)
+      #expect(node.pool.registry.running + node.pool.registry.retained == 0)
       let single = try await node.ask("POST", "/tasks", #"{"task":"nope"}"#)
       #expect(single.json["pointer"]?.string == "/task")
       #expect(single.json["detail"]?.string?.contains("echo") == true)
@@ -66,12 +66,12 @@ struct BadInputTests {
       #expect(answer.json["errors"]?.elements?.map { $0["line"]?.int ?? 0 } == Array(2...11))
       #expect(answer.json.at(pointer: "/errors/1/pointer")?.string == "/attempts")
       #expect(answer.json["registered"]?.int == 1 && answer.json["tasks"]?.elements?.count == 1)
-      #expect(node.pool.table.running + node.pool.table.kept == 1)
+      #expect(node.pool.registry.running + node.pool.registry.retained == 1)
       let bad = try await node.ask("POST", "/tasks", lines[1], type: "application/x-ndjson")
       #expect(bad.status == 400 && bad.json["registered"] == nil && bad.json["line"]?.int == 1)
       let list = try await node.ask("POST", "/tasks", #"[{"task":"echo"},{"task":"nope"}]"#)
       #expect(list.status == 400 && list.json["pointer"]?.string == "/1/task")
-      #expect(node.pool.table.running + node.pool.table.kept == 1)
+      #expect(node.pool.registry.running + node.pool.registry.retained == 1)
     }
   }
 
@@ -88,7 +88,7 @@ struct BadInputTests {
       #expect(answer.json["line"]?.int == 2)
       // Only the task that precedes the oversized line is registered.
       #expect(answer.json["registered"]?.int == 1)
-      #expect(node.pool.table.running + node.pool.table.kept == 1)
+      #expect(node.pool.registry.running + node.pool.registry.retained == 1)
     }
   }
 
@@ -96,7 +96,7 @@ struct BadInputTests {
   func largeDocument() async throws {
     try await withNode { node async throws in
       var request = HTTPClientRequest(node.url + "/tasks", method: "POST")
-      request.body = .bytes([UInt8](repeating: 0x20, count: Limits.bodyBytes + 1))
+      request.body = .bytes([UInt8](repeating: 0x20, count: Limits.maxRequestBodyBytes + 1))
       let answer = try await node.client.fetch(request)
       #expect(answer.status == 413)
     }
@@ -136,7 +136,7 @@ struct BadInputTests {
         #expect(answer.status == 403)
         #expect(try JSONValue.parse(answer.body)["detail"]?.string?.contains("http://evil.example") == true)
       }
-      #expect(node.pool.table.running == 1 && node.pool.table.kept == 0 && node.drainRequests == 0)
+      #expect(node.pool.registry.running == 1 && node.pool.registry.retained == 0 && node.drainRequests == 0)
     }
   }
 
@@ -146,7 +146,7 @@ struct BadInputTests {
       let tasks = Array(repeating: #"{"task":"echo"}"#, count: 5_000).joined(separator: ",")
       // The array ends in a syntax error, so parsing all of it would give 400 instead of 503.
       #expect(try await node.ask("POST", "/tasks", "[\(tasks),x").status == 503)
-      #expect(node.pool.table.running + node.pool.table.kept == 0)
+      #expect(node.pool.registry.running + node.pool.registry.retained == 0)
     }
   }
 
@@ -162,7 +162,7 @@ struct BadInputTests {
       #expect(refused.status == 400 && refused.json["pointer"]?.string == "/2300/task")
       let broken = try await node.ask("POST", "/tasks", "[\(tasks[..<2_000].joined(separator: ",")),\n}")
       #expect(broken.status == 400 && broken.json["line"]?.int == 2)
-      #expect(node.pool.table.kept == 2_500)
+      #expect(node.pool.registry.retained == 2_500)
     }
   }
 
@@ -192,7 +192,7 @@ struct BadInputTests {
         let answer = try await node.ask("POST", "/tasks?wait=\(wait)", #"{"task":"echo"}"#)
         #expect(answer.status == 400)
       }
-      #expect(node.pool.table.kept == 0)
+      #expect(node.pool.registry.retained == 0)
     }
   }
 }

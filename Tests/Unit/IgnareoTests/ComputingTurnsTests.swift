@@ -12,9 +12,9 @@ struct ComputingTurnsTests {
       let computing = context.runner.computing
       let tasks = (0..<5).map { _ in
         context.spawn { context in
-          while computing.areSpent { try await context.sleep(.zero) }
+          while computing.isExhausted { try await context.sleep(.zero) }
           return computing.compute {
-            let end = MonotonicClock.now + Limits.computingShare
+            let end = MonotonicClock.now + Limits.flowTimeSlice
             while MonotonicClock.now < end {}
             return context.runner.loop.now
           }
@@ -30,7 +30,7 @@ struct ComputingTurnsTests {
     #expect(
       try await TaskContext.run { context in
         context.runner.computing.compute {}
-        return !context.runner.computing.areSpent
+        return !context.runner.computing.isExhausted
       })
   }
 }

@@ -67,7 +67,7 @@ struct HTTPTaskTests {
       let site = try Website(node.loop) { _, exchange in exchange.respond(json: Array(body.utf8)) }
       defer { site.close() }
       let task = try await run(node, #"{"url":"\#(site.url())","want":["json"]}"#)
-      if depth < Limits.valueDepth {
+      if depth < Limits.maxValueDepth {
         #expect(task["status"]?.string == "ok")
       } else {
         #expect(task.at(pointer: "/error/code")?.string == "internal")

@@ -49,7 +49,7 @@ struct HTTPTextTests {
   @Test("a large response that is decoded off the event loop gives the same result as a small one")
   func beside() async throws {
     try await withNode { node async throws in
-      let letters = Limits.answerReadAtOnce + 1
+      let letters = Limits.maxBytesOnLoop + 1
       let site = try site(
         node.loop,
         [

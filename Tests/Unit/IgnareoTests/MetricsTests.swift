@@ -126,7 +126,7 @@ struct MetricsTests {
         try await scrape()
         _ = try await node.ask("DELETE", sleeper)
         // Evicts all retained tasks by pretending that an hour has passed.
-        if round == 10 { node.pool.forgetOld(node.loop.now + Duration.seconds(3600)) }
+        if round == 10 { node.pool.evictOldResults(node.loop.now + Duration.seconds(3600)) }
         try await scrape()
       }
       #expect(earlier[#"ignareo_tasks{state="ok"}"#] ?? 99 < 40)

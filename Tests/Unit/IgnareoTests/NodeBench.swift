@@ -25,7 +25,7 @@ final class NodeBench: @unchecked Sendable {
   var loop: EventLoop { service.loop }
   var pool: TaskPool { service.pool }
 
-  fileprivate init(_ loops: [EventLoop], capacity: Int, types: TaskTypes, shards: ShardShelf.Bounds) throws {
+  fileprivate init(_ loops: [EventLoop], capacity: Int, types: TaskTypes, shards: ShardRegistry.Bounds) throws {
     service = NodeService(loops: loops, capacity: capacity, types: types, shards: shards, log: .silent)
     client = HTTPClient(loop: loops[0])
     described = try DescribedAPI.of(types)
@@ -34,7 +34,7 @@ final class NodeBench: @unchecked Sendable {
 
   fileprivate func serve() {
     service.serve(
-      NodeAPI.Surroundings(
+      NodeAPI.ProcessHooks(
         status: { [service] in service.status(name: "bench", version: "1.2.3") },
         metrics: { [service] in service.write(into: &$0) },
         nodes: { $0.respond(json: NodesReport(members: [], loads: [:]).json()) },
@@ -98,7 +98,7 @@ private func member(_ name: String) -> [UInt8] {
 /// - Parameter serves: if false, the node stays in its startup phase and is not ready.
 func withNode(
   loops: Int = 1, capacity: Int = 100, types: TaskTypes = .builtIn, serves: Bool = true,
-  shards: ShardShelf.Bounds = ShardShelf.Bounds(),
+  shards: ShardRegistry.Bounds = ShardRegistry.Bounds(),
   _ body: @escaping @Sendable (NodeBench) async throws -> Void
 ) async throws {
   let loops = try (0..<loops).map { try EventLoop.start(name: "node-test-\($0)") }

@@ -24,8 +24,8 @@ struct NodeStateTests {
   func slowness() async throws {
     try await withNode { node async throws in
       let told = await withUnsafeContinuation { (continuation: UnsafeContinuation<Bool, Never>) in
-        node.service.onSlowness = { isSlow in
-          node.service.onSlowness = nil
+        node.service.onSlownessChange = { isSlow in
+          node.service.onSlownessChange = nil
           continuation.resume(returning: isSlow)
         }
         node.loop.execute { usleep(800_000) }

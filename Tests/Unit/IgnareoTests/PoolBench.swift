@@ -13,7 +13,7 @@ func withPool(
   let loops = try (0..<loops).map { try EventLoop.start(name: "pool-test-\($0)") }
   defer { for loop in loops { loop.stop() } }
   try await loops[0].spawn {
-    let runners = loops.map { LoopRunner(loop: $0, types: types, log: .silent, patience: patience) }
+    let runners = loops.map { LoopRunner(loop: $0, types: types, log: .silent, cleanupTimeout: patience) }
     let pool = TaskPool(runners: runners, capacity: capacity, types: types, log: .silent)
     try await body(pool)
     pool.cancelAll()
@@ -39,7 +39,7 @@ extension TaskPool {
   /// Registers a task from its JSON text.
   func add(_ json: String) throws -> TaskRecord {
     let draft = try CheckedTask(try JSONValue.parse(json), types: types)
-    try checkRoom(tasks: 1, bytes: draft.bytes)
+    try checkCapacity(tasks: 1, bytes: draft.bytes)
     return register([draft])[0]
   }
 

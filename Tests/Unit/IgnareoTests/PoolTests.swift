@@ -11,10 +11,10 @@ struct PoolTests {
   func runs() async throws {
     try await withPool { pool in
       let record = try pool.add(#"{"task":"echo","args":{"a":[1,2]}}"#)
-      #expect(record.place == .running)
+      #expect(record.category == .running)
       #expect(try await pool.end(of: record).value?.text == #"{"a":[1,2]}"#)
       #expect(pool[record.id] === record)
-      #expect(pool.table[.ok].count == 1)
+      #expect(pool.registry[.ok].count == 1)
     }
   }
 
@@ -22,13 +22,13 @@ struct PoolTests {
   func capacity() async throws {
     try await withPool(capacity: 3) { pool in
       let records = try (0..<6).map { _ in try pool.add(#"{"task":"sleep","args":{"seconds":60}}"#) }
-      #expect(pool.table.running == 3)
-      #expect(pool.table.queued == 3)
-      #expect(throws: PoolRefusal.full(capacity: 3, room: 0, tasks: 1)) { try pool.add(#"{"task":"echo"}"#) }
+      #expect(pool.registry.running == 3)
+      #expect(pool.registry.queued == 3)
+      #expect(throws: PoolRefusal.full(capacity: 3, available: 0, tasks: 1)) { try pool.add(#"{"task":"echo"}"#) }
       pool.cancel(records[0])
       #expect(try await pool.end(of: records[0]).isCancelled)
-      #expect(records[3].place == .running)
-      #expect(pool.table.queued == 2)
+      #expect(records[3].category == .running)
+      #expect(pool.registry.queued == 2)
       _ = try pool.add(#"{"task":"echo"}"#)
     }
   }
@@ -91,10 +91,10 @@ struct PoolTests {
     try await withPool { pool in
       // The third backoff can last almost a second. The task is cancelled during one of the backoffs.
       let record = try pool.add(#"{"task":"fail","attempts":1000}"#)
-      try await eventually(pool.loop, "a pause between attempts") { record.place == .backingOff }
+      try await eventually(pool.loop, "a pause between attempts") { record.category == .backingOff }
       pool.cancel(record)
       #expect(try await pool.end(of: record).isCancelled)
-      #expect(pool.table.queued == 0)
+      #expect(pool.registry.queued == 0)
     }
   }
 
@@ -114,7 +114,7 @@ struct PoolTests {
       pool.cancel(record)
       #expect(try await pool.end(of: record).isCancelled)
       let next = try pool.add(#"{"task":"stubborn","args":2}"#)
-      #expect(next.place == .queued)
+      #expect(next.category == .queued)
       await gate.open()
       #expect(try await pool.end(of: next).value?.int == 1)
     }
@@ -136,7 +136,7 @@ struct PoolTests {
   func cancelWhileDraining() async throws {
     try await withPool { pool in
       let record = try pool.add(#"{"task":"fail","attempts":1000}"#)
-      try await eventually(pool.loop, "a pause between attempts") { record.place == .backingOff }
+      try await eventually(pool.loop, "a pause between attempts") { record.category == .backingOff }
       nonisolated(unsafe) var isIdle = false
       pool.drain { isIdle = true }
       #expect(!isIdle)
@@ -197,7 +197,7 @@ struct PoolTests {
   @Test("a value that is too large for a result line fails its task, and a long error message is truncated")
   func largeResults() async throws {
     var types = TaskTypes()
-    let large = JSONValue(trusted: [UInt8](repeating: UInt8(ascii: "1"), count: Limits.valueBytes + 1)[...])
+    let large = JSONValue(trusted: [UInt8](repeating: UInt8(ascii: "1"), count: Limits.maxValueBytes + 1)[...])
     types.add(
       TaskType(name: "large", summary: "gives much", schema: .null) { _ throws(TaskFailure) in
         PreparedTask(isRepeatable: true) { _ in large }
@@ -210,7 +210,7 @@ struct PoolTests {
       #expect(failure?.code == .tooLarge && failure?.isRetryable == false)
       let words = try await pool.run(#"{"task":"wordy"}"#).failure
       #expect(words?.code == .assertion)
-      #expect(words?.message.utf8.count ?? .max <= Limits.messageBytes + 8)
+      #expect(words?.message.utf8.count ?? .max <= Limits.maxErrorMessageBytes + 8)
     }
   }
 
@@ -224,7 +224,7 @@ struct PoolTests {
         let records = pool.register(Array(repeating: draft, count: 50_000))
         try await eventually(pool.loop, "all have ended") { records.allSatisfy(\.hasEnded) }
       }
-      #expect(pool.table.kept == Limits.keptTasks)
+      #expect(pool.registry.retained == Limits.maxRetainedTasks)
       #expect(pool[first.id] == nil)
     }
   }

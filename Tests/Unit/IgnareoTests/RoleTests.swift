@@ -144,7 +144,7 @@ struct RoleTests {
     }
     try await withNode(types: types) { node async throws in
       let waiting = node.loop.spawn { try await node.ask("POST", "/tasks?wait=60", #"{"task":"tidy","args":1}"#) }
-      try await eventually(node.loop, "it runs") { node.pool.table.running == 1 }
+      try await eventually(node.loop, "it runs") { node.pool.registry.running == 1 }
       await node.service.close()
       let answer = try await waiting.value
       #expect(answer.json.at(pointer: "/tasks/0/state")?.string == "cancelled")

@@ -175,7 +175,7 @@ struct ShardReattachTests {
       #expect(try await node.ask("DELETE", "/shards/\(shard.id)").status == 200)
       #expect(try await known(node) >= Int((MonotonicClock.now - before).inMilliseconds) - 1_000)
     }
-    try await withNode(shards: ShardShelf.Bounds(keptFor: .milliseconds(30))) { node async throws in
+    try await withNode(shards: ShardRegistry.Bounds(retention: .milliseconds(30))) { node async throws in
       // Makes the node's uptime measurably longer than the time since the shard was sent.
       try await node.loop.sleep(for: .milliseconds(20))
       let taken = MonotonicClock.now
@@ -233,8 +233,8 @@ struct ShardReattachTests {
 struct DeniedShardTests {
   @Test("the oldest denied shard ID is evicted when the limit is exceeded")
   func bound() {
-    let shelf = ShardShelf(ShardShelf.Bounds())
-    let ids = (0...Limits.deniedShards).map { _ in WallClock.newIdentifier() }
+    let shelf = ShardRegistry(ShardRegistry.Bounds())
+    let ids = (0...Limits.maxDeniedShards).map { _ in WallClock.newIdentifier() }
     for id in ids + ids.dropFirst() { shelf.deny(id) }
     #expect(!shelf.isDenied(ids[0]) && ids.dropFirst().allSatisfy(shelf.isDenied))
   }

@@ -10,7 +10,7 @@ import Testing
 @Suite("Retention of shards on a node", .timeLimit(.minutes(2)))
 struct ShardRetentionTests {
   /// A result large enough to fill one chunk of a shard's retained lines by itself.
-  private static let value = AnyJSON(.string(String(repeating: "x", count: Limits.shardPieceBytes)))
+  private static let value = AnyJSON(.string(String(repeating: "x", count: Limits.shardChunkBytes)))
 
   private static let largeTypes: TaskTypes = {
     var types = TaskTypes.builtIn
@@ -124,7 +124,7 @@ struct ShardRetentionTests {
 
   @Test("a finished shard that its coordinator never requests again expires")
   func old() async throws {
-    try await withNode(shards: ShardShelf.Bounds(keptFor: .milliseconds(20))) { node async throws in
+    try await withNode(shards: ShardRegistry.Bounds(retention: .milliseconds(20))) { node async throws in
       let shard = try await ended(node)
       while try await heldIDs(node).contains(shard.id) { try await node.loop.sleep(for: .milliseconds(2)) }
       #expect(try await node.ask("GET", "/shards/\(shard.id)?coordinator=c&epoch=1").status == 404)
@@ -133,7 +133,8 @@ struct ShardRetentionTests {
 
   @Test("over the size limit, the shards that finished first are evicted first, but never the newest")
   func tooMuch() async throws {
-    try await withNode(types: Self.largeTypes, shards: ShardShelf.Bounds(bytes: 5 << 16)) { node async throws in
+    try await withNode(types: Self.largeTypes, shards: ShardRegistry.Bounds(maxActiveBytes: 5 << 16)) {
+      node async throws in
       let old = try await ended(node, large(2))
       let middle = try await ended(node, large(2))
       #expect(try await heldIDs(node).count == 2)
@@ -158,7 +159,8 @@ struct ShardRetentionTests {
 
   @Test("beyond the memory budget, results of repeatable tasks are evicted before older ones of other tasks")
   func evictionOrder() async throws {
-    try await withNode(types: Self.largeTypes, shards: ShardShelf.Bounds(restingBytes: 5 << 16)) { node async throws in
+    try await withNode(types: Self.largeTypes, shards: ShardRegistry.Bounds(maxIdleBytes: 5 << 16)) {
+      node async throws in
       let once = (0..<2).map { #"{"index":\#($0),"task":"large","repeatable":false}"# }
       let oldest = try await ended(node, once)
       _ = try await ended(node, large(2))
@@ -179,18 +181,19 @@ struct ShardRetentionTests {
       while !gate.hasOpened { try await context.sleep(.milliseconds(2)) }
       return Self.value
     }
-    try await withNode(capacity: 12, types: types, shards: ShardShelf.Bounds(backlog: 1 << 18)) { node async throws in
+    try await withNode(capacity: 12, types: types, shards: ShardRegistry.Bounds(maxBacklogBytes: 1 << 18)) {
+      node async throws in
       let shard = Shard(node, large(24))
-      try await eventually(node.loop, "it runs") { shard.status == 200 && node.pool.table.running == 12 }
+      try await eventually(node.loop, "it runs") { shard.status == 200 && node.pool.registry.running == 12 }
       shard.transfer.cancel()
       while try await node.metrics()["ignareo_shards_detached"] != 1 {
         try await node.loop.sleep(for: .milliseconds(2))
       }
       gate.open()
       try await eventually(node.loop, "tasks are held back") {
-        node.pool.table[.keptBack].count > 0 && node.pool.table.running == 0
+        node.pool.registry[.heldBack].count > 0 && node.pool.registry.running == 0
       }
-      #expect(node.pool.meter.done >= 12 && node.pool.meter.done + node.pool.table[.keptBack].count == 24)
+      #expect(node.pool.meter.done >= 12 && node.pool.meter.done + node.pool.registry[.heldBack].count == 24)
       let again = Shard(again: shard.id, node, after: 0)
       try await eventually(node.loop, "the end") { again.end != nil }
       #expect(again.isComplete && again.start == nil && again.indexes.sorted() == Array(0..<24))
@@ -227,13 +230,13 @@ struct ShardRetentionTests {
 
   @Test("a drain waits for a disconnected coordinator no longer than the grace period")
   func drainAlone() async throws {
-    let (gate, bounds) = (TaskGate(), ShardShelf.Bounds(grace: .milliseconds(20)))
+    let (gate, bounds) = (TaskGate(), ShardRegistry.Bounds(grace: .milliseconds(20)))
     try await withNode(types: gate.types, shards: bounds) { node async throws in
       let shard = Shard(node, [#"{"index":0,"task":"gated"}"#])
       try await eventually(node.loop, "it runs") { shard.status == 200 }
       shard.transfer.cancel()
       await node.service.drain()
-      #expect(node.pool.table.running == 0)
+      #expect(node.pool.registry.running == 0)
     }
   }
 }
@@ -245,7 +248,7 @@ struct KeptLinesTests {
   }
 
   /// Returns all retained lines after line `number`.
-  private func all(_ kept: KeptLines, after number: Int) -> String {
+  private func all(_ kept: RetainedLines, after number: Int) -> String {
     var (text, number) = ("", number)
     while let next = kept.next(after: number) {
       text += String(decoding: Array(next.parts.joined()), as: UTF8.self)
@@ -256,22 +259,22 @@ struct KeptLinesTests {
 
   @Test("the lines after any given line can be read until they are released, however they were chunked")
   func behind() {
-    var kept = KeptLines()
-    #expect(kept.next(after: 0) == nil && kept.forgotten == 0)
+    var kept = RetainedLines()
+    #expect(kept.next(after: 0) == nil && kept.lastDiscardedLine == 0)
     for piece in [1...1, 2...4, 5...5, 6...9] {
       kept.append([lines(piece).prefix(1), lines(piece).dropFirst()], count: piece.count)
     }
     for number in 0..<9 { #expect(all(kept, after: number).utf8.elementsEqual(lines(number + 1...9))) }
     #expect(kept.next(after: 9) == nil && kept.count == 9)
-    kept.forget(through: 4, downTo: .max)
-    #expect(kept.forgotten == 0)
-    kept.forget(through: 3, downTo: 0)
-    #expect(kept.forgotten == 1 && all(kept, after: 1).utf8.elementsEqual(lines(2...9)))
+    kept.discard(through: 4, downTo: .max)
+    #expect(kept.lastDiscardedLine == 0)
+    kept.discard(through: 3, downTo: 0)
+    #expect(kept.lastDiscardedLine == 1 && all(kept, after: 1).utf8.elementsEqual(lines(2...9)))
     let weight = kept.weight
-    kept.forget(through: 5, downTo: 0)
-    #expect(kept.forgotten == 5 && kept.weight < weight && all(kept, after: 7).utf8.elementsEqual(lines(8...9)))
-    kept.forget(through: 9, downTo: 0)
-    #expect(kept.forgotten == 9 && kept.weight == 0 && kept.count == 9)
+    kept.discard(through: 5, downTo: 0)
+    #expect(kept.lastDiscardedLine == 5 && kept.weight < weight && all(kept, after: 7).utf8.elementsEqual(lines(8...9)))
+    kept.discard(through: 9, downTo: 0)
+    #expect(kept.lastDiscardedLine == 9 && kept.weight == 0 && kept.count == 9)
     kept.append([lines(10...10)], count: 1)
     #expect(all(kept, after: 9) == "10\n")
   }

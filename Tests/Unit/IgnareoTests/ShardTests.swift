@@ -57,7 +57,7 @@ struct ShardTests {
       #expect(shard[9]?.at(pointer: "/error/code")?.string == "timeout")
       #expect(shard[9]?.at(pointer: "/error/retryable")?.bool == true)
       #expect(shard.lines.count { $0["index"] != nil } == 5)
-      #expect(node.pool.table.kept == 0)
+      #expect(node.pool.registry.retained == 0)
     }
   }
 
@@ -87,13 +87,13 @@ struct ShardTests {
 
   @Test("after the grace period, running tasks are cancelled and queued ones handed back; all results are kept")
   func closed() async throws {
-    try await withNode(capacity: 2, shards: ShardShelf.Bounds(grace: .milliseconds(20))) { node async throws in
+    try await withNode(capacity: 2, shards: ShardRegistry.Bounds(grace: .milliseconds(20))) { node async throws in
       let sleep = #","attempt":1,"task":"sleep","args":{"seconds":60}}"#
       let tasks = [#"{"index":4,"task":"echo"}"#] + (0..<3).map { "{\"index\":\($0)\(sleep)" }
       let shard = Shard(node, tasks)
       try await eventually(node.loop, "two of the tasks have begun") { shard[4] != nil && Self.begun(node) == 2 }
       shard.transfer.cancel()
-      try await eventually(node.loop, "nothing is left") { node.pool.table.running + node.pool.table.queued == 0 }
+      try await eventually(node.loop, "nothing is left") { node.pool.registry.running + node.pool.registry.queued == 0 }
       #expect(!node.service.api.awaitsCoordinators)
       let again = Shard(again: shard.id, node, after: 0)
       try await eventually(node.loop, "the end") { again.isComplete }
@@ -107,7 +107,7 @@ struct ShardTests {
 
   /// The number of tasks whose code is executing. A task that has a slot may still be waiting for its event loop.
   private static func begun(_ node: NodeBench) -> Int {
-    node.pool.table.unended.count { record in
+    node.pool.registry.unfinished.count { record in
       guard case .running(let attempt) = record.state, case .running = attempt.phase else { return false }
       return true
     }
@@ -144,7 +144,7 @@ struct ShardTests {
       let shards = [large, twice, garbage, nameless]
       try await eventually(node.loop, "all are refused") { shards.allSatisfy { $0.end != nil } }
       #expect(shards.map(\.status) == [503, 409, 400, 400])
-      #expect(node.pool.table.running + node.pool.table.queued == 0)
+      #expect(node.pool.registry.running + node.pool.registry.queued == 0)
       let running = Shard(node, ["{\"index\":1\(task)"])
       try await eventually(node.loop, "it runs") { running.status == 200 }
       let again = try await node.ask("POST", "/shards?id=\(running.id)", "{}", type: "application/x-ndjson")
@@ -187,7 +187,7 @@ struct ShardTests {
       nonisolated(unsafe) var transfer: HTTPTransfer!
       transfer = node.client.start(
         request, onHead: { _ in transfer.pause() }, onBody: { received += $0.count }, onEnd: { _ in isOver = true })
-      try await eventually(node.loop, "tasks are held back") { node.pool.table[.keptBack].count > 0 }
+      try await eventually(node.loop, "tasks are held back") { node.pool.registry[.heldBack].count > 0 }
       #expect(node.pool.meter.done < 24)
       transfer.resume()
       try await eventually(node.loop, "the end") { isOver }
@@ -199,7 +199,7 @@ struct ShardTests {
   @Test("the memory reserved for large response bodies is released once the results are sent")
   func bodiesInMemory() async throws {
     try await withNode { node async throws in
-      let bodies = try #require(node.pool.bodies)
+      let bodies = try #require(node.pool.bodyBudget)
       let site = try Website(node.loop) { _, exchange in
         exchange.respond(
           status: 200, headers: ["Content-Type": "text/plain; charset=utf-8"],
@@ -224,7 +224,7 @@ struct ShardTests {
       }
       let shard = Shard(
         node,
-        [254, Limits.valueDepth, 1].enumerated().map { index, depth in
+        [254, Limits.maxValueDepth, 1].enumerated().map { index, depth in
           #"{"index":\#(index),"attempt":1,"task":"echo","args":\#(nested(depth))}"#
         })
       try await eventually(node.loop, "the end") { shard.end != nil }

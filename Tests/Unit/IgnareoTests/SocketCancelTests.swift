@@ -11,7 +11,7 @@ struct SocketCancelTests {
     try await withNode { node async throws in
       let client = try await SocketClient.open(node)
       let id = try await client.register(#"{"task":"sleep","args":{"seconds":60},"id":"mine"}"#)
-      try await eventually(node.loop, "it runs") { node.pool.table.running == 1 }
+      try await eventually(node.loop, "it runs") { node.pool.registry.running == 1 }
       let cancelled = try await client.ask("{\"cancel\":\"\(id)\"}")["cancelled"]
       #expect(
         cancelled?.text == #"{"id":"\#(id)","href":"/tasks/\#(id)","submitted_id":"mine","state":"running"}"#)

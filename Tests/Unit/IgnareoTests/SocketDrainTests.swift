@@ -35,7 +35,7 @@ struct SocketDrainTests {
       let client = try await SocketClient.open(node)
       client.stopReading()
       client.say("{\"register\":\(blocks(30, of: mebibyte))}")
-      try await eventually(node.loop, "the tasks have ended") { node.pool.table.kept == 30 }
+      try await eventually(node.loop, "the tasks have ended") { node.pool.registry.retained == 30 }
       let isDrained = Lock(false)
       let drained = node.loop.spawn {
         await node.service.drain()

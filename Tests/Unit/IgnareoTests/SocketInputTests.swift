@@ -71,7 +71,7 @@ struct SocketInputTests {
         #expect(error["detail"]?.string?.isEmpty == false && error["title"]?.string?.isEmpty == false)
         #expect((400..<500).contains(error["status"]?.int ?? 0))
       }
-      #expect(client.texts.count == Bad.all.count && node.pool.table.running + node.pool.table.kept == 0)
+      #expect(client.texts.count == Bad.all.count && node.pool.registry.running + node.pool.registry.retained == 0)
       #expect(try await client.register(#"{"task":"echo"}"#).isEmpty == false)
     }
   }

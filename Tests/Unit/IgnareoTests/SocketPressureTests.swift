@@ -14,7 +14,7 @@ struct SocketPressureTests {
       let first = try await client.register(#"{"task":"block","args":1}"#)
       client.stopReading()
       client.say("{\"register\":\(blocks(24, of: mebibyte))}")
-      try await eventually(node.loop, "the tasks have ended") { node.pool.table.kept == 25 }
+      try await eventually(node.loop, "the tasks have ended") { node.pool.registry.retained == 25 }
       let (questions, long) = (12, String(repeating: "q", count: 2_000_000))
       for _ in 0..<questions { client.say("{\"cancel\":\"\(long)\"}") }
       for _ in 0..<200 { await node.loop.yield() }
@@ -22,7 +22,7 @@ struct SocketPressureTests {
       // The results of these tasks evict the undelivered results from the node's task table, oldest first.
       _ = try await node.ask("POST", "/tasks", blocks(80, of: 4 * mebibyte))
       try await eventually(node.loop, "the others have ended") { node.pool.meter.done == 1 + 24 + 80 }
-      #expect(node.pool.table.kept < 80)
+      #expect(node.pool.registry.retained < 80)
       #expect(try await node.ask("GET", "/tasks/\(first)").status == 404)
       client.goOnReading()
       try await eventually(node.loop, "all is told") { client.texts.count == 2 + 1 + 24 + questions }

@@ -74,7 +74,7 @@ struct SocketTests {
       #expect(error["submitted_id"]?.string == "b")
       #expect(
         error["errors"]?.elements?.map { $0["pointer"]?.string } == ["/register/1/args/seconds", "/register/2/task"])
-      #expect(node.pool.table.running + node.pool.table.kept == 0)
+      #expect(node.pool.registry.running + node.pool.registry.retained == 0)
     }
   }
 
@@ -97,7 +97,7 @@ struct SocketTests {
       tasks[3_900] = #"{"task":"nope","id":"late"}"#
       let refused = try await client.ask("{\"register\":[\(tasks.joined(separator: ","))]}")["error"]
       #expect(refused?["pointer"]?.string == "/register/3900/task" && refused?["submitted_id"]?.string == "late")
-      #expect(node.pool.table.kept == 4_000)
+      #expect(node.pool.registry.retained == 4_000)
     }
   }
 

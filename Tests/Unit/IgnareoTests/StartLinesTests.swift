@@ -36,7 +36,7 @@ struct StartLinesTests {
     for _ in 0..<10 { lines.append("small", to: small) }
     let order = drained(&lines)
     let last = try #require(order.lastIndex(of: "small"))
-    #expect(last < Limits.startsOfLine + 10)
+    #expect(last < Limits.startsPerQueue + 10)
     #expect(order.count == 5_010)
   }
 
@@ -97,9 +97,9 @@ struct StartLinesTests {
       // Occupies every slot, so that no other task starts before all shards have arrived.
       let blocker = Shard(
         node, (0..<4).map { #"{"index":\#($0),"attempt":1,"task":"sleep","args":{"seconds":0.2}}"# })
-      try await eventually(node.loop, "all places are taken") { node.pool.table.running == 4 }
+      try await eventually(node.loop, "all places are taken") { node.pool.registry.running == 4 }
       let first = Shard(node, tasks("first", 0..<3))
-      try await eventually(node.loop, "the first one's are there") { node.pool.table.queued == 3 }
+      try await eventually(node.loop, "the first one's are there") { node.pool.registry.queued == 3 }
       let second = Shard(node, tasks("second", 0..<1), query: "&batch=b&coordinator=other&epoch=1")
       try await eventually(node.loop, "all have ended") {
         [blocker, first, second].allSatisfy { $0.end != nil }

@@ -152,11 +152,11 @@ struct TaskAPITests {
       request.body = .bytes(Array(#"{"task":"gated"}"#.utf8))
       let transfer = node.client.start(
         request, onHead: { _ in Issue.record("the wait was answered") }, onBody: { _ in }, onEnd: { _ in })
-      try await eventually(node.loop, "the task runs") { node.pool.table.running == 1 }
+      try await eventually(node.loop, "the task runs") { node.pool.registry.running == 1 }
       transfer.cancel()
       try await eventually(node.loop, "the node sees the close") { node.service.connections == 0 }
       gate.open()
-      try await eventually(node.loop, "the task ends") { node.pool.table[.ok].count == 1 }
+      try await eventually(node.loop, "the task ends") { node.pool.registry[.ok].count == 1 }
     }
   }
 }

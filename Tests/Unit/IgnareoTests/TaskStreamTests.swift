@@ -54,10 +54,10 @@ struct TaskStreamTests {
     try await withNode { node async throws in
       let stream = OpenStream(node)
       stream.say(#"{"task":"echo","args":1}"#)
-      try await eventually(node.loop, "the first one has run") { node.pool.table[.ok].count == 1 }
+      try await eventually(node.loop, "the first one has run") { node.pool.registry[.ok].count == 1 }
       stream.upload.write(Array(#"{"task":"echo","#.utf8))
       for _ in 0..<50 { await node.loop.yield() }
-      #expect(stream.status == nil && node.pool.table.kept == 1)
+      #expect(stream.status == nil && node.pool.registry.retained == 1)
       stream.upload.write(Array(#""args":2}"#.utf8))
       stream.upload.finish()
       let answer = try await stream.answer()
@@ -78,15 +78,15 @@ struct TaskStreamTests {
       let (count, padding) = (80, String(repeating: "x", count: 500_000))
       for _ in 0..<count { stream.say("{\"task\":\"gated\",\"args\":\"\(padding)\"}") }
       stream.upload.finish()
-      try await eventually(node.loop, "the node is full") { node.pool.hasRoomWaiters }
+      try await eventually(node.loop, "the node is full") { node.pool.hasCapacityWaiters }
       for _ in 0..<100 { await node.loop.yield() }
       #expect(stream.upload.isCongested && stream.status == nil)
-      #expect(node.pool.table.running == 2 && node.pool.table.queued == 2)
+      #expect(node.pool.registry.running == 2 && node.pool.registry.queued == 2)
       #expect(try await node.ask("POST", "/tasks", #"{"task":"echo"}"#).status == 503)
       gate.open()
       let answer = try await stream.answer()
       #expect(stream.status == 202 && answer["tasks"]?.elements?.count == count)
-      try await eventually(node.loop, "all have run") { node.pool.table[.ok].count == count }
+      try await eventually(node.loop, "all have run") { node.pool.registry[.ok].count == count }
     }
   }
 
@@ -97,7 +97,7 @@ struct TaskStreamTests {
       let stream = OpenStream(node, "/tasks?wait=60")
       for number in 0..<3 { stream.say("{\"task\":\"gated\",\"id\":\"\(number)\"}") }
       stream.upload.finish()
-      try await eventually(node.loop, "the last one waits") { node.pool.hasRoomWaiters }
+      try await eventually(node.loop, "the last one waits") { node.pool.hasCapacityWaiters }
       gate.open()
       let tasks = try #require(try await stream.answer()["tasks"]?.elements)
       #expect(stream.status == 200)
@@ -111,14 +111,14 @@ struct TaskStreamTests {
     try await withNode { node async throws in
       let stream = OpenStream(node, "/tasks?wait=60")
       stream.say(Self.sleep)
-      try await eventually(node.loop, "it runs") { node.pool.table.running == 1 }
+      try await eventually(node.loop, "it runs") { node.pool.registry.running == 1 }
       stream.say(Self.sleep, #"{"task":"nope"}"#, #"{"task":"echo"}"#, "{")
       let answer = try await stream.answer()
       #expect(stream.status == 400)
       #expect(answer["line"]?.int == 3 && answer["pointer"]?.string == "/task")
       #expect(answer["errors"]?.elements?.compactMap { $0["line"]?.int } == [3, 5])
       #expect(answer["registered"]?.int == 2)
-      #expect(node.pool.table.running == 2 && node.pool.table.kept == 0)
+      #expect(node.pool.registry.running == 2 && node.pool.registry.retained == 0)
       for task in try #require(answer["tasks"]?.elements) {
         let href = try #require(task["href"]?.string)
         #expect(try await node.ask("DELETE", href).json["state"]?.string == "cancelled")
@@ -131,9 +131,9 @@ struct TaskStreamTests {
     try await withNode(capacity: 1) { node async throws in
       let (resting, waiting) = (OpenStream(node), OpenStream(node))
       resting.say(Self.sleep)
-      try await eventually(node.loop, "it runs") { node.pool.table.running == 1 }
+      try await eventually(node.loop, "it runs") { node.pool.registry.running == 1 }
       waiting.say(Self.sleep, Self.sleep)
-      try await eventually(node.loop, "one waits for room") { node.pool.hasRoomWaiters }
+      try await eventually(node.loop, "one waits for room") { node.pool.hasCapacityWaiters }
       let drain = node.loop.spawn { await node.service.drain() }
       for stream in [resting, waiting] {
         let answer = try await stream.answer()
@@ -152,12 +152,12 @@ struct TaskStreamTests {
         let stream = OpenStream(node)
         for _ in 0..<3 { stream.say(Self.sleep) }
         if ends { stream.upload.finish() }
-        try await eventually(node.loop, "it waits for room") { node.pool.hasRoomWaiters }
+        try await eventually(node.loop, "it waits for room") { node.pool.hasCapacityWaiters }
         stream.transfer.cancel()
-        try await eventually(node.loop, "nobody waits") { !node.pool.hasRoomWaiters }
-        #expect(node.pool.table.running == 1 && node.pool.table.queued == 1)
+        try await eventually(node.loop, "nobody waits") { !node.pool.hasCapacityWaiters }
+        #expect(node.pool.registry.running == 1 && node.pool.registry.queued == 1)
         node.pool.cancelAll()
-        try await eventually(node.loop, "they are cancelled") { node.pool.table.running == 0 }
+        try await eventually(node.loop, "they are cancelled") { node.pool.registry.running == 0 }
       }
     }
   }
@@ -168,9 +168,9 @@ struct TaskStreamTests {
       let stream = OpenStream(node)
       let many = Array(repeating: #"{"task":"echo"}"#, count: Limits.identifiersBeforeSweep).joined(separator: "\n")
       stream.say(many)
-      try await eventually(node.loop, "they have run") { node.pool.table.kept == Limits.identifiersBeforeSweep }
-      node.pool.forgetOld(MonotonicClock.now + Limits.keptFor + .seconds(1))
-      #expect(node.pool.table.kept == 0)
+      try await eventually(node.loop, "they have run") { node.pool.registry.retained == Limits.identifiersBeforeSweep }
+      node.pool.evictOldResults(MonotonicClock.now + Limits.taskRetention + .seconds(1))
+      #expect(node.pool.registry.retained == 0)
       stream.say(#"{"task":"echo","args":"last"}"#)
       stream.upload.finish()
       let answer = try await stream.answer()
@@ -190,7 +190,7 @@ struct TaskStreamTests {
       let url = "http://\(site.authority)"
       let first = OpenStream(node, at: url)
       first.say(Self.sleep)
-      try await eventually(node.loop, "it is registered") { node.pool.table.running == 1 }
+      try await eventually(node.loop, "it is registered") { node.pool.registry.running == 1 }
       let second = OpenStream(node, at: url)
       second.say(Self.sleep)
       #expect(try await second.answer()["type"]?.string == "urn:ignareo:problem:too_many_streams")
@@ -198,7 +198,7 @@ struct TaskStreamTests {
       #expect(try await first.answer()["tasks"]?.elements?.count == 1)
       let third = OpenStream(node, at: url)
       third.say(Self.sleep)
-      try await eventually(node.loop, "it is taken") { node.pool.table.running == 2 }
+      try await eventually(node.loop, "it is taken") { node.pool.registry.running == 2 }
       third.transfer.cancel()
     }
   }
@@ -215,11 +215,11 @@ struct TaskStreamTests {
       }
       for (count, (name, stream)) in streams.enumerated() {
         stream.say(task(name + "2"))
-        try await eventually(node.loop, "it waits") { node.pool.room.waiters.count == count + 1 }
+        try await eventually(node.loop, "it waits") { node.pool.admission.waiters.count == count + 1 }
       }
       for count in 1...2 {
         node.pool.cancel(try #require(node.pool.newest(9).last { !$0.hasEnded }))
-        try await eventually(node.loop, "one goes on") { node.pool.room.waiters.count == 2 - count }
+        try await eventually(node.loop, "one goes on") { node.pool.admission.waiters.count == 2 - count }
       }
       #expect(node.pool.newest(9).reversed().compactMap(\.name) == ["a1", "b1", "a2", "b2"])
       for (_, stream) in streams { stream.transfer.cancel() }
@@ -241,22 +241,22 @@ struct ReservationTests {
       }
       let first = shard(1)
       first.say(Self.line(0), Self.line(1), Self.line(2))
-      try await eventually(node.loop, "room is kept") { node.pool.room.reservedTasks == 3 }
-      #expect(node.pool.room.reservedBytes > 150 && node.pool.table.running == 0)
+      try await eventually(node.loop, "room is kept") { node.pool.admission.reservedTasks == 3 }
+      #expect(node.pool.admission.reservedBytes > 150 && node.pool.registry.running == 0)
       let second = shard(2)
       second.say(Self.line(0), Self.line(1))
       try await eventually(node.loop, "it is refused") { second.status == 503 && !second.body.isEmpty }
       #expect(try JSONValue.parse(second.body)["type"]?.string == "urn:ignareo:problem:full")
-      #expect(node.pool.room.reservedTasks == 3)
+      #expect(node.pool.admission.reservedTasks == 3)
       second.transfer.cancel()
       first.transfer.cancel()
-      try await eventually(node.loop, "the room is back") { node.pool.room.reservedTasks == 0 }
-      #expect(node.pool.room.reservedBytes == 0)
+      try await eventually(node.loop, "the room is back") { node.pool.admission.reservedTasks == 0 }
+      #expect(node.pool.admission.reservedBytes == 0)
       let third = shard(3)
       for index in 0..<4 { third.say(Self.line(index)) }
       third.upload.finish()
       try await eventually(node.loop, "it is taken") { third.status == 200 }
-      #expect(node.pool.table.running + node.pool.table.queued == 4 && node.pool.room.reservedTasks == 0)
+      #expect(node.pool.registry.running + node.pool.registry.queued == 4 && node.pool.admission.reservedTasks == 0)
       third.transfer.cancel()
     }
   }
@@ -264,15 +264,17 @@ struct ReservationTests {
   @Test("even an idle node accepts no more task bytes at once than its limit")
   func idleNode() async throws {
     try await withPool(capacity: 10_000) { pool in
-      #expect(throws: PoolRefusal.heavy(bytes: 0)) { try pool.checkRoom(tasks: 600, bytes: Limits.heldBytes + 1) }
-      try pool.checkRoom(tasks: 512, bytes: Limits.heldBytes)
+      #expect(throws: PoolRefusal.overMemoryBudget(bytes: 0)) {
+        try pool.checkCapacity(tasks: 600, bytes: Limits.maxArgumentBytes + 1)
+      }
+      try pool.checkCapacity(tasks: 512, bytes: Limits.maxArgumentBytes)
       let reservation = Reservation(pool)
-      try reservation.grow(tasks: 1, bytes: Limits.heldBytes - 10)
-      #expect(throws: PoolRefusal.self) { try pool.checkRoom(tasks: 1, bytes: 11) }
-      #expect(throws: PoolRefusal.self) { try reservation.grow(tasks: 2, bytes: Limits.heldBytes + 1) }
-      try reservation.grow(tasks: 2, bytes: Limits.heldBytes)
+      try reservation.grow(tasks: 1, bytes: Limits.maxArgumentBytes - 10)
+      #expect(throws: PoolRefusal.self) { try pool.checkCapacity(tasks: 1, bytes: 11) }
+      #expect(throws: PoolRefusal.self) { try reservation.grow(tasks: 2, bytes: Limits.maxArgumentBytes + 1) }
+      try reservation.grow(tasks: 2, bytes: Limits.maxArgumentBytes)
       reservation.release()
-      try pool.checkRoom(tasks: 20_000, bytes: Limits.heldBytes)
+      try pool.checkCapacity(tasks: 20_000, bytes: Limits.maxArgumentBytes)
     }
   }
 }

@@ -11,11 +11,11 @@ internal import Net
 ///
 /// Guarded by: the task pool's event loop.
 final class CoordinatorClaims {
-  private var table = ClaimTable(maxIdentities: Limits.coordinators)
-  private let live: () -> Set<String>
+  private var table = ClaimTable(maxIdentities: Limits.maxCoordinators)
+  private let activeIdentities: () -> Set<String>
 
-  /// - Parameter live: returns the coordinator identities that have shards on this node.
-  init(live: @escaping () -> Set<String>) { self.live = live }
+  /// - Parameter activeIdentities: returns the coordinator identities that have shards on this node.
+  init(activeIdentities: @escaping () -> Set<String>) { self.activeIdentities = activeIdentities }
 
   func knows(_ identity: String) -> Bool { table[identity] != nil }
 
@@ -33,8 +33,8 @@ final class CoordinatorClaims {
 
   /// Records a sender that passed `admit` as the claim's holder, along with the durable length of each batch's results
   /// log in its journal.
-  func note(_ sender: ShardSender, durableBytes: [UUIDv7: Int] = [:]) {
-    table.recordHolder(sender, live: live())
+  func record(_ sender: ShardSender, durableBytes: [UUIDv7: Int] = [:]) {
+    table.recordHolder(sender, live: activeIdentities())
     for (batch, bytes) in durableBytes { table.recordProgress(durableBytes: bytes, of: batch, from: sender) }
   }
 
@@ -51,7 +51,7 @@ final class CoordinatorClaims {
     }
     let probe = exchange.request.query["probe"] ?? "false"
     guard probe == "true" || probe == "false" else {
-      return exchange.respond(TaskQuery.bad("probe", probe, "true or false"))
+      return exchange.respond(TaskQuery.invalidParameter("probe", probe, "true or false"))
     }
     if probe == "true", let gate = gate(identity) { gate.probe(respond) } else { respond(false) }
   }
@@ -60,7 +60,7 @@ final class CoordinatorClaims {
   func claim(_ exchange: HTTPExchange) {
     do throws(Problem) {
       let request = try TaskQuery.read { () throws(QueryParameterError) in try ClaimRequest(exchange.request.query) }
-      guard table.claim(request, live: live()) else {
+      guard table.claim(request, live: activeIdentities()) else {
         throw TaskQuery.conflict("The epoch is too low, or the record has changed since revision \(request.revision).")
       }
       exchange.respond(status: 204)

@@ -8,15 +8,15 @@ struct EvictionQueue {
   private var order = FIFO<(id: UUIDv7, turn: Int)>()
   /// The number of appends so far. Each entry is tagged with this number, which distinguishes it from a stale entry for
   /// the same shard.
-  private var turns = 0
+  private var appendCount = 0
 
   var count: Int { members.count }
   var first: ShardRun? { order.first.flatMap { members[$0.id]?.shard } }
 
   mutating func append(_ shard: ShardRun) {
-    turns += 1
-    members[shard.id] = (shard, turns)
-    order.append((shard.id, turns))
+    appendCount += 1
+    members[shard.id] = (shard, appendCount)
+    order.append((shard.id, appendCount))
   }
 
   mutating func remove(_ shard: ShardRun) {

@@ -2,7 +2,7 @@ internal import HTTP
 internal import Net
 
 /// Consumes the lines that a `LineStream` reads.
-protocol LineTaker: AnyObject {
+protocol LineConsumer: AnyObject {
   /// - Parameter number: the line number, starting at 1.
   func take(_ line: ArraySlice<UInt8>, number: Int) -> LineStream.Verdict
   /// Returns the error for a line that exceeds the size limit. Reading then ends, because the remaining body cannot be
@@ -10,13 +10,13 @@ protocol LineTaker: AnyObject {
   func tooLong(line: Int) -> Problem
   /// Called after each run of lines, when the received data is used up or the consumer has paused. Returning a problem
   /// ends the reading.
-  func pieceEnds() -> Problem?
+  func chunkEnded() -> Problem?
   /// Called once, either after the last line or with the problem that ended the reading.
   func ended(_ problem: Problem?)
 }
 
-extension LineTaker {
-  func pieceEnds() -> Problem? { nil }
+extension LineConsumer {
+  func chunkEnded() -> Problem? { nil }
 }
 
 /// Reads an HTTP request body line by line, with backpressure. While the consumer is paused, nothing more is read, so
@@ -35,35 +35,35 @@ final class LineStream {
     case reading
     /// The consumer is holding a line of `lineBytes` bytes.
     case paused(lineBytes: Int)
-    case over
+    case finished
   }
 
   private let exchange: HTTPExchange
   private var lines: LineSplitter
   /// Forms a deliberate retain cycle with this stream until reading ends.
-  @exclusivity(unchecked) private var taker: (any LineTaker)?
+  @exclusivity(unchecked) private var consumer: (any LineConsumer)?
   private var state = State.reading
   /// Received bytes that have not been split into lines yet.
-  private var rest: ArraySlice<UInt8> = []
+  private var unparsed: ArraySlice<UInt8> = []
   private var bodyHasEnded = false
-  private var lastLineIsTaken = false
+  private var isLastLineConsumed = false
 
-  init(_ exchange: HTTPExchange, limit: Int, taker: any LineTaker) {
-    (self.exchange, self.taker) = (exchange, taker)
+  init(_ exchange: HTTPExchange, limit: Int, consumer: any LineConsumer) {
+    (self.exchange, self.consumer) = (exchange, consumer)
     lines = LineSplitter(limit: limit)
   }
 
-  /// - Parameter mayRest: whether the sender may stay idle indefinitely.
-  func read(mayRest: Bool = false) {
-    exchange.readBody(mayIdle: mayRest) { [self] event in
-      if case .over = state { return }
+  /// - Parameter mayIdle: whether the sender may stay idle indefinitely.
+  func read(mayIdle: Bool = false) {
+    exchange.readBody(mayIdle: mayIdle) { [self] event in
+      if case .finished = state { return }
       switch event {
       case .chunk(let bytes):
-        rest = rest.isEmpty ? bytes[...] : rest + bytes
-        goOn()
+        unparsed = unparsed.isEmpty ? bytes[...] : unparsed + bytes
+        processBufferedBytes()
       case .end:
         bodyHasEnded = true
-        goOn()
+        processBufferedBytes()
       case .failed(let error): finish(Problem(error))
       }
     }
@@ -72,60 +72,60 @@ final class LineStream {
   func resume() {
     guard case .paused = state else { return }
     state = .reading
-    goOn()
+    processBufferedBytes()
     if case .reading = state { exchange.resumeBody() }
   }
 
   /// Ends the reading with `problem`, unless it has already ended.
   func stop(_ problem: Problem) {
-    if case .over = state { return }
+    if case .finished = state { return }
     finish(problem)
   }
 
-  private func goOn() {
-    guard case .reading = state, let taker else { return }
+  private func processBufferedBytes() {
+    guard case .reading = state, let consumer else { return }
     var verdict = Verdict.next
     var lineBytes = 0
-    func note(_ line: ArraySlice<UInt8>, _ number: Int) -> Bool {
+    func deliver(_ line: ArraySlice<UInt8>, _ number: Int) -> Bool {
       lineBytes = line.count
-      verdict = taker.take(line, number: number)
+      verdict = consumer.take(line, number: number)
       if case .next = verdict { return true } else { return false }
     }
     do throws(LineSplitter.TooLong) {
-      rest = try lines.feed(rest, while: note)
-      if case .next = verdict, bodyHasEnded, !lastLineIsTaken {
-        lastLineIsTaken = true
-        try lines.finish { _ = note($0, $1) }
+      unparsed = try lines.feed(unparsed, while: deliver)
+      if case .next = verdict, bodyHasEnded, !isLastLineConsumed {
+        isLastLineConsumed = true
+        try lines.finish { _ = deliver($0, $1) }
       }
     } catch {
-      verdict = .refuse(taker.tooLong(line: error.line))
+      verdict = .refuse(consumer.tooLong(line: error.line))
     }
     if case .refuse(let problem) = verdict { return finish(problem) }
-    if let problem = taker.pieceEnds() { return finish(problem) }
-    settle(verdict, lineBytes)
+    if let problem = consumer.chunkEnded() { return finish(problem) }
+    applyVerdict(verdict, lineBytes)
   }
 
-  private func settle(_ verdict: Verdict, _ lineBytes: Int) {
+  private func applyVerdict(_ verdict: Verdict, _ lineBytes: Int) {
     var held = lines.bufferedBytes
     if case .pause = verdict {
       state = .paused(lineBytes: lineBytes)
       // Copies the remainder, because the slice may retain a much larger buffer.
-      rest = Array(rest)[...]
-      held += rest.count + lineBytes
+      unparsed = Array(unparsed)[...]
+      held += unparsed.count + lineBytes
       exchange.pauseBody()
-    } else if lastLineIsTaken {
+    } else if isLastLineConsumed {
       return finish(nil)
     }
     do throws(HTTPError) { try exchange.setBufferedBytes(held) } catch { finish(Problem(error)) }
   }
 
   private func finish(_ problem: Problem?) {
-    state = .over
-    rest = []
+    state = .finished
+    unparsed = []
     lines = LineSplitter(limit: lines.limit)
     try? exchange.setBufferedBytes(0)
-    let taker = self.taker
-    self.taker = nil
-    taker?.ended(problem)
+    let consumer = self.consumer
+    self.consumer = nil
+    consumer?.ended(problem)
   }
 }

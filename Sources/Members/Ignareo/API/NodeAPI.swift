@@ -9,7 +9,7 @@ package import Net
 /// Guarded by: the thread of event loop 0, on which the server calls this handler.
 package final class NodeAPI: HTTPHandler, @unchecked Sendable {
   /// Callbacks into the enclosing process, for the routes that the API cannot serve by itself.
-  package struct Surroundings {
+  package struct ProcessHooks {
     let status: () -> [UInt8]
     let metrics: (inout MetricsWriter) -> Void
     let nodes: (HTTPExchange) -> Void
@@ -46,13 +46,13 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
   private let shards: ShardEndpoints
   private let values: WaitingValues
   /// The body of `GET /openapi.json`. It is built on first use to speed up startup.
-  private lazy var description = NodeDescription.json(of: pool.types)
+  private lazy var openAPIDocument = NodeDescription.json(of: pool.types)
   /// Nil until the node has joined the cluster.
-  private var surroundings: Surroundings?
+  private var hooks: ProcessHooks?
 
-  init(pool: TaskPool, shards bounds: ShardShelf.Bounds, load: @escaping () -> NodeLoad) {
+  init(pool: TaskPool, shards bounds: ShardRegistry.Bounds, load: @escaping () -> NodeLoad) {
     self.pool = pool
-    values = WaitingValues(limit: pool.waitingLimit)
+    values = WaitingValues(limit: pool.maxWaitingBytes)
     tasks = TaskEndpoints(pool: pool, values: values)
     sockets = SocketEndpoint(pool: pool, values: values)
     shards = ShardEndpoints(pool: pool, bounds: bounds, load: load)
@@ -69,7 +69,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
       let allow = methods.joined(separator: ", ")
       return exchange.respond(.methodNotAllowed(request.method, request.path, allow: allow))
     }
-    answer(exchange, route)
+    dispatch(exchange, route)
   }
 
   package func role(for request: HTTPRequestHead) -> AccessRole? {
@@ -77,7 +77,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     return route.template.role(isSafe: request.isSafe)
   }
 
-  package func serve(_ surroundings: Surroundings) { self.surroundings = surroundings }
+  package func serve(_ hooks: ProcessHooks) { self.hooks = hooks }
 
   /// The node's service calls this once per second.
   package func tick() { shards.tick() }
@@ -86,20 +86,20 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
   package func abandonShards() { shards.abandonAll() }
 
   /// The number of coordinators that have unfinished shards on this node.
-  var coordinators: Int { shards.coordinators }
+  var coordinatorCount: Int { shards.coordinatorCount }
 
   /// The ID of this process's `ShardHistory`, its record of the shards that it has accepted.
   var shardHistory: UInt64 { shards.historyID }
 
   /// Whether any shard has lost its connection and is waiting for its coordinator to reconnect.
-  var awaitsCoordinators: Bool { shards.isWaitedFor }
+  var awaitsCoordinators: Bool { shards.isAwaitingCoordinator }
 
   /// Releases the node's rate limit leases, ends all task submission streams, and closes each WebSocket once its
   /// pending messages are sent.
   package func drain() {
     shards.releaseLeases()
     tasks.endStreams()
-    sockets.endAll()
+    sockets.closeAllGracefully()
   }
 
   func write(into metrics: inout MetricsWriter) {
@@ -112,8 +112,8 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
       "ignareo_task_values_waiting_bytes", "Size of values buffered for WebSocket and ?wait= clients.", values.bytes)
   }
 
-  private func answer(_ exchange: HTTPExchange, _ route: NodeRoute) {
-    guard let surroundings else {
+  private func dispatch(_ exchange: HTTPExchange, _ route: NodeRoute) {
+    guard let hooks else {
       guard route == .alive else { return exchange.respond(.starting) }
       return exchange.respond(json: Self.alive)
     }
@@ -124,8 +124,8 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     case (.task(let id), _): tasks.show(id, exchange)
     case (.taskTypes, _): exchange.respond(json: pool.types.json)
     case (.socket, _): sockets.open(exchange)
-    case (.shards, "POST"): shards.take(exchange)
-    case (.shards, "PATCH"): shards.takeReceipt(exchange)
+    case (.shards, "POST"): shards.accept(exchange)
+    case (.shards, "PATCH"): shards.handleReceipt(exchange)
     case (.shards, _): shards.list(exchange)
     case (.shard(let id), "DELETE"): shards.cancel(id, exchange)
     case (.shard(let id), _): shards.attach(id, exchange)
@@ -133,26 +133,26 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     case (.claims, "POST"): shards.claims.claim(exchange)
     case (.claims, _): shards.inspectClaim(exchange)
     case (.code(let hash), _): CodeEndpoint(store: pool.types.python?.store, log: pool.log).handle(exchange, hash: hash)
-    case (.nodes, _): surroundings.nodes(exchange)
-    case (.node(let name), _): surroundings.node(exchange, name)
-    case (.nodeDrain(let name), _): surroundings.nodeDrain(exchange, name)
-    case (.keys, _): surroundings.keys(exchange)
-    case (.status, _): exchange.respond(json: surroundings.status())
+    case (.nodes, _): hooks.nodes(exchange)
+    case (.node(let name), _): hooks.node(exchange, name)
+    case (.nodeDrain(let name), _): hooks.nodeDrain(exchange, name)
+    case (.keys, _): hooks.keys(exchange)
+    case (.status, _): exchange.respond(json: hooks.status())
     case (.alive, _): exchange.respond(json: Self.alive)
-    case (.ready, _): answerReady(exchange, surroundings.unready())
-    case (.metrics, _): exchange.respondMetrics(surroundings.metrics)
-    case (.openAPI, _): exchange.respond(json: description)
+    case (.ready, _): respondToReadinessCheck(exchange, hooks.unready())
+    case (.metrics, _): exchange.respondMetrics(hooks.metrics)
+    case (.openAPI, _): exchange.respond(json: openAPIDocument)
     case (.login, _): LoginPage.handle(exchange)
     case (.drain, _):
       pool.log.audit(.drain, "self", by: exchange)
-      surroundings.drain()
+      hooks.drain()
       exchange.respond(status: 202, json: Array(#"{"status":"draining"}"#.utf8))
     }
   }
 
   private static let alive = Array(#"{"status":"alive"}"#.utf8)
 
-  private func answerReady(_ exchange: HTTPExchange, _ problem: String?) {
+  private func respondToReadinessCheck(_ exchange: HTTPExchange, _ problem: String?) {
     guard !pool.isDraining else { return exchange.respond(Problem(PoolRefusal.draining)) }
     if let problem { return exchange.respond(.nameTaken(problem)) }
     exchange.respond(json: Array(#"{"status":"ready"}"#.utf8))
@@ -178,7 +178,7 @@ extension TaskTypes {
     var writer = JSONWriter()
     writer.object { object in
       object.array("task_types") { array in
-        for type in inOrder {
+        for type in sortedTypes {
           array.object {
             $0.member("name", type.name)
             $0.member("summary", type.summary)

@@ -15,7 +15,7 @@ internal import Net
 final class ShardEndpoints {
   private let pool: TaskPool
   private let load: () -> NodeLoad
-  private let shelf: ShardShelf
+  private let registry: ShardRegistry
   private let contexts = ContextCache()
   private let takenKeys = TakenKeys()
   private let cookieJars = CookieJarCache()
@@ -25,45 +25,46 @@ final class ShardEndpoints {
   /// The gates by coordinator name. Each coordinator's limits are counted separately.
   private var gates: [String: CoordinatorGate] = [:]
 
-  init(pool: TaskPool, bounds: ShardShelf.Bounds, load: @escaping () -> NodeLoad) {
+  init(pool: TaskPool, bounds: ShardRegistry.Bounds, load: @escaping () -> NodeLoad) {
     (self.pool, self.load) = (pool, load)
-    shelf = ShardShelf(bounds, coalescer: Coalescer(interval: Limits.resultInterval, on: pool.loop))
-    claims = CoordinatorClaims { [shelf] in Set(shelf.shards.values.map(\.sender.name)) }
+    registry = ShardRegistry(bounds, coalescer: Coalescer(interval: Limits.resultInterval, on: pool.loop))
+    claims = CoordinatorClaims { [registry] in Set(registry.shards.values.map(\.sender.name)) }
   }
 
   /// Called once per second. Expires cached state, and reports the node's load on every shard's response stream.
   func tick() {
-    gates = gates.filter { name, gate in gate.prune(hasShards: shelf.shards.values.contains { $0.sender.name == name })
+    gates = gates.filter { name, gate in
+      gate.prune(hasShards: registry.shards.values.contains { $0.sender.name == name })
     }
     contexts.expire(at: pool.loop.now)
     compilers.expire(at: pool.loop.now)
     cookieJars.expire(at: pool.loop.now)
     robots.expire(at: pool.loop.now)
-    guard !shelf.shards.isEmpty else { return }
+    guard !registry.shards.isEmpty else { return }
     var load = load()
-    load.coordinators = coordinators
-    for shard in shelf.shards.values { shard.tell(load) }
+    load.coordinators = coordinatorCount
+    for shard in registry.shards.values { shard.reportLoad(load) }
   }
 
   /// The number of coordinators that have unfinished shards on this node.
-  var coordinators: Int {
-    Set(shelf.shards.values.lazy.filter { !$0.hasEnded }.map(\.sender.name)).count
+  var coordinatorCount: Int {
+    Set(registry.shards.values.lazy.filter { !$0.hasEnded }.map(\.sender.name)).count
   }
 
   /// The ID of this process's `ShardHistory`, its record of the shards that it has accepted.
-  var historyID: UInt64 { shelf.history.id }
+  var historyID: UInt64 { registry.history.id }
 
   func releaseLeases() { for gate in gates.values { gate.drain() } }
 
   func abandonAll() {
-    for shard in Array(shelf.shards.values) { shard.letGo(isDone: false) }
+    for shard in Array(registry.shards.values) { shard.discard(isDone: false) }
   }
 
   /// Whether a disconnected coordinator may still reconnect to fetch results.
-  var isWaitedFor: Bool { shelf.shards.values.contains(where: \.isAwaitingCoordinator) }
+  var isAwaitingCoordinator: Bool { registry.shards.values.contains(where: \.isAwaitingCoordinator) }
 
   func write(into metrics: inout MetricsWriter) {
-    let shards = shelf.shards.values
+    let shards = registry.shards.values
     metrics.gauge(
       "ignareo_shards", "Unfinished shards on this node.", shards.count { !$0.hasEnded })
     metrics.gauge(
@@ -72,92 +73,94 @@ final class ShardEndpoints {
       "ignareo_shards_detached", "Shards waiting for their coordinator to reconnect.",
       shards.count(where: \.isDetached))
     metrics.gauge(
-      "ignareo_shards_held_bytes", "Size of shard results in memory.", shelf.activeBytes + shelf.restingBytes)
+      "ignareo_shards_held_bytes", "Size of shard results in memory.", registry.activeBytes + registry.idleBytes)
   }
 
   // MARK: POST /shards
 
   /// Accepts or rejects a shard as a whole. No task starts until the last line is read and the pool has capacity for
   /// the shard.
-  func take(_ exchange: HTTPExchange) {
-    let heading: ShardParameters
+  func accept(_ exchange: HTTPExchange) {
+    let parameters: ShardParameters
     do throws(Problem) {
-      heading = try TaskQuery.read { () throws(QueryParameterError) in try ShardParameters(exchange.request.query) }
-      guard try TaskQuery.form(exchange.request) == .stream else {
+      parameters = try TaskQuery.read { () throws(QueryParameterError) in try ShardParameters(exchange.request.query) }
+      guard try TaskQuery.bodyFormat(exchange.request) == .stream else {
         throw .unsupportedMediaType("application/json", expected: "application/x-ndjson, one task per line")
       }
-      try admit(heading)
+      try admit(parameters)
       // The acknowledged shards are durable on the coordinator, so they can be discarded even if this shard is
       // rejected.
-      for id in heading.acknowledgedShards { forget(id, of: heading.sender.name) }
-      try room(tasks: 1, bytes: 0)
+      for id in parameters.acknowledgedShards { discardFinishedShard(id, of: parameters.sender.name) }
+      try checkCapacity(tasks: 1, bytes: 0)
     } catch {
       return exchange.respond(error)
     }
-    let compiler = compilers.compiler(for: heading.batch ?? "", at: pool.loop.now)
+    let compiler = compilers.compiler(for: parameters.batch ?? "", at: pool.loop.now)
     let caches = ShardBatch.Caches(
-      takenKeys: takenKeys.scope(batch: heading.batch, from: heading.sender),
-      cookieJars: cookieJars.scope(batch: heading.batch), robots: robots.scope(batch: heading.batch))
+      takenKeys: takenKeys.scope(batch: parameters.batch, from: parameters.sender),
+      cookieJars: cookieJars.scope(batch: parameters.batch), robots: robots.scope(batch: parameters.batch))
     let reader = ShardReader(pool, contexts: contexts, compiler: compiler, caches: caches) { [self] reader, problem in
-      if let problem { exchange.respond(problem) } else { start(heading, reader, exchange) }
+      if let problem { exchange.respond(problem) } else { start(parameters, reader, exchange) }
     }
     reader.read(exchange)
   }
 
-  private func start(_ heading: ShardParameters, _ reader: ShardReader, _ exchange: HTTPExchange) {
+  private func start(_ parameters: ShardParameters, _ reader: ShardReader, _ exchange: HTTPExchange) {
     let lines = reader.lines
     do throws(Problem) {
-      try admit(heading)
-      try room(tasks: lines.count, bytes: reader.bytes)
+      try admit(parameters)
+      try checkCapacity(tasks: lines.count, bytes: reader.bytes)
       guard Set(lines.map(\.index)).count == lines.count else {
         throw TaskQuery.conflict("The shard has a duplicate index.")
       }
     } catch {
       return exchange.respond(error)
     }
-    let batch = heading.batch.flatMap { UUIDv7($0) }
-    claims.note(heading.sender, durableBytes: batch.map { [$0: heading.durableBytes] } ?? [:])
-    if let override = reader.override { apply(override, from: heading.sender) }
-    let policy = gate(of: heading.sender).policy(for: heading)
-    let shard = ShardRun(heading, contents: reader, policy: policy, pool: pool, shelf: shelf)
-    shelf.add(shard)
+    let batch = parameters.batch.flatMap { UUIDv7($0) }
+    claims.record(parameters.sender, durableBytes: batch.map { [$0: parameters.durableBytes] } ?? [:])
+    if let override = reader.override { apply(override, from: parameters.sender) }
+    let policy = gate(of: parameters.sender).policy(for: parameters)
+    let shard = ShardRun(parameters, contents: reader, policy: policy, pool: pool, registry: registry)
+    registry.add(shard)
     shard.start(lines, on: exchange)
   }
 
-  private func admit(_ heading: ShardParameters) throws(Problem) {
+  private func admit(_ parameters: ShardParameters) throws(Problem) {
     // Checked first, so that a replaced coordinator learns of its replacement and does not resend a denied shard's
     // tasks to another node.
-    try claims.admit(heading.sender)
-    if shelf[heading.id] != nil { throw TaskQuery.conflict("The shard \(heading.id.text) already exists.") }
-    if let history = heading.history, history != historyID {
-      throw TaskQuery.conflict("The shard \(heading.id.text) is for an earlier process of this node.")
+    try claims.admit(parameters.sender)
+    if registry[parameters.id] != nil { throw TaskQuery.conflict("The shard \(parameters.id.text) already exists.") }
+    if let history = parameters.history, history != historyID {
+      throw TaskQuery.conflict("The shard \(parameters.id.text) is for an earlier process of this node.")
     }
-    if shelf.isDenied(heading.id) {
+    if registry.isDenied(parameters.id) {
       throw TaskQuery.conflict(
-        "The shard \(heading.id.text) arrived too late: it was already reported to its coordinator as absent.")
+        "The shard \(parameters.id.text) arrived too late: it was already reported to its coordinator as absent.")
     }
   }
 
-  private func room(tasks: Int, bytes: Int) throws(Problem) {
-    do throws(PoolRefusal) { try pool.checkRoom(tasks: tasks, bytes: bytes) } catch { throw Problem(error) }
+  private func checkCapacity(tasks: Int, bytes: Int) throws(Problem) {
+    do throws(PoolRefusal) { try pool.checkCapacity(tasks: tasks, bytes: bytes) } catch { throw Problem(error) }
   }
 
-  private func forget(_ id: UUIDv7, of coordinator: String) {
-    guard let shard = shelf[id], shard.hasEnded, shard.sender.name == coordinator else { return }
-    shard.letGo(isDone: true)
+  private func discardFinishedShard(_ id: UUIDv7, of coordinator: String) {
+    guard let shard = registry[id], shard.hasEnded, shard.sender.name == coordinator else { return }
+    shard.discard(isDone: true)
   }
 
   // MARK: PATCH /shards
 
   /// Handles a receipt, which acknowledges the result lines that the coordinator has stored durably, and frees those
   /// lines.
-  func takeReceipt(_ exchange: HTTPExchange) {
+  func handleReceipt(_ exchange: HTTPExchange) {
     do throws(Problem) {
       let receipt = try TaskQuery.read { () throws(QueryParameterError) in try ShardReceipt(exchange.request.query) }
       try claims.admit(receipt.sender)
-      claims.note(receipt.sender, durableBytes: receipt.durableBytes)
+      claims.record(receipt.sender, durableBytes: receipt.durableBytes)
       for (id, count) in receipt.lines {
-        if let shard = shelf[id], shard.sender.name == receipt.sender.name { shelf.release(shard, through: count) }
+        if let shard = registry[id], shard.sender.name == receipt.sender.name {
+          registry.release(shard, through: count)
+        }
       }
       exchange.respond(status: 204)
     } catch {
@@ -183,7 +186,7 @@ final class ShardEndpoints {
             detail: "See LeaseMessage in /openapi.json.")
         }
         try claims.admit(sender)
-        claims.note(sender)
+        claims.record(sender)
         for override in message.overrides { apply(override, from: sender) }
         gate(of: sender).poll(message, exchange)
       } catch {
@@ -194,7 +197,7 @@ final class ShardEndpoints {
 
   private func gate(of sender: ShardSender) -> CoordinatorGate {
     if let gate = gates[sender.name] { return gate }
-    if gates.count >= Limits.coordinators { gates = gates.filter { claims.knows($0.key) } }
+    if gates.count >= Limits.maxCoordinators { gates = gates.filter { claims.knows($0.key) } }
     let gate = CoordinatorGate(on: pool.loop)
     gates[sender.name] = gate
     return gate
@@ -202,8 +205,8 @@ final class ShardEndpoints {
 
   /// Applies a change of a batch's priority or rate limits to the batch's shards on this node.
   private func apply(_ override: BatchOverride, from sender: ShardSender) {
-    guard let policy = gate(of: sender).take(override, epoch: sender.epoch) else { return }
-    let shards = shelf.shards.values.filter { $0.batch == override.batch && $0.sender.name == sender.name }
+    guard let policy = gate(of: sender).apply(override, epoch: sender.epoch) else { return }
+    let shards = registry.shards.values.filter { $0.batch == override.batch && $0.sender.name == sender.name }
     for shard in shards.sorted(by: { $0.receivedAt < $1.receivedAt }) { shard.change(to: policy) }
   }
 
@@ -214,9 +217,9 @@ final class ShardEndpoints {
     var writer = JSONWriter()
     writer.object { object in
       object.array("shards") { array in
-        for shard in shelf.shards.values.sorted(by: { $0.id < $1.id }) {
+        for shard in registry.shards.values.sorted(by: { $0.id < $1.id }) {
           if let coordinator, shard.sender.name != coordinator { continue }
-          shard.kept.write(batch: shard.batch, coordinator: shard.sender.name, into: &array)
+          shard.listing.write(batch: shard.batch, coordinator: shard.sender.name, into: &array)
         }
       }
     }
@@ -226,16 +229,19 @@ final class ShardEndpoints {
   /// Resumes a shard's response stream, starting after the last result that the coordinator has received.
   func attach(_ id: String, _ exchange: HTTPExchange) {
     do throws(Problem) {
-      let wish = try TaskQuery.read { () throws(QueryParameterError) in try ShardResumption(exchange.request.query) }
-      try claims.admit(wish.sender)
-      claims.note(wish.sender)
-      guard let id = UUIDv7(id), let shard = shelf[id], shard.sender.name == wish.sender.name else {
+      let resumption = try TaskQuery.read { () throws(QueryParameterError) in
+        try ShardResumption(exchange.request.query)
+      }
+      try claims.admit(resumption.sender)
+      claims.record(resumption.sender)
+      guard let id = UUIDv7(id), let shard = registry[id], shard.sender.name == resumption.sender.name else {
         return deny(id, exchange)
       }
-      guard wish.after <= shard.lineCount else {
-        throw TaskQuery.bad("after", "\(wish.after)", "at most \(shard.lineCount), the number of results")
+      guard resumption.after <= shard.lineCount else {
+        throw TaskQuery.invalidParameter(
+          "after", "\(resumption.after)", "at most \(shard.lineCount), the number of results")
       }
-      shard.attach(exchange, wish)
+      shard.attach(exchange, resumption)
     } catch {
       exchange.respond(error)
     }
@@ -247,11 +253,11 @@ final class ShardEndpoints {
   /// shard was sent within the time window in `historyWindow`, or to the process whose history ID is in
   /// `neverAccepted`.
   private func deny(_ id: String, _ exchange: HTTPExchange) {
-    let known = MonotonicClock.now - shelf.knowsSince
+    let known = MonotonicClock.now - registry.completeSince
     var headers: HTTPHeaders = [ShardResponseHeader.historyWindow: String(Int(known.inMilliseconds))]
-    if let id = UUIDv7(id), shelf[id] == nil {
-      shelf.deny(id)
-      if let proof = shelf.history.proof(ofMissing: id) {
+    if let id = UUIDv7(id), registry[id] == nil {
+      registry.deny(id)
+      if let proof = registry.history.proof(ofMissing: id) {
         headers.add(ShardResponseHeader.neverAccepted, String(proof, radix: 16))
       }
     }
@@ -263,12 +269,12 @@ final class ShardEndpoints {
   /// Returns to the coordinator the unstarted tasks that are about to be canceled too: those with the same deadline,
   /// and those in other shards of a canceled batch. Without this, they would start in the slots that this cancellation
   /// frees.
-  private func handBackDoomed(with shard: ShardRun, _ choice: ShardCancellation) {
-    for other in Array(shelf.shards.values) {
-      if choice.indexes != nil {
+  private func handBackTasksAboutToBeCancelled(with shard: ShardRun, _ cancellation: ShardCancellation) {
+    for other in Array(registry.shards.values) {
+      if cancellation.indexes != nil {
         other.handBack(ifDueBy: pool.loop.now + Limits.deadlineLag)
-      } else if choice.keepsResults, other !== shard, shard.batch != nil, other.batch == shard.batch {
-        other.handBackRest()
+      } else if cancellation.keepsResults, other !== shard, shard.batch != nil, other.batch == shard.batch {
+        other.handBackUnstarted()
       }
     }
   }
@@ -276,12 +282,14 @@ final class ShardEndpoints {
   /// Cancels a shard's unfinished tasks. If the shard has already finished, a plain `DELETE` discards it, because the
   /// caller has its results.
   func cancel(_ id: String, _ exchange: HTTPExchange) {
-    guard let id = UUIDv7(id), let shard = shelf[id] else {
+    guard let id = UUIDv7(id), let shard = registry[id] else {
       return exchange.respond(.notFound(exchange.request.path))
     }
-    let choice: ShardCancellation
+    let cancellation: ShardCancellation
     do throws(Problem) {
-      choice = try TaskQuery.read { () throws(QueryParameterError) in try ShardCancellation(exchange.request.query) }
+      cancellation = try TaskQuery.read { () throws(QueryParameterError) in
+        try ShardCancellation(exchange.request.query)
+      }
       // Older coordinators send no process token with this request, so their claim cannot be checked.
       let sender = try TaskQuery.read { () throws(QueryParameterError) in try ShardSender(exchange.request.query) }
       if sender.token != nil { try claims.admit(sender) }
@@ -292,9 +300,12 @@ final class ShardEndpoints {
     // themselves.
     if exchange.caller?.hasToken == true { pool.log.audit(.cancelShard, id.text, by: exchange) }
     let hadEnded = shard.hasEnded
-    if !hadEnded, !choice.returnsUnstarted { handBackDoomed(with: shard, choice) }
-    let cancelled = choice.returnsUnstarted ? shard.handBack(choice.indexes) : shard.cancel(choice.indexes)
-    if hadEnded, choice.indexes == nil, !choice.keepsResults, !choice.returnsUnstarted { shard.letGo(isDone: true) }
+    if !hadEnded, !cancellation.returnsUnstarted { handBackTasksAboutToBeCancelled(with: shard, cancellation) }
+    let cancelled =
+      cancellation.returnsUnstarted ? shard.handBack(cancellation.indexes) : shard.cancel(cancellation.indexes)
+    if hadEnded, cancellation.indexes == nil, !cancellation.keepsResults, !cancellation.returnsUnstarted {
+      shard.discard(isDone: true)
+    }
     var writer = JSONWriter()
     writer.object {
       $0.member("id", id.text)

@@ -30,12 +30,12 @@ final class ShardOutlet {
     case served
   }
 
-  private var lines = KeptLines()
+  private var lines = RetainedLines()
   private var reader = Reader.lost(weightBefore: 0)
   /// The number of the last line that was written to the current exchange, or skipped when that exchange attached.
-  private var sent = 0
+  private var lastSentLine = 0
   /// Whether `close()` was called, so that no more lines will be appended.
-  private var isWhole = false
+  private var isClosed = false
   let backlog: Int
   private let onEvent: (Event) -> Void
 
@@ -50,7 +50,7 @@ final class ShardOutlet {
   /// The size of the lines that are not written yet, or are still in the exchange's send buffer.
   var unsentBytes: Int {
     let waiting = if case .reading(let reading) = reader { reading.exchange.backlogBytes } else { 0 }
-    return waiting + (sent == lines.count ? 0 : lines.weight - lines.weight(through: sent))
+    return waiting + (lastSentLine == lines.count ? 0 : lines.weight - lines.weight(through: lastSentLine))
   }
 
   var isReading: Bool { if case .reading = reader { true } else { false } }
@@ -68,28 +68,28 @@ final class ShardOutlet {
   /// Streams the lines after line `number`, and all future lines, to `exchange`. Aborts the previous exchange, if any.
   func attach(_ exchange: HTTPExchange, after number: Int) {
     let former = reader
-    let start = max(number, lines.forgotten)
+    let start = max(number, lines.lastDiscardedLine)
     var headers: HTTPHeaders = ["Content-Type": "application/x-ndjson"]
     if start > number { headers.add(ShardResponseHeader.after, String(start)) }
-    sent = start
+    lastSentLine = start
     reader = .reading(Reading(exchange: exchange))
     if case .reading(let reading) = former { reading.exchange.abort() }
-    exchange.limitUnacknowledgedData(to: Limits.shardSilence)
+    exchange.limitUnacknowledgedData(to: Limits.shardAckTimeout)
     exchange.startStream(status: 200, headers: headers)
-    exchange.onAbort { [weak self, weak exchange] in self?.lose(exchange) }
-    guard exchange.isOpen else { return lose(exchange) }
-    handOver()
+    exchange.onAbort { [weak self, weak exchange] in self?.exchangeDidAbort(exchange) }
+    guard exchange.isOpen else { return exchangeDidAbort(exchange) }
+    writePendingLines()
   }
 
   func append(_ parts: [ArraySlice<UInt8>], count: Int) {
     lines.append(parts, count: count)
-    handOver()
+    writePendingLines()
   }
 
   /// Signals that no more lines will be appended.
   func close() {
-    isWhole = true
-    handOver()
+    isClosed = true
+    writePendingLines()
   }
 
   /// Writes a status line that is not retained. The line is skipped if the exchange is congested or has results
@@ -97,8 +97,8 @@ final class ShardOutlet {
   ///
   /// - Returns: whether the line was written.
   @discardableResult
-  func mention(_ line: [UInt8]) -> Bool {
-    guard case .reading(let reading) = reader, sent == lines.count, !reading.exchange.isCongested else {
+  func writeTransient(_ line: [UInt8]) -> Bool {
+    guard case .reading(let reading) = reader, lastSentLine == lines.count, !reading.exchange.isCongested else {
       return false
     }
     reading.exchange.write(line)
@@ -107,37 +107,38 @@ final class ShardOutlet {
     return true
   }
 
-  /// The number of bytes that `forgetSent` could free.
-  var sentWeight: Int { lines.weight(through: sent) }
+  /// The number of bytes that `discardSent` could free.
+  var sentWeight: Int { lines.weight(through: lastSentLine) }
 
   /// Discards sent lines, oldest first, until at most `limit` bytes remain.
-  func forgetSent(downTo limit: Int) { lines.forget(through: sent, downTo: limit) }
+  func discardSent(downTo limit: Int) { lines.discard(through: lastSentLine, downTo: limit) }
 
   /// Discards the lines up to line `number`, except lines that the current exchange has not sent yet.
-  func release(through number: Int) { lines.forget(through: min(number, sent), downTo: 0) }
+  func release(through number: Int) { lines.discard(through: min(number, lastSentLine), downTo: 0) }
 
   /// Aborts the current exchange, if any.
-  func cut() {
+  func abort() {
     guard case .reading(let reading) = reader else { return }
     reader = .lost(weightBefore: lines.weight)
     reading.exchange.abort()
   }
 
-  private func lose(_ exchange: HTTPExchange?) {
+  private func exchangeDidAbort(_ exchange: HTTPExchange?) {
     guard case .reading(let reading) = reader, reading.exchange === exchange else { return }
     reader = .lost(weightBefore: lines.weight)
     onEvent(.lost)
   }
 
-  private func handOver() {
-    while case .reading(let reading) = reader, !reading.exchange.isCongested, let next = lines.next(after: sent) {
-      sent = next.last
+  private func writePendingLines() {
+    while case .reading(let reading) = reader, !reading.exchange.isCongested, let next = lines.next(after: lastSentLine)
+    {
+      lastSentLine = next.last
       reading.exchange.write(parts: next.parts)
     }
     guard case .reading(let reading) = reader else { return }
     // Lines in a congested exchange's send buffer still count as unsent.
-    if sent == lines.count, !reading.exchange.isCongested {
-      return isWhole ? finish(reading.exchange) : onEvent(.drained)
+    if lastSentLine == lines.count, !reading.exchange.isCongested {
+      return isClosed ? finish(reading.exchange) : onEvent(.drained)
     }
     waitForDrain(reading)
   }
@@ -161,6 +162,6 @@ final class ShardOutlet {
     guard case .reading(var reading) = reader, reading.exchange === exchange else { return }
     reading.waitsForDrain = false
     reader = .reading(reading)
-    handOver()
+    writePendingLines()
   }
 }

@@ -9,7 +9,7 @@ internal import Net
 /// of any size makes progress.
 ///
 /// Guarded by: the task pool's event loop.
-final class ShardReader: LineTaker {
+final class ShardReader: LineConsumer {
   private let pool: TaskPool
   private let reservation: Reservation
   private let done: (ShardReader, Problem?) -> Void
@@ -49,7 +49,7 @@ final class ShardReader: LineTaker {
   /// Reads the request body. The sender must not idle, because other requests cannot use the capacity that is reserved
   /// for it.
   func read(_ exchange: HTTPExchange) {
-    let stream = LineStream(exchange, limit: Limits.taskBytes + Limits.envelopeBytes, taker: self)
+    let stream = LineStream(exchange, limit: Limits.maxTaskBytes + Limits.maxEnvelopeBytes, consumer: self)
     self.stream = stream
     stream.read()
   }

@@ -21,7 +21,7 @@ final class ShardRun: @unchecked Sendable {
     /// Every task has ended.
     case ended
     /// The shard was discarded, and sends nothing more.
-    case over
+    case discarded
   }
 
   let id: UUIDv7
@@ -36,21 +36,21 @@ final class ShardRun: @unchecked Sendable {
   let group: Int
   private(set) var policy: ShardPolicy
   private let pool: TaskPool
-  private weak var shelf: ShardShelf?
+  private weak var registry: ShardRegistry?
   let receivedAt: Instant
 
   private var phase = Phase.running
   @exclusivity(unchecked) private var records: [Int: TaskRecord] = [:]
   /// Tasks that may not start until the coordinator has caught up on reading results.
-  private var keptBack: [TaskRecord] = []
-  private lazy var writer = ResultLineWriter(on: pool.loop, receivedAt: receivedAt) { [weak self] in self?.handOver($0)
+  private var heldForBackpressure: [TaskRecord] = []
+  private lazy var writer = ResultLineWriter(on: pool.loop, receivedAt: receivedAt) { [weak self] in self?.append($0)
   }
   /// The shard's share of the flow control window for large results that the coordinator has not acknowledged.
-  private lazy var window = shelf?.bounds.window.map { ResultWindow.Share(of: $0) }
+  private lazy var window = registry?.bounds.window.map { ResultWindow.Share(of: $0) }
   /// The number of result lines that the coordinator has acknowledged as durable.
   private var durableLines = 0
   /// Charges the unsent results to the node's memory budget for response bodies.
-  private lazy var share = pool.bodies.map { BodyReservation(of: $0) }
+  private lazy var bodyReservation = pool.bodyBudget.map { BodyReservation(of: $0) }
   /// Starts when the exchange breaks, and ends the grace period.
   private var graceTimer: LoopTimer?
   /// Runs while the shard is finished and has no reader. Discards the shard when it fires.
@@ -59,26 +59,28 @@ final class ShardRun: @unchecked Sendable {
   private var version: Int
   private lazy var starts = StartReporter(
     startLine, on: pool.loop, scan: { [weak self] in self?.heldTasks }, send: { [weak self] in self?.send($0) ?? true })
-  /// Hands back the tasks that have not started by `beginBy`.
-  private var beginTimer: LoopTimer?
-  private var beginBy: Instant?
-  private var hasHandedBackRest = false
-  private lazy var outlet = ShardOutlet(backlog: shelf?.bounds.backlog ?? 0) { [unowned self] in note($0) }
-  /// Whether `ShardShelf` accounts for this shard as finished and without a reader.
-  var isResting = false
+  /// Hands back the tasks that have not started by `startDeadline`.
+  private var startDeadlineTimer: LoopTimer?
+  private var startDeadline: Instant?
+  private var hasHandedBackUnstarted = false
+  private lazy var outlet = ShardOutlet(backlog: registry?.bounds.maxBacklogBytes ?? 0) { [unowned self] in handle($0) }
+  /// Whether `ShardRegistry` accounts for this shard as finished and without a reader.
+  var isIdle = false
 
-  init(_ heading: ShardParameters, contents: ShardReader, policy: ShardPolicy, pool: TaskPool, shelf: ShardShelf) {
+  init(
+    _ parameters: ShardParameters, contents: ShardReader, policy: ShardPolicy, pool: TaskPool, registry: ShardRegistry
+  ) {
     let lines = contents.lines
-    (id, batch, sender, version) = (heading.id, heading.batch, heading.sender, heading.version)
-    (self.pool, self.shelf, self.policy, group) = (pool, shelf, policy, heading.batch.hashValue)
+    (id, batch, sender, version) = (parameters.id, parameters.batch, parameters.sender, parameters.version)
+    (self.pool, self.registry, self.policy, group) = (pool, registry, policy, parameters.batch.hashValue)
     indexes = lines.map(\.index)
     isRepeatable = lines.allSatisfy { (try? $0.draft.get())?.isRepeatable == true }
-    let takesAdditions = heading.batch != nil && heading.version >= MessageVersion.scraping
+    let takesAdditions = parameters.batch != nil && parameters.version >= MessageVersion.scraping
     startLine = StartLine(
-      sender: heading.sender.name, batchID: heading.batch, trace: heading.trace,
-      batch: takesAdditions ? contents.batch(version: heading.version) : nil, hasStorePeer: heading.hasStorePeer)
+      sender: parameters.sender.name, batchID: parameters.batch, trace: parameters.trace,
+      batch: takesAdditions ? contents.batch(version: parameters.version) : nil, hasStorePeer: parameters.hasStorePeer)
     receivedAt = MonotonicClock.now
-    if let time = heading.beginWithin { beginBy = receivedAt + time }
+    if let time = parameters.beginWithin { startDeadline = receivedAt + time }
   }
 
   /// Starts the response stream and the tasks.
@@ -87,7 +89,7 @@ final class ShardRun: @unchecked Sendable {
     records.reserveCapacity(lines.count)
     // Only the results of repeatable tasks may be delayed. If the node crashes with an unsent result, the outcome of a
     // non-repeatable task is lost for good.
-    if isRepeatable { writer.coalescer = shelf?.coalescer }
+    if isRepeatable { writer.coalescer = registry?.coalescer }
     for line in lines {
       switch line.draft {
       case .success(let draft):
@@ -95,13 +97,16 @@ final class ShardRun: @unchecked Sendable {
           draft, owner: .shard(self, index: line.index), attemptsBefore: line.attempt - 1)
       case .failure(let failure):
         pool.noteUnfit(failure)
-        write(line.index, .error(failure.bounded), startedAt: nil, duration: .zero, hasBegun: false)
+        write(line.index, .error(failure.truncated), startedAt: nil, duration: .zero, hasBegun: false)
       }
     }
     starts.isUrgent = records.values.contains { $0.draft?.isRepeatable == false }
     handBack(ifDueBy: receivedAt)
-    if let beginBy { beginTimer = pool.loop.schedule(at: beginBy) { [weak self] in self?.handBack(ifDueBy: beginBy) } }
-    pool.fillPlaces()
+    if let startDeadline {
+      startDeadlineTimer = pool.loop.schedule(at: startDeadline) { [weak self] in self?.handBack(ifDueBy: startDeadline)
+      }
+    }
+    pool.fillSlots()
     starts.begin(acknowledges: version >= MessageVersion.leases || starts.isUrgent)
     endIfDone()
   }
@@ -143,13 +148,13 @@ final class ShardRun: @unchecked Sendable {
 
   /// Hands back all unstarted tasks if the shard's start deadline is at or before `moment`.
   func handBack(ifDueBy moment: Instant) {
-    if let beginBy, beginBy <= moment { handBackRest() }
+    if let startDeadline, startDeadline <= moment { handBackUnstarted() }
   }
 
   /// Hands back all unstarted tasks. Only the first call has an effect.
-  func handBackRest() {
-    guard !hasHandedBackRest else { return }
-    hasHandedBackRest = true
+  func handBackUnstarted() {
+    guard !hasHandedBackUnstarted else { return }
+    hasHandedBackUnstarted = true
     _ = handBack(nil)
   }
 
@@ -158,14 +163,14 @@ final class ShardRun: @unchecked Sendable {
   }
 
   /// Reports the node's load on the response stream, and stops counting overdue results toward flow control.
-  func tell(_ load: NodeLoad) {
+  func reportLoad(_ load: NodeLoad) {
     window?.releaseOverdue(at: pool.loop.now)
     guard case .running = phase, isAttached else { return }
     flush()
     var line = JSONWriter()
-    line.object { $0.object("load") { load.told.writeLoad(into: &$0) } }
+    line.object { $0.object("load") { load.memberLoad.writeLoad(into: &$0) } }
     line.endLine()
-    outlet.mention(line.bytes)
+    outlet.writeTransient(line.bytes)
   }
 
   /// Applies a change to the batch's priority and rate limits.
@@ -201,7 +206,7 @@ final class ShardRun: @unchecked Sendable {
     flush()
     var line = JSONWriter()
     ShardLine.write(held: held, into: &line)
-    return outlet.mention(line.bytes)
+    return outlet.writeTransient(line.bytes)
   }
 
   // MARK: State
@@ -212,11 +217,11 @@ final class ShardRun: @unchecked Sendable {
   /// Whether the shard is detached and within the grace period.
   var isAwaitingCoordinator: Bool { isDetached && graceTimer != nil }
   /// Whether the exchange broke before all results were sent.
-  var isDetached: Bool { if case .over = phase { false } else { outlet.isLost } }
+  var isDetached: Bool { if case .discarded = phase { false } else { outlet.isLost } }
   /// The number of results so far.
   var lineCount: Int { outlet.count + writer.pendingLines }
   /// The shard's entry in the response to `GET /shards`.
-  var kept: RetainedShard {
+  var listing: RetainedShard {
     // Omits unsuccessful tasks, including handed-back tasks, whose result lines were already acknowledged and freed. A
     // restarted coordinator would otherwise wait for their results.
     let gone = writer.failedIndexes(through: durableLines)
@@ -225,10 +230,10 @@ final class ShardRun: @unchecked Sendable {
       finishedCount: endedCount - gone.count, isAttached: isAttached)
   }
   /// The shard's memory footprint in bytes, including its own overhead.
-  var weight: Int { Limits.recordBytes + indexes.count * MemoryLayout<Int>.stride + outlet.weight }
+  var weight: Int { Limits.recordOverheadBytes + indexes.count * MemoryLayout<Int>.stride + outlet.weight }
   var sentWeight: Int { outlet.sentWeight }
   /// Discards result lines that were already sent, until `bytes` bytes are freed or no sent lines remain.
-  func forgetSent(by bytes: Int) { outlet.forgetSent(downTo: outlet.weight - bytes) }
+  func discardSent(by bytes: Int) { outlet.discardSent(downTo: outlet.weight - bytes) }
 
   /// Frees the lines that are durable on the coordinator.
   func release(through number: Int) {
@@ -240,40 +245,40 @@ final class ShardRun: @unchecked Sendable {
   // MARK: Back-pressure
 
   var isCongested: Bool {
-    outlet.isCongested || writer.bytesUnderWay > outlet.backlog || (outlet.isLost && shelf?.isFull == true)
+    outlet.isCongested || writer.serializingBytes > outlet.backlog || (outlet.isLost && registry?.isFull == true)
   }
 
   /// Keeps a task from starting until the coordinator has caught up on reading results.
-  func hold(_ record: TaskRecord) { keptBack.append(record) }
+  func hold(_ record: TaskRecord) { heldForBackpressure.append(record) }
 
   // MARK: The current exchange
 
   /// Streams the results to `exchange`, starting after the line that the coordinator names. Aborts the previous
   /// exchange, if any.
-  func attach(_ exchange: HTTPExchange, _ wish: ShardResumption) {
+  func attach(_ exchange: HTTPExchange, _ resumption: ShardResumption) {
     cancelTimers()
     flush()
-    shelf?.wake(self)
-    version = wish.version
-    outlet.attach(exchange, after: wish.after)
+    registry?.markActive(self)
+    version = resumption.version
+    outlet.attach(exchange, after: resumption.after)
     starts.begin(acknowledges: true)
   }
 
-  private func countUnsent() { share?.resize(writer.bytesUnderWay + outlet.unsentBytes) }
+  private func updateBodyReservation() { bodyReservation?.resize(writer.serializingBytes + outlet.unsentBytes) }
 
-  private func note(_ event: ShardOutlet.Event) {
-    if case .over = phase { return }
-    countUnsent()
+  private func handle(_ event: ShardOutlet.Event) {
+    if case .discarded = phase { return }
+    updateBodyReservation()
     switch event {
     case .drained:
-      shelf?.trim()
+      registry?.trim()
       requeueHeld()
-    case .served: rest()
+    case .served: becomeIdle()
     case .lost:
       window?.release(through: .max)
       pool.log.info("shard_detached", ["shard": id.text, "coordinator": sender.name])
-      graceTimer = pool.loop.schedule(after: shelf?.bounds.grace ?? .zero) { [weak self] in self?.endGrace() }
-      if hasEnded { rest() }
+      graceTimer = pool.loop.schedule(after: registry?.bounds.grace ?? .zero) { [weak self] in self?.endGrace() }
+      if hasEnded { becomeIdle() }
     }
   }
 
@@ -281,22 +286,22 @@ final class ShardRun: @unchecked Sendable {
     graceTimer = nil
     guard !hasEnded else { return }
     let unfinished = records.count
-    if !hasHandedBackRest { shelf?.handBackDetached(of: sender.name) }
+    if !hasHandedBackUnstarted { registry?.handBackDetached(of: sender.name) }
     _ = cancel(nil)
     pool.log.info("shard_broken", ["shard": id.text, "coordinator": sender.name, "cancelled": "\(unfinished)"])
   }
 
   /// Starts the retention period of a shard that has finished and has no reader.
-  private func rest() {
-    if indexes.isEmpty { return letGo(isDone: true) }
+  private func becomeIdle() {
+    if indexes.isEmpty { return discard(isDone: true) }
     retentionTimer?.cancel()
-    retentionTimer = pool.loop.schedule(after: shelf?.bounds.keptFor ?? .zero) { [weak self] in
-      self?.letGo(isDone: false)
+    retentionTimer = pool.loop.schedule(after: registry?.bounds.retention ?? .zero) { [weak self] in
+      self?.discard(isDone: false)
     }
     // From here on, the results count toward the budget for finished shards, so they do not delay the requests of other
     // tasks.
-    share?.resize(0)
-    shelf?.rest(self)
+    bodyReservation?.resize(0)
+    registry?.markIdle(self)
   }
 
   private func cancelTimers() {
@@ -305,9 +310,9 @@ final class ShardRun: @unchecked Sendable {
   }
 
   private func requeueHeld() {
-    guard !keptBack.isEmpty else { return }
-    let waiting = keptBack
-    keptBack = []
+    guard !heldForBackpressure.isEmpty else { return }
+    let waiting = heldForBackpressure
+    heldForBackpressure = []
     // Deferred, because the pool's dispatch code may be further up the call stack.
     pool.loop.execute { [pool] in pool.requeue(waiting) }
   }
@@ -320,38 +325,38 @@ final class ShardRun: @unchecked Sendable {
     _ index: Int, _ outcome: TaskOutcome, startedAt: Instant?, held: Duration = .zero, duration: Duration,
     hasBegun: Bool = true, remarks: AttemptRemarks = AttemptRemarks()
   ) {
-    var end = AttemptResult(
+    var result = AttemptResult(
       index: index, outcome: AttemptResult.Outcome(outcome, startedAt: startedAt, hasBegun: hasBegun),
       startedMilliseconds: ((startedAt ?? MonotonicClock.now) - receivedAt).inMilliseconds,
       durationMilliseconds: duration.inMilliseconds, heldMilliseconds: held.inMilliseconds)
-    (end.lateMilliseconds, end.stepRetries) = (remarks.lateMilliseconds, remarks.stepRetries)
-    end.warnings = remarks.warnings
-    end.worker = remarks.worker
-    if case .ok = outcome { end.additions = remarks.additions }
-    guard end.largeValueBytes > Limits.answerReadAtOnce else { return writer.write(end) }
-    writer.writeLong(end) { [self] in endIfDone() }
-    countUnsent()
+    (result.lateMilliseconds, result.stepRetries) = (remarks.lateMilliseconds, remarks.stepRetries)
+    result.warnings = remarks.warnings
+    result.worker = remarks.worker
+    if case .ok = outcome { result.additions = remarks.additions }
+    guard result.largeValueBytes > Limits.maxBytesOnLoop else { return writer.write(result) }
+    writer.writeLarge(result) { [self] in endIfDone() }
+    updateBodyReservation()
   }
 
   private func endIfDone() {
-    guard records.isEmpty, writer.bytesUnderWay == 0, case .running = phase else { return }
+    guard records.isEmpty, writer.serializingBytes == 0, case .running = phase else { return }
     flush()
     phase = .ended
     starts.stop()
     outlet.close()
-    if outlet.isLost { rest() }
+    if outlet.isLost { becomeIdle() }
   }
 
   private func flush() { writer.flush() }
 
-  private func handOver(_ lines: ResultLineWriter.Lines) {
+  private func append(_ lines: ResultLineWriter.Lines) {
     if lines.largeValueBytes > 0, isAttached, version >= ShardReceipt.version {
       window?.add(line: outlet.count + lines.count, bytes: lines.largeValueBytes, at: pool.loop.now)
     }
     let before = weight
     outlet.append(lines.parts, count: lines.count)
-    countUnsent()
-    shelf?.grew(self, by: weight - before)
+    updateBodyReservation()
+    registry?.recordGrowth(self, by: weight - before)
   }
 
   // MARK: Discarding
@@ -359,22 +364,22 @@ final class ShardRun: @unchecked Sendable {
   /// Cancels the remaining tasks and discards the retained results, without notifying the coordinator.
   ///
   /// - Parameter isDone: whether the coordinator has confirmed that it no longer needs the shard.
-  func letGo(isDone: Bool) {
-    guard phase != .over else { return }
+  func discard(isDone: Bool) {
+    guard phase != .discarded else { return }
     cancelTimers()
-    shelf?.remove(self, isDone: isDone)
+    registry?.remove(self, isDone: isDone)
     let (wasRunning, wasUnread) = (phase == .running, outlet.isLost)
-    phase = .over
-    (keptBack, window) = ([], nil)
+    phase = .discarded
+    (heldForBackpressure, window) = ([], nil)
     writer.close()
     starts.stop()
-    beginTimer?.cancel()
-    share?.resize(0)
+    startDeadlineTimer?.cancel()
+    bodyReservation?.resize(0)
     let left = cancel(nil)
     if wasRunning || wasUnread {
       pool.log.info("shard_broken", ["shard": id.text, "coordinator": sender.name, "cancelled": "\(left)"])
     }
-    if !wasRunning { outlet.cut() }
+    if !wasRunning { outlet.abort() }
   }
 }
 

@@ -23,22 +23,22 @@ struct ShardedTask {
     throws(TaskFailure)
   {
     var fields = TaskFields(for: .node)
-    var place = ShardTask()
+    var envelope = ShardTask()
     let value: JSONValue
     do throws(JSONError) {
       value = try JSONValue.parse(bytes) { key, member in
-        if !place.consume(key, member) { fields.parseMember(key, member) }
+        if !envelope.consume(key, member) { fields.parseMember(key, member) }
       }
     } catch {
       throw TaskFailure(.badArguments, "not JSON: \(error)", pointer: "")
     }
-    guard let index = place.index, index >= 0 else {
+    guard let index = envelope.index, index >= 0 else {
       throw TaskFailure(.badArguments, "/index must be an integer from 0", pointer: "/index")
     }
     self.index = index
-    attempt = place.attempt
+    attempt = envelope.attempt
     draft = Result { () throws(TaskFailure) in
-      guard value.bytes.count <= Limits.taskBytes + Limits.envelopeBytes else { throw CheckedTask.tooLarge }
+      guard value.bytes.count <= Limits.maxTaskBytes + Limits.maxEnvelopeBytes else { throw CheckedTask.tooLarge }
       return try CheckedTask(fields, bytes: value.bytes.count, types: types, secrets: secrets, compiler: compiler)
     }
   }

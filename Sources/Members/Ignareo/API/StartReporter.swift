@@ -38,14 +38,14 @@ final class StartReporter {
   func begin(acknowledges: Bool) {
     reported = acknowledges ? nil : [:]
     if acknowledges, line.isPickedUp { return schedule(after: .zero) }
-    schedule(after: acknowledges ? Limits.heldReportInterval : Limits.heldToldAfter)
+    schedule(after: acknowledges ? Limits.heldReportInterval : Limits.heldReportDelay)
   }
 
   /// Called when the event loops have picked up all tasks that they were given, or when a task starts after
   /// `watchStarts()`.
   func tasksProgressed() {
     guard let reported else { return schedule(after: .zero) }
-    if isUrgent, !reported.isEmpty { schedule(after: Limits.startsToldAfter) }
+    if isUrgent, !reported.isEmpty { schedule(after: Limits.startReportDelay) }
   }
 
   func taskEnded(_ index: Int) { if reported?.isEmpty == false { reported?[index] = nil } }
@@ -71,7 +71,7 @@ final class StartReporter {
       let sorted = HoldReason.allCases.flatMap { reason in
         held.filter { $0.reason == reason }.sorted { $0.index < $1.index }
       }
-      guard send(sorted) else { return schedule(after: Limits.heldToldAfter) }
+      guard send(sorted) else { return schedule(after: Limits.heldReportDelay) }
       reported = Dictionary(uniqueKeysWithValues: held.lazy.map { ($0.index, $0.reason) })
     }
     if !held.isEmpty { schedule(after: Limits.heldReportInterval) }

@@ -15,7 +15,7 @@ final class TaskEndpoints {
 
   private let streamLimit: Int
 
-  init(pool: TaskPool, values: WaitingValues, streamLimit: Int = Limits.streams) {
+  init(pool: TaskPool, values: WaitingValues, streamLimit: Int = Limits.maxStreams) {
     (self.pool, self.values, self.streamLimit) = (pool, values, streamLimit)
   }
 
@@ -31,8 +31,8 @@ final class TaskEndpoints {
   func post(_ exchange: HTTPExchange) {
     do throws(Problem) {
       let wait = try TaskQuery.wait(exchange.request)
-      do throws(PoolRefusal) { try pool.checkRoom(tasks: 1, bytes: 0) } catch { throw Problem(error) }
-      switch try TaskQuery.form(exchange.request) {
+      do throws(PoolRefusal) { try pool.checkCapacity(tasks: 1, bytes: 0) } catch { throw Problem(error) }
+      switch try TaskQuery.bodyFormat(exchange.request) {
       case .document: readDocument(exchange, wait)
       case .stream: readStream(exchange, wait)
       }
@@ -42,14 +42,14 @@ final class TaskEndpoints {
   }
 
   private func readDocument(_ exchange: HTTPExchange, _ wait: Duration?) {
-    exchange.collectBody(upTo: Limits.bodyBytes) { [self] result in
+    exchange.collectBody(upTo: Limits.maxRequestBodyBytes) { [self] result in
       switch result {
       case .failure(let error): exchange.respond(error)
       case .success(let bytes):
         // The body counted toward the server's buffer limit while it was collected, and must still count during
         // validation.
         try? exchange.setBufferedBytes(bytes.count)
-        let document = SubmissionReading(bytes, pool, isWanted: { exchange.isOpen }) { [self] result in
+        let document = SubmissionBodyReader(bytes, pool, isClientConnected: { exchange.isOpen }) { [self] result in
           try? exchange.setBufferedBytes(0)
           switch result {
           case .failure(let problem): exchange.respond(problem)
@@ -72,19 +72,19 @@ final class TaskEndpoints {
   private func register(_ submission: TaskSubmission, _ exchange: HTTPExchange, _ wait: Duration?) {
     if let problem = submission.problem { return exchange.respond(problem) }
     do throws(PoolRefusal) {
-      try pool.checkRoom(tasks: submission.drafts.count, bytes: submission.bytes)
+      try pool.checkCapacity(tasks: submission.tasks.count, bytes: submission.bytes)
     } catch {
       return exchange.respond(Problem(error))
     }
-    RegisteredTasks(exchange, pool, values, wait: wait).register(submission.drafts)
+    RegisteredTasks(exchange, pool, values, wait: wait).register(submission.tasks)
   }
 
   // MARK: GET /tasks, GET and DELETE /tasks/{id}
 
   func list(_ exchange: HTTPExchange) {
     do throws(Problem) {
-      let (places, limit) = (try TaskQuery.state(exchange.request), try TaskQuery.limit(exchange.request))
-      let records = places.map { pool.newest(limit, in: $0) } ?? pool.newest(limit)
+      let (states, limit) = (try TaskQuery.state(exchange.request), try TaskQuery.limit(exchange.request))
+      let records = states.map { pool.newest(limit, in: $0) } ?? pool.newest(limit)
       Self.respond(to: exchange, with: [pool.listing(of: records)[...]])
     } catch {
       exchange.respond(error)
@@ -113,8 +113,8 @@ final class TaskEndpoints {
     do throws(Problem) {
       let record = try find(id, exchange)
       try pool.cancel(record, for: exchange.caller, at: exchange.peer)
-      // A canceled task's cleanup has a short timeout, so this wait ends well before `Limits.longestWait`.
-      let join = Join([record], for: Limits.longestWait, on: pool.loop) { _ in exchange.respond(json: record.json) }
+      // A canceled task's cleanup has a short timeout, so this wait ends well before `Limits.maxWait`.
+      let join = Join([record], for: Limits.maxWait, on: pool.loop) { _ in exchange.respond(json: record.json) }
       exchange.onAbort { join.abandon() }
     } catch {
       exchange.respond(error)
@@ -143,8 +143,8 @@ extension Problem {
     let id = String(id.prefix(64))
     var problem = Problem.notFound("/tasks/\(id)")
     problem.detail =
-      "Task '\(id)' not found. Finished tasks are kept for \(Int(Limits.keptFor.inSeconds)) seconds, "
-      + "the newest \(Limits.keptTasks) at most, and no more than \(pool.keptLimit >> 20) MiB of values."
+      "Task '\(id)' not found. Finished tasks are kept for \(Int(Limits.taskRetention.inSeconds)) seconds, "
+      + "the newest \(Limits.maxRetainedTasks) at most, and no more than \(pool.maxRetainedBytes >> 20) MiB of values."
     return problem
   }
 }

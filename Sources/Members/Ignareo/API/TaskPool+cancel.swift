@@ -8,7 +8,7 @@ extension TaskPool {
   /// - Parameter caller: the authenticated client, or nil if the node does not require authentication.
   func cancel(_ record: TaskRecord, for caller: Caller?, at peer: SocketAddress) throws(Problem) {
     if let caller, caller.role < .operate {
-      guard case .node(let submitter) = record.owner, submitter == caller.name else { throw .othersTask(record) }
+      guard case .node(let submitter) = record.owner, submitter == caller.name else { throw .notOwner(record) }
     }
     if !record.hasEnded { log.audit(.cancelTask, record.id.text, by: caller, at: peer) }
     cancel(record)
@@ -16,7 +16,7 @@ extension TaskPool {
 }
 
 extension Problem {
-  fileprivate static func othersTask(_ record: TaskRecord) -> Problem {
+  fileprivate static func notOwner(_ record: TaskRecord) -> Problem {
     let detail =
       switch record.owner {
       case .node: "Only the token that submitted it can cancel it, or a token with the role 'operate'."

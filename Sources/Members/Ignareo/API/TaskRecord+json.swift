@@ -8,9 +8,9 @@ enum TaskStateName: String, CaseIterable {
   case queued, running, ok, error, cancelled
 
   /// The internal states that the API reports as this state.
-  var places: [TaskRegistry.Place] {
+  var internalStates: [TaskRegistry.Category] {
     switch self {
-    case .queued: [.queued, .backingOff, .keptBack]
+    case .queued: [.queued, .backingOff, .heldBack]
     case .running: [.running]
     case .ok: [.ok]
     case .error: [.error]
@@ -19,10 +19,10 @@ enum TaskStateName: String, CaseIterable {
   }
 }
 
-extension TaskRegistry.Place {
+extension TaskRegistry.Category {
   var stateName: TaskStateName {
     switch self {
-    case .queued, .backingOff, .keptBack: .queued
+    case .queued, .backingOff, .heldBack: .queued
     case .running: .running
     case .ok: .ok
     case .error: .error
@@ -46,14 +46,14 @@ extension TaskRecord {
   func parts(
     of writer: inout JSONWriter, _ write: (inout JSONWriter, _ value: (inout JSONWriter, JSONValue) -> Void) -> Void
   ) -> [ArraySlice<UInt8>] {
-    var long: (place: Int, value: JSONValue)?
+    var largeValue: (place: Int, value: JSONValue)?
     write(&writer) { object, value in
-      guard value.bytes.count > Limits.valueBytesCopied else { return object.member("value", value) }
+      guard value.bytes.count > Limits.maxCopiedValueBytes else { return object.member("value", value) }
       object.member("value", raw: [])
-      long = (object.bytes.count, value)
+      largeValue = (object.bytes.count, value)
     }
-    guard let (place, value) = long else { return [writer.bytes[...]] }
-    return [writer.bytes[..<place], value.bytes, writer.bytes[place...]]
+    guard let (offset, value) = largeValue else { return [writer.bytes[...]] }
+    return [writer.bytes[..<offset], value.bytes, writer.bytes[offset...]]
   }
 
   /// - Parameter value: writes or omits the `value` member, which may be large.
@@ -68,7 +68,7 @@ extension TaskRecord {
         object.member("batch", ifPresent: shard.batch)
         object.member("index", index)
       }
-      object.member("state", place.stateName.rawValue)
+      object.member("state", category.stateName.rawValue)
       if case .ended(let result) = state { write(result, value: value, into: &object) }
       object.member("attempts", attemptsBegun)
       object.member("created_at", createdAt.rfc3339)
@@ -80,7 +80,7 @@ extension TaskRecord {
   private func write(
     _ result: TaskEnding, value write: (inout JSONWriter, JSONValue) -> Void, into object: inout JSONWriter
   ) {
-    object.member("status", place.stateName.rawValue)
+    object.member("status", category.stateName.rawValue)
     switch result.outcome {
     case .ok(let value): write(&object, value)
     case .error(let failure): object.member("error") { failure.write(into: &$0) }
@@ -105,7 +105,7 @@ extension TaskRecord {
     case .backingOff:
       object.member("waiting_for", lastFailure == nil ? "delay" : "backoff")
       if let lastFailure { object.member("last_error") { lastFailure.write(into: &$0) } }
-    case .queued, .keptBack, .placing: object.member("waiting_for", "capacity")
+    case .queued, .heldBack, .waitingToStart: object.member("waiting_for", "capacity")
     case .running, .stopping, .ended: break
     }
   }
@@ -143,7 +143,7 @@ extension Double {
 }
 
 extension TaskPool {
-  func count(of state: TaskStateName) -> Int { state.places.map { table[$0].count }.reduce(0, +) }
+  func count(of state: TaskStateName) -> Int { state.internalStates.map { registry[$0].count }.reduce(0, +) }
 
   /// Returns the body of `GET /tasks`: the task counts by state, and the given tasks without their result values.
   func listing(of records: [TaskRecord]) -> [UInt8] {
@@ -161,10 +161,10 @@ extension TaskPool {
     return writer.bytes
   }
 
-  func newest(_ limit: Int) -> [TaskRecord] { table.newest(limit) }
+  func newest(_ limit: Int) -> [TaskRecord] { registry.newest(limit) }
 
-  func newest(_ limit: Int, in places: [TaskRegistry.Place]) -> [TaskRecord] {
-    let found = places.flatMap { table[$0].newest(limit) }
+  func newest(_ limit: Int, in states: [TaskRegistry.Category]) -> [TaskRecord] {
+    let found = states.flatMap { registry[$0].newest(limit) }
     return Array(found.sorted { $0.serial > $1.serial }.prefix(limit))
   }
 }

@@ -10,37 +10,37 @@ internal import Net
 /// An invalid line ends the stream. The tasks before that line stay registered, and the response reports their number.
 ///
 /// Guarded by: the task pool's event loop.
-final class TaskStream: LineTaker, RoomWaiter, @unchecked Sendable {
+final class TaskStream: LineConsumer, CapacityWaiter, @unchecked Sendable {
   private let pool: TaskPool
   private let exchange: HTTPExchange
   private let registered: RegisteredTasks
-  private let whenOver: (TaskStream) -> Void
+  private let onFinished: (TaskStream) -> Void
   private var lines: LineStream!
   /// Validates each line, and collects the errors.
-  private var faults: TaskSubmission
+  private var validator: TaskSubmission
   /// Tasks that fit into the pool, and are registered together within the current event loop iteration.
-  private var batch: [CheckedTask] = []
-  private var batchBytes = 0
+  private var pendingTasks: [CheckedTask] = []
+  private var pendingBytes = 0
   /// The task that is waiting for capacity in the pool.
-  private var waiting: CheckedTask?
+  private var blockedTask: CheckedTask?
   /// Whether the pool has just offered its free capacity to this stream, which may then go ahead of other waiting
   /// streams.
-  private var isServed = false
+  private var hasPriority = false
 
   init(
     _ exchange: HTTPExchange, _ pool: TaskPool, _ registered: RegisteredTasks,
-    whenOver: @escaping (TaskStream) -> Void
+    onFinished: @escaping (TaskStream) -> Void
   ) {
-    (self.exchange, self.pool, self.registered, self.whenOver) = (exchange, pool, registered, whenOver)
-    faults = TaskSubmission(types: pool.types)
-    lines = LineStream(exchange, limit: Limits.taskBytes, taker: self)
+    (self.exchange, self.pool, self.registered, self.onFinished) = (exchange, pool, registered, onFinished)
+    validator = TaskSubmission(types: pool.types)
+    lines = LineStream(exchange, limit: Limits.maxTaskBytes, consumer: self)
   }
 
   func read() {
     // While the stream waits for capacity after its last line, only this callback detects that the client has
     // disconnected.
-    exchange.onAbort { [weak self] in self?.lines.stop(Self.broken) }
-    lines.read(mayRest: true)
+    exchange.onAbort { [weak self] in self?.lines.stop(Self.interrupted) }
+    lines.read(mayIdle: true)
   }
 
   /// Ends the stream because the node accepts no more tasks. Tasks that are already registered are not affected.
@@ -49,61 +49,61 @@ final class TaskStream: LineTaker, RoomWaiter, @unchecked Sendable {
   // MARK: Lines
 
   func take(_ line: ArraySlice<UInt8>, number: Int) -> LineStream.Verdict {
-    guard let draft = faults.read(line: number, line) else {
+    guard let task = validator.read(line: number, line) else {
       register()
-      return faults.isHopeless ? .refuse(faults.problem ?? Self.broken) : .next
+      return validator.hasReachedErrorLimit ? .refuse(validator.problem ?? Self.interrupted) : .next
     }
     // After an invalid line, later lines are read only to report their errors too.
-    return faults.faults.isEmpty ? take(draft) : .next
+    return validator.errors.isEmpty ? take(task) : .next
   }
 
-  private func take(_ draft: CheckedTask) -> LineStream.Verdict {
+  private func take(_ task: CheckedTask) -> LineStream.Verdict {
     do throws(PoolRefusal) {
-      guard isServed || !pool.hasRoomWaiters else { return wait(with: draft) }
-      try pool.checkRoom(tasks: batch.count + 1, bytes: batchBytes + draft.bytes)
-      batch.append(draft)
-      batchBytes += draft.bytes
+      guard hasPriority || !pool.hasCapacityWaiters else { return wait(with: task) }
+      try pool.checkCapacity(tasks: pendingTasks.count + 1, bytes: pendingBytes + task.bytes)
+      pendingTasks.append(task)
+      pendingBytes += task.bytes
       return .next
     } catch {
       register()
-      return error == .draining ? .refuse(Problem(error)) : wait(with: draft)
+      return error == .draining ? .refuse(Problem(error)) : wait(with: task)
     }
   }
 
   func tooLong(line: Int) -> Problem {
     register()
-    faults.refuse(line: line, CheckedTask.tooLarge)
-    return faults.problem ?? Self.broken
+    validator.refuse(line: line, CheckedTask.tooLarge)
+    return validator.problem ?? Self.interrupted
   }
 
-  func pieceEnds() -> Problem? {
+  func chunkEnded() -> Problem? {
     register()
-    return faults.problem
+    return validator.problem
   }
 
   private func register() {
-    guard !batch.isEmpty else { return }
-    let drafts = batch
-    (batch, batchBytes) = ([], 0)
-    registered.add(pool.register(drafts, by: exchange.caller?.name))
+    guard !pendingTasks.isEmpty else { return }
+    let tasks = pendingTasks
+    (pendingTasks, pendingBytes) = ([], 0)
+    registered.add(pool.register(tasks, by: exchange.caller?.name))
   }
 
   // MARK: Waiting for capacity
 
-  var neededBytes: Int { waiting?.bytes ?? 0 }
+  var neededBytes: Int { blockedTask?.bytes ?? 0 }
 
-  private func wait(with draft: CheckedTask) -> LineStream.Verdict {
-    waiting = draft
-    pool.wait(forRoom: self)
+  private func wait(with task: CheckedTask) -> LineStream.Verdict {
+    blockedTask = task
+    pool.wait(forCapacity: self)
     return .pause
   }
 
-  func roomIsBack() {
-    guard let draft = waiting else { return }
-    waiting = nil
-    isServed = true
-    defer { isServed = false }
-    switch take(draft) {
+  func capacityMayBeAvailable() {
+    guard let task = blockedTask else { return }
+    blockedTask = nil
+    hasPriority = true
+    defer { hasPriority = false }
+    switch take(task) {
     case .next:
       register()
       lines.resume()
@@ -115,14 +115,14 @@ final class TaskStream: LineTaker, RoomWaiter, @unchecked Sendable {
   // MARK: Completion
 
   func ended(_ problem: Problem?) {
-    waiting = nil
-    pool.forget(roomWaiter: self)
-    whenOver(self)
+    blockedTask = nil
+    pool.forget(capacityWaiter: self)
+    onFinished(self)
     guard exchange.isOpen else {
       return pool.log.info("stream_broken", ["peer": "\(exchange.peer)", "registered": "\(registered.count)"])
     }
-    if let problem { registered.answer(problem) } else { registered.answerOnceWanted() }
+    if let problem { registered.respond(problem) } else { registered.respondWhenReady() }
   }
 
-  private static let broken = Problem(HTTPError(status: 400, reason: "The stream was interrupted."))
+  private static let interrupted = Problem(HTTPError(status: 400, reason: "The stream was interrupted."))
 }

@@ -7,15 +7,15 @@ internal import Net
 /// invalid tasks.
 struct TaskSubmission {
   private let types: TaskTypes
-  private(set) var drafts: [CheckedTask] = []
-  private(set) var faults: [Problem.ErrorDetail] = []
+  private(set) var tasks: [CheckedTask] = []
+  private(set) var errors: [Problem.ErrorDetail] = []
   private(set) var bytes = 0
   private var codes: Set<TaskFailure.Code> = []
 
   init(types: TaskTypes) { self.types = types }
 
   /// Whether the maximum number of errors has been collected, so that validation can stop.
-  var isHopeless: Bool { faults.count >= Limits.problemsListed }
+  var hasReachedErrorLimit: Bool { errors.count >= Limits.maxListedErrors }
 
   /// Validates one line of an NDJSON stream, and returns its task without storing it. Records an error and returns nil
   /// if the line is invalid. `line` counts from 1.
@@ -23,63 +23,64 @@ struct TaskSubmission {
     var fields = TaskFields(for: .node)
     let value: JSONValue
     do throws(JSONError) { value = try JSONValue.parse(bytes) { fields.parseMember($0, $1) } } catch {
-      faults.append(Problem.ErrorDetail(line: line, pointer: "", detail: "not JSON: \(error)"))
+      errors.append(Problem.ErrorDetail(line: line, pointer: "", detail: "not JSON: \(error)"))
       return nil
     }
     do throws(TaskFailure) {
-      guard value.bytes.count <= Limits.taskBytes else { throw CheckedTask.tooLarge }
-      guard value.kind == .object else { throw CheckedTask.noObject }
+      guard value.bytes.count <= Limits.maxTaskBytes else { throw CheckedTask.tooLarge }
+      guard value.kind == .object else { throw CheckedTask.notAnObject }
       return try CheckedTask(fields, bytes: value.bytes.count, types: types)
     } catch {
-      note(error, line: line, prefix: "")
+      recordError(error, line: line, prefix: "")
       return nil
     }
   }
 
-  /// Validates and adds a task from a JSON document. `place` is the task's array index, or nil if the document is a
+  /// Validates and adds a task from a JSON document. `index` is the task's array index, or nil if the document is a
   /// single task.
-  mutating func add(_ task: JSONValue, at place: Int?) { add(Self.check(task, types), at: place) }
+  mutating func add(_ task: JSONValue, at index: Int?) { add(Self.check(task, types), at: index) }
 
   /// Validates a task. Can be called from any thread, because validating a megabyte of arguments is slow.
   static func check(_ task: JSONValue, _ types: TaskTypes) -> Result<CheckedTask, TaskFailure> {
     do throws(TaskFailure) { return .success(try CheckedTask(task, types: types)) } catch { return .failure(error) }
   }
 
-  mutating func add(_ checked: Result<CheckedTask, TaskFailure>, at place: Int?) {
-    let prefix = place.map { "/\($0)" } ?? ""
+  mutating func add(_ checked: Result<CheckedTask, TaskFailure>, at index: Int?) {
+    let prefix = index.map { "/\($0)" } ?? ""
     do throws(TaskFailure) {
-      let draft = try checked.get()
+      let task = try checked.get()
       // After the first error, later tasks are validated only to report their errors too.
-      guard faults.isEmpty else { return }
-      drafts.append(draft)
-      bytes += draft.bytes
+      guard errors.isEmpty else { return }
+      tasks.append(task)
+      bytes += task.bytes
     } catch {
-      note(error, line: nil, prefix: prefix)
+      recordError(error, line: nil, prefix: prefix)
     }
   }
 
   mutating func refuse(line: Int?, _ failure: TaskFailure) {
-    note(failure, line: line, prefix: "")
+    recordError(failure, line: line, prefix: "")
   }
 
-  private mutating func note(_ failure: TaskFailure, line: Int?, prefix: String) {
-    drafts = []
+  private mutating func recordError(_ failure: TaskFailure, line: Int?, prefix: String) {
+    tasks = []
     // Truncates the error, because it may quote up to a megabyte of the client's input.
-    let failure = failure.bounded
+    let failure = failure.truncated
     codes.insert(failure.code)
     let pointer = prefix + (failure.pointer ?? "")
-    faults.append(Problem.ErrorDetail(line: line, pointer: pointer, detail: failure.message))
+    errors.append(Problem.ErrorDetail(line: line, pointer: pointer, detail: failure.message))
   }
 
   /// The error response that rejects the submission, or nil if all tasks are valid.
   var problem: Problem? {
-    guard let first = faults.first else { return nil }
+    guard let first = errors.first else { return nil }
     let code = codes.count == 1 ? codes.first?.rawValue : nil
-    let others = faults.count == 1 ? "" : isHopeless ? " (and at least 9 more)" : " (and \(faults.count - 1) more)"
+    let others =
+      errors.count == 1 ? "" : hasReachedErrorLimit ? " (and at least 9 more)" : " (and \(errors.count - 1) more)"
     let isTooLarge = codes.contains(.tooLarge)
     return Problem(
       status: isTooLarge ? 413 : 400, code: isTooLarge ? TaskFailure.Code.tooLarge.rawValue : code ?? "bad_request",
       title: "Invalid task; nothing was registered",
-      detail: first.detail + others, errors: faults)
+      detail: first.detail + others, errors: errors)
   }
 }

@@ -33,11 +33,11 @@ final class AdditionBuffer {
   func add(_ child: ChildTask) throws(TaskFailure) {
     if let key = child.once, keys.contains(key) { return }
     let bytes = child.json.bytes.count
-    guard bytes <= Limits.taskBytes else {
+    guard bytes <= Limits.maxTaskBytes else {
       throw TaskFailure(.tooLarge, "an added task has \(bytes) bytes, and the limit is 1 MiB; pass large data by URL")
     }
-    guard !child.json.isNested(deeperThan: Limits.valueDepth) else {
-      throw TaskFailure(.tooLarge, "an added task is nested deeper than \(Limits.valueDepth) levels")
+    guard !child.json.isNested(deeperThan: Limits.maxValueDepth) else {
+      throw TaskFailure(.tooLarge, "an added task is nested deeper than \(Limits.maxValueDepth) levels")
     }
     guard children.count < TaskAdditions.maxCount, childBytes + bytes <= TaskAdditions.maxBytes else {
       throw TaskFailure.tooManyAdditions
@@ -58,7 +58,7 @@ final class AdditionBuffer {
   }
 
   func setContext(_ value: JSONValue) throws(TaskFailure) {
-    guard value.bytes.count <= TaskAdditions.maxContextBytes, !value.isNested(deeperThan: Limits.valueDepth) else {
+    guard value.bytes.count <= TaskAdditions.maxContextBytes, !value.isNested(deeperThan: Limits.maxValueDepth) else {
       throw Self.contextTooLarge
     }
     context = value
@@ -70,7 +70,7 @@ final class AdditionBuffer {
       + "POST /batches) that is as new as this node")
 
   static let contextTooLarge = TaskFailure(
-    .tooLarge, "the data that a batch's tasks share is limited to 1 MiB and \(Limits.valueDepth) levels")
+    .tooLarge, "the data that a batch's tasks share is limited to 1 MiB and \(Limits.maxValueDepth) levels")
 
   /// The collected additions, or nil if there are none. If the count limit is reached, children take precedence over
   /// skipped keys.

@@ -16,7 +16,7 @@ struct ChildSanitizer: Sendable {
   }
 
   /// The minimum length of a secret to replace, as in `SecretMask`. Shorter values would match ordinary text.
-  private static let shortestSecret = 4
+  private static let minSecretLength = 4
 
   /// The encodings of the secrets that a placeholder can reproduce exactly, longest first.
   private let spellings: [Spelling]
@@ -26,7 +26,7 @@ struct ChildSanitizer: Sendable {
   init(secrets: Secrets?, masks: [SecretMask]) {
     var spellings: [Spelling] = []
     secrets?.json.forEachMember { name, value in
-      guard let value = value.string, value.utf8.count >= Self.shortestSecret else { return }
+      guard let value = value.string, value.utf8.count >= Self.minSecretLength else { return }
       // Matches the plain value, its template-escaped form (used in the arguments of `flow` tasks), and its
       // percent-encoded form.
       var suffixes = [value: ""]
@@ -65,7 +65,8 @@ struct ChildSanitizer: Sendable {
       task.forEachMember { key, value in
         let isType = key == "task" && value.kind == .string
         object.member(
-          name(key), isType ? SecretPlaceholder.escaped(value) : rewritten(value, restoresSecrets: key == "args"))
+          sanitizedName(key),
+          isType ? SecretPlaceholder.escaped(value) : rewritten(value, restoresSecrets: key == "args"))
       }
     }
   }
@@ -79,7 +80,7 @@ struct ChildSanitizer: Sendable {
     switch value.kind {
     case .object:
       return .object { object in
-        value.forEachMember { object.member(name($0), rewritten($1, restoresSecrets: restoresSecrets)) }
+        value.forEachMember { object.member(sanitizedName($0), rewritten($1, restoresSecrets: restoresSecrets)) }
       }
     case .array:
       return .writing { writer in
@@ -116,7 +117,7 @@ struct ChildSanitizer: Sendable {
 
   /// Masks secrets and neutralizes placeholders in a member name. A JSON escape is not enough here, because merging
   /// tasks serializes member names again.
-  private func name(_ key: JSONKey) -> String {
+  private func sanitizedName(_ key: JSONKey) -> String {
     let name = masks.reduce(key.string) { $1.text($0) }
     return Secrets.areUsed(in: Array(name.utf8)[...]) ? SecretPlaceholder.escaped(name) : name
   }

@@ -13,7 +13,7 @@ struct GenerationalCache<Key: Hashable, Value> {
   private var old: [Key: Entry] = [:]
   private var youngBytes = 0
   /// The time of the first `expire` call since the generations last rotated.
-  private var turnedAt: Instant?
+  private var rotatedAt: Instant?
 
   init(generationBytes: Int, generationAge: Duration) {
     self.generationBytes = generationBytes
@@ -29,7 +29,7 @@ struct GenerationalCache<Key: Hashable, Value> {
 
   mutating func insert(_ value: Value, bytes: Int, for key: Key) {
     remove(key)
-    if youngBytes + bytes > generationBytes { turn() }
+    if youngBytes + bytes > generationBytes { rotate() }
     young[key] = (value, bytes)
     youngBytes += bytes
   }
@@ -41,13 +41,13 @@ struct GenerationalCache<Key: Hashable, Value> {
 
   /// Rotates the generations if the young generation has reached its maximum age. Must be called regularly.
   mutating func expire(at now: Instant) {
-    guard let turnedAt else { return turnedAt = now }
-    if now - turnedAt >= generationAge { turn() }
+    guard let rotatedAt else { return rotatedAt = now }
+    if now - rotatedAt >= generationAge { rotate() }
   }
 
-  private mutating func turn() {
+  private mutating func rotate() {
     old = exchange(&young, with: [:])
     youngBytes = 0
-    turnedAt = nil
+    rotatedAt = nil
   }
 }

@@ -36,7 +36,7 @@ extension TaskRun.Shared {
     let sanitizer = ChildSanitizer(secrets: secrets?.secrets, masks: (secrets.map { [$0.mask] } ?? []) + otherMasks)
     let sanitized: TaskAdditions
     // Masking takes several times as long as copying, so it moves off the event loop at a quarter of the usual size.
-    if raw.byteCount > Limits.answerReadAtOnce / 4, let reader = runner.reader {
+    if raw.byteCount > Limits.maxBytesOnLoop / 4, let reader = runner.backgroundThread {
       // The task's work is done, so this time does not count toward its timeout.
       noteHeld(true)
       sanitized = await reader.run(on: runner.loop) { sanitizer.sanitized(raw) }

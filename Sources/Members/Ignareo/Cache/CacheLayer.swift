@@ -17,7 +17,7 @@ struct CacheLayer: FetchLayer {
 
   let fetch: CachedFetch
   /// The task's request, as its arguments specify it.
-  let model: FetchRequest
+  let taskRequest: FetchRequest
   /// Describes how a shared cookie jar obtains the cookies of the start URLs.
   let refill: CookieLayer.Refill?
   let cookies: CrawlCookies?
@@ -27,7 +27,7 @@ struct CacheLayer: FetchLayer {
   func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
     fetch.forgetResponse()
     guard let sink = sink as? any ReplaySink, !request.headers.contains("range") else {
-      if fetch.isOffline { throw miss }
+      if fetch.isOffline { throw missError }
       return try await next.send(&request, into: sink)
     }
     if fetch.isOffline {
@@ -35,9 +35,9 @@ struct CacheLayer: FetchLayer {
       context.run.shared.begin()
       if let response = try await replay(after: nil, into: sink) { return response }
       if let addresses = request.addressLog, try await fetch.wasRefused() { addresses.recordRefusal() }
-      throw miss
+      throw missError
     }
-    if let stored = fetch.stored, let validators = fetch.validators, suffices(stored, for: sink) {
+    if let stored = fetch.stored, let validators = fetch.validators, hasEnoughBody(stored, for: sink) {
       var conditional = request
       validators.add(to: &conditional.headers)
       let response = try await record(conditional, into: sink)
@@ -50,10 +50,10 @@ struct CacheLayer: FetchLayer {
   }
 
   /// The error for a cache miss in offline mode.
-  private var miss: TaskFailure {
+  private var missError: TaskFailure {
     let cause =
       fetch.stored == nil ? "is not in the cache for these headers and credentials" : "has no body in the cache"
-    return TaskFailure(.rejected, "\(model.summary) \(cause); run once without --offline", isRetryable: false)
+    return TaskFailure(.rejected, "\(taskRequest.summary) \(cause); run once without --offline", isRetryable: false)
   }
 
   // MARK: From the network
@@ -63,7 +63,7 @@ struct CacheLayer: FetchLayer {
   private func record(_ original: HTTPClientRequest, into sink: any ReplaySink) async throws -> HTTPClientResponse {
     fetch.releaseSlot()
     var request = original
-    request.maxBodyBytes = max(model.maxBodyBytes, CrawlLimits.pageBytes)
+    request.maxBodyBytes = max(taskRequest.maxBodyBytes, CrawlLimits.pageBytes)
     let recorder = RecordingSink(sink, request, readsBody: fetch.purpose == .content)
     let mayLackCookies = refill.map { !$0.revalidatedURLs.allSatisfy($0.jar.isFilled) } == true
     let response: HTTPClientResponse
@@ -79,25 +79,25 @@ struct CacheLayer: FetchLayer {
     }
     let choice = ChoiceMark(cookies?.choicesForChildren ?? [])
     fetch.didReceive(response, keeping: recorder.storedBody(of: response), sha256: sha256, choice: choice?.text)
-    if mayLackCookies, fetch.isUnfamiliar { throw MissingCookies() }
+    if mayLackCookies, fetch.isNewVersion { throw MissingCookies() }
     if fetch.needsComparison { try await fetch.acquireSlot() }
-    return try cut(response, to: model.expected.contains(response.status) ? recorder.wantedUse : .prefixOnly)
+    return try trimmed(response, to: taskRequest.expected.contains(response.status) ? recorder.wantedUse : .prefixOnly)
   }
 
   // MARK: From the cache
 
   /// Whether the cache has as much of the body as the sink needs.
-  private func suffices(_ stored: CachedResponse, for sink: any ReplaySink) -> Bool {
+  private func hasEnoughBody(_ stored: CachedResponse, for sink: any ReplaySink) -> Bool {
     guard stored.kind == .content else { return true }
-    return switch use(of: HTTPClientResponse(stored, to: model, body: []), by: sink) {
-    case .kept, .truncated: stored.hasWholeBody || stored.storedBytes >= model.maxBodyBytes
+    return switch use(of: HTTPClientResponse(stored, to: taskRequest, body: []), by: sink) {
+    case .kept, .truncated: stored.hasWholeBody || stored.storedBytes >= taskRequest.maxBodyBytes
     case .counted: stored.sha256 != nil
     case .dropped, .prefixOnly: true
     }
   }
 
   private func use(of response: HTTPClientResponse, by sink: any ReplaySink) -> HTTPClientRequest.BodyUse {
-    model.expected.contains(response.status) ? sink.use(of: response.head) : .prefixOnly
+    taskRequest.expected.contains(response.status) ? sink.use(of: response.head) : .prefixOnly
   }
 
   /// Replays the stored response into the sink. Returns nil if the body must be requested from the server.
@@ -106,22 +106,22 @@ struct CacheLayer: FetchLayer {
   private func replay(after confirmation: HTTPClientResponse?, into sink: any ReplaySink) async throws
     -> HTTPClientResponse?
   {
-    guard let stored = fetch.stored, suffices(stored, for: sink) else { return nil }
+    guard let stored = fetch.stored, hasEnoughBody(stored, for: sink) else { return nil }
     try await fetch.acquireSlot()
-    let share = try await context.reserveBody(stored.storedBytes)
+    let reservation = try await context.reserveBody(stored.storedBytes)
     guard let body = try await fetch.loadStoredBody() else { return nil }
-    var response = HTTPClientResponse(stored, to: model, body: body)
-    response.reservation = share
+    var response = HTTPClientResponse(stored, to: taskRequest, body: body)
+    response.reservation = reservation
     if let confirmation { response.update(by: confirmation) }
     fetch.didReplay(body, after: confirmation)
     if let choice = stored.choice.flatMap(ChoiceMark.init(text:)) { cookies?.restore(choice) }
-    guard model.expected.contains(response.status) else { return try cut(response, to: .prefixOnly) }
+    guard taskRequest.expected.contains(response.status) else { return try trimmed(response, to: .prefixOnly) }
     guard try await sink.replay(response, isWhole: stored.hasWholeBody) else { return nil }
-    return try cut(response, to: sink.use(of: response.head))
+    return try trimmed(response, to: sink.use(of: response.head))
   }
 
   /// Trims a response to what the HTTP client would have returned without the cache.
-  private func cut(_ whole: HTTPClientResponse, to use: HTTPClientRequest.BodyUse) throws(HTTPClientError)
+  private func trimmed(_ whole: HTTPClientResponse, to use: HTTPClientRequest.BodyUse) throws(HTTPClientError)
     -> HTTPClientResponse
   {
     var response = whole
@@ -130,12 +130,13 @@ struct CacheLayer: FetchLayer {
       response.body = []
       response.bodyBytes = 0
     }
-    guard use != .kept || response.bodyBytes <= model.maxBodyBytes else {
+    guard use != .kept || response.bodyBytes <= taskRequest.maxBodyBytes else {
       throw HTTPClientError(
-        .tooLarge, host: model.host, "\(model.host): its body is larger than \(model.maxBodyBytes) bytes",
+        .tooLarge, host: taskRequest.host,
+        "\(taskRequest.host): its body is larger than \(taskRequest.maxBodyBytes) bytes",
         isKnownUnprocessed: false, response: HTTPClientError.Response(status: response.status, url: response.url))
     }
-    response.keepBody(for: use, limit: model.maxBodyBytes)
+    response.truncateBody(for: use, limit: taskRequest.maxBodyBytes)
     return response
   }
 }

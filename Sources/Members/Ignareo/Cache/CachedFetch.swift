@@ -57,7 +57,7 @@ final class CachedFetch {
   private var baseline: CachedResponse?
   private var received: CacheEntry.Version?
   private var isReplayed = false
-  private var slot: FairSemaphore.Share?
+  private var slot: FairSemaphore.Permit?
 
   /// Returns nil if the request has no `cache` argument.
   ///
@@ -81,10 +81,10 @@ final class CachedFetch {
   }
 
   private func use(_ entry: CacheEntry) {
-    let (version, isDoubtful) = isOffline ? entry.replay(for: source) : (entry.current, false)
+    let (version, mayBeOtherSource) = isOffline ? entry.replay(for: source) : (entry.current, false)
     stored = ifComparable(version.response)
     storedSources = version.sources
-    mayReplayOtherSource = isDoubtful
+    mayReplayOtherSource = mayBeOtherSource
     baseline = entry.baseline(forJobSince: since).flatMap { ifComparable($0.response) }
     acceptsRemoval = request.acceptsRemoval && entry.hasExisted
     storedContents = entry.versions.map(\.response).filter { $0.kind == .content }.compactMap(FileContent.init)
@@ -177,7 +177,7 @@ final class CachedFetch {
 
   /// Whether the received response differs from the stored version, or has none to compare with. False for a transient
   /// error.
-  var isUnfamiliar: Bool {
+  var isNewVersion: Bool {
     guard let version = received?.response, !CookieLayer.isTransient(version.status) else { return false }
     return stored.map { version.isSameVersion(as: $0) } != true
   }

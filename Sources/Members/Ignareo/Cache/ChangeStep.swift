@@ -24,7 +24,7 @@ struct ChangeStep: PageStep {
     guard let baseline = try page.baseline?.version() else { return }
     let whole = HTTPClientResponse(baseline.response, to: page.request, body: Array(baseline.body))
     var read = whole
-    read.keepBody(for: sink.use(of: whole.head), limit: page.request.maxBodyBytes)
+    read.truncateBody(for: sink.use(of: whole.head), limit: page.request.maxBodyBytes)
     let before = page.other(read)
     let earlier = self.output(of: before)
     if let earlier {

@@ -28,13 +28,13 @@ extension HTTPClientResponse {
   }
 
   /// Truncates the body to the part that `use` keeps in memory.
-  mutating func keepBody(for use: HTTPClientRequest.BodyUse, limit: Int) {
-    let kept =
+  mutating func truncateBody(for use: HTTPClientRequest.BodyUse, limit: Int) {
+    let maxBytes =
       switch use {
       case .kept, .truncated: limit
       case .prefixOnly: ClientLimits.bodyPrefixBytes
       case .counted, .dropped: 0
       }
-    if body.count > kept { body = Array(body.prefix(kept)) }
+    if body.count > maxBytes { body = Array(body.prefix(maxBytes)) }
   }
 }

@@ -22,7 +22,7 @@ protocol ReplaySink: BodySink {
 final class RecordingSink: BodySink {
   /// The maximum size of a binary body to cache. A larger one is downloaded only if the task needs it, and only its
   /// hash is stored.
-  private static let binaryBytes = 1 << 20
+  private static let maxBinaryBytes = 1 << 20
   private static let textSubtypes = ["json", "javascript"]
 
   /// The use that the wrapped sink has chosen.
@@ -51,7 +51,7 @@ final class RecordingSink: BodySink {
     digest = nil
     if head.status / 100 == 2, readsBody {
       if route.use == .counted || route.tee != nil { hash(&route) }
-      if route.use != .kept, !isCompressed, Self.isWorthKeeping(head, isRead: digest != nil) { route.use = .truncated }
+      if route.use != .kept, !isCompressed, Self.isWorthCaching(head, isRead: digest != nil) { route.use = .truncated }
     }
     use = route.use
     return route
@@ -67,7 +67,7 @@ final class RecordingSink: BodySink {
   }
 
   /// - Parameter isRead: whether the task downloads the body anyway.
-  private static func isWorthKeeping(_ head: HTTPClientResponse.Head, isRead: Bool) -> Bool {
+  private static func isWorthCaching(_ head: HTTPClientResponse.Head, isRead: Bool) -> Bool {
     let type = head.mediaType ?? ""
     let isDocument = head.isPage || type == "application/json" || type.hasSuffix("xml")
     let isText = isDocument || type.hasPrefix("text/") || textSubtypes.contains(where: type.hasSuffix)
@@ -75,7 +75,7 @@ final class RecordingSink: BodySink {
     guard let length = RemoteVersion(head.headers, isPartial: false).length else {
       return isDocument || isText && isRead
     }
-    return length <= (isText ? CrawlLimits.pageBytes : binaryBytes)
+    return length <= (isText ? CrawlLimits.pageBytes : maxBinaryBytes)
   }
 
   /// Returns the body's hash, if one was computed. Call this once, after the response is complete.

@@ -10,7 +10,7 @@ final class CookieJarCache: Sendable {
   struct Key: Hashable, Sendable {
     let batch: String
     /// Identifies a listing, or one site of a crawl that treats its sites separately. It is 0 for any other crawl.
-    let visit: UInt64
+    let sessionID: UInt64
     /// A hash that identifies the login, so that a new login gets a new jar.
     let login: OnceKey?
   }
@@ -33,7 +33,7 @@ final class CookieJarCache: Sendable {
       listing: UInt64? = nil, site: OnceKey? = nil, login: LoginCookies?,
       _ body: (SharedCookieJar) async throws -> Value
     ) async rethrows -> Value {
-      let key = Key(batch: batch, visit: listing ?? site?.hash ?? 0, login: login?.identity)
+      let key = Key(batch: batch, sessionID: listing ?? site?.hash ?? 0, login: login?.identity)
       let jar = cache.jar(for: key, login: login)
       defer { cache.update(jar, for: key, keepsUnchanged: listing == nil) }
       return try await body(jar)

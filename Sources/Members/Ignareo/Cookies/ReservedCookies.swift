@@ -14,7 +14,7 @@ final class ReservedCookies: Sendable {
   enum Need { case unlikely, possible, proven }
 
   /// The first value of a locale cookie that an unmarked task received, and whether other values followed.
-  private struct Offer {
+  private struct ObservedCookie {
     let choice: LocaleChoice
     let domain: [UInt8]
     var hasOtherValues = false
@@ -28,13 +28,13 @@ final class ReservedCookies: Sendable {
     var failedProbes = 0
     /// Counted separately because marked tasks run last, when dead links may have used up the probes of unmarked tasks.
     var failedMarkedProbes = 0
-    var offers: [Offer] = []
+    var observedCookies: [ObservedCookie] = []
   }
 
   /// The maximum number of failed probes. It is small because a site that requires the cookies reveals that right after
   /// the choice, and each probe costs any other site an extra request.
-  private static let probeLimit = 8
-  private static let offerLimit = 64
+  private static let maxFailedProbes = 8
+  private static let maxObservedCookies = 64
 
   private let state = Lock(State())
 
@@ -54,13 +54,13 @@ final class ReservedCookies: Sendable {
         return .unlikely
       }
       if state.isProven { return .proven }
-      return (isMarked ? state.failedMarkedProbes : state.failedProbes) < Self.probeLimit ? .possible : .unlikely
+      return (isMarked ? state.failedMarkedProbes : state.failedProbes) < Self.maxFailedProbes ? .possible : .unlikely
     }
   }
 
-  func take(_ headers: HTTPHeaders, from place: CookieOrigin) {
+  func storeCookies(_ headers: HTTPHeaders, from origin: CookieOrigin) {
     state.withLock {
-      $0.jar.storeCookies(headers, from: place)
+      $0.jar.storeCookies(headers, from: origin)
       $0.isEmpty = false
     }
   }
@@ -78,12 +78,14 @@ final class ReservedCookies: Sendable {
     }
   }
 
-  func recordOffer(of choice: LocaleChoice, domain: [UInt8]) {
+  func recordValue(of choice: LocaleChoice, domain: [UInt8]) {
     state.withLock { state in
-      if let index = state.offers.firstIndex(where: { $0.choice.name == choice.name && $0.domain == domain }) {
-        if state.offers[index].choice.code != choice.code { state.offers[index].hasOtherValues = true }
-      } else if state.offers.count < Self.offerLimit {
-        state.offers.append(Offer(choice: choice, domain: domain))
+      if let index = state.observedCookies.firstIndex(where: { $0.choice.name == choice.name && $0.domain == domain }) {
+        if state.observedCookies[index].choice.code != choice.code {
+          state.observedCookies[index].hasOtherValues = true
+        }
+      } else if state.observedCookies.count < Self.maxObservedCookies {
+        state.observedCookies.append(ObservedCookie(choice: choice, domain: domain))
       }
     }
   }
@@ -91,7 +93,9 @@ final class ReservedCookies: Sendable {
   /// Whether `host` has set the named cookie to different values, in which case none of the values is its default.
   /// Cookies of the same name from the crawl's other hosts do not count.
   func hasSeveralValues(of name: ArraySlice<UInt8>, at host: String) -> Bool {
-    let domains = state.withLock { $0.offers.filter { $0.hasOtherValues && $0.choice.name == name }.map(\.domain) }
+    let domains = state.withLock {
+      $0.observedCookies.filter { $0.hasOtherValues && $0.choice.name == name }.map(\.domain)
+    }
     return domains.contains { ".\(host)".hasSuffix(".\(String(decoding: $0, as: UTF8.self))") }
   }
 }

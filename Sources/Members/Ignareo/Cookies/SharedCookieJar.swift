@@ -14,7 +14,7 @@ final class SharedCookieJar: CookieSource {
     /// The caller must request the URL and then call `release`.
     case granted
     /// Another task is requesting the URL.
-    case taken
+    case inProgress
     /// The jar already has the URL's cookies.
     case filled
     /// The last request failed with this message. No new claim is granted before `until`.
@@ -31,17 +31,17 @@ final class SharedCookieJar: CookieSource {
 
   /// The bytes by which the `Cookie` header may exceed the jar's initial cookies. Servers reject a header above 8 KiB,
   /// which a crawl reaches if each page sets its own cookie.
-  private static let addedFieldBytes = 7 << 10
+  private static let maxAddedHeaderBytes = 7 << 10
 
   /// Locale cookies, which are sent only for pages that require them.
   let reserved = ReservedCookies()
   /// Recently read pages, which can be requested again to check whether a login is still valid.
   let openedPages = OpenedPages()
   private let state: Lock<State>
-  private let fieldBytes: Int
+  private let maxHeaderBytes: Int
 
   /// - Parameter jar: the initial cookies. The caller must not use this jar afterward.
-  init(_ jar: CookieJar) { (state, fieldBytes) = (Lock(State(jar: jar)), Self.addedFieldBytes + jar.byteCount) }
+  init(_ jar: CookieJar) { (state, maxHeaderBytes) = (Lock(State(jar: jar)), Self.maxAddedHeaderBytes + jar.byteCount) }
 
   /// Whether a response has set a cookie.
   var hasReceived: Bool { state.withLock { $0.hasReceived } }
@@ -50,20 +50,20 @@ final class SharedCookieJar: CookieSource {
   /// Whether a response has set a cookie since the last call.
   func takeChange() -> Bool { state.withLock { exchange(&$0.isChanged, with: false) } }
 
-  func storeCookies(_ headers: HTTPHeaders, from place: @autoclosure () -> CookieOrigin) {
+  func storeCookies(_ headers: HTTPHeaders, from origin: @autoclosure () -> CookieOrigin) {
     guard headers.contains("set-cookie") else { return }
-    let place = place()
+    let origin = origin()
     state.withLock {
-      $0.jar.storeCookies(headers, from: place)
+      $0.jar.storeCookies(headers, from: origin)
       ($0.hasReceived, $0.isChanged) = (true, true)
     }
   }
 
   /// Returns the `Cookie` header's value, without the cookies that exceed the size limit. Among cookies with the same
   /// path, the newest are omitted first.
-  func cookieHeader(for place: @autoclosure () -> CookieOrigin) -> [UInt8]? {
-    guard let field = state.withLock({ $0.jar.cookieHeader(for: place()) }) else { return nil }
-    guard field.count > fieldBytes, let end = field[...fieldBytes].lastIndex(of: UInt8(ascii: ";")) else {
+  func cookieHeader(for origin: @autoclosure () -> CookieOrigin) -> [UInt8]? {
+    guard let field = state.withLock({ $0.jar.cookieHeader(for: origin()) }) else { return nil }
+    guard field.count > maxHeaderBytes, let end = field[...maxHeaderBytes].lastIndex(of: UInt8(ascii: ";")) else {
       return field
     }
     return Array(field[..<end])
@@ -77,7 +77,7 @@ final class SharedCookieJar: CookieSource {
     return state.withLock { state in
       if case .failed(_, let end) = state.claims[key], end <= now { state.claims[key] = nil }
       if let claim = state.claims[key] { return claim }
-      state.claims[key] = .taken
+      state.claims[key] = .inProgress
       return .granted
     }
   }

@@ -19,7 +19,7 @@ enum CrawlAlias {
     {
       guard plan.options.ignoresRobots else { throw RobotsFetch.explained(failure) }
     }
-    var bytesLeft = CrawlSeed.rulesBytes - plan.sites.reduce(0) { $0 + $1.rules.byteCount }
+    var bytesLeft = CrawlSeed.maxRulesBytes - plan.sites.reduce(0) { $0 + $1.rules.byteCount }
     fetch.apply(to: &site, plan.options, bytesLeft: &bytesLeft)
     let extended = plan.adding(site)
     try context.additions().addContextMembers(CrawlPlan.contextMembers(for: site))

@@ -74,8 +74,8 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     let names = overrides.names.union(overrides.jar?.cookies.map(\.name) ?? [])
     let missing = mark.choices.filter { $0.applies(to: url) && !names.contains($0.name) }
     guard !missing.isEmpty else { return nil }
-    let place = CookieOrigin(url: url.text, host: url.cookieHost, isTLS: url.text.hasPrefix("https:"))
-    let sent = String(decoding: jar.cookieHeader(for: place) ?? [], as: UTF8.self).split(separator: "; ")
+    let origin = CookieOrigin(url: url.text, host: url.cookieHost, isTLS: url.text.hasPrefix("https:"))
+    let sent = String(decoding: jar.cookieHeader(for: origin) ?? [], as: UTF8.self).split(separator: "; ")
     return ChoiceMark(missing.filter { !sent.contains($0.pair[...]) })
   }
 
@@ -83,7 +83,7 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
   func restore(_ earlier: ChoiceMark) {
     guard case .unmarked = role, !sharesLocale, choicesForChildren.isEmpty else { return }
     choicesForChildren = earlier.choices
-    for choice in earlier.choices { jar.reserved.recordOffer(of: choice, domain: Array(url.cookieHost.utf8)) }
+    for choice in earlier.choices { jar.reserved.recordValue(of: choice, domain: Array(url.cookieHost.utf8)) }
   }
 
   // MARK: Reserved cookies
@@ -123,24 +123,24 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     return next
   }
 
-  func storeCookies(_ headers: HTTPHeaders, from place: @autoclosure () -> CookieOrigin) {
+  func storeCookies(_ headers: HTTPHeaders, from origin: @autoclosure () -> CookieOrigin) {
     guard headers.contains("set-cookie"), !isWithheld else { return }
     hasReceived = true
     let (locale, shared) = CookieField.partition(headers) { name, value in
       overrides.names.contains(name) || isChoice(name: name, value: value)
     }
-    jar.storeCookies(shared, from: place())
+    jar.storeCookies(shared, from: origin())
     guard !locale.isEmpty else { return }
     overrides.jar = overrides.jar ?? CookieJar()
-    overrides.jar?.storeCookies(locale, from: place())
-    jar.reserved.take(locale, from: place())
-    if case .unmarked = role { recordChoices(in: locale, from: place()) }
+    overrides.jar?.storeCookies(locale, from: origin())
+    jar.reserved.storeCookies(locale, from: origin())
+    if case .unmarked = role { recordChoices(in: locale, from: origin()) }
   }
 
-  func cookieHeader(for place: @autoclosure () -> CookieOrigin) -> [UInt8]? {
-    var field = jar.cookieHeader(for: place())
+  func cookieHeader(for origin: @autoclosure () -> CookieOrigin) -> [UInt8]? {
+    var field = jar.cookieHeader(for: origin())
     if let mark = overrides.mark { field = CookieField.value(Array(mark.header.utf8), jar: field) }
-    if let locale = overrides.jar?.cookieHeader(for: place()) { field = CookieField.value(locale, jar: field) }
+    if let locale = overrides.jar?.cookieHeader(for: origin()) { field = CookieField.value(locale, jar: field) }
     return field.flatMap { isWithheld ? nil : $0 }
   }
 
@@ -148,13 +148,13 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     !sharesLocale && LocaleChoice.isMade(by: url, name: name, value: value)
   }
 
-  private func recordChoices(in headers: HTTPHeaders, from place: CookieOrigin) {
+  private func recordChoices(in headers: HTTPHeaders, from origin: CookieOrigin) {
     // A temporary jar filters out cookies that have expired or belong to another domain.
     let accepted = CookieJar()
-    accepted.storeCookies(headers, from: place)
+    accepted.storeCookies(headers, from: origin)
     for cookie in accepted.cookies where isChoice(name: cookie.name, value: cookie.value) {
       guard let choice = LocaleChoice(name: cookie.name, value: cookie.value, path: cookie.path[...]) else { continue }
-      jar.reserved.recordOffer(of: choice, domain: cookie.domain)
+      jar.reserved.recordValue(of: choice, domain: cookie.domain)
       choicesForChildren.removeAll { $0.name == choice.name }
       choicesForChildren.append(choice)
     }

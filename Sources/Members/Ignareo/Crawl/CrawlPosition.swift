@@ -68,7 +68,7 @@ struct CrawlPosition: Sendable {
   var followsLinks: Bool { step.kind != .external && step.kind != .check }
 
   /// The position after a redirect that this task follows itself.
-  func returning(to target: CrawlURL) -> CrawlPosition {
+  func redirected(to target: CrawlURL) -> CrawlPosition {
     var next = self
     (next.step, next.url) = (step.redirected(from: url), target)
     next.mayTestCookies = false
@@ -77,9 +77,9 @@ struct CrawlPosition: Sendable {
 
   /// Prepares the request of a start URL. Adds its origin to the crawl if that is new, and checks the URL against
   /// robots.txt, which no `LinkFilter` has done yet.
-  mutating func arrive(with request: FetchRequest, _ context: TaskContext) async throws {
+  mutating func prepareStartURL(with request: FetchRequest, _ context: TaskContext) async throws {
     if crawl.row != nil {
-      try await arrive(atRowWith: RowPlanner(crawl.options, like: request, context))
+      try await prepareStartURL(atRowWith: RowPlanner(crawl.options, like: request, context))
     } else if let alias = crawl.unknownAlias(at: url) {
       crawl = try await CrawlAlias.add(alias, to: crawl, at: url, step: step, request, context)
     }
@@ -95,7 +95,7 @@ struct CrawlPosition: Sendable {
       .rejected, "\(url.origin)/robots.txt \(cause); for your own site, use --ignore-robots", isRetryable: false)
   }
 
-  private mutating func arrive(atRowWith planner: RowPlanner) async throws {
+  private mutating func prepareStartURL(atRowWith planner: RowPlanner) async throws {
     if var alias = crawl.unknownAlias(at: url) {
       try await planner.addRules(to: &alias)
       crawl = crawl.adding(alias)
@@ -114,7 +114,7 @@ struct CrawlPosition: Sendable {
 
   /// Runs a task of kind `moved`, which sends no request. Its URL is the target of a redirect to a possible alias, and
   /// is filtered again after the start URLs have shown whether that origin is in scope.
-  func judgeAgain(_ context: TaskContext) throws -> JSONValue {
+  func reevaluate(_ context: TaskContext) throws -> JSONValue {
     var filter = LinkFilter(crawl, at: url, step: step, masks: context.run.shared.masks, steps: .max)
     filter.judgeAgain()
     context.run.shared.begin()

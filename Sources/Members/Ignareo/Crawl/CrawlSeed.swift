@@ -16,7 +16,7 @@ internal import Pattern
 struct CrawlSeed: Sendable {
   /// The maximum total size of all origins' robots.txt rules in the context. The remainder is left for the crawl's
   /// options.
-  static let rulesBytes = TaskAdditions.maxContextBytes * 3 / 4
+  static let maxRulesBytes = TaskAdditions.maxContextBytes * 3 / 4
 
   private let seed: CrawlArgument.Seed
   private let request: FetchRequest
@@ -114,7 +114,7 @@ struct CrawlSeed: Sendable {
     let fetches = sites.map { site in context.spawn { try await RobotsFetch(of: site, like: request, seed.options, $0) }
     }
     var (found, failures) = ([(site: CrawlSite, fetch: RobotsFetch?)](), [TaskFailure]())
-    var bytesLeft = Self.rulesBytes
+    var bytesLeft = Self.maxRulesBytes
     for (var site, handle) in zip(sites, fetches) {
       var fetch = RobotsFetch()
       do { fetch = try await handle.value } catch let failure as TaskFailure {
@@ -166,10 +166,12 @@ struct CrawlSeed: Sendable {
   /// Throws if a robots.txt could not be fetched and either a retry may succeed, or no start URL can be crawled without
   /// it.
   private func check(_ failures: [TaskFailure], _ sites: [CrawlSite]) throws(TaskFailure) {
-    let isHopeless = sites.allSatisfy { !$0.isStart || $0.failure != nil }
+    let haveAllStartSitesFailed = sites.allSatisfy { !$0.isStart || $0.failure != nil }
     let transient = failures.first(where: RobotsFetch.isTransient)
     let retried = context.run.shared.attemptsLeft > 0 ? transient : nil
-    guard var failure = (retried ?? (isHopeless ? failures.first : nil)).map(RobotsFetch.explained) else { return }
+    guard var failure = (retried ?? (haveAllStartSitesFailed ? failures.first : nil)).map(RobotsFetch.explained) else {
+      return
+    }
     failure.isRetryable = transient != nil
     throw failure
   }

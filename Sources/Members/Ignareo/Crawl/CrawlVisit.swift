@@ -47,7 +47,7 @@ final class CrawlVisit {
 
   /// Whether the user chose this URL: it is a start URL, a link that the `follow` selectors matched, or a redirect
   /// target of either.
-  private var isChosen: Bool { position.step.kind == .start || selectors != nil && position.step.depth > 0 }
+  private var isChosenByUser: Bool { position.step.kind == .start || selectors != nil && position.step.depth > 0 }
 
   /// How this task treats a `ChoiceMark`, the language or currency cookies that a page inherits from the link that led
   /// to it.
@@ -94,8 +94,8 @@ final class CrawlVisit {
   }
 
   private func fetch() async throws -> JSONValue {
-    guard position.step.kind != .moved else { return try position.judgeAgain(context) }
-    if position.step.kind == .start { try await arrive() }
+    guard position.step.kind != .moved else { return try position.reevaluate(context) }
+    if position.step.kind == .start { try await prepareStartURL() }
     if position.isAtOtherSite { return try await checkOtherSite() }
     guard template.plan.request.keepsCookies, let site = position.crawl.site(of: position.url),
       let batch = context.run.shared.batch
@@ -106,7 +106,8 @@ final class CrawlVisit {
     let jars = batch.caches.cookieJars
     return try await jars.withJar(site: position.crawl.row == nil ? nil : site.key, login: template.plan.request.login)
     { jar in
-      let cookies = CrawlCookies(jar, at: position.url, mayAct: position.mayAct, sharesLocale: isChosen, role: role)
+      let cookies = CrawlCookies(
+        jar, at: position.url, mayAct: position.mayAct, sharesLocale: isChosenByUser, role: role)
       var pipeline = try firstPipeline(cookies, jar, site: site, batch)
       // The loop terminates, because no pipeline throws the error that it was created to handle, and the pipeline that
       // follows a cookie test throws neither error.
@@ -140,7 +141,9 @@ final class CrawlVisit {
   // The following functions are never inlined, so that a suspended task keeps no copy of the plan in its async frames.
 
   @inline(never)
-  private func arrive() async throws { try await position.arrive(with: template.plan.request, context) }
+  private func prepareStartURL() async throws {
+    try await position.prepareStartURL(with: template.plan.request, context)
+  }
 
   @inline(never)
   private func checkOtherSite() async throws -> JSONValue {
@@ -164,11 +167,11 @@ final class CrawlVisit {
   ) throws -> FetchPipeline {
     let (sources, step) = (position.crawl.cookieSources, position.step)
     var refill = CookieLayer.Refill(
-      jar: jar, urls: filled(sources.urls(for: site, before: step), in: batch),
-      pendingURLs: filled(sources.pendingURLs(for: site, before: step), in: batch),
+      jar: jar, urls: resolvingSecrets(sources.urls(for: site, before: step), in: batch),
+      pendingURLs: resolvingSecrets(sources.pendingURLs(for: site, before: step), in: batch),
       ownURL: step.kind == .start ? position.url.text : nil)
     if template.plan.request.cache != nil {
-      let urls = filled(sources.revalidatedURLs(for: site, before: step), in: batch)
+      let urls = resolvingSecrets(sources.revalidatedURLs(for: site, before: step), in: batch)
       if needsAllCookies { refill.urls += urls } else { refill.revalidatedURLs = urls }
     }
     var first = position
@@ -180,7 +183,7 @@ final class CrawlVisit {
   @inline(never)
   private func pipeline(after test: CookieTest, _ cookies: CrawlCookies, _ jar: SharedCookieJar) throws -> FetchPipeline
   {
-    var second = position.returning(to: test.target)
+    var second = position.redirected(to: test.target)
     let cookies = cookies.continuing(at: second)
     second.cookies = cookies
     return try pipeline(at: second, Visit(cookies: cookies, referrer: referrer, traversal: .crawl(jar.openedPages)))
@@ -198,7 +201,7 @@ final class CrawlVisit {
 
   /// Substitutes the batch's secrets into start URLs, which are stored with placeholders. The task's own arguments may
   /// not use these secrets, so this also adds the mask that redacts them from the result.
-  private func filled(_ urls: [JSONValue], in batch: ShardBatch) -> [String] {
+  private func resolvingSecrets(_ urls: [JSONValue], in batch: ShardBatch) -> [String] {
     urls.compactMap { url in
       guard Secrets.areUsed(in: url.bytes) else { return url.string }
       guard let secrets = batch.secrets else { return nil }

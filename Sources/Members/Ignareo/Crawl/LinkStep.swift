@@ -10,7 +10,7 @@ internal import Net
 /// (`LinkEvidence`), it also records the page's links and element IDs.
 struct LinkStep: PageStep {
   /// The most links per selector that are examined to decide whether the selector leads to another page.
-  private static let probedLinks = 1_000
+  private static let maxExaminedLinks = 1_000
 
   let position: CrawlPosition
   /// The CSS selectors of the links to follow. If nil, all links are followed.
@@ -38,7 +38,7 @@ struct LinkStep: PageStep {
       let part = "the first \(response.body.count) bytes of \(URLTarget.forPeople(response.url))"
       output.warnings.append((.truncated, "only \(part) were searched for links and fields; raise max_body_bytes"))
     }
-    let matches = try selected.map { try leadElsewhere($0, from: page) }
+    let matches = try selected.map { try selectorsLeadElsewhere($0, from: page) }
     output.trailingFields = .object {
       if let type = response.head.mediaType {
         $0.member("content_type", type)
@@ -61,10 +61,12 @@ struct LinkStep: PageStep {
 
   /// Returns, for each selector, whether it matched a link to another page. Pagination controls that need scripts have
   /// links such as `#` or `javascript:next()`, which do not count.
-  private func leadElsewhere(_ selected: [[PageLinks.Link]], from page: Page) throws -> [Bool] {
+  private func selectorsLeadElsewhere(_ selected: [[PageLinks.Link]], from page: Page) throws -> [Bool] {
     let base = BaseURL(page: page.response.url, baseHref: try page.links().base)
     return selected.map { links in
-      links.prefix(Self.probedLinks).contains { CrawlURL(base.resolve($0.href)).map { $0 != position.url } == true }
+      links.prefix(Self.maxExaminedLinks).contains {
+        CrawlURL(base.resolve($0.href)).map { $0 != position.url } == true
+      }
     }
   }
 

@@ -24,7 +24,7 @@ struct ProbeStep: PageStep {
       // The baseline was fetched with other secrets or through another proxy, so the difference may only mean that this
       // account may not read the page.
       guard baseline.sources.admits(reader.source) else {
-        return output.warnings.append((.otherSource, Self.doubt(about: page)))
+        return output.warnings.append((.otherSource, Self.otherSourceWarning(about: page)))
       }
     }
     var filter = position.filter(for: page, steps: .max)
@@ -50,7 +50,7 @@ struct ProbeStep: PageStep {
     }
   }
 
-  private static func doubt(about page: Page) -> String {
+  private static func otherSourceWarning(about page: Page) -> String {
     "\(URLTarget.forPeople(page.request.url)) is no longer linked, and redirects or has another heading. "
       + "It has no row, because other secrets or another proxy received its baseline; "
       + "give each account its own --cache directory, and keep one --output when they rotate"

@@ -27,10 +27,10 @@ final class RobotsCache: Sendable {
   typealias Outcome = Result<RobotsFetch, TaskFailure>
 
   enum Claim {
-    case known(RobotsFetch)
+    case cached(RobotsFetch)
     /// The caller must request the file, and then call `release`.
     case granted
-    case taken(Flight)
+    case inFlight(Flight)
   }
 
   /// A request that another task is sending.
@@ -67,8 +67,8 @@ final class RobotsCache: Sendable {
 
   private func claim(_ key: Key) -> Claim {
     state.withLock { state in
-      if let fetch = state.files.value(for: key) { return .known(fetch) }
-      if let flight = state.flights[key] { return .taken(flight) }
+      if let fetch = state.files.value(for: key) { return .cached(fetch) }
+      if let flight = state.flights[key] { return .inFlight(flight) }
       state.flights[key] = Flight()
       return .granted
     }

@@ -12,7 +12,7 @@ struct RobotsFetch: Sendable {
   /// origins.
   private static let timeout = Duration.seconds(30)
   /// A larger file is parsed off the event loop.
-  private static let bytesParsedOnLoop = 2 << 10
+  private static let maxBytesParsedOnLoop = 2 << 10
 
   /// Nil if the site has no robots.txt, in which case all URLs are allowed.
   private(set) var file: RobotsFile?
@@ -69,7 +69,7 @@ struct RobotsFetch: Sendable {
     let (body, agents) = (response.body, request.robotsAgents)
     let isTruncated = response.bodyBytes > body.count
     let parse = { @Sendable in RobotsFile(body, agents: agents, isTruncated: isTruncated) }
-    file = body.count <= Self.bytesParsedOnLoop ? parse() : try await context.offLoop(parse)
+    file = body.count <= Self.maxBytesParsedOnLoop ? parse() : try await context.offLoop(parse)
   }
 
   /// The approximate memory usage of this value, including fixed overheads.

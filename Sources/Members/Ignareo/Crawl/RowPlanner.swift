@@ -42,9 +42,9 @@ struct RowPlanner {
     guard let cache = context.run.shared.batch?.caches.robots else { throw AdditionBuffer.noBatch }
     while true {
       switch cache.claim(site.name) {
-      case .known(let fetch): return fetch
+      case .cached(let fetch): return fetch
       case .granted: return try await fetchRobots(of: site, into: cache)
-      case .taken(let flight):
+      case .inFlight(let flight):
         let end = try await context.poll { flight.end }
         if case .completed(let outcome) = end { return try outcome.get() }
       }

@@ -8,7 +8,7 @@ struct SitemapStep: PageStep {
   let position: CrawlPosition
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
-    let count = try position.followRedirect(page, &output) == nil ? list(page, &output) : 0
+    let count = try position.followRedirect(page, &output) == nil ? addEntries(page, &output) : 0
     output.value = Self.value(urls: count)
   }
 
@@ -20,7 +20,7 @@ struct SitemapStep: PageStep {
   }
 
   /// Adds tasks for the sitemap's entries, and returns the number of entries.
-  private func list(_ page: Page, _ output: inout PageOutput) throws -> Int {
+  private func addEntries(_ page: Page, _ output: inout PageOutput) throws -> Int {
     // Always parse off the event loop, because a small compressed body may expand to any size.
     try page.leaveLoop()
     let sitemap: Sitemap

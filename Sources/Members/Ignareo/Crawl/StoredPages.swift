@@ -9,7 +9,7 @@ internal import Messages
 /// order. So the replay adds only the links that the original crawl fetched.
 final class StoredPages: Sendable {
   private let cache: ResponseCache
-  private let model: FetchRequest
+  private let baseRequest: FetchRequest
 
   /// Returns nil unless the crawl is offline and has a page limit. Also returns nil for a link check, which must not
   /// omit links, because a link that failed is not cached and must be reported again.
@@ -20,7 +20,7 @@ final class StoredPages: Sendable {
       !options.checksLinks, let store = context.runner.stores[argument.store] as? DirectoryStore
     else { return nil }
     cache = ResponseCache(argument, in: store)
-    model = copy request
+    baseRequest = copy request
   }
 
   /// Returns whether the cache has a response for the URL. This call blocks, which is safe because a crawl with a cache
@@ -28,7 +28,7 @@ final class StoredPages: Sendable {
   func contains(_ url: CrawlURL, as kind: CrawlStep.Kind, in crawl: CrawlPlan, masks: [SecretMask]) -> Bool {
     // Keep an invalid URL, so that its own task reports the error.
     guard let target = try? URLRules.client.target(Argument(.string(url.text))) else { return true }
-    var request = model
+    var request = baseRequest
     request.target = target
     request.restrict(to: crawl.site(of: url))
     return cache.hasEntry(for: CacheKey(request, isStatusOnly: kind == .external, masks: masks))

@@ -19,7 +19,7 @@ final class CoordinatorGate {
 
   /// How long overrides, and the session of a silent coordinator, are retained. This is longer than any request can be
   /// in transit, and longer than a lease lasts.
-  private static let memory = GateLimits.term * 2
+  private static let retention = GateLimits.term * 2
 
   private let loop: EventLoop
   private let gate: SharedGate
@@ -27,25 +27,25 @@ final class CoordinatorGate {
   /// The latest override of each batch, by batch ID. It is retained for shards that were sent before the override but
   /// arrive after it.
   private var changes: [String: Change] = [:]
-  private var heardAt: Instant
+  private var lastContactAt: Instant
 
   init(on loop: EventLoop) {
-    (self.loop, gate, heardAt) = (loop, SharedGate(on: loop), loop.now)
+    (self.loop, gate, lastContactAt) = (loop, SharedGate(on: loop), loop.now)
     session = LeaseSession(gate, on: loop)
   }
 
-  func policy(for heading: ShardParameters) -> ShardPolicy {
-    heardAt = loop.now
-    guard heading.version >= MessageVersion.leases else { return ShardPolicy(gate: gate, enforcesLimits: false) }
-    return heading.batch.flatMap { changes[$0]?.policy } ?? ShardPolicy(gate: gate, enforcesLimits: true)
+  func policy(for parameters: ShardParameters) -> ShardPolicy {
+    lastContactAt = loop.now
+    guard parameters.version >= MessageVersion.leases else { return ShardPolicy(gate: gate, enforcesLimits: false) }
+    return parameters.batch.flatMap { changes[$0]?.policy } ?? ShardPolicy(gate: gate, enforcesLimits: true)
   }
 
   /// Records an override of a batch's priority and limits.
   ///
   /// - Returns: the batch's new policy, or nil if this override or a newer one is already known.
-  func take(_ override: BatchOverride, epoch: Int) -> ShardPolicy? {
+  func apply(_ override: BatchOverride, epoch: Int) -> ShardPolicy? {
     if let known = changes[override.batch], known.version >= (epoch, override.revision) { return nil }
-    if changes.count >= Limits.changedBatches,
+    if changes.count >= Limits.maxBatchOverrides,
       let oldest = changes.min(by: { $0.value.receivedAt < $1.value.receivedAt })
     {
       changes[oldest.key] = nil
@@ -57,8 +57,8 @@ final class CoordinatorGate {
 
   /// Handles a long-poll request with which the coordinator grants and renews leases.
   func poll(_ message: LeaseMessage, _ exchange: HTTPExchange) {
-    heardAt = loop.now
-    session.take(message, exchange)
+    lastContactAt = loop.now
+    session.handlePoll(message, exchange)
   }
 
   /// Checks whether the coordinator is still running.
@@ -70,10 +70,10 @@ final class CoordinatorGate {
   ///
   /// - Returns: whether this object is still needed.
   func prune(hasShards: @autoclosure () -> Bool) -> Bool {
-    changes = changes.filter { loop.now - $0.value.receivedAt < Self.memory }
-    guard loop.now - heardAt > Self.memory, !hasShards() else { return true }
+    changes = changes.filter { loop.now - $0.value.receivedAt < Self.retention }
+    guard loop.now - lastContactAt > Self.retention, !hasShards() else { return true }
     session.abandon()
-    heardAt = loop.now
+    lastContactAt = loop.now
     return gate.read { $0.keyCount > 0 }
   }
 }

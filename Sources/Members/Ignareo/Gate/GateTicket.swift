@@ -23,7 +23,7 @@ final class GateTicket: @unchecked Sendable {
   private var startGrantedAt: Instant?
   /// Multiplies the time for which a granted start stays valid. It doubles whenever a grant expires unused, so that an
   /// event loop that always lags still makes progress.
-  private var leniency = 1
+  private var validityFactor = 1
 
   init(_ key: TaskKey, _ terms: Claim.Terms, at gate: SharedGate, on loop: EventLoop) {
     (self.key, self.terms, self.gate, self.loop) = (key, terms, gate, loop)
@@ -61,8 +61,8 @@ final class GateTicket: @unchecked Sendable {
     let validity = HostGate.startValidity(terms.limit)
     guard let claim, validity != nil || terms.limit.isAuto && claim.scope == .request else { return true }
     if let grantedAt = startGrantedAt.take() {
-      guard let validity, MonotonicClock.now - grantedAt > validity * leniency else { return true }
-      leniency *= 2
+      guard let validity, MonotonicClock.now - grantedAt > validity * validityFactor else { return true }
+      validityFactor *= 2
     }
     let isGranted = gate.step(for: self) {
       $0.start(claim, at: $1, into: &$2)

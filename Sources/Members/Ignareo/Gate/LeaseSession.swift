@@ -14,7 +14,7 @@ internal import Net
 final class LeaseSession {
   /// A poll with at least this many orders gets an immediate response, because the coordinator retransmits orders until
   /// they are acknowledged.
-  private static let manyOrders = 64
+  private static let immediateAckThreshold = 64
 
   private let gate: SharedGate
   private let loop: EventLoop
@@ -37,7 +37,7 @@ final class LeaseSession {
   }
 
   /// Handles a poll. If the poll continues a session that this node does not know, the response has session ID 0.
-  func take(_ message: LeaseMessage, _ exchange: HTTPExchange) {
+  func handlePoll(_ message: LeaseMessage, _ exchange: HTTPExchange) {
     guard message.session != 0, message.session == id || message.nodeTimestamp == 0 else {
       return exchange.respond(json: LeaseMessage(session: 0).bytes)
     }
@@ -52,7 +52,9 @@ final class LeaseSession {
     }
     collectReports()
     if let probe = pendingProbe, message.nodeTimestamp >= probe.stamp { endProbe(isActive: true) }
-    guard pendingProbe == nil, stream.isEmpty, message.overrides.isEmpty, message.orders.count < Self.manyOrders else {
+    guard pendingProbe == nil, stream.isEmpty, message.overrides.isEmpty,
+      message.orders.count < Self.immediateAckThreshold
+    else {
       return respond(exchange)
     }
     poll = (exchange, loop.schedule(after: GateLimits.poll) { [weak self] in self?.endPoll() })
@@ -65,7 +67,7 @@ final class LeaseSession {
       pendingProbe?.waiting.append(then)
       return
     }
-    let stamp = Self.stamp
+    let stamp = Self.currentTimestamp
     endPoll()
     guard let respondedAt, case let end = respondedAt + ClaimRequest.probeTimeout, end > loop.now else {
       return then(false)
@@ -102,10 +104,10 @@ final class LeaseSession {
     var message = LeaseMessage(session: id)
     (message.received, message.offset) = (stream.received, stream.offset)
     message.reports = stream.nextItems()
-    (message.nodeTimestamp, respondedAt) = (Self.stamp, loop.now)
+    (message.nodeTimestamp, respondedAt) = (Self.currentTimestamp, loop.now)
     exchange.respond(json: message.bytes)
   }
 
   /// The monotonic time in milliseconds. It is never 0, because 0 means "no timestamp" in a `LeaseMessage`.
-  private static var stamp: Int { max(1, Int(MonotonicClock.now.nanoseconds / 1_000_000)) }
+  private static var currentTimestamp: Int { max(1, Int(MonotonicClock.now.nanoseconds / 1_000_000)) }
 }

@@ -13,12 +13,12 @@ final class ShardPolicy: Sendable {
   private let customLimits: [TaskKey: TaskLimit]
   private let hostLimits: [TaskKey: TaskLimit]
   /// The override's limit for all keys that it does not name.
-  private let commonLimit: TaskLimit?
+  private let wildcardLimit: TaskLimit?
 
   init(gate: SharedGate, enforcesLimits: Bool, override: BatchOverride? = nil) {
     (self.gate, self.enforcesLimits, priority) = (gate, enforcesLimits, override?.priority)
     var (custom, hosts) = ([TaskKey: TaskLimit](), [TaskKey: TaskLimit]())
-    commonLimit = override?.limits[BatchOverride.wildcardKey]
+    wildcardLimit = override?.limits[BatchOverride.wildcardKey]
     for (name, limit) in override?.limits ?? [:] where name != BatchOverride.wildcardKey {
       custom[TaskKey(name.utf8)] = limit
       if let host = TaskKey(writtenHost: name) { hosts[host] = limit }
@@ -29,19 +29,19 @@ final class ShardPolicy: Sendable {
   func priority(of task: TaskPolicy) -> Int { Int(priority ?? task.priority) }
 
   /// Whether the task's requests can bypass the gate, because no limit or pause can apply to them.
-  func ignores(_ task: TaskPolicy) -> Bool { !task.isKeyed && hostLimits.isEmpty && commonLimit == nil }
+  func ignores(_ task: TaskPolicy) -> Bool { !task.isKeyed && hostLimits.isEmpty && wildcardLimit == nil }
 
   /// The limit on starting the task. It is empty if the task is unlimited.
   func limit(of task: TaskPolicy) -> TaskLimit {
     guard enforcesLimits, let key = task.key else { return TaskLimit() }
-    return (task.hasCustomKey ? customLimits[key] : hostLimits[key]) ?? commonLimit ?? task.limit
+    return (task.hasCustomKey ? customLimits[key] : hostLimits[key]) ?? wildcardLimit ?? task.limit
   }
 
   /// The limit on one request of the task. A limit on a custom key counts only tasks, but if that limit is adaptive
   /// (`isAuto`), it must still observe the responses to their requests.
   func limit(of task: TaskPolicy, at host: TaskKey) -> TaskLimit {
     guard enforcesLimits else { return TaskLimit() }
-    guard task.hasCustomKey else { return hostLimits[host] ?? commonLimit ?? task.limit }
+    guard task.hasCustomKey else { return hostLimits[host] ?? wildcardLimit ?? task.limit }
     let own = limit(of: task)
     return own.isAuto ? TaskLimit(isAuto: true, outageTimeout: own.outageTimeout) : TaskLimit()
   }
@@ -50,6 +50,6 @@ final class ShardPolicy: Sendable {
   /// worker asked for.
   func limit(of task: TaskPolicy, at host: TaskKey, within own: TaskLimit) -> TaskLimit {
     if task.hasCustomKey { return hostLimits[host] ?? own }
-    return hostLimits[host] ?? commonLimit ?? own.intersection(task.limit)
+    return hostLimits[host] ?? wildcardLimit ?? own.intersection(task.limit)
   }
 }

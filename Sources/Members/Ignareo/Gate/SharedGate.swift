@@ -25,7 +25,7 @@ final class SharedGate: @unchecked Sendable {
   }
 
   /// The work that a call must do after it releases the lock.
-  private struct Work {
+  private struct DeferredWork {
     var isGranted = false
     var resumed: [GateTicket] = []
     var hasFirstReport = false
@@ -74,13 +74,13 @@ final class SharedGate: @unchecked Sendable {
   ///
   /// - Returns: whether the outcome is a failure that was caused by an outage of the host.
   func leave(_ claim: Claim, _ outcome: HostOutcome, url: UInt64) -> Bool {
-    var isExcused = false
+    var isOutage = false
     perform { state, now in
       if !state.waiting.isEmpty { state.waiting[claim.id] = nil }
-      isExcused = state.gate.leave(claim, outcome, url: url, at: now, into: &state.effects)
+      isOutage = state.gate.leave(claim, outcome, url: url, at: now, into: &state.effects)
       return nil
     }
-    return isExcused
+    return isOutage
   }
 
   /// Replaces the pending reports with reports of the gate's complete state.
@@ -96,7 +96,7 @@ final class SharedGate: @unchecked Sendable {
 
   @discardableResult
   private func perform(_ body: (inout State, Instant) -> (claim: Claim, ticket: GateTicket)?) -> Bool {
-    var work = Work()
+    var work = DeferredWork()
     let now = state.withLock { state in
       // Read the clock under the lock, so that the state machine never sees time run backward.
       let now = MonotonicClock.now

@@ -36,9 +36,9 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   /// Whether the task has more than one attempt. If not, its request must never be sent twice, even if it is a GET.
   private let allowsRetries: Bool
   /// The current request as a potential health check. Nil unless the request is safe to repeat.
-  private var repeatable: HealthCheck?
+  private var healthCheckCandidate: HealthCheck?
   /// Whether the current request is for a page of a paginated listing, which may advance a cursor on the server.
-  private var isPage = false
+  private var isListingPage = false
   private var policy: ShardPolicy
   private var ticket: GateTicket?
   @exclusivity(unchecked) private var hops = TicketSet()
@@ -46,7 +46,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   private var hasLeft = false
   private var hasSent = false
   /// The reason why the attempt is waiting, as an index into `reasons`. Negative once the attempt has begun.
-  private let hold = Atomic<Int>(0)
+  private let holdReasonIndex = Atomic<Int>(0)
 
   /// Whether a `Retry-After` response pauses the task's key. False while the task expects status 429 or 503, and for
   /// library sessions, whose own code handles statuses.
@@ -78,15 +78,15 @@ final class TaskPass: RequestGate, @unchecked Sendable {
 
   /// The reason why the attempt is still waiting, or nil once it has begun. Safe to read from any thread.
   var holdReason: HoldReason? {
-    let index = hold.load(ordering: .sequentiallyConsistent)
+    let index = holdReasonIndex.load(ordering: .sequentiallyConsistent)
     return index < 0 ? nil : Self.reasons[index]
   }
 
   func noteHold(_ reason: HoldReason) {
-    if holdReason != nil { hold.store(Self.reasons.firstIndex(of: reason) ?? 0, ordering: .relaxed) }
+    if holdReason != nil { holdReasonIndex.store(Self.reasons.firstIndex(of: reason) ?? 0, ordering: .relaxed) }
   }
 
-  func noteBegun() { hold.store(-1, ordering: .sequentiallyConsistent) }
+  func noteBegun() { holdReasonIndex.store(-1, ordering: .sequentiallyConsistent) }
 
   var isLimited: Bool { policy.limit(of: task) != TaskLimit() }
 
@@ -147,17 +147,18 @@ final class TaskPass: RequestGate, @unchecked Sendable {
 
   @inline(__always) func willFetch(_ request: borrowing FetchRequest) {
     guard hasRepeatableRequests, !policy.ignores(task) else { return }
-    repeatable = request.method == "GET" ? HealthCheck(url: request.url, group: group, headers: request.headers) : nil
-    isPage = request.isPage
+    healthCheckCandidate =
+      request.method == "GET" ? HealthCheck(url: request.url, group: group, headers: request.headers) : nil
+    isListingPage = request.isPage
   }
 
   /// Returns the current request if it can serve as a later health check. Responses from an HTTP cache and robots.txt
   /// do not qualify, because they are often still served during an outage.
   func healthCheck(status: Int, headers: HTTPHeaders) -> HealthCheck? {
-    guard allowsRetries, let url = repeatable?.url, !isPage, status < 300, !headers.contains("age"),
+    guard allowsRetries, let url = healthCheckCandidate?.url, !isListingPage, status < 300, !headers.contains("age"),
       !url.hasSuffix("/robots.txt")
     else { return nil }
-    return repeatable
+    return healthCheckCandidate
   }
 
   func permit(host: String, port: UInt16) -> (any RequestPermit)? {
@@ -173,7 +174,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   /// Pauses the task's key, and also the host that responded, which may differ after a redirect.
   func pause(for length: Duration, after hop: GateTicket?) {
     policy.gate.update { gate, now, effects in
-      let end = now + min(length, Limits.longestKeyPause)
+      let end = now + min(length, Limits.maxKeyPause)
       if obeysRetryAfter, task.isKeyed, let key = task.key { gate.pause(key, until: end, at: now, into: &effects) }
       if let hop, obeysRetryAfter || hop.terms.limit.isAuto { gate.pause(hop.key, until: end, at: now, into: &effects) }
     }
@@ -184,9 +185,9 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     if let hop { hops.remove(hop) }
     guard !isCheckingHealth else { return _ = hop?.leave(outcome, url: HealthCheck.identity) }
     isExcused = hop?.leave(outcome, url: identity) ?? false
-    guard isExcused, let hop, let repeatable else { return }
+    guard isExcused, let hop, let healthCheckCandidate else { return }
     let check = policy.gate.read { $0.healthCheck(hop.key, after: identity, at: MonotonicClock.now) }
-    healthCheckURL = check?.group == group && check?.headers == repeatable.headers ? check?.url : nil
+    healthCheckURL = check?.group == group && check?.headers == healthCheckCandidate.headers ? check?.url : nil
   }
 }
 

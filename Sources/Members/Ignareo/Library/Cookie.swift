@@ -64,32 +64,34 @@ extension Cookie {
   ///
   /// - Throws: `badArguments` if the name, value, domain or path is invalid.
   func stored() throws(TaskFailure) -> StoredCookie {
-    for (what, text) in [("name", name), ("value", value), ("domain", domain), ("path", path)] {
+    for (field, text) in [("name", name), ("value", value), ("domain", domain), ("path", path)] {
       guard text.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7f && $0 != UInt8(ascii: ";") }) else {
-        throw refused("its \(what) contains a control character or a semicolon")
+        throw validationFailure("its \(field) contains a control character or a semicolon")
       }
     }
-    guard !name.isEmpty, !name.contains("=") else { throw refused("its name is empty or contains '='") }
-    guard let host = Self.host(domain) else { throw refused("its domain '\(domain)' is not a valid host") }
-    guard path.hasPrefix("/") else { throw refused("its path '\(path)' does not start with '/'") }
+    guard !name.isEmpty, !name.contains("=") else { throw validationFailure("its name is empty or contains '='") }
+    guard let host = Self.normalizedHost(domain) else {
+      throw validationFailure("its domain '\(domain)' is not a valid host")
+    }
+    guard path.hasPrefix("/") else { throw validationFailure("its path '\(path)' does not start with '/'") }
     // Clamps to about 35 million years on either side of the epoch, so that the milliseconds fit in an `Int64`.
-    let end = expiresAtUnixSeconds.map { Int64(min(max($0, -1 << 50), 1 << 50)) * 1000 }
+    let expiryMilliseconds = expiresAtUnixSeconds.map { Int64(min(max($0, -1 << 50), 1 << 50)) * 1000 }
     return StoredCookie(
       name: name.utf8, value: value.utf8, domain: host.utf8, includesSubdomains: includesSubdomains,
       path: Array(path.utf8), isSecure: isSecure, isHTTPOnly: isHTTPOnly,
-      expiresAt: end.map(Timestamp.init))
+      expiresAt: expiryMilliseconds.map(Timestamp.init))
   }
 
   /// Returns the host in the form that requests use, or nil if the domain is invalid. An internationalized name is
   /// converted to ASCII (Punycode).
-  private static func host(_ domain: String) -> String? {
+  private static func normalizedHost(_ domain: String) -> String? {
     if domain.utf8.contains(UInt8(ascii: ":")) { return Authority("[\(domain)]:0")?.host }
     guard !domain.isEmpty, !domain.hasPrefix("."), !domain.contains(where: { " /@".contains($0) }) else { return nil }
     if domain.utf8.allSatisfy({ $0 < 0x80 }) { return domain }
     return (try? WebURL("http://\(domain)/")).flatMap { Authority($0.authority)?.host }
   }
 
-  func refused(_ why: String) -> TaskFailure {
-    TaskFailure(.badArguments, "the cookie '\(name)' for '\(domain)' cannot be set: \(why)")
+  func validationFailure(_ reason: String) -> TaskFailure {
+    TaskFailure(.badArguments, "the cookie '\(name)' for '\(domain)' cannot be set: \(reason)")
   }
 }

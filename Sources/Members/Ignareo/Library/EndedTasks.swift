@@ -15,11 +15,11 @@ public struct EndedTasks<Value: Sendable>: AsyncSequence, Sendable {
   /// Creates an iterator over all the tasks.
   ///
   /// - Precondition: The caller runs on the event loop of the task that created the sequence.
-  public func makeAsyncIterator() -> Iterator { Iterator(pending: PendingEnds(handles, on: loop)) }
+  public func makeAsyncIterator() -> Iterator { Iterator(pending: PendingCompletions(handles, on: loop)) }
 
   /// An iterator that yields each task when the task finishes.
   public struct Iterator: AsyncIteratorProtocol {
-    let pending: PendingEnds<Value>
+    let pending: PendingCompletions<Value>
 
     /// Waits for the next task to finish. Returns immediately if a finished task has not been yielded yet.
     ///
@@ -44,10 +44,10 @@ public struct EndedTasks<Value: Sendable>: AsyncSequence, Sendable {
 ///
 /// Guarded by: the loop's thread; each entry point asserts that it runs there. The last reference may be released on
 /// any thread.
-final class PendingEnds<Value: Sendable>: @unchecked Sendable {
+final class PendingCompletions<Value: Sendable>: @unchecked Sendable {
   private let loop: EventLoop
   /// A queue of the indices of finished tasks that `next` has not returned yet.
-  private let order: EndOrder
+  private let completionOrder: CompletionQueue
   /// An element becomes nil when its task is returned, so that this object does not keep the task's value alive.
   private var handles: [TaskHandle<Value>?]
   /// The number of tasks that have not been returned yet.
@@ -56,25 +56,29 @@ final class PendingEnds<Value: Sendable>: @unchecked Sendable {
   init(_ handles: [TaskHandle<Value>], on loop: EventLoop) {
     loop.assertCurrent()
     self.loop = loop
-    order = EndOrder(on: loop)
+    completionOrder = CompletionQueue(on: loop)
     self.handles = handles
     remaining = handles.count
     for (index, handle) in handles.enumerated() {
-      if handle.task.hasEnded { order.note(index) } else { handle.task.whenEnded(tell: order, tag: index) }
+      if handle.task.hasEnded {
+        completionOrder.enqueue(index)
+      } else {
+        handle.task.whenEnded(notify: completionOrder, tag: index)
+      }
     }
   }
 
-  deinit { order.close() }
+  deinit { completionOrder.close() }
 
   func next(isolation: isolated (any Actor)? = #isolation) async throws -> EndedTask<Value>? {
     loop.assertCurrent()
     guard remaining > 0 else { return nil }
     try Task.checkCancellation()
-    if let index = order.take() { return give(index) }
-    return give(try await wait())
+    if let index = completionOrder.take() { return takeTask(index) }
+    return takeTask(try await wait())
   }
 
-  private func give(_ index: Int) -> EndedTask<Value> {
+  private func takeTask(_ index: Int) -> EndedTask<Value> {
     guard let handle = handles[index] else { preconditionFailure("task \(index) has ended twice") }
     handles[index] = nil
     remaining -= 1
@@ -86,9 +90,9 @@ final class PendingEnds<Value: Sendable>: @unchecked Sendable {
   private func wait(isolation: isolated (any Actor)? = #isolation) async throws -> Int {
     try await withTaskCancellationHandler {
       _ = isolation  // The capture isolates the closure like its caller, which saves two executor hops.
-      return try await withUnsafeThrowingContinuation { order.wait($0) }
-    } onCancel: { [order] in
-      order.cancel()
+      return try await withUnsafeThrowingContinuation { completionOrder.wait($0) }
+    } onCancel: { [completionOrder] in
+      completionOrder.cancel()
     }
   }
 }

@@ -62,7 +62,7 @@ public struct Response: Sendable {
     guard !isOK else { return self }
     let advice = RetryAdvice(status: status, headers: fields, body: body, now: WallClock.now)
     var failure = TaskFailure(
-      .httpStatus, "\(place) responded \(status)", isRetryable: advice.isRetryable,
+      .httpStatus, "\(redactedURL) responded \(status)", isRetryable: advice.isRetryable,
       mayHaveTakenEffect: advice.mayHaveExecuted || wasRedirected)
     (failure.retryAfter, failure.isAccessDenied) = (advice.delay, advice.isAccessDenied)
     throw failure
@@ -85,7 +85,7 @@ public struct Response: Sendable {
   public func json() throws -> AnyJSON {
     let text = BodyText.read(body, type: fields.firstValue("content-type"), isJSON: true)
     do { return AnyJSON(try JSONValue.parse(text ?? body)) } catch {
-      throw TaskFailure(.assertion, "\(place) responded \(status) with a body that is not JSON: \(error)")
+      throw TaskFailure(.assertion, "\(redactedURL) responded \(status) with a body that is not JSON: \(error)")
     }
   }
 
@@ -94,10 +94,10 @@ public struct Response: Sendable {
   /// - Throws: A `TaskFailure` with the code `assertion` if the body is not valid JSON or does not match the type.
   public func json<Value: Decodable>(as type: Value.Type) throws -> Value {
     do { return try json().decode(as: type) } catch let error as DecodingError {
-      throw TaskFailure(.assertion, "\(place) responded \(status) with JSON of an unexpected shape: \(error)")
+      throw TaskFailure(.assertion, "\(redactedURL) responded \(status) with JSON of an unexpected shape: \(error)")
     }
   }
 
   /// The URL for error messages, without the user info, query and fragment, which may contain secrets.
-  private var place: String { URLTarget.forPeople(url) }
+  private var redactedURL: String { URLTarget.forPeople(url) }
 }

@@ -68,7 +68,7 @@ public struct Retry: Sendable {
   }
 
   /// Returns whether the policy allows a retry after this error. The caller checks the number of tries.
-  func isWorthwhile(after error: any Error) -> Bool {
+  func allowsRetry(after error: any Error) -> Bool {
     if error is CancellationError { return false }
     if !repeatable, (error as? TaskFailure)?.mayHaveTakenEffect ?? true { return false }
     return isTransient(error)

@@ -28,7 +28,7 @@ extension Session {
     let stored = try cookies.map { try $0.stored() }
     for cookie in stored { jar.set(cookie) }
     for (cookie, stored) in zip(cookies, stored) where stored.isUnexpired(at: WallClock.now) {
-      if let flaw = stored.validationError { throw cookie.refused("it would never be sent: \(flaw)") }
+      if let reason = stored.validationError { throw cookie.validationFailure("it would never be sent: \(reason)") }
     }
   }
 

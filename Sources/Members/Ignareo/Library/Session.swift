@@ -39,9 +39,9 @@ public final class Session: @unchecked Sendable {
   let jar = CookieJar()
   /// The state of the attempt that created this session, which the attempt shares with its child tasks.
   private let shared: TaskRun.Shared
-  @exclusivity(unchecked) private var current: Options
+  @exclusivity(unchecked) private var currentOptions: Options
 
-  init(_ shared: TaskRun.Shared, _ options: Options) { (self.shared, current) = (shared, options) }
+  init(_ shared: TaskRun.Shared, _ options: Options) { (self.shared, currentOptions) = (shared, options) }
 
   /// The object that runs the tasks of this session's event loop and owns the loop's HTTP client.
   var runner: LoopRunner { shared.runner }
@@ -54,11 +54,11 @@ public final class Session: @unchecked Sendable {
   public var options: Options {
     get {
       runner.loop.assertCurrent()
-      return current
+      return currentOptions
     }
     set {
       runner.loop.assertCurrent()
-      current = newValue
+      currentOptions = newValue
     }
   }
 
@@ -82,9 +82,9 @@ public final class Session: @unchecked Sendable {
     _ method: String, _ url: String, query: [(name: String, value: String)] = [], headers: [String: String] = [:],
     body: Body = .none, timeout: Duration? = nil, followsRedirects: Bool? = nil
   ) async throws -> Response {
-    let transfer = try transfer(method, url, query, headers, Content(body), timeout, followsRedirects)
+    let transfer = try makeTransfer(method, url, query, headers, EncodedBody(body), timeout, followsRedirects)
     await runner.client.run(transfer)
-    return try response(transfer, method)
+    return try takeResponse(transfer, method)
   }
 
   /// Sends a request with a JSON body, and returns the complete response, whatever its status.
@@ -98,23 +98,23 @@ public final class Session: @unchecked Sendable {
     _ method: String, _ url: String, query: [(name: String, value: String)] = [], headers: [String: String] = [:],
     json: some Encodable & Sendable, timeout: Duration? = nil, followsRedirects: Bool? = nil
   ) async throws -> Response {
-    let transfer = try transfer(method, url, query, headers, Content(json: json), timeout, followsRedirects)
+    let transfer = try makeTransfer(method, url, query, headers, EncodedBody(json: json), timeout, followsRedirects)
     await runner.client.run(transfer)
-    return try response(transfer, method)
+    return try takeResponse(transfer, method)
   }
 
-  // Builds the transfer (the HTTP client's object for one request and its redirects). This method and `response` must
-  // not be inlined, because their locals would enlarge the async frame of every task that waits for a response.
+  // Builds the transfer (the HTTP client's object for one request and its redirects). This method and `takeResponse`
+  // must not be inlined, because their locals would enlarge the async frame of every task that waits for a response.
   @inline(never)
-  private func transfer(
+  private func makeTransfer(
     _ method: String, _ url: String, _ query: [(name: String, value: String)], _ headers: [String: String],
-    _ content: Content?, _ timeout: Duration?, _ followsRedirects: Bool?
+    _ content: EncodedBody?, _ timeout: Duration?, _ followsRedirects: Bool?
   ) throws(TaskFailure) -> HTTPTransfer {
-    let options = current
+    let options = currentOptions
     runner.loop.assertCurrent()
     // The throwing calls come first, so that the request can be moved into the transfer instead of copied.
-    let (whole, fields) = (try options.url(url, query), try options.fields(headers))
-    var request = HTTPClientRequest(whole, method: method)
+    let (absoluteURL, fields) = (try options.url(url, query), try options.fields(headers))
+    var request = HTTPClientRequest(absoluteURL, method: method)
     request.headers = fields
     options.apply(to: &request)
     if let timeout { request.timeout = timeout }
@@ -131,16 +131,16 @@ public final class Session: @unchecked Sendable {
 
   /// Returns the response of a finished transfer or throws its error, and records any possible side effect.
   @inline(never)
-  private func response(_ transfer: HTTPTransfer, _ method: String) throws -> Response {
+  private func takeResponse(_ transfer: HTTPTransfer, _ method: String) throws -> Response {
     do throws(HTTPClientError) {
-      var answer = try transfer.takeResponse()
+      var clientResponse = try transfer.takeResponse()
       // Releases the body from the node's memory budget, because user code decides how long to keep a response.
-      answer.reservation = nil
-      let response = Response(answer)
-      if RetryAdvice.mayHaveExecuted(status: response.status) || response.wasRedirected { noteEffect(of: method) }
+      clientResponse.reservation = nil
+      let response = Response(clientResponse)
+      if RetryAdvice.mayHaveExecuted(status: response.status) || response.wasRedirected { recordSideEffect(of: method) }
       return response
     } catch {
-      if !error.isKnownUnprocessed { noteEffect(of: method) }
+      if !error.isKnownUnprocessed { recordSideEffect(of: method) }
       guard let failure = TaskFailure(error) else { throw CancellationError() }
       throw failure
     }
@@ -148,14 +148,14 @@ public final class Session: @unchecked Sendable {
 
   /// Records that the attempt may have had a side effect, unless the HTTP method is safe (read-only). A non-repeatable
   /// task is not retried after that.
-  private func noteEffect(of method: String) {
+  private func recordSideEffect(of method: String) {
     guard !shared.hasActed else { return }
     shared.hasActed = !HTTPMethod.isSafe(method)
   }
 }
 
 /// The encoded bytes of a request body, and the default `Content-Type` if the kind of body implies one.
-private struct Content {
+private struct EncodedBody {
   let bytes: [UInt8]
   var mediaType: String?
 

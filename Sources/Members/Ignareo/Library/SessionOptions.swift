@@ -72,12 +72,12 @@ extension Session.Options {
 
   /// Returns the absolute URL of a request, with the query parameters appended.
   func url(_ text: String, _ query: [(name: String, value: String)]) throws(TaskFailure) -> String {
-    let whole = Self.hasScheme(text) ? text : try appended(text)
-    return URLTarget.adding(query, to: whole)
+    let absoluteURL = Self.hasScheme(text) ? text : try appendingToBaseURL(text)
+    return URLTarget.adding(query, to: absoluteURL)
   }
 
   /// Appends a relative URL to `baseURL`.
-  private func appended(_ text: String) throws(TaskFailure) -> String {
+  private func appendingToBaseURL(_ text: String) throws(TaskFailure) -> String {
     guard let baseURL else {
       throw TaskFailure(.badArguments, "'\(text)' is not an absolute URL, and the session has no base URL")
     }
@@ -109,12 +109,12 @@ extension Session.Options {
 
   /// Returns the session's headers followed by the request's headers, each group sorted by name. A request header
   /// replaces the session's header of the same name.
-  func fields(_ own: [String: String]) throws(TaskFailure) -> HTTPHeaders {
+  func fields(_ requestHeaders: [String: String]) throws(TaskFailure) -> HTTPHeaders {
     var fields = HTTPHeaders()
-    if headers.isEmpty, own.isEmpty { return fields }
+    if headers.isEmpty, requestHeaders.isEmpty { return fields }
     for (name, value) in headers.sorted(by: { $0.key < $1.key }) { try Self.add(name, value, to: &fields) }
-    for name in own.keys { fields.remove(name) }
-    for (name, value) in own.sorted(by: { $0.key < $1.key }) { try Self.add(name, value, to: &fields) }
+    for name in requestHeaders.keys { fields.remove(name) }
+    for (name, value) in requestHeaders.sorted(by: { $0.key < $1.key }) { try Self.add(name, value, to: &fields) }
     return fields
   }
 

@@ -52,7 +52,7 @@ extension TaskContext {
       try Task.checkCancellation()
       return EndedTask(index: index, handle: handles[index])
     }
-    guard let first = try await PendingEnds(handles, on: runner.loop).next() else { throw Self.nothingToJoin }
+    guard let first = try await PendingCompletions(handles, on: runner.loop).next() else { throw Self.nothingToJoin }
     return first
   }
 
@@ -81,7 +81,7 @@ extension TaskContext {
       do {
         _ = try ended.value
         return ended
-      } catch { failures.note(error) }
+      } catch { failures.record(error) }
     }
     throw failures.error
   }
@@ -119,15 +119,15 @@ extension TaskContext {
 private struct JoinedFailures {
   /// The number of tasks that have failed or were cancelled.
   private var count = 0
-  private var cancelled = 0
+  private var cancelledCount = 0
   private var last: TaskFailure?
   private var isRetryable = false
   private var mayHaveTakenEffect = false
 
-  mutating func note(_ error: any Error) {
+  mutating func record(_ error: any Error) {
     count += 1
     if error is CancellationError {
-      cancelled += 1
+      cancelledCount += 1
       mayHaveTakenEffect = true
       return
     }
@@ -140,7 +140,7 @@ private struct JoinedFailures {
   var error: any Error {
     guard let last else { return CancellationError() }
     guard count > 1 else { return last }
-    let others = cancelled == 0 ? "" : "\(cancelled) of them were cancelled; "
+    let others = cancelledCount == 0 ? "" : "\(cancelledCount) of them were cancelled; "
     return TaskFailure(
       last.code, "none of \(count) tasks succeeded: \(others)the last failure was \(last.message)",
       isRetryable: isRetryable, mayHaveTakenEffect: mayHaveTakenEffect)

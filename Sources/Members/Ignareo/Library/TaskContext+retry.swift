@@ -45,9 +45,9 @@ extension TaskContext {
     var number = 1
     while true {
       do { return try await operation(number) } catch {
-        guard retry.isWorthwhile(after: error) else { throw error }
+        guard retry.allowsRetry(after: error) else { throw error }
         guard number < retry.tries else {
-          throw retry.tries == 1 ? error : Self.told(error, "the last of \(retry.tries) tries")
+          throw retry.tries == 1 ? error : Self.annotated(error, "the last of \(retry.tries) tries")
         }
         try await pause(retry, afterFailures: number, error)
       }
@@ -59,11 +59,11 @@ extension TaskContext {
   ///
   /// - Throws: `error` if the delay would not end before the task's deadline.
   private func pause(_ retry: Retry, afterFailures number: Int, _ error: any Error) async throws {
-    let own = retry.pause(afterFailures: number, using: &runner.generator)
-    let pause = max(own, (error as? TaskFailure)?.retryAfter ?? .zero)
+    let backoffDelay = retry.pause(afterFailures: number, using: &runner.generator)
+    let pause = max(backoffDelay, (error as? TaskFailure)?.retryAfter ?? .zero)
     let timeLeft = self.timeLeft
     guard pause < timeLeft else {
-      throw Self.told(
+      throw Self.annotated(
         error,
         "try \(number) of \(retry.tries), not retried: the backoff of \(pause.inSeconds.rounded(toPlaces: 3)) s "
           + "would exceed the \(timeLeft.inSeconds.rounded(toPlaces: 3)) s left of the time limit")
@@ -72,7 +72,7 @@ extension TaskContext {
   }
 
   /// Appends a note to the message of a `TaskFailure`. Any other error is returned unchanged.
-  private static func told(_ error: any Error, _ note: String) -> any Error {
+  private static func annotated(_ error: any Error, _ note: String) -> any Error {
     guard var failure = error as? TaskFailure else { return error }
     failure.message += " (\(note))"
     return failure

@@ -38,10 +38,10 @@ extension TaskContext {
   ) async throws -> Value {
     ProcessSetup.raiseOpenFileLimit()
     let loop: EventLoop
-    do throws(LoopError) { loop = try OwnLoops.take() } catch {
+    do throws(LoopError) { loop = try StandaloneLoopPool.acquire() } catch {
       throw TaskFailure(.internal, "cannot start an event loop: \(error)")
     }
-    defer { OwnLoops.giveBack(loop) }
+    defer { StandaloneLoopPool.release(loop) }
     var http = HTTPClientConfiguration()
     http.maxConnectionsPerHost = max(1, connectionsPerHost)
     let runner = LoopRunner(loop: loop, types: types, log: Log(level: .info, format: .text), http: http)
@@ -61,15 +61,15 @@ extension TaskContext {
 
 /// The pool of event loops for `TaskContext.run`. A loop is never shut down, because a Swift task that resumes late
 /// still needs its loop as an executor. Idle loops are therefore reused.
-private enum OwnLoops {
+private enum StandaloneLoopPool {
   private static let idle = Lock<[EventLoop]>([])
 
-  static func take() throws(LoopError) -> EventLoop {
+  static func acquire() throws(LoopError) -> EventLoop {
     if let loop = idle.withLock({ $0.popLast() }) { return loop }
     return try EventLoop.start(name: "tasks")
   }
 
-  static func giveBack(_ loop: EventLoop) { idle.withLock { $0.append(loop) } }
+  static func release(_ loop: EventLoop) { idle.withLock { $0.append(loop) } }
 }
 
 /// The parent of the task that `TaskContext.run` starts. It is the root of the task tree, and runs no code itself.

@@ -52,8 +52,8 @@ extension TaskContext {
   @discardableResult
   public func spawn(_ type: String, _ arguments: some Encodable & Sendable) -> TaskHandle<AnyJSON> {
     spawn { context in
-      guard let known = context.runner.types[type] else { throw context.runner.types.unknown(type) }
-      let prepared = try known.prepare(try CodableArguments.encode(arguments))
+      guard let taskType = context.runner.types[type] else { throw context.runner.types.unknownTypeFailure(type) }
+      let prepared = try taskType.prepare(try CodableArguments.encode(arguments))
       return AnyJSON(try await context.perform(prepared))
     }
   }

@@ -38,6 +38,6 @@ extension TaskContext {
     guard limit > .zero else { throw LimitedTask<Value>.timedOut(limit, mayHaveTakenEffect: false) }
     let task = LimitedTask(of: run, limit: limit, operation)
     run.adopt(task)
-    return try await task.endInTime()
+    return try await task.waitWithTimeout()
   }
 }

@@ -11,13 +11,13 @@ extension TaskFailure {
     return failure
   }
 
-  /// A copy whose message, JSON pointer and response URL are each truncated to `Limits.messageBytes`, so that they fit
-  /// in a task's result.
-  var bounded: TaskFailure {
+  /// A copy whose message, JSON pointer and response URL are each truncated to `Limits.maxErrorMessageBytes`, so that
+  /// they fit in a task's result.
+  var truncated: TaskFailure {
     var failure = self
-    failure.message = Self.bounded(message)
-    failure.pointer = pointer.map(Self.bounded)
-    if let answer { failure.answer = Answer(url: Self.bounded(answer.url), status: answer.status) }
+    failure.message = Self.truncated(message)
+    failure.pointer = pointer.map(Self.truncated)
+    if let answer { failure.answer = Answer(url: Self.truncated(answer.url), status: answer.status) }
     return failure
   }
 
@@ -32,9 +32,9 @@ extension TaskFailure {
     return failure
   }
 
-  private static func bounded(_ text: String) -> String {
-    guard text.utf8.count > Limits.messageBytes else { return text }
-    return String(decoding: text.utf8.prefix(Limits.messageBytes), as: UTF8.self) + "…"
+  private static func truncated(_ text: String) -> String {
+    guard text.utf8.count > Limits.maxErrorMessageBytes else { return text }
+    return String(decoding: text.utf8.prefix(Limits.maxErrorMessageBytes), as: UTF8.self) + "…"
   }
 
   init(_ error: ArgumentError) { self.init(.badArguments, error.message, pointer: error.pointer) }

@@ -15,14 +15,14 @@ extension TaskFailure {
   static func tooDeep(_ subject: String) -> TaskFailure {
     TaskFailure(
       .internal,
-      "\(subject) nests arrays and objects deeper than the limit of \(Limits.valueDepth) levels for a task's value",
+      "\(subject) nests arrays and objects deeper than the limit of \(Limits.maxValueDepth) levels for a task's value",
       isRetryable: false)
   }
 
   static func tooLarge(valueBytes: Int) -> TaskFailure {
     TaskFailure(
       .tooLarge,
-      "the task's value has \(valueBytes) bytes as JSON, and the limit is \(Limits.valueBytes); "
+      "the task's value has \(valueBytes) bytes as JSON, and the limit is \(Limits.maxValueBytes); "
         + "pass large data by reference, such as a URL")
   }
 }

@@ -76,7 +76,7 @@ public struct TaskTypes: Sendable {
   }
 
   mutating func add(_ type: TaskType) {
-    precondition(Self.isName(type.name), "'\(type.name)' cannot name a task type: \(Self.nameRule)")
+    precondition(Self.isValidName(type.name), "'\(type.name)' cannot name a task type: \(Self.nameRule)")
     precondition(types[type.name] == nil, "the task type '\(type.name)' is registered twice")
     types[type.name] = type
   }
@@ -103,18 +103,18 @@ public struct TaskTypes: Sendable {
   /// attempt took effect).
   package var repeatableNames: [String] { types.values.filter(\.isRepeatable).map(\.name).sorted() }
   /// All types, sorted by name.
-  package var inOrder: [TaskType] { names.compactMap { types[$0] } }
+  package var sortedTypes: [TaskType] { names.compactMap { types[$0] } }
 
   /// Returns the failure for an unregistered type name. The message lists the available names, because the usual cause
   /// is a typo or a node on which the type was not registered.
-  func unknown(_ name: String) -> TaskFailure {
+  func unknownTypeFailure(_ name: String) -> TaskFailure {
     TaskFailure(
       .unknownTask, "unknown task type '\(name)'; available: \(names.joined(separator: ", "))", pointer: "/task")
   }
 
   static let nameRule = "1 to 64 letters, digits, '-', '_' and '.'"
 
-  static func isName(_ text: String) -> Bool {
+  static func isValidName(_ text: String) -> Bool {
     (1...64).contains(text.utf8.count) && text.utf8.allSatisfy(isNameByte)
   }
 

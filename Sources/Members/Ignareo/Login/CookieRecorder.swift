@@ -12,13 +12,13 @@ final class CookieRecorder: CookieSource, @unchecked Sendable {
 
   init(_ source: (any CookieSource)?) { self.source = source }
 
-  func storeCookies(_ headers: HTTPHeaders, from place: @autoclosure () -> CookieOrigin) {
+  func storeCookies(_ headers: HTTPHeaders, from origin: @autoclosure () -> CookieOrigin) {
     pairs.formUnion(headers.values("set-cookie").map { String($0.prefix { $0 != ";" }) })
-    source?.storeCookies(headers, from: place())
+    source?.storeCookies(headers, from: origin())
   }
 
-  func cookieHeader(for place: @autoclosure () -> CookieOrigin) -> [UInt8]? {
-    guard let field = source?.cookieHeader(for: place()) else { return nil }
+  func cookieHeader(for origin: @autoclosure () -> CookieOrigin) -> [UInt8]? {
+    guard let field = source?.cookieHeader(for: origin()) else { return nil }
     pairs.formUnion(
       field.split(separator: UInt8(ascii: ";")).map { String(decoding: $0.drop { $0 == 0x20 }, as: UTF8.self) })
     return field

@@ -13,7 +13,7 @@ final class LandingCheck {
   private static let singleUseNames: Set = [
     "code", "state", "ticket", "callback", "sso", "saml", "oauth", "oauth2", "oidc", "auth", "verify", "magic",
   ]
-  private static let attempts = 3
+  private static let maxAttempts = 3
   private static let backoff = Duration.seconds(1)
 
   /// The login's cookies after the page opened a second time, since a site may renew them with each response. Nil if
@@ -27,13 +27,13 @@ final class LandingCheck {
     let names =
       Query((landing.query ?? "").utf8).items.map { $0.name.lowercased() }
       + landing.path.lowercased().split(separator: "/").map(String.init)
-    guard LoginWitness.mayRequest(landing.text), Self.singleUseNames.isDisjoint(with: names) else { return }
-    for attempt in 1...Self.attempts {
+    guard LoginVerifier.mayRequest(landing.text), Self.singleUseNames.isDisjoint(with: names) else { return }
+    for attempt in 1...Self.maxAttempts {
       if attempt > 1 { try await context.sleep(Self.backoff) }
       let jar = CookieJar()
       for cookie in cookies.cookies { jar.set(cookie) }
       let response = try await Transport(context: context)
-        .sendAside(probe(of: landing, jar), into: BufferSink(reading: .pages), context).response
+        .sendSideRequest(probe(of: landing, jar), into: BufferSink(reading: .pages), context).response
       guard let response, !CookieLayer.isTransient(response.status) else { continue }
       if response.status / 100 == 2, !PasswordField.isIn(response) { renewedCookies = jar.cookies }
       return
@@ -44,14 +44,14 @@ final class LandingCheck {
   }
 
   private func probe(of landing: ParsedURL, _ jar: CookieJar) -> HTTPClientRequest {
-    var model = lastRequest
-    if ParsedURL(model.url)?.hasSameOrigin(as: landing) != true { model.removeCredentials() }
-    var request = HTTPClientRequest(model.url)
-    request.configure(for: model)
+    var baseRequest = lastRequest
+    if ParsedURL(baseRequest.url)?.hasSameOrigin(as: landing) != true { baseRequest.removeCredentials() }
+    var request = HTTPClientRequest(baseRequest.url)
+    request.configure(for: baseRequest)
     var probe = request.sideRequest(for: landing.text)
     probe.cookies = jar
     probe.followsRedirects = false
-    probe.maxBodyBytes = PasswordField.searchedBytes
+    probe.maxBodyBytes = PasswordField.maxSearchedBytes
     return probe
   }
 }

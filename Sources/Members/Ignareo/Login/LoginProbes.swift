@@ -7,14 +7,14 @@ internal import Messages
 struct ProbeOutcome: Equatable, Sendable {
   let status: Int
   /// A hash of the final URL after redirects. It omits the query, which may differ for each redirect.
-  let end: OnceKey
+  let finalURLHash: OnceKey
   /// Set if the response suggests that the client is not logged in, such as a 401 or a redirect to a login page.
   let denial: LoginDenial.Kind?
   let wasRedirected: Bool
 
-  var isOpen: Bool { status < 300 && denial == nil && !wasRedirected }
+  var isAccessible: Bool { status < 300 && denial == nil && !wasRedirected }
   /// Whether the site denied access. A 404 counts, because some sites hide from anonymous visitors that a page exists.
-  var isTurnedAway: Bool { denial != nil || wasRedirected || status == 404 }
+  var isDenied: Bool { denial != nil || wasRedirected || status == 404 }
 }
 
 /// Lets the tasks of a node share probes, the requests that check whether their login is still valid.
@@ -37,33 +37,33 @@ final class LoginProbes: Sendable {
     /// The caller must send the probe, and then call `release`.
     case granted
     /// Another task is sending the probe.
-    case taken
+    case inFlight
     /// The outcome of an earlier probe that the caller can reuse. It is nil if that probe got no usable response.
     case shared(ProbeOutcome?)
   }
 
   private struct Entry {
-    var isTaken = false
+    var isInFlight = false
     var latest: Result?
   }
 
   /// Bounds the cache, because a crawl may probe a different referrer for each of its pages.
-  private static let keptEntries = 256
+  private static let maxEntries = 256
 
   private let entries = Lock<[Key: Entry]>([:])
 
   /// Returns a reusable outcome if there is one, or else whether the caller must send the probe.
   ///
-  /// - Parameter doubt: when the caller received its suspicious response, or nil if an outcome of any age is
+  /// - Parameter suspectedAt: when the caller received its suspicious response, or nil if an outcome of any age is
   ///   acceptable.
-  func claim(_ key: Key, since doubt: Instant?) -> Claim {
+  func claim(_ key: Key, since suspectedAt: Instant?) -> Claim {
     entries.withLock { entries in
-      if let (start, outcome) = entries[key]?.latest, doubt.map({ start >= $0 }) ?? (outcome != nil) {
+      if let (start, outcome) = entries[key]?.latest, suspectedAt.map({ start >= $0 }) ?? (outcome != nil) {
         return .shared(outcome)
       }
-      guard entries[key]?.isTaken != true else { return .taken }
-      if entries.count >= Self.keptEntries, entries[key] == nil { entries = entries.filter(\.value.isTaken) }
-      entries[key, default: Entry()].isTaken = true
+      guard entries[key]?.isInFlight != true else { return .inFlight }
+      if entries.count >= Self.maxEntries, entries[key] == nil { entries = entries.filter(\.value.isInFlight) }
+      entries[key, default: Entry()].isInFlight = true
       return .granted
     }
   }

@@ -42,13 +42,13 @@ package final class LoginRun: @unchecked Sendable {
     var (types, fields, http) = (TaskTypes(), TaskFields(for: .node), HTTPClientConfiguration())
     types.add(FlowTask.type(purpose: .login(checksLanding: checksLanding)) { [self] in session = $0 })
     task.forEachMember { fields.parseMember($0, $1) }
-    let draft = try CheckedTask(fields, bytes: task.bytes.count, types: types, secrets: ShardSecrets(secrets))
+    let checkedTask = try CheckedTask(fields, bytes: task.bytes.count, types: types, secrets: ShardSecrets(secrets))
     if let rules = node?.cluster.targets, !rules.isEmpty { http.targetGuard = TargetGuard(rules) }
     let log = Log(level: .error, format: .text)
     let runner = LoopRunner(loop: loop, types: types, log: log, http: http)
     defer { runner.close() }
     let pool = TaskPool(runners: [runner], capacity: 1, types: types, log: log)
-    let record = pool.register([draft])[0]
+    let record = pool.register([checkedTask])[0]
     await withTaskCancellationHandler {
       await withUnsafeContinuation { continuation in record.whenEnded = { _ in continuation.resume() } }
     } onCancel: {

@@ -14,17 +14,17 @@ final class OpenedPages: Sendable {
     var publicCount = 0
   }
 
-  private static let keptPages = 8
+  private static let maxRecentPages = 8
   /// Testing stops after this many public pages, because each test costs a request and the site may have no private
   /// pages.
-  private static let publicLimit = 24
+  private static let maxPublicPages = 24
 
   private let state = Lock(State())
 
   /// The pages to request in order to check the login, with the most promising page first.
-  var witnesses: [String] {
+  var candidates: [String] {
     state.withLock { state in
-      state.membersOnly.map { [$0] } ?? (state.publicCount < Self.publicLimit ? state.latest.reversed() : [])
+      state.membersOnly.map { [$0] } ?? (state.publicCount < Self.maxPublicPages ? state.latest.reversed() : [])
     }
   }
 
@@ -32,7 +32,7 @@ final class OpenedPages: Sendable {
 
   func add(_ url: String) {
     state.withLock { state in
-      if state.latest.count == Self.keptPages { state.latest.removeFirst() }
+      if state.latest.count == Self.maxRecentPages { state.latest.removeFirst() }
       state.latest.append(url)
     }
   }

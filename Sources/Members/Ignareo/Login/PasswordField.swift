@@ -6,16 +6,16 @@ internal import Net
 enum PasswordField {
   private static let selector = try? Selector("input[type=password]")
   /// Substrings for a cheap check that avoids parsing most pages.
-  private static let signs = [#"type="password"#, "type='password", "type=password"].map { Array($0.utf8) }
+  private static let markers = [#"type="password"#, "type='password", "type=password"].map { Array($0.utf8) }
   /// Only this many bytes at the start of a page are searched, because they are parsed on the event loop.
-  static let searchedBytes = Limits.answerReadAtOnce
+  static let maxSearchedBytes = Limits.maxBytesOnLoop
 
   static func isIn(_ response: HTTPClientResponse) -> Bool {
     guard response.head.isPage else { return false }
     // Convert ASCII to lowercase.
-    let start = response.body.prefix(searchedBytes).map { $0 &- 0x41 < 26 ? $0 | 0x20 : $0 }
-    guard signs.contains(where: { start[...].firstMatch(of: $0) != nil }) else { return false }
-    var work = Limits.pageStepsOnLoop
+    let start = response.body.prefix(maxSearchedBytes).map { $0 &- 0x41 < 26 ? $0 | 0x20 : $0 }
+    guard markers.contains(where: { start[...].firstMatch(of: $0) != nil }) else { return false }
+    var work = Limits.maxPageStepsOnLoop
     return selector?.values(in: HTMLDocument(start), limit: 1, work: &work)?.isEmpty == false
   }
 }

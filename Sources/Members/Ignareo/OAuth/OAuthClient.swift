@@ -18,14 +18,14 @@ struct OAuthClient: Hashable, Sendable {
   /// find out which only by trying both.
   ///
   /// - Parameters:
-  ///   - model: a request to the API, whose proxy and TLS settings apply.
+  ///   - apiRequest: a request to the API, whose proxy and TLS settings apply.
   ///   - inBody: whether to send the credentials in the body. If nil, the header is tried first, and then the body.
   func requestToken(
-    like model: HTTPClientRequest, inBody: Bool?, with client: HTTPClient
+    like apiRequest: HTTPClientRequest, inBody: Bool?, with client: HTTPClient
   ) async throws(TaskFailure) -> BearerToken {
     let sentAt = MonotonicClock.now
     let response: HTTPClientResponse
-    do { response = try await client.fetch(request(like: model, inBody: inBody ?? false)) } catch {
+    do { response = try await client.fetch(request(like: apiRequest, inBody: inBody ?? false)) } catch {
       let cause = TaskFailure(error) ?? TaskFailure(.connect, error.message)
       var failure = TaskFailure(
         cause.code, "the OAuth 2 token request failed: \(cause.message)", isRetryable: cause.isRetryable,
@@ -36,13 +36,13 @@ struct OAuthClient: Hashable, Sendable {
     if let token = BearerToken(response, sentAt: sentAt, hadCredentialsInBody: inBody ?? false) { return token }
     let first = refusal(response)
     guard inBody == nil, (400...403).contains(response.status), !first.isRetryable else { throw first }
-    do { return try await requestToken(like: model, inBody: true, with: client) } catch {
+    do { return try await requestToken(like: apiRequest, inBody: true, with: client) } catch {
       // If the server accepts only `Basic`, its first response named the real cause, such as a missing audience.
       throw error.isAccessDenied && error.message.contains("invalid_client") ? first : error
     }
   }
 
-  private func request(like model: HTTPClientRequest, inBody: Bool) -> HTTPClientRequest {
+  private func request(like apiRequest: HTTPClientRequest, inBody: Bool) -> HTTPClientRequest {
     let (url, id, secret, scope) = (credentials.url, credentials.id, credentials.secret, credentials.scope)
     var form = credentials.parameters.map { (name: $0.name, value: $0.value) }
     if !form.contains(where: { $0.name == "grant_type" }) { form.insert(("grant_type", "client_credentials"), at: 0) }
@@ -55,8 +55,8 @@ struct OAuthClient: Hashable, Sendable {
       headers["Authorization"] = "Basic \(Base64.encode(Array(pair.utf8)))"
     }
     var request = HTTPClientRequest(url, method: "POST", headers: headers, body: .bytes(FormBody.bytes(form)))
-    (request.proxy, request.verifiesTLS) = (model.proxy, model.verifiesTLS)
-    (request.caBundle, request.clientCertificate) = (model.caBundle, model.clientCertificate)
+    (request.proxy, request.verifiesTLS) = (apiRequest.proxy, apiRequest.verifiesTLS)
+    (request.caBundle, request.clientCertificate) = (apiRequest.caBundle, apiRequest.clientCertificate)
     (request.timeout, request.maxBodyBytes, request.followsRedirects) = (Self.timeout, 1 << 20, false)
     request.isIdempotent = true
     return request

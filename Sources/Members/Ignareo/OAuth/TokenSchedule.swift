@@ -10,7 +10,7 @@ struct TokenSchedule {
 
   /// How long tasks wait for an outage to end. The wait is shorter if the endpoint has never responded (`unknown`),
   /// because its URL is then more likely to be wrong.
-  private static let patience = (known: Duration.seconds(120), unknown: Duration.seconds(15))
+  private static let outageTimeout = (known: Duration.seconds(120), unknown: Duration.seconds(15))
   private static let backoff = Backoff(first: .milliseconds(250), longest: .seconds(4))
   /// How long a non-retryable failure, such as a wrong secret, is returned to all tasks before the endpoint is asked
   /// again.
@@ -38,14 +38,14 @@ struct TokenSchedule {
     guard let failure else { return .wait(nextRequestAt - now) }
     let since = blockedSince ?? now
     blockedSince = since
-    let deadline = since + (hasResponded ? Self.patience.known : Self.patience.unknown)
+    let deadline = since + (hasResponded ? Self.outageTimeout.known : Self.outageTimeout.unknown)
     return failure.isRetryable && nextRequestAt <= deadline ? .wait(nextRequestAt - now) : .fail(failure)
   }
 
   mutating func failed(_ cause: TaskFailure, at now: Instant) {
     if failure?.isRetryable != true || now > nextRequestAt + Self.outageGap { (failures, blockedSince) = (0, nil) }
     (failure, failures, hasResponded) = (cause, failures + 1, hasResponded || cause.answer != nil)
-    let pause = cause.isRetryable ? Self.backoff.wholePause(afterFailures: failures) : Self.refusalRetention
+    let pause = cause.isRetryable ? Self.backoff.basePause(afterFailures: failures) : Self.refusalRetention
     nextRequestAt = now + max(pause, cause.retryAfter ?? .zero)
   }
 
@@ -60,7 +60,7 @@ struct TokenSchedule {
     let seconds = min(expiresIn ?? .infinity, Self.unlimitedSeconds)
     guard seconds > 0 else {
       zeroLifetimes += 1
-      let renewAt = now + Self.zeroLifetimeBackoff.wholePause(afterFailures: zeroLifetimes)
+      let renewAt = now + Self.zeroLifetimeBackoff.basePause(afterFailures: zeroLifetimes)
       guard zeroLifetimes == 1 else { return (renewAt, now + Duration(secondsClamped: Self.unlimitedSeconds)) }
       nextRequestAt = renewAt
       return nil

@@ -41,23 +41,23 @@ final class TokenSource: Sendable {
   init(_ client: OAuthClient) { self.client = client }
 
   /// Returns the current token, or nil if there is no valid token. Starts an early renewal if one is due.
-  func current(renewingLike model: HTTPClientRequest, on runner: LoopRunner) -> BearerToken? {
+  func current(renewingLike apiRequest: HTTPClientRequest, on runner: LoopRunner) -> BearerToken? {
     let now = MonotonicClock.now
     return state.withLock { state in
       guard let token = state.token, now < state.expiresAt else { return nil }
-      if now >= max(state.renewAt, state.schedule.nextRequestAt) { _ = renew(&state, like: model, on: runner) }
+      if now >= max(state.renewAt, state.schedule.nextRequestAt) { _ = renew(&state, like: apiRequest, on: runner) }
       return token
     }
   }
 
   /// Returns a valid token, waiting for one if necessary. The `TokenSchedule` bounds the wait, which does not count
   /// toward the attempt's timeout.
-  func token(like model: HTTPClientRequest, _ context: TaskContext) async throws -> BearerToken {
-    if let token = current(renewingLike: model, on: context.runner) { return token }
+  func token(like apiRequest: HTTPClientRequest, _ context: TaskContext) async throws -> BearerToken {
+    if let token = current(renewingLike: apiRequest, on: context.runner) { return token }
     context.run.shared.noteHeld(true)
     defer { context.run.shared.noteHeld(false) }
     while true {
-      switch next(like: model, on: context.runner) {
+      switch next(like: apiRequest, on: context.runner) {
       case .use(let token): return token
       case .join(let renewal): if let token = await renewal.value { return token }
       case .wait(let pause):
@@ -68,12 +68,12 @@ final class TokenSource: Sendable {
     }
   }
 
-  private func next(like model: HTTPClientRequest, on runner: LoopRunner) -> Next {
+  private func next(like apiRequest: HTTPClientRequest, on runner: LoopRunner) -> Next {
     state.withLock { state in
       let now = MonotonicClock.now
       if let token = state.token, now < state.expiresAt { return .use(token) }
       switch state.schedule.step(at: now) {
-      case .request: return .join(renew(&state, like: model, on: runner))
+      case .request: return .join(renew(&state, like: apiRequest, on: runner))
       case .wait(let pause): return .wait(pause)
       case .fail(let failure): return .fail(failure)
       }
@@ -86,8 +86,8 @@ final class TokenSource: Sendable {
       guard state.token?.issuedAt == used.issuedAt, !state.isOnProbation, let last = state.discardedAt else {
         return nil
       }
-      let rest = last + Self.discardInterval - MonotonicClock.now
-      return rest > .zero ? rest : nil
+      let remaining = last + Self.discardInterval - MonotonicClock.now
+      return remaining > .zero ? remaining : nil
     }
   }
 
@@ -108,13 +108,13 @@ final class TokenSource: Sendable {
     }
   }
 
-  private func renew(_ state: inout State, like model: HTTPClientRequest, on runner: LoopRunner) -> Renewal {
+  private func renew(_ state: inout State, like apiRequest: HTTPClientRequest, on runner: LoopRunner) -> Renewal {
     if let renewal = state.renewal { return renewal }
     let inBody = state.sendsCredentialsInBody
     let renewal: Renewal = runner.loop.spawn { [self] in
       let result: Result<BearerToken, TaskFailure>
       do throws(TaskFailure) {
-        result = .success(try await client.requestToken(like: model, inBody: inBody, with: runner.client))
+        result = .success(try await client.requestToken(like: apiRequest, inBody: inBody, with: runner.client))
       } catch { result = .failure(error) }
       return store(result)
     }

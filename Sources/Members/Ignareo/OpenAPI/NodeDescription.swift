@@ -7,7 +7,7 @@ internal import Net
 enum NodeDescription {
   static func json(of types: TaskTypes) -> [UInt8] {
     var document = OpenAPIDocument(role: "node", version: Release.version)
-    for type in types.inOrder {
+    for type in types.sortedTypes {
       document.add(schema: argumentsName(type), arguments(of: type))
       document.add(schema: "Task.\(type.name)", task(of: type))
     }
@@ -26,7 +26,9 @@ enum NodeDescription {
         parts.raw(##"{"$ref":"#/components/schemas/TaskFields"}"##)
         parts.object { part in
           part.array("oneOf") { choices in
-            for type in types.inOrder { choices.object { $0.member("$ref", "#/components/schemas/Task.\(type.name)") } }
+            for type in types.sortedTypes {
+              choices.object { $0.member("$ref", "#/components/schemas/Task.\(type.name)") }
+            }
           }
         }
         parts.raw(limitNeedsKey)
@@ -58,13 +60,13 @@ enum NodeDescription {
   private static func arguments(of type: TaskType) -> JSONValue {
     let root = "#/components/schemas/\(argumentsName(type))"
     switch type.schema.kind {
-    case .object: return moved(type.schema, to: root)
+    case .object: return rebasingReferences(type.schema, to: root)
     case .bool: return type.schema
     case .array, .string, .number, .null: return .bool(true)
     }
   }
 
-  private static func moved(_ value: JSONValue, to root: String) -> JSONValue {
+  private static func rebasingReferences(_ value: JSONValue, to root: String) -> JSONValue {
     switch value.kind {
     case .object:
       .object { object in
@@ -72,12 +74,12 @@ enum NodeDescription {
           if name == "$ref", let pointer = member.string, pointer.hasPrefix("#") {
             object.member("$ref", root + pointer.dropFirst())
           } else {
-            object.member(name.string, moved(member, to: root))
+            object.member(name.string, rebasingReferences(member, to: root))
           }
         }
       }
     case .array:
-      .writing { $0.array { array in value.forEachElement { array.value(moved($0, to: root)) } } }
+      .writing { $0.array { array in value.forEachElement { array.value(rebasingReferences($0, to: root)) } } }
     case .string, .number, .bool, .null: value
     }
   }

@@ -26,7 +26,7 @@ struct GateContext: Sendable {
   func pauseKey(for length: Duration) { if task.isKeyed, let key = task.key { pause(key, for: length) } }
 
   func pause(_ key: TaskKey, for length: Duration) {
-    gate.update { $0.pause(key, until: $1 + min(length, Limits.longestKeyPause), at: $1, into: &$2) }
+    gate.update { $0.pause(key, until: $1 + min(length, Limits.maxKeyPause), at: $1, into: &$2) }
   }
 
   /// Returns the limit and priority with which a request waits at the gate. All requests get the same `order`, so they

@@ -53,17 +53,17 @@ package final class PermitServer {
     }
     output = try PipeWriter(writing, on: loop, onDrained: {}, onBroken: { [weak self] in self?.end(nil) })
     input = try PipeReader(
-      reading, on: loop, onData: { [weak self] in self?.take($0) }, onEnd: { [weak self] in self?.end(nil) })
+      reading, on: loop, onData: { [weak self] in self?.receive($0) }, onEnd: { [weak self] in self?.end(nil) })
   }
 
-  private func take(_ bytes: Span<UInt8>) {
-    let piece = bytes.withUnsafeBufferPointer { Array($0) }
+  private func receive(_ bytes: Span<UInt8>) {
+    let chunk = bytes.withUnsafeBufferPointer { Array($0) }
     do throws(LineSplitter.TooLong) {
-      try lines.feed(piece) { line, number in
+      try lines.feed(chunk) { line, number in
         guard let message = (try? JSONValue.parse(line)).flatMap({ PermitMessage($0, now: WallClock.now) }) else {
           return end(Failure(description: "line \(number) is not a JSON object with a permit or an outcome"))
         }
-        table?.take(message) { _ in owner }
+        table?.handle(message) { _ in owner }
       }
     } catch {
       end(Failure(description: "line \(error.line) has more than \(lines.limit) bytes"))

@@ -44,7 +44,7 @@ final class PermitTable {
   private var numbersByTask: [Int: Set<Int>] = [:]
 
   init(
-    on loop: EventLoop, capacity: Int = Limits.permits, noticeDelay: Duration = Limits.permitNotice,
+    on loop: EventLoop, capacity: Int = Limits.maxPermits, noticeDelay: Duration = Limits.permitNoticeDelay,
     reply: @escaping (_ permit: Int, PermitReply) -> Void
   ) {
     (self.loop, self.capacity, self.noticeDelay, self.reply) = (loop, capacity, noticeDelay, reply)
@@ -53,7 +53,7 @@ final class PermitTable {
   /// Handles one message from the process.
   ///
   /// - Parameter owner: looks up a task, and returns nil if the task has ended.
-  func take(_ message: PermitMessage, owner: (_ task: Int?) -> Owner?) {
+  func handle(_ message: PermitMessage, owner: (_ task: Int?) -> Owner?) {
     switch message {
     case .invalid(let number, let reason): reply(number, .refused(reason))
     case .outcome(let number, let outcome, let pause): finish(number, outcome, pause: pause)

@@ -10,6 +10,6 @@ struct UnreadReplies {
   /// - Returns: whether more replies are unread than a process with the maximum number of permits could be waiting for.
   mutating func overflows(isCongested: Bool) -> Bool {
     count = isCongested ? count + 1 : 0
-    return count > 2 * Limits.permits
+    return count > 2 * Limits.maxPermits
   }
 }

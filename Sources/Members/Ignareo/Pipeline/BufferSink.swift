@@ -30,10 +30,12 @@ struct BufferSink: ReplaySink {
   var isLoggedIn = false
 
   func bodyDestination(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyDestination {
-    var route = BodyDestination(use(of: head))
+    var destination = BodyDestination(use(of: head))
     // A no-op `tee` makes the client read and count the whole body, although only its start is buffered.
-    if isLoggedIn, route.use == .truncated, wantedUse == .counted, reading != .pages { route.tee = { _ in } }
-    return route
+    if isLoggedIn, destination.use == .truncated, wantedUse == .counted, reading != .pages {
+      destination.tee = { _ in }
+    }
+    return destination
   }
 
   func use(of head: HTTPClientResponse.Head) -> HTTPClientRequest.BodyUse {
@@ -69,7 +71,7 @@ extension HTTPClientResponse.Head {
   fileprivate var mayBeMarkup: Bool { status / 100 != 2 || mediaType?.hasPrefix("text/") != false && fitsPage }
 
   fileprivate var mayBeLoginForm: Bool {
-    isPage && headers["content-length"].flatMap { Int($0) } ?? 0 <= PasswordField.searchedBytes
+    isPage && headers["content-length"].flatMap { Int($0) } ?? 0 <= PasswordField.maxSearchedBytes
   }
 
   private var fitsPage: Bool { headers["content-length"].flatMap { Int($0) } ?? 0 <= CrawlLimits.pageBytes }

@@ -9,7 +9,7 @@ internal import Pagination
 struct ConditionStep: PageStep {
   /// How much of the body the failure includes. This is more than for other errors, because the condition may be wrong
   /// and the user may have paid for the response.
-  private static let keptBytes = 64 << 10
+  private static let maxResponseTextBytes = 64 << 10
 
   let condition: SuccessCondition
   /// How the task continues after this response (by pagination or by crawling links), if at all.
@@ -26,7 +26,7 @@ struct ConditionStep: PageStep {
       .assertion, "\(cause): '\(PageText.beginning(of: text))' (\(page.request.summary))", isRetryable: false,
       mayHaveTakenEffect: true)
     failure.answer = TaskFailure.Answer(url: response.url, status: response.status)
-    failure.responseText = String(decoding: text.prefix(Self.keptBytes), as: UTF8.self)
+    failure.responseText = String(decoding: text.prefix(Self.maxResponseTextBytes), as: UTF8.self)
     throw failure
   }
 }

@@ -36,7 +36,7 @@ struct ExtractStep: PageStep {
       return nil
     }
     // XML moves off the event loop at a smaller size, because it is slower to parse and may also be parsed as HTML.
-    if text.count > Limits.answerReadAtOnce / 4 { try page.leaveLoop() }
+    if text.count > Limits.maxBytesOnLoop / 4 { try page.leaveLoop() }
     do { return try HTMLDocument(xml: text).map { PageTrees(xml: $0, source: text) } } catch {
       guard PageTrees.needsXMLParser(text) else { return nil }
       let url = URLTarget.forPeople(page.response.url)

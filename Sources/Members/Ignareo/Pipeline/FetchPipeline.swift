@@ -90,7 +90,7 @@ final class FetchPipeline {
   private func processedValue(_ response: HTTPClientResponse) async throws -> JSONValue {
     // Reserve 7 times the body's size, because JSON escapes a control character as 6 bytes and the body itself is still
     // in memory.
-    if let share = response.reservation { try await context.reserve(7 * response.body.count, in: share) }
+    if let reservation = response.reservation { try await context.reserve(7 * response.body.count, in: reservation) }
     return try await retaining(finish(response, store: nil))
   }
 
@@ -121,8 +121,8 @@ final class FetchPipeline {
       let failure = error as? TaskFailure
       // If the store failed and another node can take over the download, delete the partial file. A file that is too
       // large for every node would otherwise fill all of their disks.
-      let isLeaving = failure?.failedStore != nil && context.run.shared.origin?.line.hasStorePeer == true
-      await store.abandon(keepingPartial: (failure?.isRetryable ?? true) && !isLeaving)
+      let movesToAnotherNode = failure?.failedStore != nil && context.run.shared.origin?.line.hasStorePeer == true
+      await store.abandon(keepingPartial: (failure?.isRetryable ?? true) && !movesToAnotherNode)
       throw error
     }
   }
@@ -193,9 +193,9 @@ final class FetchPipeline {
 
   /// Returns the value, and transfers the response's memory reservation to the attempt, resized to fit the value.
   private func retaining(_ fetched: Fetched) -> JSONValue {
-    if let share = fetched.response.reservation {
-      share.resize(fetched.value.bytes.count)
-      context.run.shared.share = share
+    if let reservation = fetched.response.reservation {
+      reservation.resize(fetched.value.bytes.count)
+      context.run.shared.bodyReservation = reservation
     }
     return fetched.value
   }

@@ -86,7 +86,7 @@ struct Fetcher {
       layer = OAuthLayer(source: source, context: context, next: layer)
     }
     if let login = request.login {
-      layer = LoginLayer(login: login, model: request, visit: visit, context: context, next: layer)
+      layer = LoginLayer(login: login, originalRequest: request, visit: visit, context: context, next: layer)
     }
     let crawlCookies = visit?.cookies as? CrawlCookies
     if let crawlCookies {
@@ -98,7 +98,7 @@ struct Fetcher {
     if let page = visit?.referrer { layer = ReferrerLayer(page: page, masks: context.run.shared.masks, next: layer) }
     if let cache {
       layer = CacheLayer(
-        fetch: cache, model: request, refill: visit?.refill, cookies: crawlCookies, context: context, next: layer)
+        fetch: cache, taskRequest: request, refill: visit?.refill, cookies: crawlCookies, context: context, next: layer)
     }
     return layer
   }

@@ -47,7 +47,7 @@ final class Page: @unchecked Sendable {
   }
 
   /// Whether linear work on the body is short enough for the event loop.
-  static func isSmall(_ response: HTTPClientResponse) -> Bool { response.body.count <= Limits.answerReadAtOnce }
+  static func isSmall(_ response: HTTPClientResponse) -> Bool { response.body.count <= Limits.maxBytesOnLoop }
 
   /// Runs `work` on the event loop if it turns out to be quick, and otherwise restarts it on a background thread.
   ///
@@ -73,7 +73,7 @@ final class Page: @unchecked Sendable {
 
   /// Waits for permission to extract the links of a large page. The tasks for those links may need ten times the page's
   /// memory, so pages that arrive together stay unparsed until the coordinator has caught up with the results.
-  private static func slotForLinks(_ context: TaskContext) async throws -> FairSemaphore.Share {
+  private static func slotForLinks(_ context: TaskContext) async throws -> FairSemaphore.Permit {
     context.run.shared.noteHeld(true)
     defer { context.run.shared.noteHeld(false) }
     let slot = try await context.runner.linkSlots.acquire(1)
@@ -82,7 +82,7 @@ final class Page: @unchecked Sendable {
 
   /// Returns how many matching steps (units of selector or pattern work) the caller may spend: `steps` on a background
   /// thread, or a smaller limit on the event loop. If the budget runs out, call `leaveLoop()`.
-  func budget(of steps: Int) -> Int { isOnLoop ? Limits.pageStepsOnLoop : steps }
+  func budget(of steps: Int) -> Int { isOnLoop ? Limits.maxPageStepsOnLoop : steps }
 
   /// Moves the work to a background thread. On the event loop, this throws so that `process` restarts the work.
   /// Elsewhere it does nothing.
@@ -189,7 +189,7 @@ final class Page: @unchecked Sendable {
   }
 
   private func parse(_ text: [UInt8]) -> Result<JSONValue, TaskFailure> {
-    do { return .success(try JSONValue.parse(text, depthLimit: Limits.valueDepth - 1)) } catch {
+    do { return .success(try JSONValue.parse(text, depthLimit: Limits.maxValueDepth - 1)) } catch {
       if error.code == .tooDeep { return .failure(.tooDeep("the response body from \(request.host)")) }
       let kind = AnswerKind(status: response.status, contentType: response.headers["content-type"])
       let message = "\(request.host) responded to \(request.summary) with \(kind.insteadOfJSON(text, error))"

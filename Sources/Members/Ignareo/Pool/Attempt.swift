@@ -70,7 +70,7 @@ final class Attempt: @unchecked Sendable {
     case cleaningUp(TaskRun, LoopTimer, startedAt: Instant?)
     /// The grace period has expired and the outcome was reported, but the body is still running.
     case abandoned
-    case over
+    case finished
   }
 
   let record: TaskRecord
@@ -79,12 +79,12 @@ final class Attempt: @unchecked Sendable {
   let number: Int
   let timeout: Duration
   /// The task's repeatability (idempotency) as its submitter declared it, or nil if the submitter did not.
-  let saysRepeatable: Bool?
+  let declaredRepeatable: Bool?
   let attemptsLeft: Int
   /// Takes the attempt through the node's rate and concurrency limits. Nil for a task that no coordinator sent.
   let pass: TaskPass?
   /// The index of the pool's runner that runs this attempt.
-  let place: Int
+  let runnerIndex: Int
   /// The group with which this attempt is queued on its runner: the tasks of one shard, or those submitted directly to
   /// this node.
   let startLine: StartLine
@@ -97,26 +97,26 @@ final class Attempt: @unchecked Sendable {
   /// When the attempt times out. Set when the attempt begins.
   var deadline = Instant.distantFuture
 
-  init(record: TaskRecord, draft: CheckedTask, number: Int, place: Int, pass: TaskPass?) {
+  init(record: TaskRecord, task: CheckedTask, number: Int, runnerIndex: Int, pass: TaskPass?) {
     self.record = record
     startLine = record.startLine
     index = if case .shard(_, let index) = record.owner { UInt32(clamping: index) } else { nil }
-    typeName = draft.type.name
-    prepared = draft.prepared
-    (timeout, saysRepeatable) = (draft.timeout, draft.saysRepeatable)
-    (self.pass, attemptsLeft) = (pass, max(0, draft.attempts - number))
-    isToldToWait = pass?.isLimited ?? false
+    typeName = task.type.name
+    prepared = task.prepared
+    (timeout, declaredRepeatable) = (task.timeout, task.declaredRepeatable)
+    (self.pass, attemptsLeft) = (pass, max(0, task.attempts - number))
+    isReportedAsWaiting = pass?.isLimited ?? false
     self.number = number
-    self.place = place
+    self.runnerIndex = runnerIndex
   }
 
   /// The result value's reservation in the node's memory budget for bodies. It is held until the code that sends the
   /// result accounts for that memory.
-  var share: BodyReservation?
+  var bodyReservation: BodyReservation?
   var remarks = AttemptRemarks()
 
   /// Whether the pool currently records this attempt as waiting rather than running.
-  var isToldToWait: Bool
+  var isReportedAsWaiting: Bool
   /// When the attempt began to wait for a limit, a connection or a worker process. Nil if it never waited.
   var heldSince: Instant?
 
@@ -131,7 +131,7 @@ final class Attempt: @unchecked Sendable {
       case .cleaningUp(_, _, let startedAt): startedAt
       // The attempt failed while it waited for a connection or worker process, so its run time is zero.
       case .held: now
-      case .waiting, .starting, .skipped, .abandoned, .over: nil
+      case .waiting, .starting, .skipped, .abandoned, .finished: nil
       }
     return begin.map { begin in
       let begin = min(now, max(begin, remarks.notBefore))
@@ -174,14 +174,14 @@ struct AttemptRemarks: Sendable {
 
 /// An event that a runner reports to the pool. Reports are delivered in groups.
 enum AttemptReport: Sendable {
-  /// The attempt has an outcome. `span` is nil if the attempt never began. `releasesPlace` is false if the body is
+  /// The attempt has an outcome. `span` is nil if the attempt never began. `releasesSlot` is false if the body is
   /// still running, and so still occupies its slot on the runner. Indirect, because a report is copied several times.
-  indirect case ended(Attempt, TaskOutcome, span: AttemptSpan?, releasesPlace: Bool)
+  indirect case ended(Attempt, TaskOutcome, span: AttemptSpan?, releasesSlot: Bool)
   /// If true, the attempt has been waiting for a connection or worker process for a while. If false, that wait has
   /// ended.
-  case waitsForPlace(Attempt, Bool)
+  case waitingChanged(Attempt, Bool)
   /// The attempt was dequeued or has begun, so its shard may have a progress report for the coordinator.
   case progressed(Attempt)
   /// An attempt that ignored its cancellation has finally ended, which frees its slot on the runner.
-  case placeReleased(Attempt)
+  case slotReleased(Attempt)
 }

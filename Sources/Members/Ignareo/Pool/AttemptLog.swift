@@ -13,7 +13,7 @@ internal import Synchronization
 /// survives a crash of the process.
 package final class AttemptLog: Sendable {
   /// Bounds the duration of one write. A larger result is stored only in the journal.
-  private static let valueBytes = 256 << 10
+  private static let maxValueBytes = 256 << 10
 
   private let file = Mutex<File?>(nil)
 
@@ -49,12 +49,12 @@ package final class AttemptLog: Sendable {
     switch outcome {
     // A result that adds tasks is not logged, because recovering the result without those tasks would silently lose
     // them.
-    case .ok(let value) where span.remarks.additions == nil && value.bytes.count <= Self.valueBytes:
+    case .ok(let value) where span.remarks.additions == nil && value.bytes.count <= Self.maxValueBytes:
       result("ok", "value", value)
     case .error(let failure):
       let mayRunAgain = failure.isRetryable || failure.isAccessDenied || failure.pausesBatch
       if mayRunAgain, !failure.mayHaveTakenEffect { return append { $0.member("no_effect", index) } }
-      guard failure.code != .lost, !(attempt.saysRepeatable ?? attempt.prepared.isRepeatable) else { return }
+      guard failure.code != .lost, !(attempt.declaredRepeatable ?? attempt.prepared.isRepeatable) else { return }
       let error = JSONValue.writing { failure.write(into: &$0) }
       result("error", "error", error.setting("may_have_executed", to: .bool(failure.mayHaveTakenEffect)))
     case .ok, .cancelled: break

@@ -16,16 +16,16 @@ struct Backoff: Sendable {
 
   /// - Parameter failures: the number of failures so far, starting at 1.
   func pause(afterFailures failures: Int, using generator: inout some RandomNumberGenerator) -> Duration {
-    let whole = wholePause(afterFailures: failures)
+    let base = basePause(afterFailures: failures)
     switch jitter {
-    case .full: return generator.jitter(upTo: whole)
-    case .equal: return whole / 2 + generator.jitter(upTo: whole / 2)
-    case .none: return whole
+    case .full: return generator.jitter(upTo: base)
+    case .equal: return base / 2 + generator.jitter(upTo: base / 2)
+    case .none: return base
     }
   }
 
   /// The pause before jitter is applied.
-  func wholePause(afterFailures failures: Int) -> Duration {
+  func basePause(afterFailures failures: Int) -> Duration {
     guard first > .zero else { return .zero }
     guard first < longest else { return max(.zero, longest) }
     // After enough failures, this overflows to infinity, which the comparison below handles correctly.

@@ -27,7 +27,7 @@ package final class CheckedTask: Sendable {
   package let attempts: Int
   package let isRepeatable: Bool
   /// The task's repeatability (idempotency) as its submitter declared it, or nil if the task type decides.
-  package let saysRepeatable: Bool?
+  package let declaredRepeatable: Bool?
   /// The size of the task's JSON text and parsed arguments, which counts toward the node's memory limit.
   package let bytes: Int
 
@@ -35,8 +35,8 @@ package final class CheckedTask: Sendable {
   ///
   /// - Throws: `badArguments`, `unknownTask` or `tooLarge`, with a JSON pointer to the invalid value.
   package convenience init(_ value: JSONValue, types: TaskTypes) throws(TaskFailure) {
-    guard value.bytes.count <= Limits.taskBytes else { throw Self.tooLarge }
-    guard value.kind == .object else { throw Self.noObject }
+    guard value.bytes.count <= Limits.maxTaskBytes else { throw Self.tooLarge }
+    guard value.kind == .object else { throw Self.notAnObject }
     var fields = TaskFields(for: .node)
     value.forEachMember { fields.parseMember($0, $1) }
     try self.init(fields, bytes: value.bytes.count, types: types)
@@ -52,7 +52,7 @@ package final class CheckedTask: Sendable {
     guard let typeName = fields.task else {
       throw TaskFailure(.badArguments, "the field task (the task type) is missing", pointer: "/task")
     }
-    guard let type = types[typeName] else { throw types.unknown(typeName) }
+    guard let type = types[typeName] else { throw types.unknownTypeFailure(typeName) }
     if fields.limit != nil, fields.key == nil {
       throw TaskFailure(.badArguments, "/limit needs a key to count by", pointer: "/limit")
     }
@@ -80,7 +80,7 @@ package final class CheckedTask: Sendable {
     delay = max(fields.delaySeconds.map(Duration.init(secondsClamped:)) ?? .zero, untilStart ?? .zero)
     attempts = fields.attempts ?? 1
     isRepeatable = fields.isRepeatable ?? prepared.isRepeatable
-    saysRepeatable = fields.isRepeatable
+    declaredRepeatable = fields.isRepeatable
     self.bytes = bytes + prepared.parsedBytes
   }
 
@@ -91,7 +91,7 @@ package final class CheckedTask: Sendable {
     (self.name, self.bytes) = (name, bytes + prepared.parsedBytes)
     (type, meta, key, attempts) = (model.type, model.meta, model.key, model.attempts)
     (timeout, deadline, delay) = (model.timeout, model.deadline, model.delay)
-    (isRepeatable, saysRepeatable) = (model.isRepeatable, model.saysRepeatable)
+    (isRepeatable, declaredRepeatable) = (model.isRepeatable, model.declaredRepeatable)
     self.prepared = prepared
   }
 
@@ -99,11 +99,11 @@ package final class CheckedTask: Sendable {
     .badArguments, "{{$secret.NAME}} needs a batch with secrets, from a coordinator that supports them",
     pointer: "/args")
 
-  static let noObject = TaskFailure(.badArguments, "a task must be an object", pointer: "")
+  static let notAnObject = TaskFailure(.badArguments, "a task must be an object", pointer: "")
 
   package static let tooLarge = TaskFailure(
     .tooLarge,
-    "the task exceeds the limit of \(Limits.taskBytes) bytes (1 MiB); "
+    "the task exceeds the limit of \(Limits.maxTaskBytes) bytes (1 MiB); "
       + "pass large data by reference, such as a URL", mayHaveTakenEffect: false, pointer: "")
 
   /// Prepares the task from a copy of its arguments, because the arguments outlive the JSON text that contains them.

@@ -15,14 +15,14 @@ final class Join: @unchecked Sendable {
   /// Calls `done` once, with whether all the tasks have ended. If no task is unfinished or `duration` is not positive,
   /// `done` is called before the initializer returns.
   init(_ records: [TaskRecord], for duration: Duration, on loop: EventLoop, done: @escaping (_ all: Bool) -> Void) {
-    let unended = records.filter { !$0.hasEnded }
-    guard !unended.isEmpty, duration > .zero else {
-      done(unended.isEmpty)
+    let unfinished = records.filter { !$0.hasEnded }
+    guard !unfinished.isEmpty, duration > .zero else {
+      done(unfinished.isEmpty)
       return
     }
     let timer = loop.schedule(after: duration) { [weak self] in self?.finish(false) }
-    state = .waiting(remaining: unended.count, timer: timer, done: done)
-    for record in unended {
+    state = .waiting(remaining: unfinished.count, timer: timer, done: done)
+    for record in unfinished {
       record.joins.removeAll(where: \.isOver)
       record.joins.append(self)
     }
@@ -33,7 +33,7 @@ final class Join: @unchecked Sendable {
   }
 
   /// Records that one of the tasks has ended.
-  func leave() {
+  func taskDidEnd() {
     guard case .waiting(let remaining, let timer, let done) = state else { return }
     if remaining == 1 { return finish(true) }
     state = .waiting(remaining: remaining - 1, timer: timer, done: done)
@@ -46,10 +46,10 @@ final class Join: @unchecked Sendable {
     state = .over
   }
 
-  private func finish(_ all: Bool) {
+  private func finish(_ allEnded: Bool) {
     guard case .waiting(_, let timer, let done) = state else { return }
     timer?.cancel()
     state = .over
-    done(all)
+    done(allEnded)
   }
 }

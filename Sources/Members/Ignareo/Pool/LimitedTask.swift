@@ -8,7 +8,7 @@ final class LimitedTask<Value: Sendable>: SpawnedTask<Value>, @unchecked Sendabl
   private let limit: Duration
   private let ownDeadline: Instant
   /// Whether this task's own timeout cancelled it, as opposed to the timeout of an ancestor.
-  private var ranOut = false
+  private var didTimeOut = false
 
   init(of parent: TaskRun, limit: Duration, _ operation: @escaping Operation) {
     self.limit = limit
@@ -22,20 +22,20 @@ final class LimitedTask<Value: Sendable>: SpawnedTask<Value>, @unchecked Sendabl
   ///
   /// - Throws: a `timeout` failure if this task's own timeout expired. Otherwise, the error that the task threw, which
   ///   may result from the cancellation of the waiting task.
-  func endInTime() async throws -> Value {
+  func waitWithTimeout() async throws -> Value {
     // If the parent's deadline is earlier or equal, no timer is needed, because the parent's timeout fires instead.
-    let timer = ownDeadline < super.deadline ? runner.loop.schedule(at: ownDeadline) { [self] in runOut() } : nil
+    let timer = ownDeadline < super.deadline ? runner.loop.schedule(at: ownDeadline) { [self] in timeOut() } : nil
     defer { timer?.cancel() }
-    do { return try await endAsPart() } catch {
-      throw ranOut ? timedOut(error) : error
+    do { return try await waitPropagatingCancellation() } catch {
+      throw didTimeOut ? timedOut(error) : error
     }
   }
 
   /// Cancels the task because its timeout has expired. A task that is only cleaning up is not cancelled, because its
   /// outcome is already decided.
-  private func runOut() {
-    guard cancellation == nil, !hasLeft else { return }
-    ranOut = true
+  private func timeOut() {
+    guard cancellation == nil, !hasBodyEnded else { return }
+    didTimeOut = true
     cancel(.timeout)
   }
 

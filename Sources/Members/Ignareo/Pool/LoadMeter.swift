@@ -9,15 +9,15 @@ struct LoadMeter {
   private(set) var done = 0
   private(set) var failed = 0
   /// The number of tasks that have ended since the last tick, including cancelled tasks.
-  private var current = 0
+  private var endedSinceTick = 0
   /// The rates of the most recent intervals between ticks, in tasks per second.
-  private var past: [Double] = []
-  private var since: Instant
+  private var recentRates: [Double] = []
+  private var lastTick: Instant
 
-  init(now: Instant) { since = now }
+  init(now: Instant) { lastTick = now }
 
   mutating func note(_ outcome: TaskOutcome) {
-    current += 1
+    endedSinceTick += 1
     switch outcome {
     case .ok: done += 1
     case .error: failed += 1
@@ -28,12 +28,12 @@ struct LoadMeter {
   /// Ends the current sampling interval. Call this once a second. A late call does not distort the rate, because the
   /// count is divided by the actual elapsed time.
   mutating func tick(_ now: Instant) {
-    let elapsed = (now - since).inSeconds
+    let elapsed = (now - lastTick).inSeconds
     guard elapsed > 0 else { return }
-    past.append(Double(current) / elapsed)
-    if past.count > Self.window { past.removeFirst() }
-    (current, since) = (0, now)
+    recentRates.append(Double(endedSinceTick) / elapsed)
+    if recentRates.count > Self.window { recentRates.removeFirst() }
+    (endedSinceTick, lastTick) = (0, now)
   }
 
-  var ratePerSecond: Double { past.isEmpty ? 0 : past.reduce(0, +) / Double(past.count) }
+  var ratePerSecond: Double { recentRates.isEmpty ? 0 : recentRates.reduce(0, +) / Double(recentRates.count) }
 }

@@ -24,23 +24,23 @@ package final class LoopRunner: @unchecked Sendable {
   let breakers: CircuitBreakers
   private let attemptLog: AttemptLog?
   /// How long a cancelled task may clean up before its result is reported anyway.
-  private let patience: Duration
+  private let cleanupTimeout: Duration
 
   /// Limits the CPU time that tasks use in one loop iteration.
-  private(set) lazy var computing = ComputingTurns(loop)
+  private(set) lazy var computing = ComputeBudget(loop)
   private(set) lazy var compiler = LoopCompiler(loop)
   /// The background thread that processes large responses and values, so that the loop is not blocked. Nil if the
   /// thread cannot be created, in which case the loop does that work.
-  private(set) lazy var reader = try? BackgroundThread("answers")
+  private(set) lazy var backgroundThread = try? BackgroundThread("answers")
   /// Limits how many large pages are searched for links concurrently.
-  private(set) lazy var linkSlots = FairSemaphore(Limits.pagesSearchedAtOnce)
+  private(set) lazy var linkSlots = FairSemaphore(Limits.maxConcurrentPageSearches)
   /// Attempts that have not been submitted to the loop's executor yet.
   /// The number of attempts that have been submitted to the executor but have not started running.
   @exclusivity(unchecked) private var waiting = StartLines<AttemptRun>()
-  private var starting = 0
+  private var startingCount = 0
   @exclusivity(unchecked) private var reports: [AttemptReport] = []
   /// Attempts that may still be held, in the order in which they started to wait.
-  @exclusivity(unchecked) private var holds = FIFO<(Attempt, @Sendable ([AttemptReport]) -> Void)>()
+  @exclusivity(unchecked) private var heldAttempts = FIFO<(Attempt, @Sendable ([AttemptReport]) -> Void)>()
   private var holdTimer: LoopTimer?
   private var openClient: HTTPClient?
   /// The source of randomness for this loop's tasks, for example for backoff jitter.
@@ -49,7 +49,8 @@ package final class LoopRunner: @unchecked Sendable {
   init(
     loop: EventLoop, types: TaskTypes, log: Log, http: HTTPClientConfiguration = HTTPClientConfiguration(),
     workers: WorkerPools = .none, stores: Stores = Stores(), tokens: TokenCache = TokenCache(),
-    breakers: CircuitBreakers = CircuitBreakers(), attemptLog: AttemptLog? = nil, patience: Duration = Limits.cleanUp
+    breakers: CircuitBreakers = CircuitBreakers(), attemptLog: AttemptLog? = nil,
+    cleanupTimeout: Duration = Limits.cleanupTimeout
   ) {
     self.http = http
     self.loop = loop
@@ -57,7 +58,7 @@ package final class LoopRunner: @unchecked Sendable {
     self.log = log
     self.breakers = breakers
     (self.workers, self.stores, self.tokens) = (workers, stores, tokens)
-    (self.attemptLog, self.patience) = (attemptLog, patience)
+    (self.attemptLog, self.cleanupTimeout) = (attemptLog, cleanupTimeout)
   }
 
   /// Whether the node's `ResultWindow` is full, which means that coordinators have yet to acknowledge too many results.
@@ -73,7 +74,7 @@ package final class LoopRunner: @unchecked Sendable {
   }
 
   /// The statistics of the loop's HTTP client.
-  var clientFigures: HTTPClientStatistics { openClient?.statistics ?? HTTPClientStatistics() }
+  var clientStatistics: HTTPClientStatistics { openClient?.statistics ?? HTTPClientStatistics() }
 
   /// Closes the HTTP client. Can be called from any thread.
   func close() {
@@ -114,15 +115,15 @@ package final class LoopRunner: @unchecked Sendable {
     if attempt.startLine.notePickedUp() { report(.progressed(attempt), to: delivery) }
   }
 
-  /// Keeps up to `Limits.startsAhead` attempts submitted to the executor, which starts them in order.
+  /// Keeps up to `Limits.maxPendingStarts` attempts submitted to the executor, which starts them in order.
   private func startNext() {
-    while starting < Limits.startsAhead, let run = waiting.popFirst() { launch(run) }
+    while startingCount < Limits.maxPendingStarts, let run = waiting.popFirst() { launch(run) }
   }
 
   private func launch(_ run: AttemptRun) {
     guard case .waiting = run.attempt.phase else { return }
     run.attempt.phase = .starting(run)
-    starting += 1
+    startingCount += 1
     loop.swiftTaskPool.start(run)
   }
 
@@ -135,7 +136,7 @@ package final class LoopRunner: @unchecked Sendable {
       (self.attempt, self.delivery) = (attempt, delivery)
       super.init(
         Shared(
-          runner: runner, attempt: attempt.number, saysRepeatable: attempt.saysRepeatable,
+          runner: runner, attempt: attempt.number, saysRepeatable: attempt.declaredRepeatable,
           pass: attempt.pass, trace: attempt.startLine.trace))
       (shared.attemptsLeft, shared.batch) = (attempt.attemptsLeft, attempt.startLine.batch)
       shared.origin = attempt.index.map { (attempt.startLine, $0) }
@@ -148,19 +149,19 @@ package final class LoopRunner: @unchecked Sendable {
     override var meta: JSONValue? { attempt.record.meta }
 
     override func run(_ isolation: isolated LoopIsolation) async {
-      guard runner.begins(attempt, reportTo: delivery) else { return }
+      guard runner.prepareToRun(attempt, reportTo: delivery) else { return }
       let result: Result<JSONValue, any Error>
       do { result = .success(try await attempt.prepared.run(TaskContext(self))) } catch { result = .failure(error) }
-      await leave()
-      let isLong = if case .success(let value) = result { value.bytes.count > Limits.answerReadAtOnce } else { false }
+      await finishBody()
+      let isLarge = if case .success(let value) = result { value.bytes.count > Limits.maxBytesOnLoop } else { false }
       // The task's work is done, so the time that the node spends scanning the value does not count toward the timeout.
-      if isLong { shared.noteHeld(true) }
+      if isLarge { shared.noteHeld(true) }
       var outcome =
-        isLong && !attempt.prepared.boundsDepth
-        ? await runner.outcomeBeside(result) : LoopRunner.outcome(of: result, cancellation, attempt)
-      if !shared.masks.isEmpty { outcome = await runner.masked(outcome, of: shared, isLong: isLong) }
+        isLarge && !attempt.prepared.boundsDepth
+        ? await runner.outcomeOffLoop(result) : LoopRunner.outcome(of: result, cancellation, attempt)
+      if !shared.masks.isEmpty { outcome = await runner.masked(outcome, of: shared, isLarge: isLarge) }
       if shared.additions != nil { outcome = await shared.attachAdditions(to: outcome) }
-      (attempt.share, attempt.remarks) = (shared.share, shared.remarks)
+      (attempt.bodyReservation, attempt.remarks) = (shared.bodyReservation, shared.remarks)
       runner.ended(attempt, shared.hasActed ? outcome.withEffect : outcome, reportTo: delivery)
     }
   }
@@ -168,12 +169,14 @@ package final class LoopRunner: @unchecked Sendable {
   /// Returns whether the attempt's body may run. The timeout starts here rather than at submission, so that a backlog
   /// on the loop does not shorten it. For an attempt that needs a connection or a worker process, the timeout starts
   /// once the attempt has it.
-  private func begins(_ attempt: Attempt, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) -> Bool {
-    starting -= 1
-    if starting < Limits.startsAhead / 2 { startNext() }
+  private func prepareToRun(_ attempt: Attempt, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void)
+    -> Bool
+  {
+    startingCount -= 1
+    if startingCount < Limits.maxPendingStarts / 2 { startNext() }
     guard case .starting(let run) = attempt.phase else { return false }
     defer { notePickedUp(attempt, reportTo: delivery) }
-    guard attempt.prepared.waitsForPlace else {
+    guard attempt.prepared.waitsForSlot else {
       if let pass = attempt.pass, pass.isLimited,
         !pass.start(orRetry: { [self] in launch(AttemptRun(attempt, self, delivery)) })
       {
@@ -188,12 +191,12 @@ package final class LoopRunner: @unchecked Sendable {
     if let attemptLog, FetchKind(type: attempt.typeName) == nil { attemptLog.recordStart(of: attempt) }
     (attempt.phase, attempt.heldSince) = (.held(run), attempt.heldSince ?? MonotonicClock.now)
     attempt.pass?.noteHold(.capacity)
-    if !attempt.isToldToWait {
+    if !attempt.isReportedAsWaiting {
       // Drop attempts that have begun. They would otherwise stay in memory until the timer fires, long after they have
       // left the CPU caches.
-      while holds.first?.0.isHeld == false { _ = holds.popFirst() }
-      holds.append((attempt, delivery))
-      lookAtHolds(after: Limits.heldToldAfter)
+      while heldAttempts.first?.0.isHeld == false { _ = heldAttempts.popFirst() }
+      heldAttempts.append((attempt, delivery))
+      scheduleHoldCheck(after: Limits.heldReportDelay)
     }
     run.shared.whenBegun = { [self] in
       if let attemptLog, FetchKind(type: attempt.typeName) != nil { attemptLog.recordStart(of: attempt) }
@@ -213,17 +216,17 @@ package final class LoopRunner: @unchecked Sendable {
   ) {
     let now = MonotonicClock.now
     attempt.deadline = now + attempt.timeout
-    end(attempt, run, startedAt: now, at: attempt.deadline, reportTo: delivery)
+    scheduleTimeout(attempt, run, startedAt: now, at: attempt.deadline, reportTo: delivery)
     attempt.pass?.noteBegun()
     if attempt.startLine.noteStart() { report(.progressed(attempt), to: delivery) }
-    guard attempt.isToldToWait else { return }
-    attempt.isToldToWait = false
-    report(.waitsForPlace(attempt, false), to: delivery)
+    guard attempt.isReportedAsWaiting else { return }
+    attempt.isReportedAsWaiting = false
+    report(.waitingChanged(attempt, false), to: delivery)
   }
 
   /// Schedules the attempt's timeout. The deadline is extended by any time that does not count toward the timeout, such
   /// as the time that responses waited for memory on this node.
-  private func end(
+  private func scheduleTimeout(
     _ attempt: Attempt, _ run: TaskRun, startedAt: Instant, at due: Instant,
     reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void
   ) {
@@ -231,31 +234,32 @@ package final class LoopRunner: @unchecked Sendable {
       let now = MonotonicClock.now
       let due = attempt.deadline + run.shared.heldTime(at: now)
       guard due > now else { return stop(attempt, .timeout, reportTo: delivery) }
-      end(attempt, run, startedAt: startedAt, at: max(due, now + Limits.heldToldAfter), reportTo: delivery)
+      scheduleTimeout(
+        attempt, run, startedAt: startedAt, at: max(due, now + Limits.heldReportDelay), reportTo: delivery)
     }
     attempt.phase = .running(run, timer, startedAt: startedAt)
   }
 
-  /// Schedules a check that reports the attempts that have been held for `Limits.heldToldAfter`. Shorter waits are not
-  /// reported, because most attempts get a connection or process immediately.
-  private func lookAtHolds(after pause: Duration) {
+  /// Schedules a check that reports the attempts that have been held for `Limits.heldReportDelay`. Shorter waits are
+  /// not reported, because most attempts get a connection or process immediately.
+  private func scheduleHoldCheck(after pause: Duration) {
     guard holdTimer?.isPending != true else { return }
     holdTimer = loop.schedule(after: pause) { [self] in
       let now = MonotonicClock.now
-      while let (attempt, delivery) = holds.first, now - (attempt.heldSince ?? now) >= Limits.heldToldAfter {
-        _ = holds.popFirst()
+      while let (attempt, delivery) = heldAttempts.first, now - (attempt.heldSince ?? now) >= Limits.heldReportDelay {
+        _ = heldAttempts.popFirst()
         guard attempt.isHeld else { continue }
-        attempt.isToldToWait = true
-        report(.waitsForPlace(attempt, true), to: delivery)
+        attempt.isReportedAsWaiting = true
+        report(.waitingChanged(attempt, true), to: delivery)
       }
-      if !holds.isEmpty { lookAtHolds(after: Limits.heldToldAfter / 2) }
+      if !heldAttempts.isEmpty { scheduleHoldCheck(after: Limits.heldReportDelay / 2) }
     }
   }
 
   // MARK: Ending
 
-  /// Cancels an attempt. The result is reported when the attempt's cleanup has finished, or after `patience` at the
-  /// latest. If the attempt's body has not started, the result is reported immediately.
+  /// Cancels an attempt. The result is reported when the attempt's cleanup has finished, or after `cleanupTimeout` at
+  /// the latest. If the attempt's body has not started, the result is reported immediately.
   func stop(
     _ attempt: Attempt, _ reason: TaskRun.Cancellation,
     reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void
@@ -266,12 +270,12 @@ package final class LoopRunner: @unchecked Sendable {
       attempt.phase = .skipped
       attempt.pass?.leave()
       notePickedUp(attempt, reportTo: delivery)
-      report(.ended(attempt, .cancelled, span: nil, releasesPlace: true), to: delivery)
+      report(.ended(attempt, .cancelled, span: nil, releasesSlot: true), to: delivery)
     case .held(let run): cancel(run, of: attempt, startedAt: nil, reason, reportTo: delivery)
     case .running(let run, let timer, let startedAt):
       timer.cancel()
       cancel(run, of: attempt, startedAt: startedAt, reason, reportTo: delivery)
-    case .skipped, .cleaningUp, .abandoned, .over: break
+    case .skipped, .cleaningUp, .abandoned, .finished: break
     }
   }
 
@@ -279,15 +283,15 @@ package final class LoopRunner: @unchecked Sendable {
     _ run: TaskRun, of attempt: Attempt, startedAt: Instant?, _ reason: TaskRun.Cancellation,
     reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void
   ) {
-    let patienceEnds = loop.schedule(after: patience) { [self] in
+    let cleanupTimer = loop.schedule(after: cleanupTimeout) { [self] in
       let span = attempt.spanUntilNow
       attempt.phase = .abandoned
       attempt.pass?.leave()
       log.warning("task_ignores_cancellation", ["task": attempt.typeName])
       let outcome = Self.outcome(of: .failure(CancellationError()), reason, attempt)
-      report(.ended(attempt, outcome, span: span, releasesPlace: false), to: delivery)
+      report(.ended(attempt, outcome, span: span, releasesSlot: false), to: delivery)
     }
-    attempt.phase = .cleaningUp(run, patienceEnds, startedAt: startedAt)
+    attempt.phase = .cleaningUp(run, cleanupTimer, startedAt: startedAt)
     attempt.pass?.hasTimedOut = reason == .timeout
     run.cancel(reason)
   }
@@ -298,7 +302,7 @@ package final class LoopRunner: @unchecked Sendable {
     switch attempt.phase {
     case .held(let run) where run.shared.startClaim?.withdraw() == false: break
     case .waiting, .starting, .held: stop(attempt, .requested, reportTo: delivery)
-    case .running, .skipped, .cleaningUp, .abandoned, .over: break
+    case .running, .skipped, .cleaningUp, .abandoned, .finished: break
     }
   }
 
@@ -314,16 +318,16 @@ package final class LoopRunner: @unchecked Sendable {
     switch attempt.phase {
     case .running(_, let timer, _), .cleaningUp(_, let timer, _):
       timer.cancel()
-      report(.ended(attempt, outcome, span: span, releasesPlace: true), to: delivery)
+      report(.ended(attempt, outcome, span: span, releasesSlot: true), to: delivery)
     case .held(let run):
       run.shared.whenBegun = nil
-      report(.ended(attempt, outcome, span: span, releasesPlace: true), to: delivery)
+      report(.ended(attempt, outcome, span: span, releasesSlot: true), to: delivery)
     case .abandoned:
-      report(.placeReleased(attempt), to: delivery)
-    case .waiting, .starting, .skipped, .over:
+      report(.slotReleased(attempt), to: delivery)
+    case .waiting, .starting, .skipped, .finished:
       preconditionFailure("an attempt of '\(attempt.typeName)' ended in the phase \(attempt.phase)")
     }
-    attempt.phase = .over
+    attempt.phase = .finished
   }
 
   /// Buffers a report. The first report of a loop iteration schedules one delivery for all reports of that iteration.
@@ -343,29 +347,30 @@ package final class LoopRunner: @unchecked Sendable {
     switch (result, cancellation) {
     case (.success(let value), _): outcome(of: value, isShallow: attempt.prepared.boundsDepth)
     // Prefer the task's own timeout error, which may say more precisely what took so long.
-    case (.failure(let failure as TaskFailure), .timeout) where failure.code == .timeout: .error(failure.bounded)
+    case (.failure(let failure as TaskFailure), .timeout) where failure.code == .timeout: .error(failure.truncated)
     case (.failure, .timeout): .error(attempt.timedOut)
     case (.failure, .requested): .cancelled
-    case (.failure(let error), nil): .error(TaskFailure(from: error).bounded)
+    case (.failure(let error), nil): .error(TaskFailure(from: error).truncated)
     }
   }
 
   /// Validates a large value on the background thread and returns the outcome. Not inlined, to keep the caller's async
   /// frame small.
   @inline(never)
-  private func outcomeBeside(_ result: Result<JSONValue, any Error>) async -> TaskOutcome {
+  private func outcomeOffLoop(_ result: Result<JSONValue, any Error>) async -> TaskOutcome {
     guard case .success(let value) = result else { preconditionFailure("only a value is long") }
-    guard let reader else { return Self.outcome(of: value) }
-    return await reader.run(on: loop) { Self.outcome(of: value) }
+    guard let backgroundThread else { return Self.outcome(of: value) }
+    return await backgroundThread.run(on: loop) { Self.outcome(of: value) }
   }
 
   @inline(never)
-  private func masked(_ outcome: TaskOutcome, of attempt: TaskRun.Shared, isLong: Bool) async -> TaskOutcome {
+  private func masked(_ outcome: TaskOutcome, of attempt: TaskRun.Shared, isLarge: Bool) async -> TaskOutcome {
     let work: @Sendable () -> (TaskOutcome, Bool) = { [masks = attempt.masks, ignoresURL = attempt.hasSecretInURL] in
       let masked = masks.reduce(outcome) { $0.masked(by: $1) }
       return (masked, outcome.hasOtherData(than: masked, ignoresURL: ignoresURL))
     }
-    let (masked, isAltered) = if isLong, let reader { await reader.run(on: loop, work) } else { work() }
+    let (masked, isAltered) =
+      if isLarge, let backgroundThread { await backgroundThread.run(on: loop, work) } else { work() }
     if isAltered {
       attempt.warn(.masked, "data that equals a secret was masked with …; a short secret can match unrelated values")
     }
@@ -375,8 +380,8 @@ package final class LoopRunner: @unchecked Sendable {
   /// Fails the task if its value is too large or too deeply nested. The receiver could not parse such a value, and
   /// would reject the whole line of the result stream that contains it.
   private static func outcome(of value: JSONValue, isShallow: Bool = false) -> TaskOutcome {
-    if value.bytes.count > Limits.valueBytes { return .error(.tooLarge(valueBytes: value.bytes.count)) }
-    if !isShallow, value.isNested(deeperThan: Limits.valueDepth) { return .error(.tooDeep("the task's value")) }
+    if value.bytes.count > Limits.maxValueBytes { return .error(.tooLarge(valueBytes: value.bytes.count)) }
+    if !isShallow, value.isNested(deeperThan: Limits.maxValueDepth) { return .error(.tooDeep("the task's value")) }
     return .ok(value)
   }
 }

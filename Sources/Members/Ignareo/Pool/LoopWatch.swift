@@ -11,7 +11,7 @@ package final class LoopWatch: @unchecked Sendable {
     var lag = Duration.zero
     var client = HTTPClientStatistics()
     /// When the loop was polled. Nil if no poll is outstanding.
-    var askedAt: Instant?
+    var polledAt: Instant?
   }
 
   private let runners: [LoopRunner]
@@ -28,27 +28,27 @@ package final class LoopWatch: @unchecked Sendable {
   /// The lag of each loop, in the order of the loops.
   package var lags: [Duration] {
     let now = MonotonicClock.now
-    return zip(runners.indices, reports).map { place, report in
-      if place == 0 { return runners[0].loop.lag }
-      return max(report.lag, report.askedAt.map { now - $0 } ?? .zero)
+    return zip(runners.indices, reports).map { index, report in
+      if index == 0 { return runners[0].loop.lag }
+      return max(report.lag, report.polledAt.map { now - $0 } ?? .zero)
     }
   }
 
   /// The sum of the HTTP client statistics of all loops.
-  var client: HTTPClientStatistics {
-    reports.dropFirst().reduce(into: runners[0].clientFigures) { $0 += $1.client }
+  var clientStatistics: HTTPClientStatistics {
+    reports.dropFirst().reduce(into: runners[0].clientStatistics) { $0 += $1.client }
   }
 
   /// Samples the lags, and polls each loop that has no outstanding poll.
-  package func ask() {
-    let home = runners[0].loop
-    home.assertCurrent()
-    for (place, lag) in lags.enumerated() { peaks[place].record(lag) }
-    for (place, runner) in runners.enumerated().dropFirst() where reports[place].askedAt == nil {
-      reports[place].askedAt = MonotonicClock.now
+  package func poll() {
+    let firstLoop = runners[0].loop
+    firstLoop.assertCurrent()
+    for (index, lag) in lags.enumerated() { peaks[index].record(lag) }
+    for (index, runner) in runners.enumerated().dropFirst() where reports[index].polledAt == nil {
+      reports[index].polledAt = MonotonicClock.now
       runner.loop.execute { [self] in
-        let report = Report(lag: runner.loop.lag, client: runner.clientFigures)
-        home.execute { [self] in reports[place] = report }
+        let report = Report(lag: runner.loop.lag, client: runner.clientStatistics)
+        firstLoop.execute { [self] in reports[index] = report }
       }
     }
   }

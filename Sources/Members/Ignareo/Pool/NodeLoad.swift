@@ -20,7 +20,7 @@ package struct NodeLoad: Sendable {
   package var isSlow: Bool { lag > Limits.slowLag }
 
   /// The load in the format that is sent to other cluster members.
-  var told: MemberLoad {
+  var memberLoad: MemberLoad {
     MemberLoad(
       capacity: capacity, running: running, queued: queued, coordinators: coordinators, done: done, failed: failed,
       ratePerSecond: ratePerSecond, loopLagMilliseconds: lag.inMilliseconds, isSlow: isSlow, isDraining: isDraining)
@@ -31,7 +31,7 @@ package struct NodeLoad: Sendable {
 extension TaskPool {
   package func load(lags: [Duration]) -> NodeLoad {
     NodeLoad(
-      capacity: capacity, running: table.running, queued: table.queued, done: meter.done, failed: meter.failed,
+      capacity: capacity, running: registry.running, queued: registry.queued, done: meter.done, failed: meter.failed,
       ratePerSecond: meter.ratePerSecond, lags: lags, isDraining: isDraining)
   }
 
@@ -39,6 +39,6 @@ extension TaskPool {
   package func tick() {
     let now = MonotonicClock.now
     meter.tick(now)
-    forgetOld(now)
+    evictOldResults(now)
   }
 }

@@ -35,7 +35,7 @@ struct PoolCounts {
   private(set) var unfit: [TaskFailure.Code: Int] = [:]
 
   init(_ taskTypes: TaskTypes) {
-    let pairs = taskTypes.inOrder.map { (ObjectIdentifier($0), TaskTypeCounts(name: $0.name)) }
+    let pairs = taskTypes.sortedTypes.map { (ObjectIdentifier($0), TaskTypeCounts(name: $0.name)) }
     types = pairs.map(\.1)
     byType = Dictionary(uniqueKeysWithValues: pairs)
   }

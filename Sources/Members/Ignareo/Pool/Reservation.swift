@@ -14,7 +14,7 @@ final class Reservation: @unchecked Sendable {
   /// unchanged. The bytes that it already holds do not count toward the pool's byte budget, because a request that is
   /// larger than the budget would otherwise be retried forever.
   func grow(tasks: Int, bytes: Int) throws(PoolRefusal) {
-    try pool.checkRoom(tasks: tasks - self.tasks, bytes: bytes - self.bytes, exempt: self.bytes)
+    try pool.checkCapacity(tasks: tasks - self.tasks, bytes: bytes - self.bytes, exempt: self.bytes)
     resize(tasks, bytes)
   }
 
@@ -24,12 +24,12 @@ final class Reservation: @unchecked Sendable {
   func release() {
     guard tasks > 0 else { return }
     resize(0, 0)
-    pool.offerRoom()
+    pool.notifyCapacityWaiters()
   }
 
   private func resize(_ tasks: Int, _ bytes: Int) {
-    pool.room.reservedTasks += tasks - self.tasks
-    pool.room.reservedBytes += bytes - self.bytes
+    pool.admission.reservedTasks += tasks - self.tasks
+    pool.admission.reservedBytes += bytes - self.bytes
     (self.tasks, self.bytes) = (tasks, bytes)
   }
 }

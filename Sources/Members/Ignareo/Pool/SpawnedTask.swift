@@ -42,7 +42,7 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
   override func run(_ isolation: isolated LoopIsolation) async {
     do {
       let value = try await begin()(TaskContext(self))
-      await leave()
+      await finishBody()
       end(value)
     } catch { await end(error) }
   }
@@ -58,10 +58,10 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
   private final func end(_ value: Value) {
     let waits = takeWaits()
     // Owned by: this object.
-    let kept = UnsafeMutablePointer<Value>.allocate(capacity: 1)
-    kept.initialize(to: value)
-    (phase, content) = (.succeeded, UnsafeMutableRawPointer(kept))
-    waits?.tell(self)
+    let storage = UnsafeMutablePointer<Value>.allocate(capacity: 1)
+    storage.initialize(to: value)
+    (phase, content) = (.succeeded, UnsafeMutableRawPointer(storage))
+    waits?.notify(self)
     leaveParent()
   }
 
@@ -72,10 +72,10 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
 
   @inline(never)
   private final func end(_ error: any Error) async {
-    await leave()
+    await finishBody()
     let waits = takeWaits()
     (phase, content) = (.failed, Unmanaged.passRetained(TaskError(error)).toOpaque())
-    waits?.tell(self)
+    waits?.notify(self)
     leaveParent()
   }
 
@@ -103,7 +103,9 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
   final func end() async throws -> Value { try await end(whenCancelled: { _, wait in wait.cancel() }) }
 
   /// Waits for the task to end, including its cleanup. Cancelling the waiting task cancels this task too.
-  final func endAsPart() async throws -> Value { try await end(whenCancelled: { task, _ in task.cancel(.requested) }) }
+  final func waitPropagatingCancellation() async throws -> Value {
+    try await end(whenCancelled: { task, _ in task.cancel(.requested) })
+  }
 
   private final func end(
     whenCancelled: @escaping @Sendable (SpawnedTask, TaskWait<Value>) -> Void,
@@ -124,7 +126,7 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
   }
 
   /// Notifies `wait` on this task's loop when the task ends, or immediately if the task has already ended.
-  final func whenEnded(tell wait: EndOrder, tag: Int) { onLoop { $0.add(wait, tag: tag) } }
+  final func whenEnded(notify wait: CompletionQueue, tag: Int) { onLoop { $0.add(wait, tag: tag) } }
 
   private final func add(_ wait: AnyTaskWait, tag: Int = 0) {
     guard phase == .waiting || phase == .running else { return wait.taskHasEnded(self, tag: tag) }

@@ -62,18 +62,18 @@ struct StartLines<Element> {
 
   private final class Sender {
     let name: String?
-    var new = FIFO<Line>()
-    var old = FIFO<Line>()
+    var newLines = FIFO<Line>()
+    var oldLines = FIFO<Line>()
     /// The line that is being served.
-    var present: Line?
-    /// How many more elements `present` may dequeue in this turn.
-    var left = 0
-    /// Whether the most recently selected line came from `new`.
+    var currentLine: Line?
+    /// How many more elements `currentLine` may dequeue in this turn.
+    var remainingInTurn = 0
+    /// Whether the most recently selected line came from `newLines`.
     var wasNew = false
 
     init(_ name: String?) { self.name = name }
 
-    var isEmpty: Bool { present == nil && new.isEmpty && old.isEmpty }
+    var isEmpty: Bool { currentLine == nil && newLines.isEmpty && oldLines.isEmpty }
   }
 
   /// The senders that have queued elements. The first sender is being served.
@@ -81,9 +81,9 @@ struct StartLines<Element> {
   private var byName: [String?: Sender] = [:]
   private var lines: [ObjectIdentifier: Line] = [:]
   /// The line of the most recently appended element, cached because the next element usually joins the same line.
-  private var latest: Line?
+  private var latestLine: Line?
   /// How many more elements the first sender may dequeue in this turn. Zero between turns.
-  private var left = 0
+  private var remainingInTurn = 0
   private(set) var count = 0
 
   init() {}
@@ -92,21 +92,21 @@ struct StartLines<Element> {
 
   mutating func append(_ element: Element, to id: StartLine) {
     count += 1
-    if let latest, latest.id === id { return latest.elements.append(element) }
+    if let latestLine, latestLine.id === id { return latestLine.elements.append(element) }
     let line = lines[ObjectIdentifier(id)] ?? open(id)
     line.elements.append(element)
-    latest = line
+    latestLine = line
   }
 
   private mutating func open(_ id: StartLine) -> Line {
     let line = Line(id)
     lines[ObjectIdentifier(id)] = line
     if let sender = byName[id.sender] {
-      sender.new.append(line)
+      sender.newLines.append(line)
     } else {
       let sender = Sender(id.sender)
       byName[id.sender] = sender
-      sender.new.append(line)
+      sender.newLines.append(line)
       senders.append(sender)
     }
     return line
@@ -117,40 +117,40 @@ struct StartLines<Element> {
     let line = line(of: sender)
     guard let element = line.elements.popFirst() else { preconditionFailure("an empty line waits") }
     count -= 1
-    sender.left -= 1
+    sender.remainingInTurn -= 1
     if line.elements.isEmpty {
       close(line)
-      sender.present = nil
-    } else if sender.left == 0 {
-      sender.old.append(line)
-      sender.present = nil
+      sender.currentLine = nil
+    } else if sender.remainingInTurn == 0 {
+      sender.oldLines.append(line)
+      sender.currentLine = nil
     }
     passTurn(sender)
     return element
   }
 
   private mutating func line(of sender: Sender) -> Line {
-    if let line = sender.present { return line }
-    sender.wasNew = sender.old.isEmpty || !sender.wasNew && !sender.new.isEmpty
-    guard let line = sender.wasNew ? sender.new.popFirst() : sender.old.popFirst() else {
+    if let line = sender.currentLine { return line }
+    sender.wasNew = sender.oldLines.isEmpty || !sender.wasNew && !sender.newLines.isEmpty
+    guard let line = sender.wasNew ? sender.newLines.popFirst() : sender.oldLines.popFirst() else {
       preconditionFailure("a sender without a line waits")
     }
-    sender.present = line
-    sender.left = sender.wasNew ? Limits.startsOfNewLine : Limits.startsOfLine
+    sender.currentLine = line
+    sender.remainingInTurn = sender.wasNew ? Limits.startsPerNewQueue : Limits.startsPerQueue
     return line
   }
 
   private mutating func passTurn(_ sender: Sender) {
-    left = left == 0 ? Limits.startsOfSender - 1 : left - 1
-    guard left == 0 || sender.isEmpty else { return }
-    left = 0
+    remainingInTurn = remainingInTurn == 0 ? Limits.startsPerCoordinator - 1 : remainingInTurn - 1
+    guard remainingInTurn == 0 || sender.isEmpty else { return }
+    remainingInTurn = 0
     _ = senders.popFirst()
     if sender.isEmpty { byName[sender.name] = nil } else { senders.append(sender) }
   }
 
   private mutating func close(_ line: Line) {
     lines[ObjectIdentifier(line.id)] = nil
-    if latest === line { latest = nil }
+    if latestLine === line { latestLine = nil }
   }
 
   /// Removes the elements that no longer need to start.

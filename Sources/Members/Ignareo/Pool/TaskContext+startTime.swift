@@ -6,21 +6,21 @@ internal import Messages
 /// counts toward the attempt's timeout.
 extension TaskContext {
   /// Sleeps until shortly before `time`, and delays the task's next request until exactly `time`.
-  func approach(_ time: Timestamp) async throws {
+  func sleepUntilShortlyBefore(_ time: Timestamp) async throws {
     let shared = run.shared
     shared.noteHeld(true)
     defer { shared.noteHeld(false) }
     // Sleep in steps, because the wall clock may be adjusted in the meantime.
-    while case let left = WallClock.now.duration(to: time) - StartTime.leadTime, left > .zero {
-      try await sleep(min(left, .seconds(10)))
+    while case let remaining = WallClock.now.duration(to: time) - StartTime.leadTime, remaining > .zero {
+      try await sleep(min(remaining, .seconds(10)))
     }
     // The wall clock is read first and rounds down, so the computed start time is never early.
-    let left = WallClock.now.duration(to: time)
-    shared.startTime = MonotonicClock.now + left
+    let remaining = WallClock.now.duration(to: time)
+    shared.startTime = MonotonicClock.now + remaining
   }
 
-  /// Sleeps for the remaining time after `approach`. Call this before any work other than a request, because requests
-  /// wait for the start time by themselves.
+  /// Sleeps for the remaining time after `sleepUntilShortlyBefore`. Call this before any work other than a request,
+  /// because requests wait for the start time by themselves.
   func waitForStartTime() async throws {
     let shared = run.shared
     guard let time = shared.startTime.take() else { return }

@@ -10,7 +10,7 @@ extension TaskPool {
     }
     metrics.gauge("ignareo_task_capacity", "Maximum concurrent tasks; as many more can queue.", capacity)
     metrics.gauge("ignareo_tasks_held_bytes", "Size of unfinished tasks: JSON and parsed flows.", heldBytes)
-    metrics.gauge("ignareo_task_values_kept_bytes", "Size of the retained values of finished tasks.", keptBytes)
+    metrics.gauge("ignareo_task_values_kept_bytes", "Size of the retained values of finished tasks.", retainedBytes)
     metrics.gauge("ignareo_draining", "1 while this node is draining and accepts no new tasks.", isDraining ? 1 : 0)
     writeCounters(into: &metrics)
     writeHistograms(into: &metrics)

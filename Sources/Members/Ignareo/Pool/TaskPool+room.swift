@@ -2,24 +2,24 @@ internal import Clockwork
 internal import Loop
 
 /// A task submitter that can wait until the node's `TaskPool` has free capacity.
-protocol RoomWaiter: AnyObject {
+protocol CapacityWaiter: AnyObject {
   /// The size of the submitter's next task, in bytes.
   var neededBytes: Int { get }
   /// Called when the pool may have capacity again, or is draining. The waiter should then try to submit again.
-  func roomIsBack()
+  func capacityMayBeAvailable()
 }
 
 /// The state of a pool's admission control: the byte budget, the reserved capacity, and the waiting submitters.
-struct PoolRoom {
+struct AdmissionState {
   /// No task is admitted while the arguments of unfinished and reserved tasks use more than this many bytes.
-  var byteBudget = Limits.heldBytes
+  var byteBudget = Limits.maxArgumentBytes
   /// The capacity that is reserved for submissions that are still being read.
   var reservedTasks = 0
   var reservedBytes = 0
   /// In order of arrival.
-  var waiters = FIFO<any RoomWaiter>()
+  var waiters = FIFO<any CapacityWaiter>()
   /// Whether a notification of the waiters is already scheduled.
-  var isOfferDue = false
+  var isNotificationScheduled = false
 }
 
 /// Admission control for the pool, which holds all tasks of a node. The pool runs up to `capacity` tasks, queues as
@@ -28,50 +28,51 @@ extension TaskPool {
   /// Throws unless the pool can accept all of `tasks` more tasks, with a total size of `bytes`.
   ///
   /// - Parameter exempt: reserved bytes that do not count toward the budget.
-  package func checkRoom(tasks: Int, bytes: Int, exempt: Int = 0) throws(PoolRefusal) {
+  package func checkCapacity(tasks: Int, bytes: Int, exempt: Int = 0) throws(PoolRefusal) {
     loop.assertCurrent()
     guard !isDraining else { throw .draining }
-    let free = 2 * capacity - table.running - table.queued - room.reservedTasks
-    guard tasks <= free else { throw .full(capacity: capacity, room: max(0, free), tasks: tasks) }
-    let held = heldBytes + room.reservedBytes
-    guard held - exempt <= room.byteBudget, held + bytes <= max(Limits.heldBytes, room.byteBudget) else {
-      throw .heavy(bytes: held)
+    let free = 2 * capacity - registry.running - registry.queued - admission.reservedTasks
+    guard tasks <= free else { throw .full(capacity: capacity, available: max(0, free), tasks: tasks) }
+    let held = heldBytes + admission.reservedBytes
+    guard held - exempt <= admission.byteBudget, held + bytes <= max(Limits.maxArgumentBytes, admission.byteBudget)
+    else {
+      throw .overMemoryBudget(bytes: held)
     }
   }
 
-  var isOverBudget: Bool { heldBytes + room.reservedBytes > room.byteBudget }
+  var isOverBudget: Bool { heldBytes + admission.reservedBytes > admission.byteBudget }
 
   // MARK: Waiting
 
-  var hasRoomWaiters: Bool { !room.waiters.isEmpty }
+  var hasCapacityWaiters: Bool { !admission.waiters.isEmpty }
 
   /// Queues the waiter. It is notified once, after all earlier waiters.
-  func wait(forRoom waiter: any RoomWaiter) {
-    room.waiters.append(waiter)
-    offerRoom()
+  func wait(forCapacity waiter: any CapacityWaiter) {
+    admission.waiters.append(waiter)
+    notifyCapacityWaiters()
   }
 
-  func forget(roomWaiter: any RoomWaiter) {
-    room.waiters.removeAll { $0 === roomWaiter }
-    offerRoom()
+  func forget(capacityWaiter: any CapacityWaiter) {
+    admission.waiters.removeAll { $0 === capacityWaiter }
+    notifyCapacityWaiters()
   }
 
   /// At the end of this loop iteration, notifies waiters in FIFO order for as long as the pool has capacity or is
   /// draining.
-  func offerRoom() {
-    guard hasRoomWaiters, !room.isOfferDue else { return }
-    room.isOfferDue = true
+  func notifyCapacityWaiters() {
+    guard hasCapacityWaiters, !admission.isNotificationScheduled else { return }
+    admission.isNotificationScheduled = true
     loop.execute { [self] in
-      room.isOfferDue = false
-      while let first = room.waiters.first, isDraining || hasRoom(for: first) {
-        _ = room.waiters.popFirst()
-        first.roomIsBack()
+      admission.isNotificationScheduled = false
+      while let first = admission.waiters.first, isDraining || hasCapacity(for: first) {
+        _ = admission.waiters.popFirst()
+        first.capacityMayBeAvailable()
       }
     }
   }
 
-  private func hasRoom(for waiter: any RoomWaiter) -> Bool {
-    do throws(PoolRefusal) { try checkRoom(tasks: 1, bytes: waiter.neededBytes) } catch { return false }
+  private func hasCapacity(for waiter: any CapacityWaiter) -> Bool {
+    do throws(PoolRefusal) { try checkCapacity(tasks: 1, bytes: waiter.neededBytes) } catch { return false }
     return true
   }
 }

@@ -21,41 +21,41 @@ package final class TaskPool: @unchecked Sendable {
 
   // Exclusivity checks are disabled, here and elsewhere on a task's hot path, for properties that invoke no callbacks
   // while they are mutated. The checks would account for an eighth of the cost of a task.
-  @exclusivity(unchecked) var table = TaskRegistry()
+  @exclusivity(unchecked) var registry = TaskRegistry()
   /// The queued tasks, in the order in which they start. The queue may also contain stale entries for cancelled tasks.
-  @exclusivity(unchecked) private var line = StartLines<TaskRecord>()
+  @exclusivity(unchecked) private var startQueue = StartLines<TaskRecord>()
   private(set) var isDraining = false
   @exclusivity(unchecked) var meter: LoadMeter
   @exclusivity(unchecked) private(set) var counts: PoolCounts
   /// The total size of the JSON text of all unfinished tasks, in bytes.
   private(set) var heldBytes = 0
   /// The total size of the retained results of finished tasks, in bytes.
-  private(set) var keptBytes = 0
-  let keptLimit: Int
-  /// The limit, in bytes, for results that wait to be sent to clients. It applies in addition to `keptLimit`.
-  let waitingLimit: Int
+  private(set) var retainedBytes = 0
+  let maxRetainedBytes: Int
+  /// The limit, in bytes, for results that wait to be sent to clients. It applies in addition to `maxRetainedBytes`.
+  let maxWaitingBytes: Int
   /// The memory budget for response bodies, and for task values until they are sent. Set it before the first task is
   /// registered.
-  var bodies: BodyBudget?
+  var bodyBudget: BodyBudget?
   /// The number of slots in use on each loop. An attempt that ignores its cancellation keeps its slot until it returns.
-  @exclusivity(unchecked) private var placesTaken: [Int]
+  @exclusivity(unchecked) private var slotsInUse: [Int]
   @exclusivity(unchecked) private var generator: SplitMix64
   /// The number of tasks ever registered, which provides each task's serial number.
-  private var registered = 0
-  private var whenIdle: [() -> Void] = []
-  @exclusivity(unchecked) var room = PoolRoom()
+  private var registeredCount = 0
+  private var idleCallbacks: [() -> Void] = []
+  @exclusivity(unchecked) var admission = AdmissionState()
 
   /// - Parameter runners: one runner for each event loop. The pool runs on the loop of the first runner.
   /// - Parameter memory: the memory budget of the whole node, in bytes.
   package init(runners: [LoopRunner], capacity: Int, types: TaskTypes, memory: Int = .max, log: Log) {
-    keptLimit = min(Limits.keptBytes, memory / 8)
-    waitingLimit = min(Limits.waitingBytes, memory / 4)
+    maxRetainedBytes = min(Limits.maxRetainedBytes, memory / 8)
+    maxWaitingBytes = min(Limits.maxBufferedValueBytes, memory / 4)
     self.runners = runners
     self.capacity = capacity
     self.types = types
     self.log = log
     loop = runners[0].loop
-    placesTaken = runners.map { _ in 0 }
+    slotsInUse = runners.map { _ in 0 }
     meter = LoadMeter(now: MonotonicClock.now)
     counts = PoolCounts(types)
     generator = SplitMix64(seed: UInt64.random(in: .min ... .max))
@@ -63,26 +63,26 @@ package final class TaskPool: @unchecked Sendable {
 
   // MARK: Registering
 
-  /// Registers tasks and starts as many as possible. `checkRoom` must have succeeded for the tasks in the same loop
+  /// Registers tasks and starts as many as possible. `checkCapacity` must have succeeded for the tasks in the same loop
   /// iteration.
   package func register(_ drafts: [CheckedTask], by submitter: String? = nil) -> [TaskRecord] {
     let records = drafts.map { insert($0, owner: .node(submitter: submitter), attemptsBefore: 0) }
-    fillPlaces()
+    fillSlots()
     return records
   }
 
-  /// Registers one task without starting it. Call `fillPlaces` after a series of inserts.
+  /// Registers one task without starting it. Call `fillSlots` after a series of inserts.
   func insert(_ draft: CheckedTask, owner: TaskRecord.Owner, attemptsBefore: Int) -> TaskRecord {
     loop.assertCurrent()
     let time = WallClock.now
-    registered += 1
+    registeredCount += 1
     let type = counts[draft.type]
     type.registered += 1
     let record = TaskRecord(
-      id: UUIDv7(at: time, using: &generator), serial: registered, type: type, draft: draft, owner: owner,
+      id: UUIDv7(at: time, using: &generator), serial: registeredCount, type: type, draft: draft, owner: owner,
       attemptsBefore: attemptsBefore, createdAt: time, acceptedAt: MonotonicClock.now)
     heldBytes += draft.bytes
-    table.insert(record)
+    registry.insert(record)
     if let deadline = draft.deadline {
       record.deadlineTimer = loop.schedule(after: deadline) { [self, weak record] in
         guard let record else { return }
@@ -90,7 +90,7 @@ package final class TaskPool: @unchecked Sendable {
         cancel(record)
       }
     }
-    if draft.delay > .zero { wait(record, for: draft.delay) } else { line.append(record, to: record.startLine) }
+    if draft.delay > .zero { wait(record, for: draft.delay) } else { startQueue.append(record, to: record.startLine) }
     return record
   }
 
@@ -98,9 +98,9 @@ package final class TaskPool: @unchecked Sendable {
   private func wait(_ record: TaskRecord, for pause: Duration) {
     let timer = loop.schedule(after: pause) { [self] in
       queue(record)
-      fillPlaces()
+      fillSlots()
     }
-    table.move(record, to: .backingOff(timer))
+    registry.move(record, to: .backingOff(timer))
   }
 
   /// Counts a shard's task that cannot run on this node. Such a task fails without being registered.
@@ -108,35 +108,35 @@ package final class TaskPool: @unchecked Sendable {
 
   package subscript(id: UUIDv7) -> TaskRecord? {
     loop.assertCurrent()
-    return table[id]
+    return registry[id]
   }
 
   // MARK: Running
 
   /// Assigns queued tasks to event loops until all slots are in use.
-  func fillPlaces() {
+  func fillSlots() {
     loop.assertCurrent()
-    guard table[.queued].first != nil else { return }
-    var taken = placesTaken.reduce(0, +)
+    guard registry[.queued].first != nil else { return }
+    var taken = slotsInUse.reduce(0, +)
     var outboxes: [[Attempt]] = runners.map { _ in [] }
     // The last shard that was found not to be congested. No results are written during this call, so the check need not
     // be repeated for each task of that shard.
-    var flowing: ShardRun?
+    var uncongestedShard: ShardRun?
     while taken < capacity, let record = nextQueued() {
-      if case .shard(let shard, _) = record.owner, shard !== flowing {
+      if case .shard(let shard, _) = record.owner, shard !== uncongestedShard {
         guard !shard.isCongested else {
-          table.move(record, to: .keptBack)
+          registry.move(record, to: .heldBack)
           shard.hold(record)
           continue
         }
-        flowing = shard
+        uncongestedShard = shard
       }
-      let place = chooseLoop(for: record)
-      outboxes[place].append(begin(record, at: place))
+      let loopIndex = chooseLoop(for: record)
+      outboxes[loopIndex].append(begin(record, at: loopIndex))
       taken += 1
     }
-    for (place, outbox) in outboxes.enumerated() where !outbox.isEmpty {
-      let runner = runners[place]
+    for (loopIndex, outbox) in outboxes.enumerated() where !outbox.isEmpty {
+      let runner = runners[loopIndex]
       runner.loop.execute { [self] in runner.start(outbox, reportTo: receive) }
     }
   }
@@ -144,60 +144,60 @@ package final class TaskPool: @unchecked Sendable {
   /// Returns the index of the loop that should run the task. Connections belong to a loop, so tasks for the same host
   /// stay on one loop unless that would leave other loops idle.
   private func chooseLoop(for record: TaskRecord) -> Int {
-    let emptiest = placesTaken.indices.min { placesTaken[$0] < placesTaken[$1] }!
-    guard let task = record.draft?.policy, let host = task.host else { return emptiest }
+    let leastLoaded = slotsInUse.indices.min { slotsInUse[$0] < slotsInUse[$1] }!
+    guard let task = record.draft?.policy, let host = task.host else { return leastLoaded }
     let home = Int(host.hash >> 33) % runners.count
-    if placesTaken[home] <= placesTaken[emptiest] * 5 / 4 + Limits.loopImbalance { return home }
-    guard case .shard(let shard, _) = record.owner else { return emptiest }
+    if slotsInUse[home] <= slotsInUse[leastLoaded] * 5 / 4 + Limits.maxLoopImbalance { return home }
+    guard case .shard(let shard, _) = record.owner else { return leastLoaded }
     let limit = shard.policy.limit(of: task)
     let isLight =
       limit.ratePerSecond ?? .infinity <= Limits.oneLoopRate || limit.concurrency ?? .max <= Limits.oneLoopConcurrency
-    return isLight ? home : emptiest
+    return isLight ? home : leastLoaded
   }
 
   private func nextQueued() -> TaskRecord? {
-    while let record = line.popFirst() {
+    while let record = startQueue.popFirst() {
       if case .queued = record.state { return record }
     }
     return nil
   }
 
   private func queue(_ record: TaskRecord) {
-    table.move(record, to: .queued)
-    line.append(record, to: record.startLine)
+    registry.move(record, to: .queued)
+    startQueue.append(record, to: record.startLine)
   }
 
-  private func begin(_ record: TaskRecord, at place: Int) -> Attempt {
+  private func begin(_ record: TaskRecord, at loopIndex: Int) -> Attempt {
     guard let draft = record.draft else { preconditionFailure("task \(record.id.text) runs after its end") }
     record.attemptsBegun += 1
     record.type.attempts += 1
-    placesTaken[place] += 1
+    slotsInUse[loopIndex] += 1
     var pass: TaskPass?
     if case .shard(let shard, let index) = record.owner {
       shard.startLine.noteHandedOut()
       pass = TaskPass(
-        draft, shard.policy, group: shard.group, index: index, order: record.serial, on: runners[place].loop)
+        draft, shard.policy, group: shard.group, index: index, order: record.serial, on: runners[loopIndex].loop)
     }
-    let attempt = Attempt(record: record, draft: draft, number: record.attemptsBegun, place: place, pass: pass)
-    table.move(record, to: attempt.isToldToWait ? .placing(attempt) : .running(attempt))
+    let attempt = Attempt(record: record, task: draft, number: record.attemptsBegun, runnerIndex: loopIndex, pass: pass)
+    registry.move(record, to: attempt.isReportedAsWaiting ? .waitingToStart(attempt) : .running(attempt))
     return attempt
   }
 
   /// Requeues tasks that were held back until their coordinator caught up with reading the shard's results.
   func requeue(_ records: [TaskRecord]) {
     for record in records {
-      if case .keptBack = record.state { queue(record) }
+      if case .heldBack = record.state { queue(record) }
     }
-    fillPlaces()
+    fillSlots()
   }
 
   /// Applies a batch's updated policy (such as its rate limits) to the tasks that are already assigned to loops.
   func apply(_ policy: ShardPolicy, to records: some Sequence<TaskRecord>) {
     for record in records {
       switch record.state {
-      case .running(let attempt), .placing(let attempt):
-        runners[attempt.place].loop.execute { attempt.pass?.change(to: policy) }
-      case .queued, .keptBack, .backingOff, .stopping, .ended: break
+      case .running(let attempt), .waitingToStart(let attempt):
+        runners[attempt.runnerIndex].loop.execute { attempt.pass?.change(to: policy) }
+      case .queued, .heldBack, .backingOff, .stopping, .ended: break
       }
     }
   }
@@ -207,19 +207,19 @@ package final class TaskPool: @unchecked Sendable {
   package func cancel(_ record: TaskRecord) {
     loop.assertCurrent()
     switch record.state {
-    case .queued, .keptBack:
+    case .queued, .heldBack:
       end(record, .cancelled, span: nil, at: MonotonicClock.now)
-      forgetCancelled()
+      purgeCancelled()
     case .backingOff(let timer):
       timer.cancel()
       end(record, .cancelled, span: nil, at: MonotonicClock.now)
-    case .running(let attempt), .placing(let attempt):
-      table.move(record, to: .stopping(attempt))
-      let runner = runners[attempt.place]
+    case .running(let attempt), .waitingToStart(let attempt):
+      registry.move(record, to: .stopping(attempt))
+      let runner = runners[attempt.runnerIndex]
       runner.loop.execute { [self] in runner.stop(attempt, .requested, reportTo: receive) }
     case .stopping, .ended: break
     }
-    if isDraining { noteIdle() }
+    if isDraining { notifyIfIdle() }
   }
 
   /// Receives a runner's reports. Called on the runner's loop.
@@ -231,24 +231,24 @@ package final class TaskPool: @unchecked Sendable {
     let now = MonotonicClock.now
     for report in reports {
       switch report {
-      case .ended(let attempt, let outcome, let span, let releasesPlace):
-        if releasesPlace { placesTaken[attempt.place] -= 1 }
+      case .ended(let attempt, let outcome, let span, let releasesSlot):
+        if releasesSlot { slotsInUse[attempt.runnerIndex] -= 1 }
         conclude(attempt.record, outcome, span, at: now)
       case .progressed(let attempt): if case .shard(let shard, _) = attempt.record.owner { shard.tasksProgressed() }
-      case .placeReleased(let attempt): placesTaken[attempt.place] -= 1
-      case .waitsForPlace(let attempt, let waits): note(attempt, waits: waits)
+      case .slotReleased(let attempt): slotsInUse[attempt.runnerIndex] -= 1
+      case .waitingChanged(let attempt, let waits): note(attempt, waits: waits)
       }
     }
-    fillPlaces()
-    forgetOld(now)
-    if isDraining { noteIdle() }
+    fillSlots()
+    evictOldResults(now)
+    if isDraining { notifyIfIdle() }
   }
 
   private func note(_ attempt: Attempt, waits: Bool) {
     let record = attempt.record
     switch record.state {
-    case .running(let present) where waits && present === attempt: table.move(record, to: .placing(attempt))
-    case .placing(let present) where !waits && present === attempt: table.move(record, to: .running(attempt))
+    case .running(let current) where waits && current === attempt: registry.move(record, to: .waitingToStart(attempt))
+    case .waitingToStart(let current) where !waits && current === attempt: registry.move(record, to: .running(attempt))
     default: break
     }
   }
@@ -279,18 +279,18 @@ package final class TaskPool: @unchecked Sendable {
 
   private func backOff(_ record: TaskRecord, _ failure: TaskFailure) {
     record.lastFailure = failure
-    let own = Self.backoff.pause(afterFailures: record.attemptsBegun, using: &generator)
-    let pause = failure.retryAfter.map { $0 + own / 10 } ?? own
+    let backoffDelay = Self.backoff.pause(afterFailures: record.attemptsBegun, using: &generator)
+    let pause = failure.retryAfter.map { $0 + backoffDelay / 10 } ?? backoffDelay
     wait(record, for: pause)
   }
 
-  private static let backoff = Backoff(first: Limits.firstBackoff, longest: Limits.longestBackoff)
+  private static let backoff = Backoff(first: Limits.initialBackoff, longest: Limits.maxBackoff)
 
   /// Removes cancelled tasks from the queue once they are numerous and outnumber the queued tasks.
-  private func forgetCancelled() {
-    let stale = line.count - table[.queued].count
-    guard stale > Limits.cancelledInLine, stale > table[.queued].count else { return }
-    line.removeAll { if case .queued = $0.state { false } else { true } }
+  private func purgeCancelled() {
+    let stale = startQueue.count - registry[.queued].count
+    guard stale > Limits.maxCancelledInQueue, stale > registry[.queued].count else { return }
+    startQueue.removeAll { if case .queued = $0.state { false } else { true } }
   }
 
   // MARK: Ending
@@ -307,10 +307,10 @@ package final class TaskPool: @unchecked Sendable {
     record.draft = nil
     switch record.owner {
     case .node:
-      table.move(record, to: .ended(result))
-      keptBytes += result.bytes
+      registry.move(record, to: .ended(result))
+      retainedBytes += result.bytes
     case .shard(let shard, let index):
-      table.forget(record)
+      registry.remove(record)
       record.state = .ended(result)
       let hasBegun = record.firstStart != nil || !record.isHandedBack
       shard.ended(
@@ -318,22 +318,22 @@ package final class TaskPool: @unchecked Sendable {
     }
     let joins = record.joins
     record.joins = []
-    for join in joins { join.leave() }
+    for join in joins { join.taskDidEnd() }
     let whenEnded = record.whenEnded
     record.whenEnded = nil
     whenEnded?(record)
-    offerRoom()
+    notifyCapacityWaiters()
   }
 
   /// Evicts the oldest results while they have expired, or while the limit on their count or size is exceeded.
-  func forgetOld(_ now: Instant) {
-    while let record = table.oldestKept, case .ended(let result) = record.state {
-      let isOld = now - result.endedAt > Limits.keptFor
+  func evictOldResults(_ now: Instant) {
+    while let record = registry.oldestRetained, case .ended(let result) = record.state {
+      let isOld = now - result.endedAt > Limits.taskRetention
       // The latest result stays whatever its size, because its client has had no time to read it.
-      let isTooMuch = keptBytes > keptLimit && table.kept > 1
-      guard isOld || table.kept > Limits.keptTasks || isTooMuch else { return }
-      keptBytes -= result.bytes
-      table.forget(record)
+      let isOverByteLimit = retainedBytes > maxRetainedBytes && registry.retained > 1
+      guard isOld || registry.retained > Limits.maxRetainedTasks || isOverByteLimit else { return }
+      retainedBytes -= result.bytes
+      registry.remove(record)
     }
   }
 }
@@ -344,11 +344,11 @@ extension TaskPool {
   /// Stops accepting tasks, and calls `idle` once all tasks have ended.
   package func drain(idle: @escaping () -> Void) {
     loop.assertCurrent()
-    if !isDraining { handBack(table.unended) }
+    if !isDraining { handBack(registry.unfinished) }
     isDraining = true
-    whenIdle.append(idle)
-    offerRoom()
-    noteIdle()
+    idleCallbacks.append(idle)
+    notifyCapacityWaiters()
+    notifyIfIdle()
   }
 
   /// Returns the shard tasks that have not begun to their coordinators, which can immediately run them on other nodes.
@@ -359,25 +359,25 @@ extension TaskPool {
       guard case .shard = record.owner else { continue }
       record.isHandedBack = true
       switch record.state {
-      case .queued, .keptBack: end(record, .cancelled, span: nil, at: now)
-      case .running(let attempt), .placing(let attempt):
-        let runner = runners[attempt.place]
+      case .queued, .heldBack: end(record, .cancelled, span: nil, at: now)
+      case .running(let attempt), .waitingToStart(let attempt):
+        let runner = runners[attempt.runnerIndex]
         runner.loop.execute { [self] in runner.handBack(attempt, reportTo: receive) }
       case .backingOff, .stopping, .ended: break
       }
     }
-    forgetCancelled()
+    purgeCancelled()
   }
 
   package func cancelAll() {
-    for record in table.unended { cancel(record) }
-    noteIdle()
+    for record in registry.unfinished { cancel(record) }
+    notifyIfIdle()
   }
 
-  private func noteIdle() {
-    guard table.running + table.queued == 0, !whenIdle.isEmpty else { return }
-    let callbacks = whenIdle
-    whenIdle = []
+  private func notifyIfIdle() {
+    guard registry.running + registry.queued == 0, !idleCallbacks.isEmpty else { return }
+    let callbacks = idleCallbacks
+    idleCallbacks = []
     for callback in callbacks { callback() }
   }
 }

@@ -12,10 +12,10 @@ package final class TaskRecord: @unchecked Sendable {
     /// The task waits for its initial delay, or for the backoff before its next attempt.
     case backingOff(LoopTimer)
     /// The task is held back until the coordinator has caught up with reading the shard's results (backpressure).
-    case keptBack
+    case heldBack
     case running(Attempt)
     /// The task is assigned to a loop, and waits for a rate or concurrency limit, a connection or a worker process.
-    case placing(Attempt)
+    case waitingToStart(Attempt)
     /// The task was cancelled and has not ended yet.
     case stopping(Attempt)
     case ended(TaskEnding)
@@ -65,8 +65,8 @@ package final class TaskRecord: @unchecked Sendable {
   /// Called once, when the task ends.
   var whenEnded: ((TaskRecord) -> Void)?
   /// The task's links in two intrusive lists of `TaskRegistry`: the list for its state, and the list of all tasks.
-  var links = Links()
-  var registryLinks = Links()
+  var stateLinks = TaskListLinks()
+  var registryLinks = TaskListLinks()
 
   init(
     id: UUIDv7, serial: Int, type: TaskTypeCounts, draft: CheckedTask, owner: Owner, attemptsBefore: Int,
@@ -94,9 +94,9 @@ package final class TaskRecord: @unchecked Sendable {
   /// The reason why a shard's task has not begun. Nil once the task has begun.
   var holdReason: HoldReason? {
     switch state {
-    case .queued, .keptBack: .capacity
+    case .queued, .heldBack: .capacity
     case .backingOff: .backoff
-    case .running(let attempt), .placing(let attempt), .stopping(let attempt): attempt.pass?.holdReason
+    case .running(let attempt), .waitingToStart(let attempt), .stopping(let attempt): attempt.pass?.holdReason
     case .ended: nil
     }
   }

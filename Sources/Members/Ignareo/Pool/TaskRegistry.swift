@@ -1,7 +1,7 @@
 internal import Clockwork
 
 /// A task record's links to its neighbors in a `TaskList`.
-struct Links {
+struct TaskListLinks {
   // Guarded by: the event loop of the node's `TaskPool`. The dictionary in `TaskRegistry` owns every linked record, and
   // a record is unlinked before it is removed from that dictionary.
   unowned(unsafe) var previous: TaskRecord?
@@ -10,7 +10,7 @@ struct Links {
 
 /// An intrusive doubly linked list of task records, which can remove any record in O(1).
 struct TaskList {
-  // Guarded by: the pool's event loop. The references stay valid for the same reason as those in `Links`.
+  // Guarded by: the pool's event loop. The references stay valid for the same reason as those in `TaskListLinks`.
   private(set) unowned(unsafe) var first: TaskRecord?
   private(set) unowned(unsafe) var last: TaskRecord?
   private(set) var count = 0
@@ -33,7 +33,7 @@ struct TaskList {
     let links = record[field]
     if let previous = links.previous { previous[field].next = links.next } else { first = links.next }
     if let next = links.next { next[field].previous = links.previous } else { last = links.previous }
-    record[field] = Links()
+    record[field] = TaskListLinks()
     count -= 1
   }
 
@@ -50,71 +50,71 @@ struct TaskList {
 }
 
 extension TaskRecord {
-  fileprivate subscript(field: TaskList.Field) -> Links {
-    get { field == .state ? links : registryLinks }
-    set { if field == .state { links = newValue } else { registryLinks = newValue } }
+  fileprivate subscript(field: TaskList.Field) -> TaskListLinks {
+    get { field == .state ? stateLinks : registryLinks }
+    set { if field == .state { stateLinks = newValue } else { registryLinks = newValue } }
   }
 }
 
 /// All tasks of a node's `TaskPool`, indexed by ID, by state and by age. The number of tasks in a state is the length
 /// of that state's list, so there is no separate counter that could drift.
 struct TaskRegistry {
-  /// Identifies the list for a task's state. `keptBack` covers tasks that wait because of backpressure from their
+  /// Identifies the list for a task's state. `heldBack` covers tasks that wait because of backpressure from their
   /// coordinator, or for a limit, a connection or a worker process.
-  enum Place: Int, CaseIterable { case queued, backingOff, keptBack, running, ok, error, cancelled }
+  enum Category: Int, CaseIterable { case queued, backingOff, heldBack, running, ok, error, cancelled }
 
   private var records: [UUIDv7: TaskRecord] = [:]
   /// All tasks, in registration order.
-  private var registry = TaskList(.registry)
-  private var lists = Place.allCases.map { _ in TaskList(.state) }
+  private var allTasks = TaskList(.registry)
+  private var lists = Category.allCases.map { _ in TaskList(.state) }
 
   subscript(id: UUIDv7) -> TaskRecord? { records[id] }
-  subscript(place: Place) -> TaskList { lists[place.rawValue] }
+  subscript(category: Category) -> TaskList { lists[category.rawValue] }
 
   mutating func insert(_ record: TaskRecord) {
     records[record.id] = record
-    registry.append(record)
-    lists[record.place.rawValue].append(record)
+    allTasks.append(record)
+    lists[record.category.rawValue].append(record)
   }
 
   mutating func move(_ record: TaskRecord, to state: TaskRecord.State) {
-    lists[record.place.rawValue].remove(record)
+    lists[record.category.rawValue].remove(record)
     record.state = state
-    lists[record.place.rawValue].append(record)
+    lists[record.category.rawValue].append(record)
   }
 
-  mutating func forget(_ record: TaskRecord) {
-    lists[record.place.rawValue].remove(record)
-    registry.remove(record)
+  mutating func remove(_ record: TaskRecord) {
+    lists[record.category.rawValue].remove(record)
+    allTasks.remove(record)
     records[record.id] = nil
   }
 
-  func newest(_ limit: Int) -> [TaskRecord] { registry.newest(limit) }
+  func newest(_ limit: Int) -> [TaskRecord] { allTasks.newest(limit) }
 
   /// The number of tasks that are registered but not running yet, for any reason.
-  var queued: Int { self[.queued].count + self[.backingOff].count + self[.keptBack].count }
+  var queued: Int { self[.queued].count + self[.backingOff].count + self[.heldBack].count }
   var running: Int { self[.running].count }
   /// The number of finished tasks whose results are retained.
-  var kept: Int { self[.ok].count + self[.error].count + self[.cancelled].count }
+  var retained: Int { self[.ok].count + self[.error].count + self[.cancelled].count }
 
   /// The retained task that ended first.
-  var oldestKept: TaskRecord? {
+  var oldestRetained: TaskRecord? {
     [self[.ok].first, self[.error].first, self[.cancelled].first].compactMap { $0 }
       .min { $0.endedAt < $1.endedAt }
   }
 
   /// Every task that has not ended.
-  var unended: [TaskRecord] {
-    [Place.queued, .backingOff, .keptBack, .running].flatMap { self[$0].newest(.max) }
+  var unfinished: [TaskRecord] {
+    [Category.queued, .backingOff, .heldBack, .running].flatMap { self[$0].newest(.max) }
   }
 }
 
 extension TaskRecord {
-  var place: TaskRegistry.Place {
+  var category: TaskRegistry.Category {
     switch state {
     case .queued: .queued
     case .backingOff: .backingOff
-    case .keptBack, .placing: .keptBack
+    case .heldBack, .waitingToStart: .heldBack
     case .running, .stopping: .running
     case .ended(let result):
       switch result.outcome {

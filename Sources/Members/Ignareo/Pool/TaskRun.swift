@@ -47,19 +47,19 @@ class TaskRun: PooledJob, @unchecked Sendable {
     }
 
     /// The number of active waits that do not count toward the timeout, such as responses that wait for memory.
-    private var heldAnswers = 0
+    private var activeWaitCount = 0
     private var heldSince = Instant.zero
     private var heldBefore = Duration.zero
 
     /// Records the start (true) or the end (false) of a wait that does not count toward the timeout.
     func noteHeld(_ isHeld: Bool) {
       let now = MonotonicClock.now
-      if heldAnswers > 0 { heldBefore += now - heldSince }
-      (heldAnswers, heldSince) = (heldAnswers + (isHeld ? 1 : -1), now)
+      if activeWaitCount > 0 { heldBefore += now - heldSince }
+      (activeWaitCount, heldSince) = (activeWaitCount + (isHeld ? 1 : -1), now)
     }
 
     /// Returns the total duration of the waits that do not count toward the timeout.
-    func heldTime(at now: Instant) -> Duration { heldAnswers > 0 ? heldBefore + (now - heldSince) : heldBefore }
+    func heldTime(at now: Instant) -> Duration { activeWaitCount > 0 ? heldBefore + (now - heldSince) : heldBefore }
 
     /// The next request is written no earlier than this.
     @exclusivity(unchecked) var startTime: Instant?
@@ -85,7 +85,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
     var additions: AdditionBuffer?
 
     /// The part of the node's memory budget for response bodies that is reserved for the attempt's value.
-    var share: BodyReservation?
+    var bodyReservation: BodyReservation?
 
     /// Whether the submitter declared the task safe to repeat. Nil if unspecified. If false, none of the task's
     /// requests is sent twice, even if its HTTP method is idempotent.
@@ -110,7 +110,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
   private enum Suspension {
     case none
     case sleep(SleepTimer)
-    /// The task waits in `leave()` for its children to end.
+    /// The task waits in `finishBody()` for its children to end.
     case children(UnsafeContinuation<Void, Never>)
   }
 
@@ -118,7 +118,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
   private var suspension = Suspension.none
   private(set) var cancellation: Cancellation?
   /// Whether the task's body has returned or thrown. Any remaining children are cancelled at that point.
-  private(set) final var hasLeft = false
+  private(set) final var hasBodyEnded = false
   /// Used only by `SpawnedTask`. Stored here because a field in the subclass would make the object larger.
   final var phase = Phase.waiting
   private var carrier: PooledTask?
@@ -151,9 +151,9 @@ class TaskRun: PooledJob, @unchecked Sendable {
 
   /// - Throws: `CancellationError` as soon as the task is cancelled.
   final func sleep(_ duration: Duration) async throws {
-    guard isCarriedByCurrentTask else { return try await sleepBeside(duration) }
+    guard isCarriedByCurrentTask else { return try await sleepOffCarrier(duration) }
     try await withUnsafeThrowingContinuation { (continuation: UnsafeContinuation<Void, any Error>) in
-      fallAsleep(continuation, for: duration)
+      startSleep(continuation, for: duration)
     }
     suspension = .none
   }
@@ -164,10 +164,10 @@ class TaskRun: PooledJob, @unchecked Sendable {
   private final var isCarriedByCurrentTask: Bool { withUnsafeCurrentTask { $0?.hashValue } == carrier?.hashValue }
 
   @inline(never)
-  private final func sleepBeside(_ duration: Duration) async throws { try await runner.loop.sleep(for: duration) }
+  private final func sleepOffCarrier(_ duration: Duration) async throws { try await runner.loop.sleep(for: duration) }
 
   @inline(never)
-  private final func fallAsleep(_ continuation: UnsafeContinuation<Void, any Error>, for duration: Duration) {
+  private final func startSleep(_ continuation: UnsafeContinuation<Void, any Error>, for duration: Duration) {
     guard cancellation == nil else { return continuation.resume(throwing: CancellationError()) }
     let timer = SleepTimer()
     suspension = .sleep(timer)
@@ -180,7 +180,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
     child.next = firstChild
     firstChild?.previous = child
     firstChild = child
-    if let cancellation { child.cancel(cancellation) } else if hasLeft { child.cancel(.requested) }
+    if let cancellation { child.cancel(cancellation) } else if hasBodyEnded { child.cancel(.requested) }
     runner.loop.swiftTaskPool.start(child)
   }
 
@@ -213,13 +213,13 @@ class TaskRun: PooledJob, @unchecked Sendable {
   }
 
   /// Marks the task's body as finished, cancels the remaining children, and waits for them to end.
-  func leave() async {
-    hasLeft = true
+  func finishBody() async {
+    hasBodyEnded = true
     guard firstChild != nil else { return }
     await endChildren()
   }
 
-  /// Cancels the children and waits for them. No child can end between the check in `leave()` and the suspension,
+  /// Cancels the children and waits for them. No child can end between the check in `finishBody()` and the suspension,
   /// because both run in the same executor job. Not inlined, because the caller's async frame would otherwise reserve
   /// space for this code for as long as the task runs.
   @inline(never)

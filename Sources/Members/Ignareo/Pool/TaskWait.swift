@@ -9,22 +9,22 @@ class AnyTaskWait {
 
 /// The waiters of one spawned task. Guarded by: the thread of that task's event loop.
 final class TaskWaits {
-  private static let firstSweep = 8
+  private static let minSweepThreshold = 8
 
   private(set) var waits: [(wait: AnyTaskWait, tag: Int)] = []
   /// The count at which finished waits are removed. It is twice the number of waits that remained after the last sweep,
   /// so a task that outlives many waits retains few of them, and adding a wait takes amortized constant time.
-  private var sweepAt = TaskWaits.firstSweep
+  private var sweepThreshold = TaskWaits.minSweepThreshold
 
   func add(_ wait: AnyTaskWait, tag: Int = 0) {
-    if waits.count >= sweepAt {
+    if waits.count >= sweepThreshold {
       waits.removeAll(where: \.wait.isOver)
-      sweepAt = max(Self.firstSweep, 2 * waits.count)
+      sweepThreshold = max(Self.minSweepThreshold, 2 * waits.count)
     }
     waits.append((wait, tag))
   }
 
-  func tell(_ task: TaskRun) { for (wait, tag) in waits { wait.taskHasEnded(task, tag: tag) } }
+  func notify(_ task: TaskRun) { for (wait, tag) in waits { wait.taskHasEnded(task, tag: tag) } }
 }
 
 /// A wait for the result of one task. The continuation is resumed exactly once: when the awaited task ends, or when the

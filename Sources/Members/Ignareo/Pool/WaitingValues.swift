@@ -3,7 +3,7 @@ protocol ValueHolder: AnyObject {
   /// The total size of the buffered results, in bytes.
   var waitingBytes: Int { get }
   /// Drops all buffered results immediately, because the client is too slow.
-  func giveUp()
+  func dropSlowClient()
 }
 
 /// Limits the total size of the task results that wait to be sent to clients, across all WebSockets and waiting HTTP
@@ -16,22 +16,22 @@ final class WaitingValues {
   private(set) var bytes = 0
   private let limit: Int
 
-  init(limit: Int = Limits.waitingBytes) { self.limit = limit }
+  init(limit: Int = Limits.maxBufferedValueBytes) { self.limit = limit }
 
-  /// Records a change of the holder's `waitingBytes`. This may call `giveUp()` on any holder, including this one,
-  /// before it returns.
+  /// Records a change of the holder's `waitingBytes`. This may call `dropSlowClient()` on any holder, including this
+  /// one, before it returns.
   func changed(_ holder: any ValueHolder, from before: Int) {
     let now = holder.waitingBytes
     bytes += now - before
     holders[ObjectIdentifier(holder)] = now > 0 ? holder : nil
     guard now > before, bytes > limit else { return }
-    holders.values.max { $0.waitingBytes < $1.waitingBytes }?.giveUp()
+    holders.values.max { $0.waitingBytes < $1.waitingBytes }?.dropSlowClient()
   }
 }
 
 extension TaskRecord {
   /// The memory that buffering this finished task takes, in bytes. Zero if the task has not ended.
   var waitingBytes: Int {
-    if case .ended(let result) = state { Limits.recordBytes + result.bytes } else { 0 }
+    if case .ended(let result) = state { Limits.recordOverheadBytes + result.bytes } else { 0 }
   }
 }

@@ -20,7 +20,7 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
     var restarts = 0
   }
 
-  private static let limit = 32
+  private static let maxPrograms = 32
 
   let loop: EventLoop
   let store: CodeStore
@@ -69,7 +69,7 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
       entries[program]?.usedAt = loop.now
       return pool
     }
-    if entries.count == Self.limit {
+    if entries.count == Self.maxPrograms {
       let idle = entries.filter { $0.value.pool.isIdle }
       guard let oldest = idle.min(by: { $0.value.usedAt < $1.value.usedAt }) else { return nil }
       close(oldest.key)
@@ -84,8 +84,8 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
     var worker = WorkerSpecification(
       name: ShippedCode.taskType, command: "exec " + words.map(Self.quoted).joined(separator: " "))
     (worker.processes, worker.tasksPerProcess) = (settings.processes, settings.tasksPerProcess(program.engine))
-    (worker.bounds, worker.startsOnDemand) = (settings.bounds, true)
-    let pool = WorkerPool(worker, on: loop, log: log, ownGate: ownGate)
+    (worker.resourceLimits, worker.startsOnDemand) = (settings.bounds, true)
+    let pool = WorkerPool(worker, on: loop, log: log, defaultGate: ownGate)
     entries[program] = Entry(pool: pool, usedAt: loop.now)
     pool.start()
     summarize()

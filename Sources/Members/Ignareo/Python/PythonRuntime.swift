@@ -28,7 +28,7 @@ struct PythonRuntime: Sendable {
       timeout: .seconds(3600), schema: JSONValue(trusted: Array(Self.schema.utf8)[...])
     ) { arguments throws(TaskFailure) in
       let program = try program(of: arguments)
-      return PreparedTask(isRepeatable: false, waitsForPlace: true) { context in
+      return PreparedTask(isRepeatable: false, waitsForSlot: true) { context in
         guard let programs = context.runner.workers.python else {
           throw TaskFailure(.rejected, "Python tasks can run only on a node")
         }

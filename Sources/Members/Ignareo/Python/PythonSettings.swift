@@ -27,7 +27,7 @@ package struct PythonSettings: Sendable {
   /// The maximum number of processes for each program (uploaded code plus a concurrency engine).
   let processes: Int
   /// The resource limits and the environment of each process.
-  let bounds: WorkerBounds
+  let bounds: WorkerResourceLimits
   /// Whether the node serves only the client program that started it. If so, the code sees the node's whole
   /// environment.
   let isLocal: Bool

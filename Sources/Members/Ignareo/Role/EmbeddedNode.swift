@@ -26,7 +26,7 @@ package final class EmbeddedNode: Sendable {
     _ = try service.listen(.inProcess(port: port))
     let absent = { (exchange: HTTPExchange) in exchange.respond(.notFound(exchange.request.path)) }
     service.serve(
-      NodeAPI.Surroundings(
+      NodeAPI.ProcessHooks(
         status: { [unowned self] in status }, metrics: { _ in }, nodes: absent,
         node: { exchange, _ in absent(exchange) },
         nodeDrain: { exchange, _ in absent(exchange) }, keys: absent, unready: { nil }, drain: {}))

@@ -37,15 +37,15 @@ package struct NodeConfiguration: Sendable {
   /// - Throws: a usage error that names the flag.
   package init(flags: ScannedFlags, types: TaskTypes = .builtIn) throws(UsageError) {
     self.init(cluster: try ClusterFlags.options(from: flags, role: .node))
-    if let loops = try flags.integer("loops", in: 1...Limits.mostLoops) {
+    if let loops = try flags.integer("loops", in: 1...Limits.maxLoops) {
       self.loops = loops
       capacity = Self.defaultCapacity(loops: loops, memory: cluster.memory)
     }
-    capacity = try flags.integer("capacity", in: 1...Limits.largestCapacity) ?? capacity
+    capacity = try flags.integer("capacity", in: 1...Limits.maxCapacity) ?? capacity
     connectionsPerHost =
-      try flags.integer("connections-per-host", in: 1...Limits.mostConnectionsPerHost) ?? connectionsPerHost
+      try flags.integer("connections-per-host", in: 1...Limits.maxConnectionsPerHost) ?? connectionsPerHost
     tags = Dictionary(try flags.pairs("tag").map { ($0.key, $0.value) }) { _, last in last }
-    workers = try WorkerFlags.specifications(from: flags, besides: types)
+    workers = try WorkerFlags.specifications(from: flags, existing: types)
     if flags.has("python") { python = try pythonSettings(flags, types) }
     stores = try Stores(try flags.pairs("store"), readable: Stores.readable(flags))
     try meta(http: cluster.http).checkFits()
@@ -110,5 +110,5 @@ package struct NodeConfiguration: Sendable {
   /// node's API.
   func meta(http: Authority) -> MemberMeta { MemberMeta(role: .node, http: http, tags: tags) }
 
-  static var cores: Int { min(MachineCores.count, Limits.mostLoops) }
+  static var cores: Int { min(MachineCores.count, Limits.maxLoops) }
 }

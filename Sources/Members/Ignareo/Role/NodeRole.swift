@@ -24,17 +24,17 @@ package enum NodeRole {
       )
       let resources = ResourceMonitor(stores: configuration.stores.directories)
       let http = try await lifecycle.listen { address throws(LoopError) in
-        try service.listen(address, names: configuration.cluster.hostNames, lockedBy: lifecycle.credentials)
+        try service.listen(address, names: configuration.cluster.hostNames, securedBy: lifecycle.credentials)
       }
       let membership = try await Membership.start(
         lifecycle.options.membership, role: .node, http: http, tags: configuration.tags, on: lifecycle.loop,
         log: lifecycle.log)
-      service.isOpen = lifecycle.isExposedUnauthenticated(at: http)
+      service.isExposedUnauthenticated = lifecycle.isExposedUnauthenticated(at: http)
       serve(service, membership, resources, lifecycle)
       started(Node(name: membership.name, httpAddress: http.description, lifecycle: lifecycle))
       return RoleLifecycle.Running(
         membership: membership, http: http, drain: { await service.drain() }, close: { await service.close() },
-        unfinishedDirectTaskCount: { service.directTasks })
+        unfinishedDirectTaskCount: { service.directTaskCount })
     }
   }
 
@@ -71,7 +71,7 @@ package enum NodeRole {
   static func loops(_ count: Int, first: EventLoop) throws(StartError) -> [EventLoop] {
     var loops = [first]
     do throws(LoopError) {
-      for place in 1..<max(1, count) { loops.append(try EventLoop.start(name: "loop-\(place)")) }
+      for index in 1..<max(1, count) { loops.append(try EventLoop.start(name: "loop-\(index)")) }
     } catch {
       throw StartError("cannot start loop \(loops.count) of \(count): \(error); lower --loops to use fewer threads")
     }
@@ -82,14 +82,14 @@ package enum NodeRole {
     _ service: NodeService, _ membership: Membership, _ resources: ResourceMonitor, _ lifecycle: RoleLifecycle
   ) {
     let status = { service.status(name: membership.name, version: Release.version, resources: resources.latest) }
-    service.onSlowness = { isSlow in membership.updateMeta { $0.isSlow = isSlow } }
-    let board = LoadPoller(
+    service.onSlownessChange = { isSlow in membership.updateMeta { $0.isSlow = isSlow } }
+    let loadPoller = LoadPoller(
       membership: membership, client: service.client, requestBuilder: lifecycle.credentials.requestBuilder,
       mode: .onDemand)
-    let nodes = NodesEndpoint(membership: membership, poller: board, ownStatus: status)
+    let nodes = NodesEndpoint(membership: membership, poller: loadPoller, ownStatus: status)
     let keys = KeysEndpoint(membership: membership)
     service.serve(
-      NodeAPI.Surroundings(
+      NodeAPI.ProcessHooks(
         status: status,
         metrics: { metrics in
           service.write(into: &metrics)

@@ -12,17 +12,17 @@ extension NodeService {
     pool.write(into: &metrics)
     let load = load
     metrics.gauge("ignareo_loop_lag_seconds", "Longest recent lag of each event loop.") {
-      for (place, lag) in load.lags.enumerated() { $0.sample(lag.inSeconds, ["loop": "\(place)"]) }
+      for (index, lag) in load.lags.enumerated() { $0.sample(lag.inSeconds, ["loop": "\(index)"]) }
     }
     metrics.histogram(
       "ignareo_loop_lag_peak_seconds", "Peak lag of each event loop, sampled every second."
     ) {
-      for (place, peaks) in watch.peaks.enumerated() { $0.sample(peaks, ["loop": "\(place)"]) }
+      for (index, peaks) in watch.peaks.enumerated() { $0.sample(peaks, ["loop": "\(index)"]) }
     }
     metrics.gauge("ignareo_slow", "1 while a loop lags so much that this node gets no new work.", load.isSlow ? 1 : 0)
     server?.write(into: &metrics)
     api.write(into: &metrics)
-    watch.client.write(into: &metrics)
+    watch.clientStatistics.write(into: &metrics)
     workers.write(into: &metrics)
     ProcessUsage().write(into: &metrics)
   }

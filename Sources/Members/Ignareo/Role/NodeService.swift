@@ -18,17 +18,17 @@ package final class NodeService: @unchecked Sendable {
   let watch: LoopWatch
   let api: NodeAPI
   private(set) var server: HTTPServer?
-  private var clock: LoopTimer?
+  private var tickTimer: LoopTimer?
   private let connectionsPerHost: Int
   private let serverLimits: HTTPServerLimits
   /// Called with true when this node becomes slow (an event loop lags too much), and with false when it has recovered.
-  package var onSlowness: ((Bool) -> Void)?
+  package var onSlownessChange: ((Bool) -> Void)?
   /// Whether the API is unauthenticated and bound to a non-loopback address.
-  var isOpen = false
+  var isExposedUnauthenticated = false
   private var process = ProcessIdentity()
-  /// The value that was last passed to `onSlowness`.
-  private var saysSlow = false
-  private var lastSlow: Instant?
+  /// The value that was last passed to `onSlownessChange`.
+  private var isReportedSlow = false
+  private var lastSlowAt: Instant?
 
   /// - Parameters:
   ///   - loops: the event loops that run tasks. The first loop also serves the API.
@@ -38,8 +38,8 @@ package final class NodeService: @unchecked Sendable {
     memory: Int = .max, grace: Duration? = nil, targets: TargetGuard? = nil, stores: Stores = Stores(),
     attemptLog: AttemptLog? = nil, log: Log
   ) {
-    var shards = ShardShelf.Bounds(grace: grace ?? Limits.shardGrace)
-    shards.restingBytes = min(Limits.endedShardBytes, memory / 8)
+    var shards = ShardRegistry.Bounds(grace: grace ?? Limits.shardGrace)
+    shards.maxIdleBytes = min(Limits.maxFinishedShardBytes, memory / 8)
     self.init(
       loops: loops, capacity: capacity, types: types, connectionsPerHost: connectionsPerHost, memory: memory,
       shards: shards, targets: targets, stores: stores, attemptLog: attemptLog, log: log)
@@ -48,7 +48,7 @@ package final class NodeService: @unchecked Sendable {
   /// - Parameter shards: the time and size limits for retaining coordinators' shards and their results.
   init(
     loops: [EventLoop], capacity: Int, types: TaskTypes, connectionsPerHost: Int = Limits.connectionsPerHost,
-    memory: Int = .max, shards: ShardShelf.Bounds, targets: TargetGuard? = nil, stores: Stores = Stores(),
+    memory: Int = .max, shards: ShardRegistry.Bounds, targets: TargetGuard? = nil, stores: Stores = Stores(),
     attemptLog: AttemptLog? = nil, log: Log
   ) {
     self.connectionsPerHost = connectionsPerHost
@@ -59,7 +59,7 @@ package final class NodeService: @unchecked Sendable {
     http.maxConnections = min(
       http.maxConnections, max(1, Limits.connections(within: ProcessSetup.openFileLimit) / loops.count))
     (http.targetGuard, http.prefersReuse) = (targets, true)
-    http.bodyBudget = BodyBudget(total: min(Limits.unfinishedBodies, memory / 4))
+    http.bodyBudget = BodyBudget(total: min(Limits.maxInFlightBodyBytes, memory / 4))
     let window = ResultWindow(limit: Limits.resultWindowBytes * max(2, loops.count))
     http.isCongested = { window.isFull }
     var shards = shards
@@ -74,8 +74,8 @@ package final class NodeService: @unchecked Sendable {
     }
     let watch = LoopWatch(runners)
     let pool = TaskPool(runners: runners, capacity: capacity, types: types, memory: memory, log: log)
-    pool.bodies = http.bodyBudget
-    pool.room.byteBudget = memory / 4
+    pool.bodyBudget = http.bodyBudget
+    pool.admission.byteBudget = memory / 4
     if capacity > Limits.capacity(within: memory) {
       log.warning(
         "capacity_exceeds_memory",
@@ -98,14 +98,14 @@ package final class NodeService: @unchecked Sendable {
   ///
   /// - Parameters:
   ///   - names: the host names by which clients may address this node.
-  ///   - locks: the credentials that secure the API. If nil, the API is unauthenticated.
+  ///   - credentials: the credentials that secure the API. If nil, the API is unauthenticated.
   /// - Throws: if the address cannot be bound.
   package func listen(
-    _ address: SocketAddress, names: [String] = [], lockedBy locks: MemberCredentials? = nil
+    _ address: SocketAddress, names: [String] = [], securedBy credentials: MemberCredentials? = nil
   ) throws(LoopError) -> SocketAddress {
     let server = try HTTPServer(loop: loop, address: address, hostNames: names, limits: serverLimits, handler: api)
     self.server = server
-    locks?.secure(server)
+    credentials?.secure(server)
     workers.start(on: loop)
     tick()
     return server.localAddress
@@ -114,35 +114,35 @@ package final class NodeService: @unchecked Sendable {
   /// The HTTP client of the first loop, which the node uses for its own requests to other cluster members.
   package var client: HTTPClient { runners[0].client }
 
-  package func serve(_ surroundings: NodeAPI.Surroundings) { api.serve(surroundings) }
+  package func serve(_ surroundings: NodeAPI.ProcessHooks) { api.serve(surroundings) }
 
   /// The number of open connections to the API.
   var connections: Int { server?.connectionCount ?? 0 }
 
   package var load: NodeLoad {
     var load = pool.load(lags: watch.lags)
-    load.coordinators = api.coordinators
+    load.coordinators = api.coordinatorCount
     return load
   }
 
   /// Returns the response body of `GET /status`.
   package func status(name: String, version: String, resources: MemberResources? = nil) -> [UInt8] {
     let load = load
-    var told = load.told
-    (told.version, told.connectionsPerHost) = (MessageVersion.current, connectionsPerHost)
-    told.readStores = runners[0].stores.readableNames
-    (told.stores, told.process) = (runners[0].stores.names, process.update(lag: loop.lag))
-    (told.shardHistory, told.clockMicroseconds) = (api.shardHistory, WallClock.microseconds)
-    (told.taskTypes, told.repeatableTypes) = (pool.types.names, pool.types.repeatableNames)
-    told.resources = resources
+    var memberLoad = load.memberLoad
+    (memberLoad.version, memberLoad.connectionsPerHost) = (MessageVersion.current, connectionsPerHost)
+    memberLoad.readStores = runners[0].stores.readableNames
+    (memberLoad.stores, memberLoad.process) = (runners[0].stores.names, process.update(lag: loop.lag))
+    (memberLoad.shardHistory, memberLoad.clockMicroseconds) = (api.shardHistory, WallClock.microseconds)
+    (memberLoad.taskTypes, memberLoad.repeatableTypes) = (pool.types.names, pool.types.repeatableNames)
+    memberLoad.resources = resources
     var writer = JSONWriter()
     writer.object { object in
       object.member("name", name)
       object.member("role", "node")
       object.member("version", version)
-      told.write(into: &object)
-      object.member("open", isOpen)
-      object.member("connections", connections + watch.client.openConnections)
+      memberLoad.write(into: &object)
+      object.member("open", isExposedUnauthenticated)
+      object.member("connections", connections + watch.clientStatistics.openConnections)
       object.member("rss_bytes", ResidentMemory.bytes)
       object.array("loops") { array in
         for lag in load.lags { array.object { $0.member("lag_ms", lag.inMilliseconds.rounded(toPlaces: 3)) } }
@@ -153,25 +153,26 @@ package final class NodeService: @unchecked Sendable {
   }
 
   private func tick() {
-    clock = loop.schedule(after: .seconds(1)) { [weak self] in
+    tickTimer = loop.schedule(after: .seconds(1)) { [weak self] in
       guard let self else { return }
       process.update(lag: loop.lag)
       pool.tick()
-      watch.ask()
+      watch.poll()
       api.tick()
-      tellSlowness()
+      reportSlowness()
       tick()
     }
   }
 
-  /// Calls `onSlowness` after a change. Slowness is reported immediately, but recovery only after it has lasted for a
-  /// while, because each change is gossiped to the whole cluster.
-  private func tellSlowness() {
+  /// Calls `onSlownessChange` after a change. Slowness is reported immediately, but recovery only after it has lasted
+  /// for a while, because each change is gossiped to the whole cluster.
+  private func reportSlowness() {
     let isSlow = load.isSlow
-    if isSlow { lastSlow = loop.now }
-    guard isSlow != saysSlow, isSlow || lastSlow.map({ loop.now - $0 >= Limits.wellBeforeTold }) ?? true else { return }
-    saysSlow = isSlow
-    onSlowness?(isSlow)
+    if isSlow { lastSlowAt = loop.now }
+    guard isSlow != isReportedSlow, isSlow || lastSlowAt.map({ loop.now - $0 >= Limits.slowRecoveryDelay }) ?? true
+    else { return }
+    isReportedSlow = isSlow
+    onSlownessChange?(isSlow)
   }
 
   // MARK: Shutdown
@@ -193,7 +194,7 @@ package final class NodeService: @unchecked Sendable {
   }
 
   /// The number of unfinished tasks that clients registered directly with this node, rather than with a coordinator.
-  var directTasks: Int { pool.table.unended.count { if case .node = $0.owner { true } else { false } } }
+  var directTaskCount: Int { pool.registry.unfinished.count { if case .node = $0.owner { true } else { false } } }
 
   /// Cancels the remaining tasks, waits for their cleanup, and closes everything. All loops except the first are
   /// stopped.
@@ -210,7 +211,7 @@ package final class NodeService: @unchecked Sendable {
     await workers.close()
     await workers.endStrays(on: loop)
     await loop.yield()
-    clock?.cancel()
+    tickTimer?.cancel()
     server?.stopAccepting()
     await loop.yield()
     server?.close()

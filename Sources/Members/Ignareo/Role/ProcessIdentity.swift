@@ -6,9 +6,9 @@
 struct ProcessIdentity {
   /// The lag that counts as a stall. It is shorter than the time that any gossip profile needs to declare a member
   /// dead.
-  private static let stall = Duration.seconds(3)
+  private static let stallThreshold = Duration.seconds(3)
 
-  private var number = Self.draw()
+  private var number = Self.randomNumber()
   private var isStalled = false
 
   /// Returns the number, after replacing it if a new stall has begun.
@@ -16,11 +16,11 @@ struct ProcessIdentity {
   /// - Parameter lag: the duration of the longest recent iteration of the first loop, which runs gossip.
   @discardableResult
   mutating func update(lag: Duration) -> Int {
-    if lag >= Self.stall, !isStalled { number = Self.draw() }
-    isStalled = lag >= Self.stall
+    if lag >= Self.stallThreshold, !isStalled { number = Self.randomNumber() }
+    isStalled = lag >= Self.stallThreshold
     return number
   }
 
   /// Returns a random number that is small enough for any JSON parser to represent exactly.
-  private static func draw() -> Int { .random(in: 1..<1 << 52) }
+  private static func randomNumber() -> Int { .random(in: 1..<1 << 52) }
 }

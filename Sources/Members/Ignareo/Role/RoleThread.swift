@@ -30,9 +30,9 @@ enum RoleThread {
         &handle, nil,
         { argument in
           let work = Unmanaged<Work>.fromOpaque(argument!).takeRetainedValue()
-          let before = RoleThread.forwardSignals()
+          let previous = RoleThread.forwardSignals()
           let status = work.body()
-          RoleThread.handleSignals(as: before)
+          RoleThread.restoreSignalActions(to: previous)
           work.done(status)
           return nil
         }, argument)
@@ -44,7 +44,7 @@ enum RoleThread {
   static func exitProcess(_ status: Int32) -> Never { exit(status) }
 
   /// Prints `text` to standard output and exits with status 0.
-  static func endProcess(saying text: String) -> Never {
+  static func endProcess(printing text: String) -> Never {
     let bytes = Array(text.utf8)
     _ = write(STDOUT_FILENO, bytes, bytes.count)
     exit(0)
@@ -57,19 +57,19 @@ enum RoleThread {
   private static func forwardSignals() -> [(number: Int32, action: sigaction)] {
     thread.store(UInt(pthread_self()), ordering: .sequentiallyConsistent)
     return [SIGTERM, SIGINT].map { number in
-      var before = sigaction()
-      sigaction(number, nil, &before)
+      var previous = sigaction()
+      sigaction(number, nil, &previous)
       // `pthread_kill` is async-signal-safe. So is reading the atomic, because it was already initialized above.
       signal(number) {
         let thread = RoleThread.thread.load(ordering: .relaxed)
         if thread != 0 { pthread_kill(pthread_t(thread), $0) }
       }
-      return (number, before)
+      return (number, previous)
     }
   }
 
-  private static func handleSignals(as before: [(number: Int32, action: sigaction)]) {
-    for var saved in before { sigaction(saved.number, &saved.action, nil) }
+  private static func restoreSignalActions(to previous: [(number: Int32, action: sigaction)]) {
+    for var saved in previous { sigaction(saved.number, &saved.action, nil) }
     thread.store(0, ordering: .sequentiallyConsistent)
   }
 }

@@ -46,8 +46,8 @@ final class SocketEndpoint {
   }
 
   /// Closes each socket after the last of its pending results has been sent.
-  func endAll() {
-    for socket in Array(sockets.values) { socket.mustEndSoon() }
+  func closeAllGracefully() {
+    for socket in Array(sockets.values) { socket.closeGracefully() }
   }
 
   func forget(_ socket: TaskSocket) { sockets[ObjectIdentifier(socket)] = nil }

@@ -10,25 +10,25 @@ enum SocketMessage {
 
   /// - Throws: a 400 problem with a JSON Pointer to the invalid part of the message.
   init(_ message: JSONValue) throws(Problem) {
-    guard message.kind == .object else { throw Self.bad("", "a message must be an object") }
+    guard message.kind == .object else { throw Self.invalidMessage("", "a message must be an object") }
     var found: SocketMessage?
     try message.forEachMember { (key, value) throws(Problem) in
       let pointer = "\(JSONPointer(tokens: [key.string]))"
       switch (key.string, found) {
       case ("register", nil): found = .register(value)
       case ("cancel", nil):
-        guard let id = value.string else { throw Self.bad(pointer, "\(pointer) must be a string") }
+        guard let id = value.string else { throw Self.invalidMessage(pointer, "\(pointer) must be a string") }
         found = .cancel(id)
       case ("register", _), ("cancel", _):
-        throw Self.bad(pointer, "a message must have exactly one field; remove \(pointer)")
-      default: throw Self.bad(pointer, "\(pointer) is not a known field")
+        throw Self.invalidMessage(pointer, "a message must have exactly one field; remove \(pointer)")
+      default: throw Self.invalidMessage(pointer, "\(pointer) is not a known field")
       }
     }
-    guard let found else { throw Self.bad("", "this message is empty") }
+    guard let found else { throw Self.invalidMessage("", "this message is empty") }
     self = found
   }
 
-  private static func bad(_ pointer: String, _ cause: String) -> Problem {
+  private static func invalidMessage(_ pointer: String, _ cause: String) -> Problem {
     let detail = "\(cause); send {\"register\":{a task}}, {\"register\":[tasks]} or {\"cancel\":\"a task's id\"}"
     return Problem(
       status: 400, code: "bad_message", title: "Invalid message", detail: detail,

@@ -20,7 +20,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
   private lazy var whenEnded: (TaskRecord) -> Void = { [weak self] in self?.ended($0) }
 
   /// The number of unfinished tasks that were registered over this socket.
-  private var unended = 0
+  private var unfinishedCount = 0
   /// Finished tasks whose results have not been sent yet, oldest first.
   private var waiting = FIFO<TaskRecord>()
   /// The total size of the results in `waiting`, in bytes.
@@ -28,11 +28,11 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
   /// The value of `heldBytes` that was last counted toward the node-wide limit on buffered results.
   private(set) var waitingBytes = 0
   /// Whether a message is being handled. Results are buffered meanwhile, so that they follow the response.
-  private var isAnswering = false
+  private var isHandlingMessage = false
   /// Whether a list of tasks is being parsed, which may take several loop iterations. The next message waits.
-  private var isReading = false
+  private var isParsingTasks = false
   /// Whether the socket closes once all responses and results have been sent.
-  private var mustEnd = false
+  private var shouldClose = false
 
   init(_ socket: WebSocketConnection, _ endpoint: SocketEndpoint, caller: Caller?) {
     self.socket = socket
@@ -40,7 +40,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
     self.caller = caller
   }
 
-  private func countWaiting() {
+  private func updateWaitingBytes() {
     let before = waitingBytes
     waitingBytes = heldBytes
     if before != heldBytes { endpoint.values.changed(self, from: before) }
@@ -49,23 +49,23 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
   // MARK: Receiving messages
 
   func socket(_ socket: WebSocketConnection, received message: WebSocketMessage) {
-    answering {
+    whileHandlingMessage {
       switch message {
       case .binary: refuse(.binaryMessage)
-      case .text(let bytes): answer(bytes)
+      case .text(let bytes): handleMessage(bytes)
       }
     }
   }
 
-  private func answering(_ body: () -> Void) {
-    if isAnswering { return body() }
-    isAnswering = true
+  private func whileHandlingMessage(_ body: () -> Void) {
+    if isHandlingMessage { return body() }
+    isHandlingMessage = true
     body()
-    isAnswering = false
+    isHandlingMessage = false
     push()
   }
 
-  private func answer(_ bytes: [UInt8]) {
+  private func handleMessage(_ bytes: [UInt8]) {
     let message: JSONValue
     do throws(JSONError) { message = try JSONValue.parse(bytes) } catch {
       return refuse(.notJSON(error, bytes))
@@ -82,50 +82,50 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
 
   private func refuse(_ problem: Problem, _ message: JSONValue = .null) {
     let id = SocketMessage.submittedID(in: message, at: problem.errors.first?.pointer ?? "")
-    socket.send(text: SocketAnswer.refused(problem, submittedID: id))
+    socket.send(text: SocketResponse.refused(problem, submittedID: id))
   }
 
   // MARK: Registering
 
   /// Registers one task or a list. Capacity is checked first, to avoid parsing tasks that would be rejected anyway.
   private func register(_ tasks: JSONValue, _ message: JSONValue) {
-    do throws(PoolRefusal) { try pool.checkRoom(tasks: 1, bytes: 0) } catch {
-      return refuse(Problem(error).about("/register"), message)
+    do throws(PoolRefusal) { try pool.checkCapacity(tasks: 1, bytes: 0) } catch {
+      return refuse(Problem(error).prefixingPointers("/register"), message)
     }
     guard tasks.kind == .array else {
       var submission = TaskSubmission(types: pool.types)
       submission.add(tasks, at: nil)
-      return take(.success(submission), message, asList: false)
+      return accept(.success(submission), message, asList: false)
     }
-    isReading = true
+    isParsingTasks = true
     socket.pause()
-    let document = SubmissionReading(Array(tasks.bytes), pool, isWanted: { [socket] in socket.isOpen }) {
+    let document = SubmissionBodyReader(Array(tasks.bytes), pool, isClientConnected: { [socket] in socket.isOpen }) {
       [self] result in
-      answering {
-        isReading = false
-        take(result, message, asList: true)
+      whileHandlingMessage {
+        isParsingTasks = false
+        accept(result, message, asList: true)
       }
       socket.resume()
     }
     document.read()
   }
 
-  private func take(_ result: Result<TaskSubmission, Problem>, _ message: JSONValue, asList: Bool) {
+  private func accept(_ result: Result<TaskSubmission, Problem>, _ message: JSONValue, asList: Bool) {
     do throws(Problem) {
       let submission = try result.get()
       if let problem = submission.problem { throw problem }
       do throws(PoolRefusal) {
-        try pool.checkRoom(tasks: submission.drafts.count, bytes: submission.bytes)
+        try pool.checkCapacity(tasks: submission.tasks.count, bytes: submission.bytes)
       } catch {
         throw Problem(error)
       }
       // No task ends within this loop iteration, so setting `whenEnded` after the registration cannot miss a result.
-      let records = pool.register(submission.drafts, by: caller?.name)
+      let records = pool.register(submission.tasks, by: caller?.name)
       for record in records { record.whenEnded = whenEnded }
-      unended += records.count
-      socket.send(text: SocketAnswer.registered(records, asList: asList))
+      unfinishedCount += records.count
+      socket.send(text: SocketResponse.registered(records, asList: asList))
     } catch {
-      refuse(error.about("/register"), message)
+      refuse(error.prefixingPointers("/register"), message)
     }
   }
 
@@ -135,16 +135,16 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
     guard let uuid = UUIDv7(id), let record = pool[uuid] else {
       var problem = Problem.noTask(id, pool)
       if UUIDv7(id) == nil { problem.detail += " cancel takes the id that registered has, not the submitter's own." }
-      throw problem.about("/cancel")
+      throw problem.prefixingPointers("/cancel")
     }
-    do { try pool.cancel(record, for: caller, at: socket.peer) } catch { throw error.about("/cancel") }
-    socket.send(text: SocketAnswer.cancelled(record))
+    do { try pool.cancel(record, for: caller, at: socket.peer) } catch { throw error.prefixingPointers("/cancel") }
+    socket.send(text: SocketResponse.cancelled(record))
   }
 
   // MARK: Sending results
 
   private func ended(_ record: TaskRecord) {
-    unended -= 1
+    unfinishedCount -= 1
     guard socket.isOpen else { return }
     waiting.append(record)
     heldBytes += record.waitingBytes
@@ -152,34 +152,34 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
   }
 
   private func push() {
-    while !isAnswering, socket.isOpen, !socket.isCongested, let record = waiting.popFirst() {
+    while !isHandlingMessage, socket.isOpen, !socket.isCongested, let record = waiting.popFirst() {
       heldBytes -= record.waitingBytes
-      socket.send(textIn: SocketAnswer.result(record))
+      socket.send(textIn: SocketResponse.result(record))
     }
-    countWaiting()
-    endOnceNothingIsOwed()
+    updateWaitingBytes()
+    closeIfDrained()
   }
 
   func socketDrained(_ socket: WebSocketConnection) { push() }
 
   // MARK: Ending
 
-  func socketShouldClose(_ socket: WebSocketConnection) { mustEndSoon() }
+  func socketShouldClose(_ socket: WebSocketConnection) { closeGracefully() }
 
   /// Closes the socket as soon as all responses and results have been sent.
-  func mustEndSoon() {
-    mustEnd = true
-    endOnceNothingIsOwed()
+  func closeGracefully() {
+    shouldClose = true
+    closeIfDrained()
   }
 
-  private func endOnceNothingIsOwed() {
-    guard mustEnd, !isAnswering, !isReading, unended == 0, waiting.isEmpty else { return }
+  private func closeIfDrained() {
+    guard shouldClose, !isHandlingMessage, !isParsingTasks, unfinishedCount == 0, waiting.isEmpty else { return }
     socket.close(.goingAway, reason: "this node is draining")
   }
 
   /// Closes the socket and drops its buffered results, because the client reads too slowly and the node-wide limit on
   /// buffered results is exceeded.
-  func giveUp() {
+  func dropSlowClient() {
     pool.log.warning(
       "socket_too_slow",
       ["peer": "\(socket.peer)", "waiting": "\(waiting.count)", "waiting_bytes": "\(waitingBytes)"])
@@ -191,7 +191,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
     pool.log.info(
       "socket_ended",
       [
-        "peer": "\(socket.peer)", "code": "\(code)", "reason": reason, "unended": "\(unended)",
+        "peer": "\(socket.peer)", "code": "\(code)", "reason": reason, "unended": "\(unfinishedCount)",
         "unsent": "\(waiting.count)",
       ])
     dropWaiting()
@@ -201,16 +201,16 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
   private func dropWaiting() {
     waiting = FIFO()
     heldBytes = 0
-    countWaiting()
+    updateWaitingBytes()
   }
 }
 
 extension Problem {
   /// Returns a copy of the problem whose JSON Pointers are prefixed with `part`, a pointer into the message.
-  fileprivate func about(_ part: String) -> Problem {
+  fileprivate func prefixingPointers(_ part: String) -> Problem {
     var problem = self
     if problem.errors.isEmpty { problem.errors = [ErrorDetail(pointer: "", detail: detail)] }
-    for place in problem.errors.indices { problem.errors[place].pointer = part + (problem.errors[place].pointer ?? "") }
+    for index in problem.errors.indices { problem.errors[index].pointer = part + (problem.errors[index].pointer ?? "") }
     return problem
   }
 
@@ -219,10 +219,10 @@ extension Problem {
     detail: "Send JSON in a text message, not a binary one.")
 
   fileprivate static func notJSON(_ error: JSONError, _ bytes: [UInt8]) -> Problem {
-    let place = error.position(in: bytes)
+    let position = error.position(in: bytes)
     return Problem(
       status: 400, code: "invalid_json", title: "The message is not valid JSON",
-      detail: "\(error.message), at \(place)",
-      errors: [ErrorDetail(line: place.line, detail: "\(error.message), at \(place)")])
+      detail: "\(error.message), at \(position)",
+      errors: [ErrorDetail(line: position.line, detail: "\(error.message), at \(position)")])
   }
 }

@@ -5,7 +5,7 @@ internal import Net
 struct BodyPrefix {
   /// The `Content-Type` of the first response, because a later 206 response may omit the header.
   private let contentType: String?
-  private let limit: Int
+  private let maxBytes: Int
   /// Whether the task processes the body as a page, for example to extract links. If not, the bytes serve only to
   /// detect the file type.
   let isPage: Bool
@@ -13,7 +13,7 @@ struct BodyPrefix {
 
   /// - Parameter pageBytes: how many bytes of the body the task processes as a page, or nil if it processes none.
   init(_ head: HTTPClientResponse.Head, pageBytes: Int?) {
-    (contentType, limit, isPage) = (
+    (contentType, maxBytes, isPage) = (
       head.headers["content-type"], pageBytes ?? StoreLimits.sniffedBytes, pageBytes != nil
     )
   }
@@ -21,7 +21,7 @@ struct BodyPrefix {
   /// The bytes from which the file type is detected.
   var start: [UInt8] { Array(bytes.prefix(StoreLimits.sniffedBytes)) }
 
-  mutating func append(_ piece: [UInt8]) { bytes += piece.prefix(limit - bytes.count) }
+  mutating func append(_ piece: [UInt8]) { bytes += piece.prefix(maxBytes - bytes.count) }
 
   /// Amends the last range response so that it represents the whole download. Restores the first response's
   /// `Content-Type` and, for a page, replaces the body with the retained bytes.

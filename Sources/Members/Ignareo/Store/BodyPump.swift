@@ -11,17 +11,17 @@ internal import Synchronization
 /// Guarded by: the loop's thread.
 final class BodyPump: @unchecked Sendable {
   /// The number of bytes that all downloads in the process have buffered.
-  private static let buffered = Atomic(0)
-  private static let slots = FairSemaphore(StoreLimits.activeDownloads(within: ProcessSetup.openFileLimit))
+  private static let totalBufferedBytes = Atomic(0)
+  private static let slots = FairSemaphore(StoreLimits.maxActiveDownloads(within: ProcessSetup.openFileLimit))
 
   private let destination: any Destination
   private let loop: EventLoop
   private var transfer: HTTPTransfer?
-  private var slot: FairSemaphore.Share?
+  private var slot: FairSemaphore.Permit?
   private var buffer: [UInt8] = []
   private var expectedBytes = 0
   /// The operation in progress: a write, or the wait for a slot.
-  private var work: Task<Void, Never>?
+  private var pendingOperation: Task<Void, Never>?
   private var failure: (any Error)?
   private var isResumable = false
   /// Whether the pump closed the connection because a write took too long. The caller should resume.
@@ -29,13 +29,13 @@ final class BodyPump: @unchecked Sendable {
 
   init(to destination: any Destination, on loop: EventLoop) { (self.destination, self.loop) = (destination, loop) }
 
-  deinit { Self.buffered.subtract(buffer.count, ordering: .relaxed) }
+  deinit { Self.totalBufferedBytes.subtract(buffer.count, ordering: .relaxed) }
 
   /// Starts pumping a transfer. Call this for each response head whose body should be saved, and call `settle()` when
   /// that transfer has ended.
   func attach(_ transfer: HTTPTransfer, isResumable: Bool) {
     (self.transfer, self.isResumable) = (transfer, isResumable)
-    slot = slot ?? Self.slots.acquireNow(1)
+    slot = slot ?? Self.slots.tryAcquire(1)
     guard slot == nil else { return }
     transfer.pause()
     start { [self] in slot = try await Self.slots.acquire(1) }
@@ -43,13 +43,13 @@ final class BodyPump: @unchecked Sendable {
 
   /// Starts the download from its first byte, and discards all bytes received earlier.
   func begin(_ version: RemoteVersion) {
-    Self.buffered.subtract(exchange(&buffer, with: []).count, ordering: .relaxed)
+    Self.totalBufferedBytes.subtract(exchange(&buffer, with: []).count, ordering: .relaxed)
     expectedBytes = min(version.length ?? 0, StoreLimits.blockBytes * 3 / 2)
     destination.begin(version)
   }
 
   func append(_ bytes: [UInt8]) {
-    Self.buffered.add(bytes.count, ordering: .relaxed)
+    Self.totalBufferedBytes.add(bytes.count, ordering: .relaxed)
     if buffer.isEmpty {
       buffer = bytes
     } else {
@@ -62,8 +62,9 @@ final class BodyPump: @unchecked Sendable {
   /// Waits until no write is in progress, and throws the destination's error if a write failed.
   func settle() async throws {
     transfer = nil
-    while let work {
-      await withTaskCancellationHandler(operation: { await work.value }, onCancel: { work.cancel() })
+    while let pendingOperation {
+      await withTaskCancellationHandler(
+        operation: { await pendingOperation.value }, onCancel: { pendingOperation.cancel() })
     }
     if let failure { throw failure }
   }
@@ -75,20 +76,21 @@ final class BodyPump: @unchecked Sendable {
   /// Writes the remaining bytes and commits the file. Call `settle()` first.
   func publish() async throws -> SavedFile {
     let tail = exchange(&buffer, with: [])
-    defer { Self.buffered.subtract(tail.count, ordering: .relaxed) }
+    defer { Self.totalBufferedBytes.subtract(tail.count, ordering: .relaxed) }
     return try await destination.publish(tail)
   }
 
   private func advance() {
-    let isOverBudget = !buffer.isEmpty && Self.buffered.load(ordering: .relaxed) > StoreLimits.bufferedBytes
+    let isOverBudget =
+      !buffer.isEmpty && Self.totalBufferedBytes.load(ordering: .relaxed) > StoreLimits.maxBufferedBytes
     guard failure == nil, isOverBudget || buffer.count >= StoreLimits.blockBytes else { return }
-    if isOverBudget || work != nil { transfer?.pause() }
-    guard work == nil else { return }
+    if isOverBudget || pendingOperation != nil { transfer?.pause() }
+    guard pendingOperation == nil else { return }
     let block = exchange(&buffer, with: [])
     start { [self] in
       let timer = loop.schedule(after: StoreLimits.idleTimeout) { self.disconnect() }
       defer { timer.cancel() }
-      defer { Self.buffered.subtract(block.count, ordering: .relaxed) }
+      defer { Self.totalBufferedBytes.subtract(block.count, ordering: .relaxed) }
       try await destination.write(block)
     }
   }
@@ -102,13 +104,15 @@ final class BodyPump: @unchecked Sendable {
   }
 
   private func start(_ operation: @escaping @Sendable () async throws -> Void) {
-    work = loop.start { [self] _ in
+    pendingOperation = loop.start { [self] _ in
       do { try await operation() } catch { failure = error }
-      work = nil
+      pendingOperation = nil
       guard failure == nil else { return transfer?.cancel() ?? () }
       // Start writing the next block first, because resuming the transfer can deliver more bytes immediately.
       advance()
-      if work == nil || Self.buffered.load(ordering: .relaxed) <= StoreLimits.bufferedBytes { transfer?.resume() }
+      if pendingOperation == nil || Self.totalBufferedBytes.load(ordering: .relaxed) <= StoreLimits.maxBufferedBytes {
+        transfer?.resume()
+      }
     }
   }
 }

@@ -5,12 +5,12 @@ extension Destination {
   func publish(whole bytes: [UInt8], contentType: String?) async throws -> SavedFile {
     begin(RemoteVersion(validator: nil, length: bytes.count, contentType: contentType))
     do {
-      var rest = bytes[...]
-      while rest.count > StoreLimits.blockBytes {
-        try await write(Array(rest.prefix(StoreLimits.blockBytes)))
-        rest = rest.dropFirst(StoreLimits.blockBytes)
+      var remaining = bytes[...]
+      while remaining.count > StoreLimits.blockBytes {
+        try await write(Array(remaining.prefix(StoreLimits.blockBytes)))
+        remaining = remaining.dropFirst(StoreLimits.blockBytes)
       }
-      return try await publish(Array(rest))
+      return try await publish(Array(remaining))
     } catch {
       await abandon(keepingPartial: false)
       throw error

@@ -21,7 +21,7 @@ final class FairSemaphore: Sendable {
   init(_ capacity: Int) { (self.capacity, state) = (capacity, Lock(State(available: capacity))) }
 
   /// An acquired amount, which is returned to the semaphore when this object is deinitialized.
-  final class Share: Sendable {
+  final class Permit: Sendable {
     private let semaphore: FairSemaphore
     private let amount: Int
 
@@ -31,20 +31,20 @@ final class FairSemaphore: Sendable {
   }
 
   /// Acquires `amount` without waiting. Returns nil if the caller would have to wait.
-  func acquireNow(_ amount: Int) -> Share? {
+  func tryAcquire(_ amount: Int) -> Permit? {
     let isGranted = state.withLock { state in
       guard state.waiters.isEmpty, state.available >= amount else { return false }
       state.available -= amount
       return true
     }
-    return isGranted ? Share(amount, of: self) : nil
+    return isGranted ? Permit(amount, of: self) : nil
   }
 
   /// Waits until `amount` is available. The wait has no timeout of its own, and ends when the calling task is
   /// cancelled. An amount above the capacity is clamped to the capacity.
-  func acquire(_ amount: Int) async throws -> Share {
+  func acquire(_ amount: Int) async throws -> Permit {
     let amount = min(amount, capacity)
-    if let share = acquireNow(amount) { return share }
+    if let share = tryAcquire(amount) { return share }
     let ticket = Lock<Int?>(nil)
     try await withTaskCancellationHandler {
       try await withUnsafeThrowingContinuation { (continuation: UnsafeContinuation<Void, any Error>) in
@@ -65,7 +65,7 @@ final class FairSemaphore: Sendable {
       update { state in waiter = ticket.withLock { $0 }.flatMap { state.waiters.removeValue(forKey: $0) } }
       waiter?.continuation.resume(throwing: CancellationError())
     }
-    return Share(amount, of: self)
+    return Permit(amount, of: self)
   }
 
   /// Applies a change, then resumes waiters in order for as long as their amounts are available.

@@ -38,12 +38,12 @@ enum FileKind {
 
   /// Drops a leading XML declaration and leading comments.
   private static func skippingProlog(_ text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-    var rest = text
-    while let (_, close) = [("<?", "?>"), ("<!--", "-->")].first(where: { rest.starts(with: $0.0.utf8) }),
-      let end = rest.firstMatch(of: Array(close.utf8))
+    var remaining = text
+    while let (_, close) = [("<?", "?>"), ("<!--", "-->")].first(where: { remaining.starts(with: $0.0.utf8) }),
+      let end = remaining.firstMatch(of: Array(close.utf8))
     {
-      rest = rest[(end + close.utf8.count)...].drop { $0 <= 0x20 }
+      remaining = remaining[(end + close.utf8.count)...].drop { $0 <= 0x20 }
     }
-    return rest
+    return remaining
   }
 }

@@ -39,7 +39,7 @@ final class FileOwner: Sendable {
   /// The maximum length of `id`, in bytes.
   static let idBytes = 65
   /// Larger request bodies are not searched for secrets, because the search runs on the event loop.
-  private static let maskedBodyBytes = 64 << 10
+  private static let maxMaskedBodyBytes = 64 << 10
 
   /// The hexadecimal hash of the exact request. If that hash depends on credential values, a second hash follows that
   /// ignores those values.
@@ -64,7 +64,8 @@ final class FileOwner: Sendable {
     if let job {
       general.fields = Self.fields(request.headers, masks, omitting: job.headers)
       general.url = Self.omitting(parameters: job.parameters, from: general.url)
-      if let body = request.body, body.count <= Self.maskedBodyBytes, let text = String(validating: body, as: UTF8.self)
+      if let body = request.body, body.count <= Self.maxMaskedBodyBytes,
+        let text = String(validating: body, as: UTF8.self)
       {
         general.body = Digest.sha256(Array(Self.masked(text, masks).utf8))
         general.account += Self.names(in: text, masks)
@@ -124,12 +125,12 @@ final class FileOwner: Sendable {
   }
 
   private static func omitting(parameters: [String], from url: String) -> String {
-    guard !parameters.isEmpty, let mark = url.firstIndex(of: "?") else { return url }
-    let pairs = url[mark...].dropFirst().split(separator: "&").map { pair in
+    guard !parameters.isEmpty, let queryStart = url.firstIndex(of: "?") else { return url }
+    let pairs = url[queryStart...].dropFirst().split(separator: "&").map { pair in
       let name = pair.prefix { $0 != "=" }
       return parameters.contains(name.lowercased()) ? name : pair
     }
-    return url[...mark] + pairs.joined(separator: "&")
+    return url[...queryStart] + pairs.joined(separator: "&")
   }
 
   /// Returns the user name in a header value with `Basic` credentials, or an empty string for any other scheme.

@@ -26,10 +26,10 @@ enum SavedEncoding {
     let offered = head.headers["content-disposition"]?.split(whereSeparator: "\";".contains).map(String.init) ?? []
     let names = ([name, String(head.url.prefix { $0 != "?" && $0 != "#" })] + offered).map { $0.lowercased() }
     // An HTML response under an archive's name may be a login page, which can be detected only after decompression.
-    let isNamedSo = names.contains {
+    let hasArchiveName = names.contains {
       Self.extensions.contains(where: $0.hasSuffix) && (type != "text/html" || $0.contains(".htm"))
     }
-    let isArchive = isNamedSo || Self.subtypes.contains(where: type.hasSuffix)
+    let isArchive = hasArchiveName || Self.subtypes.contains(where: type.hasSuffix)
     self = isArchive ? .archive : type.hasSuffix("/octet-stream") ? .unknown : .transfer
   }
 }

@@ -67,14 +67,14 @@ extension TaskFailure {
   /// Returns a failure that affects every download, so the batch pauses until an operator has fixed the cause.
   ///
   /// - Parameter store: the store's name if it is a directory, because the failure may then affect only this node.
-  static func storeFault(_ message: String, directory store: String? = nil) -> TaskFailure {
+  static func storeFailure(_ message: String, directory store: String? = nil) -> TaskFailure {
     var failure = TaskFailure(.internal, message)
     failure.pausesBatch = true
     failure.failedStore = store
     return failure
   }
 
-  static func badSavePath(_ why: String) -> TaskFailure {
-    TaskFailure(.badArguments, "/save/path \(why)", mayHaveTakenEffect: true, pointer: "/save/path")
+  static func badSavePath(_ reason: String) -> TaskFailure {
+    TaskFailure(.badArguments, "/save/path \(reason)", mayHaveTakenEffect: true, pointer: "/save/path")
   }
 }

@@ -7,51 +7,51 @@ enum StoreLimits {
   static let blockBytes = 512 << 10
   /// The memory budget for the buffers of all downloads. Above it, each download pauses until the store has written its
   /// buffered bytes.
-  static let bufferedBytes = 24 << 20
+  static let maxBufferedBytes = 24 << 20
   /// The maximum number of downloads that have received their response head and are not committed yet. Each may hold a
   /// file descriptor in addition to its connection.
-  static func activeDownloads(within openFiles: Int) -> Int { min(512, max(8, openFiles / 8)) }
+  static func maxActiveDownloads(within openFiles: Int) -> Int { min(512, max(8, openFiles / 8)) }
   static let idleTimeout = Duration.seconds(60)
   /// The maximum number of consecutive requests that make no progress on a download. One more fails the attempt.
-  static let stalledResumes = 3
+  static let maxStalledResumes = 3
   static let resumeBackoff = Backoff(first: .milliseconds(100), longest: .seconds(2), factor: 4, jitter: .equal)
   /// The number of leading bytes from which a file's type is detected.
   static let sniffedBytes = 1_024
   /// The default size limit for a decompressed file, given its compressed length. It prevents a small response from
   /// filling the disk.
-  static func decompressedBytes(from length: Int?) -> Int {
+  static func maxDecompressedBytes(from length: Int?) -> Int {
     min(4 << 30, max(64 << 20, 200 * min(length ?? .max, 1 << 30)))
   }
 
   /// The minimum size of a resumable download. A smaller file is cheaper to download again than to track.
-  static let resumableBytes = 1 << 20
+  static let minResumableBytes = 1 << 20
   /// A partial file is hashed in steps of this size, so that other downloads are written in between.
-  static let rehashedBytes = 8 << 20
+  static let rehashStepBytes = 8 << 20
   /// Writeback to disk is started after each multiple of this many bytes, so that the final sync has little left to do.
   static let writebackBytes = 8 << 20
   static let partialRetentionSeconds = 7 * 86_400
   /// The minimum interval between scans for stale partial files.
   static let sweepInterval = Duration.seconds(3_600)
   /// For this many files or more, one `syncfs` is cheaper than an `fsync` for each file.
-  static let individualSyncs = 8
+  static let syncfsThreshold = 8
 
   /// The minimum size of a part of an S3 multipart upload.
-  static let partBytes = 8 << 20
+  static let minPartBytes = 8 << 20
   /// The maximum number of parts that S3 allows in one upload.
-  static let parts = 10_000
+  static let maxParts = 10_000
   /// The maximum size of an S3 object. The part size grows with the announced length, so this also limits how much
   /// memory a server can make one part use.
-  static let objectBytes = 1 << 40
+  static let maxObjectBytes = 1 << 40
   /// The memory budget for the parts of all S3 uploads.
-  static let partMemoryBytes = 48 << 20
-  static let s3Connections = 64
-  static let s3Tries = 7
+  static let maxPartMemoryBytes = 48 << 20
+  static let maxS3Connections = 64
+  static let maxS3Tries = 7
   static let s3Backoff = Backoff(first: .milliseconds(200), longest: .seconds(20), jitter: .equal)
   /// The timeout is long because S3 can take minutes to assemble an object from its parts.
   static let s3Timeout = Duration.seconds(1_800)
-  /// The timeout for aborting an S3 upload. It is shorter than `Limits.cleanUp` (the time that a cancelled task has for
-  /// its cleanup), so that the task ends in time.
+  /// The timeout for aborting an S3 upload. It is shorter than `Limits.cleanupTimeout` (the time that a cancelled task
+  /// has for its cleanup), so that the task ends in time.
   static let abortTimeout = Duration.seconds(4)
   /// The maximum number of tries to write an S3 key that other writers keep changing.
-  static let keyRaces = 4
+  static let maxKeyRaces = 4
 }

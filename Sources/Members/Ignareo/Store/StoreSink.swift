@@ -124,7 +124,7 @@ final class StoreSink: ReplaySink {
       // file.
       if hasSaved { failure.hadResponse = true }
       (furthest, stalls) = offset > furthest ? (offset, 0) : (furthest, stalls + 1)
-      guard stalls <= StoreLimits.stalledResumes, shouldResume(after: failure) else { throw failure }
+      guard stalls <= StoreLimits.maxStalledResumes, shouldResume(after: failure) else { throw failure }
       guard stalls > 0 else { continue }
       try await context.sleep(StoreLimits.resumeBackoff.pause(afterFailures: stalls, using: &context.runner.generator))
     }
@@ -145,7 +145,7 @@ final class StoreSink: ReplaySink {
     if publishes, markdown == nil { file = try await publishBody(of: response.head) }
     if file == nil { await abandon(keepingPartial: false) }
     if publishes, let markdown,
-      try await check.admits(response.head, start: Array(response.body.prefix(StoreLimits.sniffedBytes)))
+      try await check.shouldSave(response.head, start: Array(response.body.prefix(StoreLimits.sniffedBytes)))
     {
       file = try await markdownFile?.publish(
         markdown, of: response.url, reusesFile: fetcher.cache != nil, replacing: earlier)
@@ -165,9 +165,9 @@ final class StoreSink: ReplaySink {
         await abandon(keepingPartial: false)
         return file
       }
-      return try await check.admits(head, start: prefix?.start) ? pump.publish() : nil
+      return try await check.shouldSave(head, start: prefix?.start) ? pump.publish() : nil
     case .replaying(let body):
-      guard try await check.admits(head, start: Array(body.prefix(StoreLimits.sniffedBytes))) else { return nil }
+      guard try await check.shouldSave(head, start: Array(body.prefix(StoreLimits.sniffedBytes))) else { return nil }
       return try await destination.publish(whole: body, contentType: head.headers["content-type"])
     case .unchanged(let file): return file
     case .pending, .converting, .skipped, .mismatched, .failed: return nil
@@ -229,7 +229,7 @@ final class StoreSink: ReplaySink {
       verdict = .failed(failure)
     } else if markdownFile != nil, response.head.isHTML {
       verdict = .converting
-    } else if let failure = excess(response.bodyBytes) {
+    } else if let failure = sizeFailure(response.bodyBytes) {
       verdict = .failed(failure)
     } else if let file = try await unchangedFile() {
       verdict = .unchanged(file)
@@ -269,7 +269,7 @@ final class StoreSink: ReplaySink {
     } else {
       verdict = begin(head, &route)
     }
-    if case .saving = verdict, let failure = excess(version.length ?? 0) { verdict = .failed(failure) }
+    if case .saving = verdict, let failure = sizeFailure(version.length ?? 0) { verdict = .failed(failure) }
     switch verdict {
     case .saving:
       hasSaved = true
@@ -292,7 +292,7 @@ final class StoreSink: ReplaySink {
     let isRead = route.use == .kept || route.use == .truncated
     route.decompresses = encoding != .plain && isRead || decompresses(encoding)
     if route.decompresses, cannotDecompress(head) {
-      if acceptCompression() { return .mismatched }
+      if enableDecompression() { return .mismatched }
       route.decompresses = isRead
     }
     let isDecompressed = route.decompresses || request.headers.acceptCompression
@@ -305,7 +305,7 @@ final class StoreSink: ReplaySink {
       validator: isResumable ? announced.validator : nil, length: isDecompressed ? nil : announced.length)
     version.contentType = head.headers["content-type"]
     version.contentEncoding = isDecompressed || encoding == .archive ? nil : head.headers["content-encoding"]
-    decompressionLimit = isDecompressed ? StoreLimits.decompressedBytes(from: announced.length) : nil
+    decompressionLimit = isDecompressed ? StoreLimits.maxDecompressedBytes(from: announced.length) : nil
     prefix = BodyPrefix(head, pageBytes: isRead && version.validator != nil ? request.maxBodyBytes : nil)
     offset = 0
     pump.begin(version)
@@ -314,7 +314,8 @@ final class StoreSink: ReplaySink {
 
   private func convert(_ head: HTTPClientResponse.Head, _ route: inout BodyDestination) -> Verdict {
     route.decompresses = true
-    return head.status == 206 && isResuming || cannotDecompress(head) && acceptCompression() ? .mismatched : .converting
+    return head.status == 206 && isResuming || cannotDecompress(head) && enableDecompression()
+      ? .mismatched : .converting
   }
 
   /// Returns whether this response's encoding cannot be decompressed. Only libcurl supports some encodings, and it must
@@ -324,7 +325,7 @@ final class StoreSink: ReplaySink {
   }
 
   /// Enables automatic decompression for the next request. Returns false if the request cannot be sent again.
-  private func acceptCompression() -> Bool {
+  private func enableDecompression() -> Bool {
     guard mayUseRanges, mayResend else { return false }
     request.headers.remove("accept-encoding")
     return true
@@ -360,14 +361,14 @@ final class StoreSink: ReplaySink {
     offset += bytes.count
     meter.record(bytes.count, remaining: version.length.map { $0 - offset })
     prefix?.append(bytes)
-    guard let failure = excess(offset) else { return pump.append(bytes) }
+    guard let failure = sizeFailure(offset) else { return pump.append(bytes) }
     verdict = .failed(failure)
     transfer?.cancel()
   }
 
   /// Returns a failure if `size` exceeds a size limit or the announced length. The HTTP client's own limit applies to
   /// each response separately, and so does not cover a resumed download.
-  private func excess(_ size: Int) -> TaskFailure? {
+  private func sizeFailure(_ size: Int) -> TaskFailure? {
     if let limit = maxBytes, size > limit {
       return TaskFailure(
         .tooLarge, "\(request.host): its body is larger than \(limit) bytes; raise max_body_bytes")

@@ -25,7 +25,7 @@ struct SubstituteCheck {
   /// Returns whether the response should be saved. Throws if the body is an HTML page where another file was expected.
   ///
   /// - Parameter start: the first bytes of the body, or nil if only an earlier attempt received them.
-  func admits(_ head: HTTPClientResponse.Head, start: [UInt8]?) async throws -> Bool {
+  func shouldSave(_ head: HTTPClientResponse.Head, start: [UInt8]?) async throws -> Bool {
     // If the task has an expected checksum, that checksum is more reliable than any of these heuristics.
     guard target.sha256 == nil, let start else { return true }
     // These responses do not contain a file (RFC 9110, sections 15.3.3, 15.3.5 and 15.3.6).
@@ -62,12 +62,13 @@ struct SubstituteCheck {
   }
 
   private func checkForPage(_ head: HTTPClientResponse.Head, _ start: [UInt8]) async throws {
-    let isLabelled = head.mediaType == "text/html"
-    guard isLabelled || start.first(where: { (0x21..<0x80).contains($0) }) == UInt8(ascii: "<"),
-      case let ending = Self.ending(of: target.path.names[0]), ending != "html", ending != "htm",
-      case let kind = FileKind(start), kind == .html || isLabelled && (kind == .text || kind == .empty)
+    let isLabeledHTML = head.mediaType == "text/html"
+    guard isLabeledHTML || start.first(where: { (0x21..<0x80).contains($0) }) == UInt8(ascii: "<"),
+      case let targetExtension = Self.fileExtension(of: target.path.names[0]), targetExtension != "html",
+      targetExtension != "htm",
+      case let kind = FileKind(start), kind == .html || isLabeledHTML && (kind == .text || kind == .empty)
     else { return }
-    let expectsData = Self.dataExtensions.contains(ending)
+    let expectsData = Self.dataExtensions.contains(targetExtension)
     let isMisnamed = expectsData && kind == .html
     let earlier = try await store.start(ofFileAt: target, context).map(FileKind.init)
     let isWrong =
@@ -77,7 +78,8 @@ struct SubstituteCheck {
       case .gzip: expectsData || head.headers["content-encoding"] == nil
       case .text: isMisnamed
       case .html, .empty, nil:
-        isMisnamed && Self.ending(of: request.url) == ending && Self.ending(of: head.url) != ending
+        isMisnamed && Self.fileExtension(of: request.url) == targetExtension
+          && Self.fileExtension(of: head.url) != targetExtension
       }
     let cause =
       "\(URLTarget.forPeople(head.url)) sent an HTML page, perhaps a login page, for '\(target.path.candidates[0])'"
@@ -95,7 +97,7 @@ struct SubstituteCheck {
     throw failure
   }
 
-  private static func ending(of name: String) -> Substring {
+  private static func fileExtension(of name: String) -> Substring {
     (name.prefix { $0 != "?" && $0 != "#" }.split(separator: ".").dropFirst().last ?? "").lowercased()[...]
   }
 

@@ -3,7 +3,7 @@ internal import Charsets
 /// Converts a response body to UTF-8, using the charset that `BodyText` has detected.
 extension BodyText {
   /// The number of input bytes decoded per step. The decoder reserves three times as much for the output.
-  private static let piece = 256 << 10
+  private static let chunkBytes = 256 << 10
 
   /// Whether decoding must first build a charset's table, which takes too long for an event loop.
   var needsTable: Bool {
@@ -21,7 +21,7 @@ extension BodyText {
     case .none: return nil
     case .coded(let charset, let start):
       guard var reader = CharsetReader(body, from: start, in: charset) else { return nil }
-      while !reader.isAtEnd { reader.read(Self.piece) }
+      while !reader.isAtEnd { reader.read(Self.chunkBytes) }
       return reader.result
     }
   }

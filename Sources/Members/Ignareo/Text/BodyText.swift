@@ -39,8 +39,8 @@ enum BodyText {
   ) -> BodyText {
     // Lazy, because most responses declare UTF-8 and never need `kind`.
     lazy var kind = isJSON ? .json : Kind(type)
-    let units = body.prefix(4).contains(0) && kind == .json ? units(body) : nil
-    if let (charset, length) = units ?? mark(body) {
+    let wideEncoding = body.prefix(4).contains(0) && kind == .json ? wideJSONEncoding(body) : nil
+    if let (charset, length) = wideEncoding ?? byteOrderMark(body) {
       return charset == .utf8 && isUTF8(body, from: length) ? .plain(from: length) : .coded(charset, from: length)
     }
     let named = type.flatMap { CharsetName.value(of: "charset", in: $0) }.flatMap { Charset(label: $0) }
@@ -48,14 +48,14 @@ enum BodyText {
       if let repertoire = validated ?? JSONWriter.Repertoire(of: body.span) {
         // An all-ASCII page is the same in every charset, except one that uses escape sequences (ISO-2022-JP).
         guard named == nil, repertoire != .ascii || hasEscape(body), kind.mayNameCharset else { return .plain(from: 0) }
-        let own = PageCharset.find(in: body, .first) ?? .utf8
-        return own == .utf8 ? .plain(from: 0) : .coded(own, from: 0)
+        let inDocument = PageCharset.find(in: body, .first) ?? .utf8
+        return inDocument == .utf8 ? .plain(from: 0) : .coded(inDocument, from: 0)
       }
     }
     // Some servers declare a charset even for binary content.
     if kind == .other, named == .utf8 || named?.isASCIICompatible == true && hasControls(body) { return .none }
-    let own = named == nil && kind.mayNameCharset ? ownCharset(body) : nil
-    return (named ?? own ?? guess(body, kind)).map { .coded($0, from: 0) } ?? .none
+    let inDocument = named == nil && kind.mayNameCharset ? charsetInDocument(body) : nil
+    return (named ?? inDocument ?? guess(body, kind)).map { .coded($0, from: 0) } ?? .none
   }
 
   private static func hasEscape(_ body: [UInt8]) -> Bool {
@@ -66,7 +66,7 @@ enum BodyText {
     JSONWriter.Repertoire(of: body.span.extracting(start...)) != nil
   }
 
-  private static func ownCharset(_ body: [UInt8]) -> Charset? {
+  private static func charsetInDocument(_ body: [UInt8]) -> Charset? {
     PageCharset.find(in: body, .first) ?? PageCharset.find(in: body, .long)
   }
 
@@ -77,15 +77,15 @@ enum BodyText {
 
     init(_ type: ArraySlice<UInt8>?) {
       let name = (type ?? []).prefix { $0 != UInt8(ascii: ";") && $0 != UInt8(ascii: ",") }
-      func says(_ word: StaticString) -> Bool { CharsetName.find(word, in: name) != nil }
+      func mentions(_ word: StaticString) -> Bool { CharsetName.find(word, in: name) != nil }
       if name.allSatisfy({ $0 == 0x20 }) {
         self = .unknown
-      } else if says("json") {
+      } else if mentions("json") {
         self = .json
-      } else if says("html") || says("xml") {
+      } else if mentions("html") || mentions("xml") {
         self = .page
       } else {
-        self = says("text/") || says("script") || says("urlencoded") ? .text : .other
+        self = mentions("text/") || mentions("script") || mentions("urlencoded") ? .text : .other
       }
     }
 
@@ -95,7 +95,7 @@ enum BodyText {
   // MARK: Detection from the first bytes
 
   /// The charset that a byte order mark names, and the mark's length.
-  private static func mark(_ body: [UInt8]) -> (charset: Charset, length: Int)? {
+  private static func byteOrderMark(_ body: [UInt8]) -> (charset: Charset, length: Int)? {
     guard body.count >= 2, body[0] >= 0xef else { return nil }
     return switch (body[0], body[1]) {
     case (0xef, 0xbb) where body.count > 2 && body[2] == 0xbf: (.utf8, 3)
@@ -107,9 +107,9 @@ enum BodyText {
 
   /// Detects UTF-16 and UTF-32 in JSON, and returns the charset and the length of any byte order mark. JSON begins with
   /// ASCII characters, so the pattern of zero bytes shows the encoding (RFC 4627, section 3).
-  private static func units(_ body: [UInt8]) -> (charset: Charset, length: Int)? {
-    let begin = Array(body.prefix(4)) + [1, 1]
-    return switch (begin[0], begin[1], begin[2], begin[3]) {
+  private static func wideJSONEncoding(_ body: [UInt8]) -> (charset: Charset, length: Int)? {
+    let head = Array(body.prefix(4)) + [1, 1]
+    return switch (head[0], head[1], head[2], head[3]) {
     case (0xff, 0xfe, 0, 0): (.utf32(isBigEndian: false), 4)
     case (0, 0, 0xfe, 0xff): (.utf32(isBigEndian: true), 4)
     case (0, 0, 0, _): (.utf32(isBigEndian: true), 0)
@@ -123,28 +123,28 @@ enum BodyText {
   // MARK: Guessing an undeclared charset
 
   /// The number of leading bytes inspected to distinguish text from binary data, as in the MIME Sniffing standard.
-  private static let sample = 1_445
+  private static let sampleBytes = 1_445
 
   private static func guess(_ body: [UInt8], _ kind: Kind) -> Charset? {
     if kind == .other { return nil }
-    let begin = body.prefix(sample)
+    let head = body.prefix(sampleBytes)
     if hasControls(body) { return nil }
     // The threshold is as high as one half because short texts can have many non-ASCII characters, as in `Grüße`.
-    if kind == .unknown, begin.count(where: { $0 >= 0x80 }) * 2 > begin.count { return nil }
+    if kind == .unknown, head.count(where: { $0 >= 0x80 }) * 2 > head.count { return nil }
     return isMostlyUTF8(body) ? .utf8 : .windows1252
   }
 
   private static func hasControls(_ body: [UInt8]) -> Bool {
-    body.prefix(sample).contains { $0 < 0x20 && !(0x09...0x0d).contains($0) && $0 != 0x1b }
+    body.prefix(sampleBytes).contains { $0 < 0x20 && !(0x09...0x0d).contains($0) && $0 != 0x1b }
   }
 
   /// Truncated or corrupt UTF-8 has at least as many valid non-ASCII characters as invalid sequences. Text in other
   /// charsets rarely contains a valid multi-byte UTF-8 sequence.
   private static func isMostlyUTF8(_ body: [UInt8]) -> Bool {
     let start = body.firstIndex { $0 >= 0x80 } ?? 0
-    let letters = String(decoding: body[start...].prefix(64 << 10), as: UTF8.self).unicodeScalars.lazy
+    let nonASCII = String(decoding: body[start...].prefix(64 << 10), as: UTF8.self).unicodeScalars.lazy
       .filter { !$0.isASCII }
-    let flaws = letters.count { $0 == "\u{fffd}" }
-    return letters.count { $0 != "\u{fffd}" } >= flaws
+    let invalidCount = nonASCII.count { $0 == "\u{fffd}" }
+    return nonASCII.count { $0 != "\u{fffd}" } >= invalidCount
   }
 }

@@ -6,32 +6,32 @@ enum CharsetName {
     var start = text.startIndex
     while let end = find(name, in: text[start...]) {
       start = end
-      let rest = text[end...].drop(while: isBlank)
-      guard rest.first == UInt8(ascii: "=") else { continue }
-      let value = rest.dropFirst().drop(while: isBlank)
+      let remainder = text[end...].drop(while: isWhitespace)
+      guard remainder.first == UInt8(ascii: "=") else { continue }
+      let value = remainder.dropFirst().drop(while: isWhitespace)
       if let quote = value.first, quote == UInt8(ascii: "\"") || quote == UInt8(ascii: "'") {
         return value.dropFirst().prefix { $0 != quote }
       }
-      return value.prefix { !isBlank($0) && $0 != UInt8(ascii: ";") && $0 != UInt8(ascii: ",") }
+      return value.prefix { !isWhitespace($0) && $0 != UInt8(ascii: ";") && $0 != UInt8(ascii: ",") }
     }
     return nil
   }
 
   /// Returns the index just past the first occurrence of `name`, ignoring the case of `text`. `name` must be lowercase.
   static func find(_ name: StaticString, in text: ArraySlice<UInt8>) -> Int? {
-    for place in text.indices where stands(name, at: place, in: text) { return place + name.utf8CodeUnitCount }
+    for index in text.indices where matches(name, at: index, in: text) { return index + name.utf8CodeUnitCount }
     return nil
   }
 
   /// Whether the lowercase `name` occurs in `text` at the given index, ignoring the case of `text`.
-  static func stands(_ name: StaticString, at place: Int, in text: ArraySlice<UInt8>) -> Bool {
+  static func matches(_ name: StaticString, at index: Int, in text: ArraySlice<UInt8>) -> Bool {
     let count = name.utf8CodeUnitCount
-    guard place + count <= text.endIndex else { return false }
+    guard index + count <= text.endIndex else { return false }
     // Guarded by: the lifetime of a `StaticString`, whose bytes stay valid as long as the program runs.
-    let letters = name.utf8Start
+    let nameBytes = name.utf8Start
     for offset in 0..<count {
-      let byte = text[place + offset]
-      guard byte == letters[offset] || ((0x41...0x5a).contains(byte) && byte | 0x20 == letters[offset]) else {
+      let byte = text[index + offset]
+      guard byte == nameBytes[offset] || ((0x41...0x5a).contains(byte) && byte | 0x20 == nameBytes[offset]) else {
         return false
       }
     }
@@ -39,5 +39,5 @@ enum CharsetName {
   }
 
   /// Whether the byte is ASCII whitespace as HTML defines it.
-  static func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || (0x09...0x0d).contains(byte) && byte != 0x0b }
+  static func isWhitespace(_ byte: UInt8) -> Bool { byte == 0x20 || (0x09...0x0d).contains(byte) && byte != 0x0b }
 }

@@ -4,7 +4,7 @@ internal import Charsets
 /// algorithm of the HTML standard (section 13.2.3.2), which skips tags and comments and parses nothing else.
 struct PageCharset {
   /// How many bytes to scan.
-  enum Look: Int {
+  enum ScanLength: Int {
     /// The bytes that browsers prescan before parsing.
     case first = 1_024
     /// Browsers also honor a later `<meta>` when the parser reaches it, and guess from the content if the tag is
@@ -15,51 +15,55 @@ struct PageCharset {
 
   private let bytes: [UInt8]
   private let end: Int
-  private let look: Look
-  private var place = 0
+  private let scanLength: ScanLength
+  private var position = 0
 
-  private init(_ bytes: [UInt8], _ look: Look) {
-    (self.bytes, self.look, end) = (bytes, look, min(bytes.count, look.rawValue))
+  private init(_ bytes: [UInt8], _ scanLength: ScanLength) {
+    (self.bytes, self.scanLength, end) = (bytes, scanLength, min(bytes.count, scanLength.rawValue))
   }
 
   /// Returns nil if the page declares no known charset.
-  static func find(in body: [UInt8], _ look: Look) -> Charset? {
+  static func find(in body: [UInt8], _ scanLength: ScanLength) -> Charset? {
     // `<?x` in UTF-16.
     if body.starts(with: [0x3c, 0, 0x3f, 0, 0x78, 0]) { return .utf16(isBigEndian: false) }
     if body.starts(with: [0, 0x3c, 0, 0x3f, 0, 0x78]) { return .utf16(isBigEndian: true) }
-    var page = PageCharset(body, look)
-    guard let charset = page.declared() ?? page.meta() else { return nil }
+    var page = PageCharset(body, scanLength)
+    guard let charset = page.xmlDeclarationCharset() ?? page.firstMetaCharset() else { return nil }
     // A declaration that was readable as single bytes cannot be in UTF-16, so the standard says to use UTF-8.
     if case .utf16 = charset { return .utf8 }
     return charset
   }
 
   /// Returns the charset in `<?xml version="1.0" encoding="…"?>` at the start of the page.
-  private func declared() -> Charset? {
+  private func xmlDeclarationCharset() -> Charset? {
     guard begins(with: "<?xml"), let close = bytes[..<end].firstIndex(of: UInt8(ascii: ">")) else { return nil }
     return CharsetName.value(of: "encoding", in: bytes[..<close]).flatMap { Charset(label: $0) }
   }
 
-  private mutating func meta() -> Charset? {
-    while place < end {
-      guard bytes[place] == UInt8(ascii: "<") else {
-        place += 1
+  private mutating func firstMetaCharset() -> Charset? {
+    while position < end {
+      guard bytes[position] == UInt8(ascii: "<") else {
+        position += 1
         continue
       }
-      let next = byte(at: place + 1)
+      let next = byte(at: position + 1)
       if next == UInt8(ascii: "!"), begins(with: "<!--") {
-        place += 2
-        skip(behind: "-->")
-      } else if begins(with: "<meta"), Self.isBlank(byte(at: place + 5)) || byte(at: place + 5) == UInt8(ascii: "/") {
-        place += 6
+        position += 2
+        skip(past: "-->")
+      } else if begins(with: "<meta"),
+        Self.isWhitespace(byte(at: position + 5)) || byte(at: position + 5) == UInt8(ascii: "/")
+      {
+        position += 6
         if let charset = charsetOfMeta() { return charset }
-      } else if Self.isLetter(next) || (next == UInt8(ascii: "/") && Self.isLetter(byte(at: place + 2))) {
-        while place < end, !Self.isBlank(bytes[place]), bytes[place] != UInt8(ascii: ">") { place += 1 }
+      } else if Self.isLetter(next) || (next == UInt8(ascii: "/") && Self.isLetter(byte(at: position + 2))) {
+        while position < end, !Self.isWhitespace(bytes[position]), bytes[position] != UInt8(ascii: ">") {
+          position += 1
+        }
         while attribute() != nil {}
       } else if next == UInt8(ascii: "!") || next == UInt8(ascii: "/") || next == UInt8(ascii: "?") {
-        skip(behind: ">")
+        skip(past: ">")
       } else {
-        place += 1
+        position += 1
       }
     }
     return nil
@@ -73,59 +77,61 @@ struct PageCharset {
       if equal(name, "content"), inContent == nil { inContent = CharsetName.value(of: "charset", in: bytes[value]) }
     }
     // Ignore a tag that extends past the scanned bytes.
-    guard place <= end else { return nil }
-    let label = named.map { bytes[$0] } ?? (isPragma || look == .long ? inContent : nil)
+    guard position <= end else { return nil }
+    let label = named.map { bytes[$0] } ?? (isPragma || scanLength == .long ? inContent : nil)
     return label.flatMap { Charset(label: $0) }
   }
 
   /// Reads the next attribute of the current tag. At the end of the tag, skips the `>` and returns nil.
   private mutating func attribute() -> (name: Range<Int>, value: Range<Int>)? {
-    while Self.isBlank(byte(at: place)) || byte(at: place) == UInt8(ascii: "/") { place += 1 }
-    guard place < end, bytes[place] != UInt8(ascii: ">") else {
-      place += 1
+    while Self.isWhitespace(byte(at: position)) || byte(at: position) == UInt8(ascii: "/") { position += 1 }
+    guard position < end, bytes[position] != UInt8(ascii: ">") else {
+      position += 1
       return nil
     }
-    let start = place
-    place += 1
-    while place < end, !Self.isBlank(bytes[place]), !Self.endsName(bytes[place]) { place += 1 }
-    let name = start..<place
-    skipBlanks()
-    guard byte(at: place) == UInt8(ascii: "=") else { return (name, place..<place) }
-    place += 1
-    skipBlanks()
-    let quote = byte(at: place)
+    let start = position
+    position += 1
+    while position < end, !Self.isWhitespace(bytes[position]), !Self.endsName(bytes[position]) { position += 1 }
+    let name = start..<position
+    skipWhitespace()
+    guard byte(at: position) == UInt8(ascii: "=") else { return (name, position..<position) }
+    position += 1
+    skipWhitespace()
+    let quote = byte(at: position)
     let isQuoted = quote == UInt8(ascii: "\"") || quote == UInt8(ascii: "'")
-    if isQuoted { place += 1 }
-    let valueStart = place
-    while place < end, isQuoted ? bytes[place] != quote : !Self.isBlank(bytes[place]) && bytes[place] != 0x3e {
-      place += 1
+    if isQuoted { position += 1 }
+    let valueStart = position
+    while position < end,
+      isQuoted ? bytes[position] != quote : !Self.isWhitespace(bytes[position]) && bytes[position] != 0x3e
+    {
+      position += 1
     }
-    let value = valueStart..<place
-    if isQuoted { place += 1 }
+    let value = valueStart..<position
+    if isQuoted { position += 1 }
     return (name, value)
   }
 
   // MARK: Bytes
 
   /// Returns 0 past the end of the scanned bytes.
-  private func byte(at place: Int) -> UInt8 { place < end ? bytes[place] : 0 }
+  private func byte(at index: Int) -> UInt8 { index < end ? bytes[index] : 0 }
 
-  private mutating func skipBlanks() { while Self.isBlank(byte(at: place)) { place += 1 } }
+  private mutating func skipWhitespace() { while Self.isWhitespace(byte(at: position)) { position += 1 } }
 
-  private mutating func skip(behind text: StaticString) {
-    while place < end, !begins(with: text) { place += 1 }
-    place += text.utf8CodeUnitCount
+  private mutating func skip(past text: StaticString) {
+    while position < end, !begins(with: text) { position += 1 }
+    position += text.utf8CodeUnitCount
   }
 
   private func begins(with text: StaticString) -> Bool {
-    CharsetName.stands(text, at: place, in: bytes[..<end])
+    CharsetName.matches(text, at: position, in: bytes[..<end])
   }
 
   private func equal(_ range: Range<Int>, _ name: StaticString) -> Bool {
-    range.count == name.utf8CodeUnitCount && CharsetName.stands(name, at: range.lowerBound, in: bytes[..<end])
+    range.count == name.utf8CodeUnitCount && CharsetName.matches(name, at: range.lowerBound, in: bytes[..<end])
   }
 
-  private static func isBlank(_ byte: UInt8) -> Bool { CharsetName.isBlank(byte) }
+  private static func isWhitespace(_ byte: UInt8) -> Bool { CharsetName.isWhitespace(byte) }
   private static func isLetter(_ byte: UInt8) -> Bool { (0x61...0x7a).contains(byte | 0x20) }
   private static func endsName(_ byte: UInt8) -> Bool { byte == 0x3d || byte == 0x2f || byte == 0x3e }
 }

@@ -66,9 +66,9 @@ final class SchemaNode {
 /// A decoder that returns dummy values and records the requested types in `node`.
 struct SchemaDecoder: Decoder {
   /// Limits nesting, because a recursive type would otherwise be decoded forever.
-  private static let deepest = 8
+  private static let maxDepth = 8
 
-  struct Unlearnable: Error {}
+  struct DepthExceeded: Error {}
 
   let node: SchemaNode
   let depth: Int
@@ -77,7 +77,7 @@ struct SchemaDecoder: Decoder {
 
   /// Records the schema of `type` and returns a dummy value. Throws if no dummy value can be created.
   func value<Value: Decodable>(_ type: Value.Type) throws -> Value {
-    guard depth < Self.deepest else { throw Unlearnable() }
+    guard depth < Self.maxDepth else { throw DepthExceeded() }
     if type == JSONValue.self, let value = JSONValue.null as? Value { return value }
     if type == AnyJSON.self, let value = AnyJSON(.null) as? Value { return value }
     if let cases = type as? any CaseIterable.Type, let value = Self.first(of: cases, node) as? Value { return value }

@@ -32,7 +32,7 @@ enum CodableArguments {
     let path = context.codingPath.map { $0.intValue.map(String.init) ?? $0.stringValue } + (missing.map { [$0] } ?? [])
     let pointer = JSONPointer(tokens: path).description
     let subject = pointer.isEmpty ? "the arguments" : pointer
-    let why = missing == nil ? context.debugDescription : "is missing"
-    return TaskFailure(.badArguments, "\(subject)\(missing == nil ? ":" : "") \(why)", pointer: pointer)
+    let reason = missing == nil ? context.debugDescription : "is missing"
+    return TaskFailure(.badArguments, "\(subject)\(missing == nil ? ":" : "") \(reason)", pointer: pointer)
   }
 }

@@ -12,10 +12,10 @@ internal import Messages
 ///
 /// Guarded by: the attempt's loop.
 final class FlowFiles {
-  private static let limit = 1 << 20
+  private static let maxFiles = 1 << 20
 
   /// A hash of the flow's variables and steps.
-  private let account: String
+  private let flowHash: String
   /// The number of files saved so far under a name derived from the URL, keyed by a hash of the destination, step and
   /// URL.
   private var occurrences: [OnceKey: Int] = [:]
@@ -27,7 +27,7 @@ final class FlowFiles {
   init(flow: JSONValue, masks: [SecretMask]) {
     let text = (flow["vars"]?.text ?? "") + (flow["steps"]?.text ?? "")
     let names = masks.flatMap { $0.names(in: text) }.joined(separator: ",")
-    account = Digest.identifier(masks.reduce(text) { $1.identity(of: $0) }, names)
+    flowHash = Digest.identifier(masks.reduce(text) { $1.identity(of: $0) }, names)
   }
 
   /// Returns the identity of a request's file. Call this once per request, and reuse the result for retries and
@@ -35,8 +35,8 @@ final class FlowFiles {
   ///
   /// - Parameter url: the request URL, with its secrets masked.
   func identify(_ save: SaveArgument, step: String, url: String, arguments: JSONValue) throws(TaskFailure) -> String {
-    guard occurrences.count + firstRequests.count < Self.limit else {
-      throw TaskFailure(.tooLarge, "a flow may save \(Self.limit) files; use `add` to make each download a task")
+    guard occurrences.count + firstRequests.count < Self.maxFiles else {
+      throw TaskFailure(.tooLarge, "a flow may save \(Self.maxFiles) files; use `add` to make each download a task")
     }
     let path = "\(save.store) \(save.path)"
     guard save.isDirectory else {
@@ -44,11 +44,11 @@ final class FlowFiles {
       // another branch or with a newly signed URL.
       let (key, request) = (OnceKey(path.utf8), OnceKey(step.utf8 + arguments.bytes))
       if firstRequests[key] == nil { firstRequests[key] = request }
-      return Digest.identifier(account, path, firstRequests[key] == request ? "" : "\(request.hash)")
+      return Digest.identifier(flowHash, path, firstRequests[key] == request ? "" : "\(request.hash)")
     }
     let key = OnceKey("\(path) \(step) \(url)".utf8)
     let occurrence = occurrences[key, default: 0]
     occurrences[key] = occurrence + 1
-    return Digest.identifier(account, step, url, "\(occurrence)")
+    return Digest.identifier(flowHash, step, url, "\(occurrence)")
   }
 }

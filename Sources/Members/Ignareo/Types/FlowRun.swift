@@ -12,7 +12,7 @@ internal import Messages
 /// time set by `start_at` or `wait_until`, before which the next request must not be sent. The attempt's timeout starts
 /// at `shared.begin()`.
 struct FlowRun {
-  private static let backoff = Backoff(first: Limits.firstBackoff, longest: Limits.longestBackoff)
+  private static let backoff = Backoff(first: Limits.initialBackoff, longest: Limits.maxBackoff)
 
   private let context: TaskContext
   private var machine: FlowMachine
@@ -22,7 +22,7 @@ struct FlowRun {
   /// The failure of the last request, including details that the machine's `FlowFailure` omits.
   private var lastFailure: TaskFailure?
   /// The identity of the file that the last request saves, which retries and repeated polls reuse.
-  private var file: String?
+  private var fileIdentity: String?
 
   init(_ plan: FlowPlan, _ session: FlowSession, _ context: TaskContext) {
     self.init(FlowMachine(plan, seed: context.runner.generator.next()), session, context)
@@ -35,7 +35,7 @@ struct FlowRun {
   private var shared: TaskRun.Shared { context.run.shared }
 
   mutating func value() async throws -> JSONValue {
-    switch try await end() {
+    switch try await runToCompletion() {
     case .success(let value):
       try session.checkOutcome(mayHaveActed: machine.mayHaveActed, context)
       try await context.waitForStartTime()
@@ -47,7 +47,7 @@ struct FlowRun {
   /// Runs the machine until the flow succeeds or fails.
   ///
   /// - Throws: only when the task is cancelled.
-  private mutating func end() async throws -> Result<JSONValue, FlowFailure> {
+  private mutating func runToCompletion() async throws -> Result<JSONValue, FlowFailure> {
     var input = FlowMachine.Input.start
     while true {
       try await context.yieldIfTurnIsSpent()
@@ -88,10 +88,10 @@ struct FlowRun {
   /// Sends a request. Once an earlier request has succeeded, a failed step is retried here, and each retry uses up one
   /// of the task's attempts. Restarting the whole flow would repeat its login, and may not be allowed.
   private mutating func perform(_ request: FlowRequest) async throws -> FlowMachine.Input {
-    if !request.isRepetition { file = nil }
+    if !request.isRepetition { fileIdentity = nil }
     while true {
       do {
-        let response = try await session.send(request, file: &file, context)
+        let response = try await session.send(request, file: &fileIdentity, context)
         (hasProgress, lastFailure) = (true, nil)
         return .answered(response)
       } catch let failure as TaskFailure {
@@ -137,7 +137,7 @@ struct FlowRun {
     runners.tasks = (0..<rounds.concurrency).map { _ in context.spawn { await Self.runRounds(runners, $0) } }
     defer { runners.tasks = [] }
     // Wait for every task even after a timeout, so that the failure names the step that was running.
-    for task in runners.tasks { try await task.task.endAsPart() }
+    for task in runners.tasks { try await task.task.waitPropagatingCancellation() }
     (hasProgress, lastFailure) = (true, runners.lastFailure)
     return runners.rounds
   }
@@ -158,7 +158,7 @@ struct FlowRun {
   /// the machine knows whether its request may have had an effect.
   private mutating func failureOfRound() async -> FlowFailure? {
     do {
-      if case .failure(let failure) = try await end() { return failure }
+      if case .failure(let failure) = try await runToCompletion() { return failure }
     } catch {
       if case .failed(let failure) = step(.outOfTime("the attempt's timeout_s expired")) { return failure }
     }
@@ -172,7 +172,7 @@ struct FlowRun {
   private func wait(until time: Timestamp) async throws -> FlowMachine.Input {
     try await context.waitForStartTime()
     shared.begin()
-    try await context.approach(time)
+    try await context.sleepUntilShortlyBefore(time)
     return .woke
   }
 
@@ -193,12 +193,12 @@ struct FlowRun {
 extension TaskFailure {
   /// Copies the details that `FlowFailure` omits from the last request's failure, if that failure has the same code and
   /// response.
-  fileprivate func withDetails(of request: TaskFailure?) -> TaskFailure {
-    guard let request, request.code == code, request.answer == answer else { return self }
+  fileprivate func withDetails(of requestFailure: TaskFailure?) -> TaskFailure {
+    guard let requestFailure, requestFailure.code == code, requestFailure.answer == answer else { return self }
     var failure = self
-    (failure.responseText, failure.isAccessDenied) = (request.responseText, request.isAccessDenied)
-    failure.pausesBatch = request.pausesBatch
-    failure.failedStore = request.failedStore
+    (failure.responseText, failure.isAccessDenied) = (requestFailure.responseText, requestFailure.isAccessDenied)
+    failure.pausesBatch = requestFailure.pausesBatch
+    failure.failedStore = requestFailure.failedStore
     return failure
   }
 }

@@ -23,7 +23,7 @@ enum FlowTask {
     ) { value, compiler throws(ArgumentError) in
       let plan = try compiler.flow(value)
       let overrides = try FlowOverrides(flow: value, plan, compiler)
-      var task = PreparedTask(isRepeatable: plan.isRepeatable, waitsForPlace: true) { context in
+      var task = PreparedTask(isRepeatable: plan.isRepeatable, waitsForSlot: true) { context in
         // Adding tasks requires a batch. Check this before any request is sent.
         if plan.addsTasks, context.run.shared.batch == nil { throw AdditionBuffer.noBatch }
         let session = FlowSession(flow: value, overrides: overrides, isLogin: purpose != .task)

@@ -33,7 +33,7 @@ enum HTTPTask {
       // Avoid a capture list here. With one, Swift 6.3 does not give the closure its caller's isolation, which costs
       // eight extra executor enqueues.
       var task = PreparedTask(
-        isRepeatable: isRepeatable, boundsDepth: true, waitsForPlace: true, authority: target.host
+        isRepeatable: isRepeatable, boundsDepth: true, waitsForSlot: true, authority: target.host
       ) { context in
         if self.plan.follower != nil { return try await self.follow(context) }
         return try await self.pipeline(for: target, context).value()
@@ -41,7 +41,7 @@ enum HTTPTask {
       task.observesStartTime = true
       if case .links(.step(let step, let url), _, _) = plan.follower { task.onceKey = step.onceKey(at: url) }
       // No total timeout suits files of every size, so rely on the request's idle timeout to end a stalled transfer.
-      if transfersFile { task.timeout = Limits.longestTimeout }
+      if transfersFile { task.timeout = Limits.maxTimeout }
       return task
     }
 

@@ -23,11 +23,11 @@ enum SleepTask {
       }
     }
     guard let seconds else { throw ArgumentError("/seconds is missing", pointer: "/seconds") }
-    let duration = try seconds.seconds(upTo: Limits.longestTimeout, allowingZero: true)
-    let answer = value
+    let duration = try seconds.seconds(upTo: Limits.maxTimeout, allowingZero: true)
+    let result = value
     return PreparedTask(isRepeatable: true) { context in
       try await context.sleep(duration)
-      return answer
+      return result
     }
   }
 }

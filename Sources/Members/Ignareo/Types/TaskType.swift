@@ -60,11 +60,11 @@ package struct PreparedTask: Sendable {
   package let isRepeatable: Bool
   /// Whether an attempt must first acquire a connection to its host, or a worker process. The attempt counts as
   /// waiting, and its timeout does not start, until it calls `TaskRun.Shared.begin`.
-  package let waitsForPlace: Bool
+  package let waitsForSlot: Bool
   /// The `host:port` of the task's first request, if known from the arguments.
   package let authority: String?
-  /// Whether `run` guarantees that its result is nested no deeper than `Limits.valueDepth`, so that the node need not
-  /// check.
+  /// Whether `run` guarantees that its result is nested no deeper than `Limits.maxValueDepth`, so that the node need
+  /// not check.
   package let boundsDepth: Bool
   /// Replaces the type's default timeout.
   var timeout: Duration?
@@ -79,11 +79,11 @@ package struct PreparedTask: Sendable {
   package private(set) var run: @Sendable (TaskContext) async throws -> JSONValue
 
   package init(
-    isRepeatable: Bool, boundsDepth: Bool = false, waitsForPlace: Bool = false, authority: String? = nil,
+    isRepeatable: Bool, boundsDepth: Bool = false, waitsForSlot: Bool = false, authority: String? = nil,
     run: @escaping @Sendable (TaskContext) async throws -> JSONValue
   ) {
     self.boundsDepth = boundsDepth
-    (self.isRepeatable, self.waitsForPlace, self.authority) = (isRepeatable, waitsForPlace, authority)
+    (self.isRepeatable, self.waitsForSlot, self.authority) = (isRepeatable, waitsForSlot, authority)
     self.run = run
   }
 
@@ -99,7 +99,7 @@ package struct PreparedTask: Sendable {
   /// Delays each attempt until `time`.
   mutating func start(at time: Timestamp) {
     run = { [run, observesStartTime] context in
-      try await context.approach(time)
+      try await context.sleepUntilShortlyBefore(time)
       context.run.shared.remarks.notBefore = context.run.shared.startTime ?? .zero
       if !observesStartTime { try await context.waitForStartTime() }
       return try await run(context)

@@ -38,15 +38,15 @@ struct BodyReader: Sendable {
   func read(_ range: Range<Int>) throws(TaskFailure) -> [UInt8] {
     var block: [UInt8] = []
     for part in parts where part.range.overlaps(range) {
-      let shared = part.range.clamped(to: range)
-      let offset = shared.lowerBound - part.range.lowerBound
+      let overlap = part.range.clamped(to: range)
+      let offset = overlap.lowerBound - part.range.lowerBound
       switch part.segment {
-      case .bytes(let bytes): block += bytes[offset..<offset + shared.count]
+      case .bytes(let bytes): block += bytes[offset..<offset + overlap.count]
       case .file(let stored):
         let (piece, version) = try withOpen(stored) { file throws(FileError) in
-          (try file.read(shared.count, at: offset), try Version(of: file))
+          (try file.read(overlap.count, at: offset), try Version(of: file))
         }
-        guard piece.count == shared.count, version == part.version else {
+        guard piece.count == overlap.count, version == part.version else {
           throw TaskFailure(.internal, "'\(stored.path)' changed during its upload")
         }
         // Most blocks come from one file, and need no copy.

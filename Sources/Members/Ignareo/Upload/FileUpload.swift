@@ -39,7 +39,7 @@ final class FileUpload: UploadSource {
     let upload = FileUpload(try await thread.perform(on: loop) { try BodyReader(segments, in: stores) }, thread, loop)
     request.body = .upload(HTTPUpload(source: upload))
     // An explicit timeout replaces the idle timeout, because the server may need that long to process the file.
-    let isUnlimited = request.timeout == nil && context.run.timeout == Limits.longestTimeout
+    let isUnlimited = request.timeout == nil && context.run.timeout == Limits.maxTimeout
     request.idleTimeout = isUnlimited ? StoreLimits.idleTimeout : nil
     return upload
   }

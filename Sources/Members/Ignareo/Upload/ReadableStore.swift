@@ -24,7 +24,7 @@ package struct ReadableStore: Sendable {
 
   private static let slash = UInt8(ascii: "/")
   /// Larger files are identified by size and modification time, because hashing them would noticeably delay the upload.
-  private static let hashedBytes = 256 << 20
+  private static let maxHashedBytes = 256 << 20
 
   private let grants: [Grant]
 
@@ -37,7 +37,7 @@ package struct ReadableStore: Sendable {
   package func version(of path: String) throws -> String {
     let (file, digest) = (try open(path), Digest())
     let status = try file.status()
-    guard status.size <= Self.hashedBytes else {
+    guard status.size <= Self.maxHashedBytes else {
       let modified = status.modified.components
       return "\(status.size) \(modified.seconds) \(modified.attoseconds)"
     }

@@ -6,7 +6,7 @@ internal import JSON
 /// The status and headers of an HTTP response that a worker process has received and reports to the node:
 /// `{"status":429,"headers":{"Retry-After":"5"}}`.
 struct ReportedResponse: Sendable {
-  private static let headerCount = 64
+  private static let maxHeaders = 64
 
   let status: Int
   let headers: HTTPHeaders
@@ -18,7 +18,7 @@ struct ReportedResponse: Sendable {
     if let fields = json["headers"], fields.kind == .object {
       fields.forEachMember { key, field in
         count += 1
-        guard count <= Self.headerCount, let value = field.string else { return }
+        guard count <= Self.maxHeaders, let value = field.string else { return }
         if HTTPHeaders.isValidName(key.string), HTTPHeaders.isValidValue(value) { headers.add(key.string, value) }
       }
     }

@@ -4,22 +4,22 @@ internal import Clockwork
 /// process responds to a task.
 struct WorkerBackoff {
   /// The number of crashes since the last response.
-  private(set) var deaths = 0
+  private(set) var consecutiveCrashes = 0
   private let first: Duration
   private let longest: Duration
 
   init(_ limits: WorkerLimits) { (first, longest) = (limits.firstBackoff, limits.longestBackoff) }
 
   /// Whether the process has crashed so many times in a row that queued tasks should not wait for it.
-  var isHopeless: Bool { deaths >= Limits.workerDeaths }
+  var isCrashLooping: Bool { consecutiveCrashes >= Limits.maxWorkerCrashes }
 
-  mutating func noteAnswer() { deaths = 0 }
+  mutating func noteResponse() { consecutiveCrashes = 0 }
 
   /// Records a crash.
   ///
   /// - Returns: the delay before the restart.
-  mutating func noteDeath(_ generator: inout SplitMix64) -> Duration {
-    deaths += 1
-    return generator.jitter(upTo: min(longest, first * (1 << min(deaths - 1, 30))))
+  mutating func noteCrash(_ generator: inout SplitMix64) -> Duration {
+    consecutiveCrashes += 1
+    return generator.jitter(upTo: min(longest, first * (1 << min(consecutiveCrashes - 1, 30))))
   }
 }

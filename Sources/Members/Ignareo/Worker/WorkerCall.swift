@@ -4,7 +4,7 @@ internal import Synchronization
 
 /// The outcome of one attempt in a worker pool (the external processes that run one task type).
 enum WorkerOutcome: Sendable {
-  case answered(WorkerSuccess)
+  case succeeded(WorkerSuccess)
   case failed(TaskFailure)
   /// The attempt was cancelled or timed out. `message` describes the state that the attempt was in.
   case stopped(mayHaveTakenEffect: Bool, message: String)
@@ -24,13 +24,13 @@ final class WorkerCall: @unchecked Sendable {
     /// Stopped before the pool received it.
     case stopped
     /// In the pool's queue, at the given index.
-    case waiting(Continuation, place: Int)
+    case waiting(Continuation, index: Int)
     /// Waiting for its rate limit. If `index` is nil, the call is waiting at the gate. If not, the call is queued at
     /// that index after another call with the same limit.
     case parked(Continuation, index: Int?)
     /// Sent to a process, which has not responded yet.
     case held(Continuation, by: WorkerProcess, isStopped: Bool)
-    case over
+    case finished
   }
 
   let arguments: JSONValue
@@ -38,14 +38,14 @@ final class WorkerCall: @unchecked Sendable {
   let claim = StartClaim()
   private(set) var state = State.new
   /// The number of processes that exited without reading this call.
-  private(set) var returns = 0
+  private(set) var requeueCount = 0
   /// The call's request to the gate for permission to start. Nil if the task has no rate limit.
   var ticket: GateTicket?
   /// The gate and the limits that apply to the task. Nil unless a coordinator sent the task.
   var gateContext: GateContext?
   /// Called with true when one of the task's HTTP requests starts waiting for the gate's permission, and with false
   /// when that wait ends.
-  var noteWait: ((Bool) -> Void)?
+  var onPermitWait: ((Bool) -> Void)?
   /// Identifies the task in the log. Nil unless a coordinator sent the task.
   var origin: (batch: String, index: UInt32)?
   /// The secrets to redact from the task's output.
@@ -61,19 +61,19 @@ final class WorkerCall: @unchecked Sendable {
   /// JSON with the traceback of an interrupted call.
   var diagnostics: [UInt8]?
   /// Called the first time that the call is sent to a process.
-  private var whenHeld: (() -> Void)?
+  private var onFirstDispatch: (() -> Void)?
   /// Exists only for the thread sanitizer. The continuation already synchronizes the two threads, but the sanitizer
   /// misses this if the continuation is resumed before its task has suspended.
   private let handOver = Atomic(false)
 
-  init(_ arguments: JSONValue, whenHeld: @escaping () -> Void = {}) {
-    (self.arguments, self.whenHeld) = (arguments, whenHeld)
+  init(_ arguments: JSONValue, onFirstDispatch: @escaping () -> Void = {}) {
+    (self.arguments, self.onFirstDispatch) = (arguments, onFirstDispatch)
   }
 
   private var continuation: Continuation? {
     switch state {
     case .waiting(let continuation, _), .parked(let continuation, _), .held(let continuation, _, _): continuation
-    case .new, .stopped, .over: nil
+    case .new, .stopped, .finished: nil
     }
   }
 
@@ -81,13 +81,13 @@ final class WorkerCall: @unchecked Sendable {
     if case .held(_, _, true) = state { true } else { false }
   }
 
-  func wait(_ continuation: Continuation, at place: Int) { state = .waiting(continuation, place: place) }
+  func wait(_ continuation: Continuation, at index: Int) { state = .waiting(continuation, index: index) }
 
   /// Marks the call as queued again, after its process exited without reading it.
-  func wait(againAt place: Int) {
+  func wait(againAt index: Int) {
     guard let continuation else { preconditionFailure("a call came back in the state \(state)") }
-    returns += 1
-    state = .waiting(continuation, place: place)
+    requeueCount += 1
+    state = .waiting(continuation, index: index)
   }
 
   func park(at index: Int?) { if let continuation { state = .parked(continuation, index: index) } }
@@ -96,8 +96,8 @@ final class WorkerCall: @unchecked Sendable {
     guard let continuation else { preconditionFailure("a call was given away in the state \(state)") }
     state = .held(continuation, by: process, isStopped: false)
     self.id = id
-    whenHeld?()
-    whenHeld = nil
+    onFirstDispatch?()
+    onFirstDispatch = nil
   }
 
   /// Applies the new limits after the task's batch has been modified.
@@ -112,13 +112,13 @@ final class WorkerCall: @unchecked Sendable {
     switch state {
     case .new: state = .stopped
     case .held(let continuation, let process, _): state = .held(continuation, by: process, isStopped: true)
-    case .stopped, .waiting, .parked, .over: break
+    case .stopped, .waiting, .parked, .finished: break
     }
   }
 
   func finish(_ outcome: WorkerOutcome) {
     let continuation = self.continuation
-    state = .over
+    state = .finished
     handOver.store(true, ordering: .releasing)
     continuation?.resume(returning: outcome)
   }

@@ -16,12 +16,12 @@ enum WorkerFlags {
 
   /// - Throws: a usage error that names the flag and the cause.
   static func specifications(
-    from flags: ScannedFlags, besides types: TaskTypes
+    from flags: ScannedFlags, existing types: TaskTypes
   ) throws(UsageError) -> [WorkerSpecification] {
     var workers: [WorkerSpecification] = []
     for text in flags.values("worker") {
       let (name, command) = try split(text, "worker", flags, form: "NAME=COMMAND")
-      guard TaskTypes.isName(name) else {
+      guard TaskTypes.isValidName(name) else {
         throw flags.error("worker", "'\(name)' is not a valid task type name: \(TaskTypes.nameRule)")
       }
       guard types[name] == nil else { throw flags.error("worker", "the task type '\(name)' already exists") }
@@ -33,24 +33,24 @@ enum WorkerFlags {
       }
       workers.append(WorkerSpecification(name: name, command: command))
     }
-    guard workers.count <= Limits.mostWorkers else {
-      throw flags.error("worker", "a node can have at most \(Limits.mostWorkers) workers, not \(workers.count)")
+    guard workers.count <= Limits.maxWorkers else {
+      throw flags.error("worker", "a node can have at most \(Limits.maxWorkers) workers, not \(workers.count)")
     }
-    for (place, count) in try counts("worker-processes", of: workers, in: Limits.workerProcesses, flags) {
-      workers[place].processes = count
+    for (index, count) in try counts("worker-processes", of: workers, in: Limits.workerProcesses, flags) {
+      workers[index].processes = count
     }
-    for (place, count) in try counts("worker-tasks", of: workers, in: Limits.workerTasks, flags) {
-      workers[place].tasksPerProcess = count
+    for (index, count) in try counts("worker-tasks", of: workers, in: Limits.workerTasks, flags) {
+      workers[index].tasksPerProcess = count
     }
     let bounds = try bounds(flags)
-    for place in workers.indices { workers[place].bounds = bounds }
+    for index in workers.indices { workers[index].resourceLimits = bounds }
     return workers
   }
 
-  static func bounds(_ flags: ScannedFlags) throws(UsageError) -> WorkerBounds {
-    var bounds = WorkerBounds()
+  static func bounds(_ flags: ScannedFlags) throws(UsageError) -> WorkerResourceLimits {
+    var bounds = WorkerResourceLimits()
     bounds.memoryBytes = try flags.bytes("worker-memory")
-    bounds.processorTime = try flags.seconds("worker-cpu")
+    bounds.cpuTime = try flags.seconds("worker-cpu")
     bounds.openFiles = try flags.integer("worker-files", in: 16...1_048_576)
     if flags.has("worker-env") { bounds.environment = flags.values("worker-env") }
     return bounds
@@ -63,14 +63,14 @@ enum WorkerFlags {
     var counts: [Int: Int] = [:]
     for text in flags.values(flag) {
       let (name, number) = try split(text, flag, flags, form: "NAME=N")
-      guard let place = workers.firstIndex(where: { $0.name == name }) else {
+      guard let index = workers.firstIndex(where: { $0.name == name }) else {
         throw flags.error(flag, "no --worker is named '\(name)'")
       }
       guard let count = Int(number), range.contains(count) else {
         throw flags.error(
           flag, "'\(number)' for '\(name)' is not an integer from \(range.lowerBound) to \(range.upperBound)")
       }
-      guard counts.updateValue(count, forKey: place) == nil else {
+      guard counts.updateValue(count, forKey: index) == nil else {
         throw flags.error(flag, "'\(name)' is given twice")
       }
     }
@@ -80,9 +80,9 @@ enum WorkerFlags {
   private static func split(
     _ text: String, _ flag: String, _ flags: ScannedFlags, form: String
   ) throws(UsageError) -> (name: String, rest: String) {
-    guard let place = text.firstIndex(of: "="), place > text.startIndex else {
+    guard let index = text.firstIndex(of: "="), index > text.startIndex else {
       throw flags.error(flag, "'\(text)' is not of the form \(form)")
     }
-    return (String(text[..<place]), String(text[text.index(after: place)...]))
+    return (String(text[..<index]), String(text[text.index(after: index)...]))
   }
 }

@@ -15,13 +15,13 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   let loop: EventLoop
   let log: Log
   /// The gate context for tasks that did not come from a coordinator.
-  let ownGate: GateContext
+  let defaultGate: GateContext
   var generator = SplitMix64(seed: UInt64.random(in: .min ... .max))
 
   private(set) var processes: [WorkerProcess] = []
   /// Processes that have been replaced because a task could not be stopped, and that are finishing their other calls.
   private var retired: [WorkerProcess] = []
-  private let watch: WorkerWatch
+  private let resourceMonitor: WorkerResourceMonitor
   private var queue = WorkerQueue()
   /// Calls that have left `queue` to wait for their rate limit.
   private var paced = PacedCalls()
@@ -29,23 +29,23 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   private var readTimer: LoopTimer?
   private var lastID = 0
   /// Describes the most recent crash, for the error message of calls that fail because every process keeps crashing.
-  private var lastDeath = ""
+  private var lastCrash = ""
   /// Whether `worker_failing` has been logged since the last response.
   private var isFailing = false
   private(set) var isClosing = false
   private var whenClosed: (@Sendable () -> Void)?
   /// The thread that terminates the leftover descendants of exited processes.
-  private lazy var strays = try? BackgroundThread("worker-strays")
+  private lazy var strayCleanupThread = try? BackgroundThread("worker-strays")
   private var closingTimer: LoopTimer?
   // Read by other threads, for `GET /status`.
   private let running = Atomic<Int>(0)
   private let restarts = Atomic<Int>(0)
 
   /// Can be called from any thread. No process runs before `start()`.
-  init(_ specification: WorkerSpecification, on loop: EventLoop, log: Log, ownGate: GateContext? = nil) {
-    self.ownGate = ownGate ?? .standalone(on: loop)
+  init(_ specification: WorkerSpecification, on loop: EventLoop, log: Log, defaultGate: GateContext? = nil) {
+    self.defaultGate = defaultGate ?? .standalone(on: loop)
     (self.specification, self.loop, self.log) = (specification, loop, log)
-    watch = WorkerWatch(specification.bounds, on: loop)
+    resourceMonitor = WorkerResourceMonitor(specification.resourceLimits, on: loop)
     if !specification.startsOnDemand { processes = (1...specification.processes).map { WorkerProcess($0, of: self) } }
   }
 
@@ -53,7 +53,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   func start() {
     startNext(0)
     loop.execute { [self] in
-      watch.start { [weak self] in
+      resourceMonitor.start { [weak self] in
         (self.map { $0.processes + $0.retired } ?? []).compactMap { process in
           if case .up(let child) = process.state { (process, child) } else { nil }
         }
@@ -62,11 +62,11 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   }
 
   /// Starts one process per event loop iteration, because each start blocks the loop for about a millisecond.
-  private func startNext(_ place: Int) {
-    guard place < processes.count else { return }
+  private func startNext(_ index: Int) {
+    guard index < processes.count else { return }
     loop.execute { [self] in
-      processes[place].start()
-      startNext(place + 1)
+      processes[index].start()
+      startNext(index + 1)
     }
   }
 
@@ -78,8 +78,8 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   /// Terminates the leftover descendants of a process, which `mark` identifies even if they are in another session. If
   /// the background thread could not be started, the descendants survive until the node exits.
   func endStrays(of mark: ProcessMark) {
-    strays?.run { [patience = specification.limits.killPatience] in
-      StrayProcesses.terminate(with: mark, gracePeriod: patience)
+    strayCleanupThread?.run { [gracePeriod = specification.limits.killGracePeriod] in
+      StrayProcesses.terminate(with: mark, gracePeriod: gracePeriod)
     }
   }
 
@@ -89,26 +89,26 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     let wasStopped = if case .stopped = call.state { true } else { false }
     call.wait(continuation, at: queue.append(call))
     if wasStopped { stop(call) }
-    fill()
+    dispatchQueuedCalls()
   }
 
   func stop(_ call: WorkerCall) {
     guard !call.isStopped else { return }
     call.markStopped()
     switch call.state {
-    case .waiting(_, let place):
-      queue.remove(at: place)
+    case .waiting(_, let index):
+      queue.remove(at: index)
       drop(call)
     case .parked: drop(call)
     case .held(_, let process, _): process.stop(call)
-    case .new, .stopped, .over: break
+    case .new, .stopped, .finished: break
     }
   }
 
   private func drop(_ call: WorkerCall) {
     endPacing(of: call)
-    call.finish(.stopped(mayHaveTakenEffect: false, message: WorkerWords.stillQueued(specification)))
-    if call.ticket != nil { loop.execute { [self] in fill() } }
+    call.finish(.stopped(mayHaveTakenEffect: false, message: WorkerErrorMessages.stillQueued(specification)))
+    if call.ticket != nil { loop.execute { [self] in dispatchQueuedCalls() } }
   }
 
   /// Whether the call's rate limit lets it start now. If not, the call is parked, and queued again once it may start.
@@ -124,7 +124,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     let isGranted = ticket.start { [weak self, weak call] in
       guard let self, let call else { return }
       unpark(call)
-      fill()
+      dispatchQueuedCalls()
     }
     if !isGranted { call.park(at: nil) }
     return isGranted
@@ -139,7 +139,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   var isIdle: Bool { callCount == 0 && paced.isEmpty }
 
   /// The number of calls that are queued or have been sent to a process.
-  private var callCount: Int { (processes + retired).reduce(queue.count) { $0 + $1.heldCount } }
+  private var callCount: Int { (processes + retired).reduce(queue.count) { $0 + $1.inFlightCount } }
 
   /// Starts another process if there are more calls than processes, up to the configured number. Starts at most one
   /// process at a time, to avoid blocking the event loop.
@@ -155,7 +155,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   /// Replaces a process that runs a task that cannot be stopped. If too many processes are already retired, the process
   /// stays in service until one of those exits.
   func retire(_ process: WorkerProcess) {
-    guard !isClosing, retired.count < Limits.workersRetiring,
+    guard !isClosing, retired.count < Limits.maxRetiringProcesses,
       let slot = processes.firstIndex(where: { $0 === process })
     else { return }
     process.isRetired = true
@@ -167,20 +167,20 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
 
   /// The process with the fewest calls among those that can take this one.
   private func process(for call: WorkerCall) -> WorkerProcess? {
-    var free = processes.filter(\.hasRoom)
+    var free = processes.filter(\.hasCapacity)
     if specification.startsOnDemand, processes.contains(where: \.isLoading) {
       // Cap each process at an equal share. Otherwise the first process to finish loading would take all calls, and
       // CPU-bound tasks would use only one core.
       let share = (callCount + processes.count - 1) / processes.count
-      free.removeAll { $0.heldCount >= share }
+      free.removeAll { $0.inFlightCount >= share }
     }
-    guard call.ticket != nil, !free.isEmpty else { return free.min { $0.heldCount < $1.heldCount } }
-    if let process = free.sorted(by: { $0.heldCount < $1.heldCount }).first(where: { $0.isReading() }) {
+    guard call.ticket != nil, !free.isEmpty else { return free.min { $0.inFlightCount < $1.inFlightCount } }
+    if let process = free.sorted(by: { $0.inFlightCount < $1.inFlightCount }).first(where: { $0.isReading() }) {
       return process
     }
     // Poll, because the kernel does not report when a pipe becomes empty.
     if readTimer?.isPending != true {
-      readTimer = loop.schedule(after: Limits.workerReadDelay) { [weak self] in self?.fill() }
+      readTimer = loop.schedule(after: Limits.workerReadDelay) { [weak self] in self?.dispatchQueuedCalls() }
     }
     return nil
   }
@@ -188,14 +188,14 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   /// The gate context for an HTTP request that a process sends outside any task, such as from an initializer. Uses the
   /// gate of a current or queued call, if there is one.
   func contextWithoutTask(in process: WorkerProcess) -> GateContext {
-    (process.held.arbitrary ?? queue.peek() ?? paced.arbitrary)?.gateContext?.withoutTask ?? ownGate
+    (process.inFlight.arbitrary ?? queue.peek() ?? paced.arbitrary)?.gateContext?.withoutTask ?? defaultGate
   }
 
   /// Puts a call back at the front of the queue, after its process exited without reading it.
-  func takeBack(_ call: WorkerCall) { call.wait(againAt: queue.prepend(call)) }
+  func requeue(_ call: WorkerCall) { call.wait(againAt: queue.prepend(call)) }
 
   /// Sends queued calls to free processes, each call to the process with the fewest calls.
-  func fill() {
+  func dispatchQueuedCalls() {
     loop.assertCurrent()
     startOnDemand()
     while let next = queue.peek(), let process = process(for: next) {
@@ -205,21 +205,22 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
         continue
       }
       lastID += 1
-      process.give(call, id: lastID)
+      process.send(call, id: lastID)
       endPacing(of: call)
     }
-    failIfHopeless()
+    failQueuedCallsIfUnavailable()
   }
 
   /// Fails all queued calls if the pool is closing or every process keeps crashing, because waiting would be pointless.
-  private func failIfHopeless() {
+  private func failQueuedCallsIfUnavailable() {
     if isClosing {
       failAll(TaskFailure(.rejected, "the node is stopping and its worker '\(specification.name)' has exited"))
-    } else if !processes.isEmpty, processes.allSatisfy(\.isHopeless) {
-      tellFailing()
+    } else if !processes.isEmpty, processes.allSatisfy(\.isCrashLooping) {
+      logFailingOnce()
       failAll(
         TaskFailure(
-          .workerCrashed, WorkerWords.hopeless(specification, lastDeath: lastDeath), mayHaveTakenEffect: false))
+          .workerCrashed, WorkerErrorMessages.crashLooping(specification, lastCrash: lastCrash),
+          mayHaveTakenEffect: false))
     }
   }
 
@@ -230,10 +231,11 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     }
   }
 
-  private func tellFailing() {
+  private func logFailingOnce() {
     guard !isFailing else { return }
     isFailing = true
-    log.error("worker_failing", ["worker": specification.name, "cause": lastDeath, "way_out": WorkerWords.wayOut])
+    log.error(
+      "worker_failing", ["worker": specification.name, "cause": lastCrash, "way_out": WorkerErrorMessages.suggestedFix])
   }
 
   // MARK: Events from processes
@@ -241,16 +243,16 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   func noteStart(isFirst: Bool) {
     running.wrappingAdd(1, ordering: .relaxed)
     if !isFirst { restarts.wrappingAdd(1, ordering: .relaxed) }
-    fill()
+    dispatchQueuedCalls()
   }
 
   func noteEnd() { running.wrappingSubtract(1, ordering: .relaxed) }
 
-  func noteAnswer() { isFailing = false }
+  func noteResponse() { isFailing = false }
 
-  func noteDeath(_ how: String) {
-    lastDeath = how
-    failIfHopeless()
+  func noteCrash(_ cause: String) {
+    lastCrash = cause
+    failQueuedCallsIfUnavailable()
   }
 
   // MARK: Shutdown
@@ -268,13 +270,13 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     isClosing = true
     whenClosed = done
     let limits = specification.limits
-    let patience = limits.exitPatience + limits.killPatience + Limits.workerReapPatience
-    closingTimer = loop.schedule(after: patience) { [self] in
+    let timeout = limits.exitGracePeriod + limits.killGracePeriod + Limits.workerReapTimeout
+    closingTimer = loop.schedule(after: timeout) { [self] in
       log.error("worker_does_not_end", ["worker": specification.name, "processes": "\(counts.running)"])
       finishClosing()
     }
     for process in processes + retired { process.close() }
-    fill()
+    dispatchQueuedCalls()
     noteClosed()
   }
 
@@ -286,7 +288,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
 
   private func finishClosing() {
     closingTimer?.cancel()
-    watch.stop()
+    resourceMonitor.stop()
     guard let done = whenClosed else { return }
     whenClosed = nil
     // Deferred, because `done` may release the pool while a `WorkerProcess` method that uses the pool is still on the

@@ -14,7 +14,7 @@ final class WorkerPools: Sendable {
   let python: PythonPrograms?
   private let log: Log
   /// Terminates strays if the node is killed. Guarded by: the first loop's thread.
-  nonisolated(unsafe) private var keeper: StrayWatchdog?
+  nonisolated(unsafe) private var watchdog: StrayWatchdog?
 
   /// Identifies all descendants of this node's workers, even after they have been reparented or changed their session.
   static let mark = ProcessMark("IGNAREO_NODE_PROCESS")
@@ -32,7 +32,7 @@ final class WorkerPools: Sendable {
     let gate = loops.last.map(GateContext.standalone)
     self.python = python.map { PythonPrograms($0, on: loops[loops.count - 1], log: log, ownGate: gate) }
     pools = specifications.enumerated().map { number, specification in
-      WorkerPool(specification, on: loops[loops.count - 1 - number % loops.count], log: log, ownGate: gate)
+      WorkerPool(specification, on: loops[loops.count - 1 - number % loops.count], log: log, defaultGate: gate)
     }
     byName = Dictionary(uniqueKeysWithValues: pools.map { ($0.specification.name, $0) })
     self.log = log
@@ -45,7 +45,7 @@ final class WorkerPools: Sendable {
   /// - Parameter loop: the node's first event loop.
   func start(on loop: EventLoop) {
     guard !pools.isEmpty || python != nil else { return }
-    do throws(LoopError) { keeper = try StrayWatchdog(of: Self.mark, on: loop) } catch {
+    do throws(LoopError) { watchdog = try StrayWatchdog(of: Self.mark, on: loop) } catch {
       log.warning(
         "strays_unwatched",
         ["cause": "\(error)", "effect": "child processes of workers may survive if the node is killed"])
@@ -64,11 +64,11 @@ final class WorkerPools: Sendable {
   /// Terminates all strays when the node stops, including those in their own sessions, such as browser drivers.
   func endStrays(on loop: EventLoop) async {
     guard !pools.isEmpty || python != nil else { return }
-    let patience = pools.map(\.specification.limits.killPatience).max() ?? Limits.workerKillPatience
+    let gracePeriod = pools.map(\.specification.limits.killGracePeriod).max() ?? Limits.workerKillTimeout
     try? await BlockingCall.run("worker-strays", on: loop) {
-      StrayProcesses.terminate(with: Self.mark, gracePeriod: patience)
+      StrayProcesses.terminate(with: Self.mark, gracePeriod: gracePeriod)
     }
-    await keeper?.close()
+    await watchdog?.close()
   }
 
   func write(into metrics: inout MetricsWriter) {

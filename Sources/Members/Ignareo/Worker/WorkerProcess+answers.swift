@@ -9,89 +9,91 @@ internal import Net
 /// A permit is the rate limiter's permission for the process to send one HTTP request.
 extension WorkerProcess {
   func child(_ child: ChildProcess, wrote bytes: Span<UInt8>, to stream: ChildProcess.Stream) {
-    guard stream == .output else { return speech.hear(bytes) }
-    guard state.isUnderstood else { return }
+    guard stream == .output else { return outputLogger.receiveStandardError(bytes) }
+    guard state.acceptsOutput else { return }
     let piece = bytes.withUnsafeBufferPointer { Array($0) }
     do throws(LineSplitter.TooLong) { try lines.feed(piece) { line, _ in take(line) } } catch {
-      speech.ignore(error.beginning, because: "the line has more than \(lines.limit) bytes")
-      end(.misbehaviour("wrote a line of more than \(lines.limit) bytes on its standard output"))
+      outputLogger.ignore(error.beginning, because: "the line has more than \(lines.limit) bytes")
+      terminate(.misbehaviour("wrote a line of more than \(lines.limit) bytes on its standard output"))
     }
   }
 
   /// Parses and handles one line of standard output. A long line is parsed off the event loop.
   ///
-  /// - Parameter isCut: whether the process exited before writing the line break, so that the line may be incomplete.
-  func take(_ line: ArraySlice<UInt8>, isCut: Bool = false) {
-    guard state.isUnderstood else { return }
-    guard line.count > Limits.answerReadAtOnce else {
-      return take(WorkerAnswer(line, isCut: isCut, now: WallClock.now), of: line)
+  /// - Parameter isTruncated: whether the process exited before writing the line break, so that the line may be
+  ///   incomplete.
+  func take(_ line: ArraySlice<UInt8>, isTruncated: Bool = false) {
+    guard state.acceptsOutput else { return }
+    guard line.count > Limits.maxBytesOnLoop else {
+      return take(WorkerMessage(line, isTruncated: isTruncated, now: WallClock.now), of: line)
     }
-    linesBeingRead += 1
+    linesBeingParsed += 1
     // Pause reading, or further output would pile up without limit while this line is parsed.
     child?.pauseOutput()
-    BackgroundThread.offloadIfLarge(line.count, on: pool.loop, { WorkerAnswer(line, isCut: isCut, now: WallClock.now) })
-    {
-      [self, pool] answer in
+    BackgroundThread.offloadIfLarge(
+      line.count, on: pool.loop, { WorkerMessage(line, isTruncated: isTruncated, now: WallClock.now) }
+    ) {
+      [self, pool] message in
       // An idle pool may have been closed and released meanwhile.
       defer { withExtendedLifetime(pool) {} }
-      linesBeingRead -= 1
-      if state.isUnderstood { take(answer, of: line) }
-      if linesBeingRead == 0 { wasRead() }
+      linesBeingParsed -= 1
+      if state.acceptsOutput { take(message, of: line) }
+      if linesBeingParsed == 0 { didFinishParsing() }
     }
   }
 
   /// Runs the work that was deferred while long lines were being parsed.
-  private func wasRead() {
-    let mayStop = stopsWhenRead
-    stopsWhenRead = false
-    if let whenRead {
-      self.whenRead = nil
-      return whenRead()
+  private func didFinishParsing() {
+    let mayStop = stopsAfterParsing
+    stopsAfterParsing = false
+    if let afterParsing {
+      self.afterParsing = nil
+      return afterParsing()
     }
     child?.resumeOutput()
     guard mayStop else { return }
-    if held.hasStopped { end(.stop) } else { pool.fill() }
+    if inFlight.hasStopped { terminate(.stop) } else { pool.dispatchQueuedCalls() }
   }
 
-  private func take(_ answer: WorkerAnswer, of line: ArraySlice<UInt8>) {
-    switch answer {
-    case .noise(let why): ignore(line, because: why)
-    case .hello(let hello): greeted(by: hello)
-    case .permit(let message): permits.take(message, owner: permitOwner)
+  private func take(_ message: WorkerMessage, of line: ArraySlice<UInt8>) {
+    switch message {
+    case .invalid(let reason): ignore(line, because: reason)
+    case .hello(let hello): didReceiveHello(from: hello)
+    case .permit(let message): permits.handle(message, owner: permitOwner)
     case .log(let id, let text):
-      guard let call = held[id] else { return }
+      guard let call = inFlight[id] else { return }
       let line = call.masked(text)
       call.output.append(line)
-      speech.relay(line, of: call)
+      outputLogger.relay(line, of: call)
     case .stillRunning(let id, let diagnostics):
-      guard let call = held[id], call.isStopped else { return }
+      guard let call = inFlight[id], call.isStopped else { return }
       call.diagnostics = diagnostics
       abandon(call)
-    case .answer(let id, let result):
+    case .response(let id, let result):
       guard !cancels.remove(id) else { return slotFreed() }
-      guard let call = held.take(id) else {
+      guard let call = inFlight.take(id) else {
         return ignore(line, because: "this process has no task with the id \(id), or has already responded to it")
       }
       permits.release(task: id)
-      noise = 0
-      answers += 1
-      backoff.noteAnswer()
-      pool.noteAnswer()
+      invalidLineCount = 0
+      responseCount += 1
+      backoff.noteResponse()
+      pool.noteResponse()
       call.source = hello?.source
       switch result {
       case .success(var success):
         // Copy a small value, because as a slice it would keep a larger buffer alive: the chunk that also holds other
         // lines, or a long line with added tasks.
         if line.count < 65_536 || success.value.bytes.count < 65_536 { success.value = success.value.detached }
-        call.finish(.answered(success))
-      case .failure(let failure) where call.isStopped && hello?.takesCancel == true:
+        call.finish(.succeeded(success))
+      case .failure(let failure) where call.isStopped && hello?.supportsCancel == true:
         call.diagnostics = failure.diagnostics
         call.finish(.stopped(mayHaveTakenEffect: true, message: "the worker '\(specification.name)' has stopped it"))
       case .failure(let failure):
         // Apply `Retry-After` to the task's key (usually its host) before a queued call with the same key can take the
         // slot.
         if let pause = failure.retryAfter, pause > .zero { call.gateContext?.pauseKey(for: pause) }
-        speech.relayTraceback(of: failure, of: call)
+        outputLogger.relayTraceback(of: failure, of: call)
         call.finish(.failed(failure))
       }
       slotFreed()
@@ -100,28 +102,28 @@ extension WorkerProcess {
 
   private func permitOwner(_ task: Int?) -> PermitTable.Owner? {
     guard let task else { return PermitTable.Owner(context: pool.contextWithoutTask(in: self)) }
-    return held[task].map {
+    return inFlight[task].map {
       PermitTable.Owner(
-        task: task, batch: $0.origin?.batch, context: $0.gateContext ?? pool.ownGate, noteWait: $0.noteWait)
+        task: task, batch: $0.origin?.batch, context: $0.gateContext ?? pool.defaultGate, noteWait: $0.onPermitWait)
     }
   }
 
-  private func ignore(_ line: ArraySlice<UInt8>, because why: String) {
-    speech.ignore(line, because: why)
-    noise += 1
-    guard noise == Limits.workerNoise else { return }
-    end(.misbehaviour("wrote \(noise) lines on its standard output that were not responses"))
+  private func ignore(_ line: ArraySlice<UInt8>, because reason: String) {
+    outputLogger.ignore(line, because: reason)
+    invalidLineCount += 1
+    guard invalidLineCount == Limits.maxWorkerStrayLines else { return }
+    terminate(.misbehaviour("wrote \(invalidLineCount) lines on its standard output that were not responses"))
   }
 
   func child(_ child: ChildProcess, closed stream: ChildProcess.Stream) {
     guard case .up = state else { return }
     switch stream {
     // The process is usually about to exit, so wait for the exit status, which is more informative.
-    case .input: leave(child, "closed its standard input")
-    case .output: leave(child, "closed its standard output")
+    case .input: awaitExit(child, "closed its standard input")
+    case .output: awaitExit(child, "closed its standard output")
     case .errors: break
     }
   }
 
-  func childDrained(_ child: ChildProcess) { pool.fill() }
+  func childDrained(_ child: ChildProcess) { pool.dispatchQueuedCalls() }
 }

@@ -16,15 +16,15 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     case new
     case up(ChildProcess)
     /// The process's standard input or output is closed. The process has until the timer fires to exit by itself.
-    case leaving(ChildProcess, LoopTimer)
+    case awaitingExit(ChildProcess, LoopTimer)
     /// The node is terminating the process.
-    case ending(ChildProcess, Cause)
+    case terminating(ChildProcess, TerminationCause)
     case backingOff(LoopTimer)
     case closed
   }
 
   /// Why the node terminates a process.
-  enum Cause {
+  enum TerminationCause {
     /// One of the process's calls was cancelled or timed out, and could not be stopped in any other way.
     case stop
     /// The process broke the protocol or a limit. The string completes the sentence "the process …".
@@ -37,10 +37,10 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   let specification: WorkerSpecification
   let log: Log
   /// Forwards the process's standard error and other output to the node's log.
-  let speech: WorkerSpeech
+  let outputLogger: WorkerOutputLogger
   var state = State.new
   /// The calls that have been sent to the process and have no response yet.
-  var held = HeldCalls()
+  var inFlight = InFlightCalls()
   var cancels = PendingCancels()
   private(set) lazy var permits = PermitTable(on: pool.loop) { [weak self] in self?.reply($1, to: $0) }
   private var unreadReplies = UnreadReplies()
@@ -52,14 +52,14 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   var isRetired = false
   var lines: LineSplitter
   /// The number of long output lines that are being parsed off the event loop.
-  var linesBeingRead = 0
+  var linesBeingParsed = 0
   /// Handles the process's exit once those long lines have been parsed.
-  var whenRead: (() -> Void)?
+  var afterParsing: (() -> Void)?
   /// Whether a stop is deferred until the long lines have been parsed, because one of them may be the response to the
   /// stopped call.
-  var stopsWhenRead = false
+  var stopsAfterParsing = false
   /// The number of invalid output lines since the last response.
-  var noise = 0
+  var invalidLineCount = 0
   var backoff: WorkerBackoff
   private var starts = 0
   /// The last time at which the process was seen to have read all of its input.
@@ -67,38 +67,38 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   /// An inherited environment variable that identifies the descendants of the current child process.
   private(set) var mark = WorkerPools.mark
   /// The total number of responses, across restarts.
-  var answers = 0
+  var responseCount = 0
 
   init(_ number: Int, of pool: WorkerPool) {
     self.number = number
     self.pool = pool
     (specification, log) = (pool.specification, pool.log)
-    speech = WorkerSpeech(specification, number: number, loop: pool.loop, log: log)
-    lines = LineSplitter(limit: specification.limits.lineBytes)
+    outputLogger = WorkerOutputLogger(specification, number: number, loop: pool.loop, log: log)
+    lines = LineSplitter(limit: specification.limits.maxLineBytes)
     backoff = WorkerBackoff(specification.limits)
   }
 
-  var heldCount: Int { held.count }
+  var inFlightCount: Int { inFlight.count }
 
   /// The running child process, if any.
   var child: ChildProcess? {
     switch state {
-    case .up(let child), .leaving(let child, _), .ending(let child, _): child
+    case .up(let child), .awaitingExit(let child, _), .terminating(let child, _): child
     case .new, .backingOff, .closed: nil
     }
   }
 
   /// Whether the process can accept another call now. A process that is not reading its input accepts none.
-  var hasRoom: Bool {
-    guard case .up(let child) = state, whenRead == nil, !stopsWhenRead, !isLoading else { return false }
-    return held.count + cancels.abandonedCount < specification.tasksPerProcess && !child.isCongested
+  var hasCapacity: Bool {
+    guard case .up(let child) = state, afterParsing == nil, !stopsAfterParsing, !isLoading else { return false }
+    return inFlight.count + cancels.abandonedCount < specification.tasksPerProcess && !child.isCongested
   }
 
   /// Whether the process starts on demand and has not sent its `WorkerHello` yet. It gets no calls until then.
   var isLoading: Bool {
     switch state {
     case .new, .up: specification.startsOnDemand && hello == nil
-    case .leaving, .ending, .backingOff, .closed: false
+    case .awaitingExit, .terminating, .backingOff, .closed: false
     }
   }
 
@@ -112,17 +112,17 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   }
 
   /// Whether the process is down after several consecutive crashes with no response in between.
-  var isHopeless: Bool {
+  var isCrashLooping: Bool {
     guard case .backingOff = state else { return false }
-    return backoff.isHopeless
+    return backoff.isCrashLooping
   }
 
   // MARK: Start
 
   func start() {
     switch state {
-    case .new, .backingOff, .ending: break
-    case .up, .leaving, .closed: return
+    case .new, .backingOff, .terminating: break
+    case .up, .awaitingExit, .closed: return
     }
     var command = ProcessCommand.shell(
       specification.command,
@@ -137,21 +137,21 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
           // Older nodes treat a permit request as the task's response.
           ("IGNAREO_WORKER_PERMITS", "1"),
         ],
-        without: specification.bounds.environment == nil ? ["IGNAREO_TOKEN"] : [],
-        only: specification.bounds.environment
+        without: specification.resourceLimits.environment == nil ? ["IGNAREO_TOKEN"] : [],
+        only: specification.resourceLimits.environment
       ))
     mark = WorkerPools.nextMark()
     command.mark = mark
-    command.openFileLimit = specification.bounds.openFiles
+    command.openFileLimit = specification.resourceLimits.openFiles
     (command.input, command.output, command.errors) = (.pipe, .pipe, .pipe)
     command.parentDeathSignal = SIGTERM
-    lines = LineSplitter(limit: specification.limits.lineBytes)
-    (noise, hello, unreadReplies) = (0, nil, UnreadReplies())
+    lines = LineSplitter(limit: specification.limits.maxLineBytes)
+    (invalidLineCount, hello, unreadReplies) = (0, nil, UnreadReplies())
     do throws(LoopError) {
       let child = try ChildProcess(command, on: pool.loop)
       child.delegate = self
       state = .up(child)
-      speech.begin(pid: child.pid)
+      outputLogger.begin(pid: child.pid)
       log.info("worker_started", ["worker": specification.name, "number": "\(number)", "pid": "\(child.pid)"])
       if specification.startsOnDemand { awaitHello(from: child) }
       pool.noteStart(isFirst: starts == 0)
@@ -163,21 +163,21 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
 
   private func awaitHello(from child: ChildProcess) {
     helloTimer?.cancel()
-    helloTimer = pool.loop.schedule(after: Limits.workerHelloPatience) { [weak self, weak child] in
+    helloTimer = pool.loop.schedule(after: Limits.workerHelloTimeout) { [weak self, weak child] in
       guard child?.hasEnded == false else { return }
-      self?.end(.misbehaviour("had not loaded its code after \(Int(Limits.workerHelloPatience.inSeconds)) s"))
+      self?.terminate(.misbehaviour("had not loaded its code after \(Int(Limits.workerHelloTimeout.inSeconds)) s"))
     }
   }
 
-  func greeted(by hello: WorkerHello) {
+  func didReceiveHello(from hello: WorkerHello) {
     helloTimer?.cancel()
     self.hello = hello
-    pool.fill()
+    pool.dispatchQueuedCalls()
   }
 
   // MARK: Calls
 
-  func give(_ call: WorkerCall, id: Int) {
+  func send(_ call: WorkerCall, id: Int) {
     guard case .up(let child) = state else { preconditionFailure("a call was given to a process that is \(state)") }
     call.hold(by: self, id: id)
     child.write { bytes in
@@ -189,14 +189,14 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
       writer.endLine()
       bytes += writer.bytes
     }
-    held.add(call, id: id, lineEnd: child.writtenBytes)
+    inFlight.add(call, id: id, lineEnd: child.writtenBytes)
   }
 
   private func reply(_ reply: PermitReply, to permit: Int) {
     guard let child else { return }
     child.write { $0 += reply.line(for: permit) }
     if unreadReplies.overflows(isCongested: child.isCongested) {
-      end(.misbehaviour("asked for permits without reading the replies"))
+      terminate(.misbehaviour("asked for permits without reading the replies"))
     }
   }
 
@@ -205,23 +205,23 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   /// Sends a cancel message for the call. A process that does not support cancel messages is terminated instead, but
   /// only after any pending long lines have been parsed, because one of them may be the call's response.
   func stop(_ call: WorkerCall) {
-    guard hello?.takesCancel == true, case .up(let child) = state else {
-      if linesBeingRead == 0 { end(.stop) } else { stopsWhenRead = true }
+    guard hello?.supportsCancel == true, case .up(let child) = state else {
+      if linesBeingParsed == 0 { terminate(.stop) } else { stopsAfterParsing = true }
       return
     }
     let id = call.id
     child.write { $0 += "{\"cancel\":\"\(id)\"}\n".utf8 }
-    let timer = pool.loop.schedule(after: specification.limits.cancelPatience) { [weak self] in
+    let timer = pool.loop.schedule(after: specification.limits.cancelGracePeriod) { [weak self] in
       guard let self else { return }
-      if let call = held[id] { abandon(call) }
-      if held.count > 0 { pool.retire(self) } else { end(.stop) }
+      if let call = inFlight[id] { abandon(call) }
+      if inFlight.count > 0 { pool.retire(self) } else { terminate(.stop) }
     }
     cancels.add(id, timer: timer)
   }
 
   /// Finishes a stopped call even though the process is still running it.
   func abandon(_ call: WorkerCall) {
-    _ = held.take(call.id)
+    _ = inFlight.take(call.id)
     cancels.abandon(call.id)
     permits.release(task: call.id)
     let message = "the worker '\(specification.name)' could not stop the task; its process exits after its other tasks"
@@ -230,30 +230,30 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   }
 
   func slotFreed() {
-    if held.count == 0, isRetired || cancels.hasOverdue { end(.stop) }
-    pool.fill()
+    if inFlight.count == 0, isRetired || cancels.hasOverdue { terminate(.stop) }
+    pool.dispatchQueuedCalls()
   }
 
   /// Terminates the process, unless it is not running or is already being terminated.
-  func end(_ cause: Cause) {
+  func terminate(_ cause: TerminationCause) {
     let child: ChildProcess
     switch state {
     case .up(let running): child = running
-    case .leaving(let leaving, let timer):
+    case .awaitingExit(let leaving, let timer):
       timer.cancel()
       child = leaving
-    case .new, .ending, .backingOff, .closed: return
+    case .new, .terminating, .backingOff, .closed: return
     }
-    state = .ending(child, cause)
-    child.terminate(gracePeriod: specification.limits.killPatience)
+    state = .terminating(child, cause)
+    child.terminate(gracePeriod: specification.limits.killGracePeriod)
   }
 
   /// Gives a process that can no longer serve calls a grace period to exit, and terminates it afterward.
-  func leave(_ child: ChildProcess, _ why: String) {
-    let timer = pool.loop.schedule(after: specification.limits.exitPatience) { [weak self] in
-      self?.end(.misbehaviour(why))
+  func awaitExit(_ child: ChildProcess, _ reason: String) {
+    let timer = pool.loop.schedule(after: specification.limits.exitGracePeriod) { [weak self] in
+      self?.terminate(.misbehaviour(reason))
     }
-    state = .leaving(child, timer)
+    state = .awaitingExit(child, timer)
   }
 
   /// Closes the process's standard input because the pool is closing, so that the process can exit by itself.
@@ -265,8 +265,8 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
       state = .closed
     case .up(let child):
       child.closeInput()
-      leave(child, "did not exit after its standard input was closed")
-    case .leaving, .ending, .closed: break
+      awaitExit(child, "did not exit after its standard input was closed")
+    case .awaitingExit, .terminating, .closed: break
     }
   }
 
@@ -275,13 +275,13 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
 
 extension WorkerProcess.State {
   /// Why the node terminated the process, or nil if the node did not terminate it.
-  var cause: WorkerProcess.Cause? {
-    if case .ending(_, let cause) = self { cause } else { nil }
+  var cause: WorkerProcess.TerminationCause? {
+    if case .terminating(_, let cause) = self { cause } else { nil }
   }
 
   /// Whether the process's output should still be parsed. False once the process is being terminated for misbehavior,
   /// such as an oversized line or too many invalid lines.
-  var isUnderstood: Bool {
+  var acceptsOutput: Bool {
     if case .misbehaviour? = cause { false } else { true }
   }
 }

@@ -22,7 +22,7 @@ struct WorkerQueue {
     return first
   }
 
-  mutating func remove(at place: Int) { calls[place] = nil }
+  mutating func remove(at index: Int) { calls[index] = nil }
 
   mutating func peek() -> WorkerCall? {
     while first < end, calls[first] == nil { first += 1 }

@@ -14,7 +14,7 @@ package struct WorkerSpecification: Sendable {
   var summary = "runs in local processes that read and write JSON lines"
   var timeout = Duration.seconds(3600)
   var limits = WorkerLimits()
-  package var bounds = WorkerBounds()
+  package var resourceLimits = WorkerResourceLimits()
 
   package init(name: String, command: String) {
     self.name = name
@@ -26,30 +26,30 @@ package struct WorkerSpecification: Sendable {
 }
 
 /// Resource limits for each process of a worker, including its descendants. A nil limit means unlimited.
-package struct WorkerBounds: Sendable {
+package struct WorkerResourceLimits: Sendable {
   /// The limit on resident memory. Limiting address space would break browsers and Node.js, which reserve far more than
   /// they use.
   package var memoryBytes: Int?
   /// The CPU time that a process may use between two responses.
-  package var processorTime: Duration?
+  package var cpuTime: Duration?
   package var openFiles: Int?
   /// The names of the node's environment variables that a process inherits. Nil means all except the node's own
   /// secrets.
   package var environment: [String]?
   /// The interval between checks of memory and CPU usage.
-  var lookedAtEvery = Duration.seconds(1)
+  var checkInterval = Duration.seconds(1)
 }
 
 /// Timeouts and protocol limits of a worker. Only tests change the defaults, to run faster.
 struct WorkerLimits: Sendable {
-  var firstBackoff = Limits.workerFirstBackoff
-  var longestBackoff = Limits.workerLongestBackoff
+  var firstBackoff = Limits.workerInitialBackoff
+  var longestBackoff = Limits.workerMaxBackoff
   /// How long a process may take to exit by itself after its standard input or output is closed.
-  var exitPatience = Limits.workerExitPatience
+  var exitGracePeriod = Limits.workerExitTimeout
   /// How long a process may take to stop a task after a cancel message.
-  var cancelPatience = Limits.workerCancelPatience
+  var cancelGracePeriod = Limits.workerCancelTimeout
   /// The time between SIGTERM and SIGKILL.
-  var killPatience = Limits.workerKillPatience
-  var lineBytes = Limits.workerLineBytes
-  var logLinesASecond = Limits.workerLogLinesASecond
+  var killGracePeriod = Limits.workerKillTimeout
+  var maxLineBytes = Limits.maxWorkerLineBytes
+  var maxLogLinesPerSecond = Limits.maxWorkerLogLinesPerSecond
 }

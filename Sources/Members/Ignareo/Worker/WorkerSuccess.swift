@@ -23,11 +23,11 @@ struct WorkerSuccess: Sendable {
     guard task.kind == .object else { throw invalid("add/\(index) must be a task object") }
     // `once` is an optional deduplication key, and is not part of the task itself.
     var once = JSONValue.null
-    let rest = JSONValue.object { rest in
-      task.forEachMember { key, value in if key == "once" { once = value } else { rest.member(key.string, value) } }
+    let fields = JSONValue.object { fields in
+      task.forEachMember { key, value in if key == "once" { once = value } else { fields.member(key.string, value) } }
     }
     guard once.isNull || once.kind == .string else { throw invalid("add/\(index)/once must be a string") }
-    return ChildTask(.task(rest), once: once.string.map { OnceKey($0.utf8) })
+    return ChildTask(.task(fields), once: once.string.map { OnceKey($0.utf8) })
   }
 
   private static func invalid(_ problem: String) -> TaskFailure {

@@ -11,7 +11,7 @@ enum WorkerTask {
       name: worker.name, summary: worker.summary, timeout: worker.timeout, isRepeatable: worker.isRepeatable,
       schema: JSONValue(trusted: Array("{}".utf8)[...])
     ) { arguments throws(TaskFailure) in
-      PreparedTask(isRepeatable: worker.isRepeatable, waitsForPlace: true) { try await run(worker.name, arguments, $0) }
+      PreparedTask(isRepeatable: worker.isRepeatable, waitsForSlot: true) { try await run(worker.name, arguments, $0) }
     }
   }
 
@@ -41,7 +41,7 @@ enum WorkerTask {
       attempt.remarks.worker = WorkerReport(output: call.output.text, source: call.source)
       switch outcome {
       case .paused: continue
-      case .answered(let success):
+      case .succeeded(let success):
         if !success.children.isEmpty { try await add(success.children, context) }
         return success.value
       case .failed(let failure): throw failure
@@ -58,7 +58,7 @@ enum WorkerTask {
   private static func call(_ arguments: JSONValue, of attempt: TaskRun.Shared, at poolLoop: EventLoop) -> WorkerCall {
     let loop = attempt.runner.loop
     let call = WorkerCall(arguments) { loop.execute { attempt.begin() } }
-    call.noteWait = { isWaiting in loop.execute { attempt.noteHeld(isWaiting) } }
+    call.onPermitWait = { isWaiting in loop.execute { attempt.noteHeld(isWaiting) } }
     if let (line, index) = attempt.origin, let batch = line.batchID { call.origin = (batch, index) }
     (call.masks, call.gateContext) = (attempt.masks, attempt.pass?.context)
     call.ticket = attempt.pass?.delegateStart(to: poolLoop)

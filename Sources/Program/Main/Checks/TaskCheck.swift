@@ -6,7 +6,7 @@ import Tables
 
 /// Client-side validation of a task before it is submitted.
 enum TaskCheck {
-  private static let types = Dictionary(uniqueKeysWithValues: TaskTypes.builtIn.inOrder.map { ($0.name, $0) })
+  private static let types = Dictionary(uniqueKeysWithValues: TaskTypes.builtIn.sortedTypes.map { ($0.name, $0) })
 
   /// Returns the reason why the task is invalid, such as an unknown field or argument, or nil if it is valid. Arguments
   /// are checked only for built-in task types, because only the nodes know the other types.

@@ -8,7 +8,7 @@ struct TaskTypePage {
   let type: JSONValue
 
   init(builtIn name: String) throws(UsageError) {
-    let types = TaskTypes.builtIn.inOrder
+    let types = TaskTypes.builtIn.sortedTypes
     guard let type = types.first(where: { $0.name == name }) else {
       let known = types.map(\.name).joined(separator: ", ")
       throw UsageError(

@@ -10,7 +10,7 @@ extension DescribedAPI {
   /// Returns the OpenAPI description of a node with these task types. The result is cached, because hundreds of tests
   /// need it.
   static func of(_ types: TaskTypes) throws -> DescribedAPI {
-    let name = types.inOrder.map { "\($0.name) \($0.schema.text)" }.joined(separator: "\n")
+    let name = types.sortedTypes.map { "\($0.name) \($0.schema.text)" }.joined(separator: "\n")
     if let api = known.withLock({ $0[name] }) { return api }
     let api = DescribedAPI(try JSONValue.parse(NodeDescription.json(of: types)))
     known.withLock { $0[name] = api }

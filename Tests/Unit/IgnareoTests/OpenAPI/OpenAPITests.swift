@@ -45,7 +45,7 @@ struct OpenAPITests {
 
   @Test("every registered task type is described by its own schema, with references relative to the document")
   func types() throws {
-    for type in Self.types.inOrder {
+    for type in Self.types.sortedTypes {
       let arguments = try #require(api.schemas["Arguments.\(type.name)"])
       if type.name != "flow" && type.name != "block" { #expect(arguments == type.schema, "\(type.name)") }
       #expect(api.schemas["Task.\(type.name)"]?["description"]?.string == type.summary)

@@ -32,7 +32,7 @@ private final class PermitBench: @unchecked Sendable {
   func send(_ line: String) throws {
     let json = try JSONValue.parse(Array(line.utf8))
     let message = try #require(PermitMessage(json, now: WallClock.now))
-    table.take(message) { task in
+    table.handle(message) { task in
       task == 9 ? nil : PermitTable.Owner(task: task, batch: "b", context: context) { [self] in waits += $0 ? 1 : -1 }
     }
   }

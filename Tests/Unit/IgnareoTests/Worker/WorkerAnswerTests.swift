@@ -6,12 +6,12 @@ import Testing
 @testable import Ignareo
 
 @Suite("Parsing a worker's response") struct WorkerAnswerTests {
-  private func read(_ line: String) -> WorkerAnswer {
-    WorkerAnswer(Array(line.utf8)[...], now: Timestamp(milliseconds: 0))
+  private func read(_ line: String) -> WorkerMessage {
+    WorkerMessage(Array(line.utf8)[...], now: Timestamp(milliseconds: 0))
   }
 
   private func failure(_ line: String) throws -> TaskFailure {
-    guard case .answer(_, .failure(let failure)) = read(line) else {
+    guard case .response(_, .failure(let failure)) = read(line) else {
       Issue.record("\(line) is \(read(line))")
       throw TaskFailure(.internal, "")
     }
@@ -41,7 +41,7 @@ import Testing
       (#"{"id":"7","value":"}{"}"#, #""}{""#),
     ])
   func values(_ line: String, _ value: String) {
-    guard case .answer(7, .success(let found)) = read(line) else {
+    guard case .response(7, .success(let found)) = read(line) else {
       Issue.record("\(line) is \(read(line))")
       return
     }
@@ -51,7 +51,7 @@ import Testing
   @Test("the add field lists child tasks, each with an optional once key")
   func additions() {
     let line = #"{"id":"7","value":1,"add":[{"task":"a","once":"x"},{"once":null,"args":2}]}"#
-    guard case .answer(7, .success(let found)) = read(line) else {
+    guard case .response(7, .success(let found)) = read(line) else {
       Issue.record("\(line) is \(read(line))")
       return
     }
@@ -61,7 +61,7 @@ import Testing
 
   @Test("an invalid add field fails the task", arguments: ["{}", "[1]", #"[{"once":1}]"#])
   func invalidAdditions(_ add: String) {
-    guard case .answer(7, .failure(let failure)) = read(#"{"id":"7","value":1,"add":\#(add)}"#) else {
+    guard case .response(7, .failure(let failure)) = read(#"{"id":"7","value":1,"add":\#(add)}"#) else {
       Issue.record("\(add) was accepted")
       return
     }
@@ -75,7 +75,7 @@ import Testing
       (#"{"id":7,"value":1}"#, "id"), (#"{"id":"x","value":1}"#, "id"), (#"{"id":"x","value":NaN}"#, "JSON"),
     ])
   func noise(_ line: String, _ word: String) {
-    guard case .noise(let why) = read(line) else {
+    guard case .invalid(let why) = read(line) else {
       Issue.record("\(line) is an answer")
       return
     }
@@ -91,7 +91,8 @@ import Testing
   func notJSON(_ line: String) throws {
     let failure = try failure(line)
     #expect(failure.code == .internal && !failure.isRetryable && failure.message.contains("NaN"))
-    guard case .noise = WorkerAnswer(Array(line.utf8)[...], isCut: true, now: Timestamp(milliseconds: 0)) else {
+    guard case .invalid = WorkerMessage(Array(line.utf8)[...], isTruncated: true, now: Timestamp(milliseconds: 0))
+    else {
       Issue.record("half of \(line) is an answer")
       return
     }
@@ -143,7 +144,7 @@ import Testing
     ])
   func deep(_ before: String, _ behind: String) throws {
     let nest = String(repeating: #"[{"id":"3","a":"#, count: 5_000) + "1" + String(repeating: "}]", count: 5_000)
-    guard case .answer(7, .failure(let failure)) = read(before + nest + behind) else {
+    guard case .response(7, .failure(let failure)) = read(before + nest + behind) else {
       Issue.record("its id was not found")
       return
     }

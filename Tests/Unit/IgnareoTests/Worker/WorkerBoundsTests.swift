@@ -18,8 +18,10 @@ import Testing
       """
     let change: (inout WorkerSpecification) -> Void = { worker in
       // On a slow machine, filling the memory takes more CPU time than the other case allows.
-      (worker.bounds.memoryBytes, worker.bounds.processorTime) = (100 << 20, .seconds(kind == "time" ? 0.3 : 60))
-      worker.bounds.lookedAtEvery = .milliseconds(50)
+      (worker.resourceLimits.memoryBytes, worker.resourceLimits.cpuTime) = (
+        100 << 20, .seconds(kind == "time" ? 0.3 : 60)
+      )
+      worker.resourceLimits.checkInterval = .milliseconds(50)
     }
     try await withWorker(greedy, change: change) { bench async throws in
       let failure = try #require(try await bench.run("\"\(kind)\"").failure)
@@ -36,7 +38,7 @@ import Testing
           answer(task, value=[sorted(os.environ), resource.getrlimit(resource.RLIMIT_NOFILE)[0]])
       """
     let change: (inout WorkerSpecification) -> Void = { worker in
-      (worker.bounds.environment, worker.bounds.openFiles) = (["HOME"], 64)
+      (worker.resourceLimits.environment, worker.resourceLimits.openFiles) = (["HOME"], 64)
     }
     try await withWorker(frank, change: change) { bench async throws in
       let value = try #require(try await bench.run("1").value)

@@ -42,7 +42,7 @@ private let cancelling = """
   @Test(
     "a process that cannot stop a task is replaced, and exits after its other tasks", arguments: ["block", "ignore"])
   func retired(how: String) async throws {
-    try await withWorker(cancelling, tasks: 3, change: { $0.limits.cancelPatience = .milliseconds(20) }) {
+    try await withWorker(cancelling, tasks: 3, change: { $0.limits.cancelGracePeriod = .milliseconds(20) }) {
       bench async throws in
       let pid = try #require(try await bench.run("{}").value?.int)
       let neighbor = try bench.add(#"{"on_cancel":"neighbor"}"#)
@@ -65,7 +65,7 @@ private let cancelling = """
       $0.object("exception") { $0.member("args", lines) }
     }
     let line = Array(#"{"id":"7","error":\#(error.text)}"#.utf8)
-    guard case .answer(7, .failure(let failure)) = WorkerAnswer(line[...], now: Timestamp(milliseconds: 0))
+    guard case .response(7, .failure(let failure)) = WorkerMessage(line[...], now: Timestamp(milliseconds: 0))
     else { throw CancellationError() }
     let kept = try JSONValue.parse(try #require(failure.diagnostics))
     #expect(kept["exception"] == nil && kept["traceback"]?.string?.hasSuffix("line 8999") == true)

@@ -135,7 +135,7 @@ struct WorkerCrashTests {
       time.sleep(0.02)
       """
     // The first process stays alive and holds the other task, so the worker as a whole never counts as failing.
-    let short: (inout WorkerSpecification) -> Void = { $0.limits.exitPatience = .milliseconds(10) }
+    let short: (inout WorkerSpecification) -> Void = { $0.limits.exitGracePeriod = .milliseconds(10) }
     try await withWorker(program, processes: 2, change: short) { bench async throws in
       try await bench.event("worker_started", count: 2)
       let records = try (0..<2).map { _ in try bench.add("{}") }
@@ -200,7 +200,7 @@ struct WorkerCrashTests {
   @Test("a process that closes stdout or stdin but keeps running is terminated", arguments: ["out", "in"])
   func closesStream(_ stream: String) async throws {
     let program = "for task in tasks():\n    os.close(\(stream == "out" ? 1 : 0))\n    time.sleep(600)"
-    try await withWorker(program, change: { $0.limits.exitPatience = .milliseconds(20) }) { bench async throws in
+    try await withWorker(program, change: { $0.limits.exitGracePeriod = .milliseconds(20) }) { bench async throws in
       let failure = try #require(try await bench.run("{}").failure)
       #expect(failure.code == .workerCrashed)
       #expect(failure.message.contains("closed its standard \(stream)put and was terminated"))
@@ -222,7 +222,8 @@ struct WorkerCrashTests {
   func closing(_ lingering: Int, _ patience: Duration, _ how: String) async throws {
     let program = "for task in tasks(): answer(task, value=1)\ntime.sleep(\(lingering))"
     nonisolated(unsafe) var log: LogKeeper?
-    try await withWorker(program, processes: 2, change: { $0.limits.exitPatience = patience }) { bench async throws in
+    try await withWorker(program, processes: 2, change: { $0.limits.exitGracePeriod = patience }) {
+      bench async throws in
       log = bench.log
       for _ in 0..<10 { #expect(try await bench.run("{}").value != nil) }
       try await bench.event("worker_started", count: 2)

@@ -57,9 +57,9 @@ import Testing
 
   @Test("more workers than a node can have are refused")
   func tooMany() {
-    let arguments = (0...Limits.mostWorkers).flatMap { ["--worker", "w\($0)=x"] }
+    let arguments = (0...Limits.maxWorkers).flatMap { ["--worker", "w\($0)=x"] }
     let error = #expect(throws: UsageError.self) { try NodeConfiguration.parse(arguments) }
-    #expect(error?.text.contains("at most \(Limits.mostWorkers)") == true)
+    #expect(error?.text.contains("at most \(Limits.maxWorkers)") == true)
   }
 
   @Test("a worker name that collides with one of the program's task types is rejected")

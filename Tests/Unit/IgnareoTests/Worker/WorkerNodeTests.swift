@@ -59,7 +59,7 @@ struct WorkerNodeTests {
     try await withNode(types: types("python3 \(file)")) { node async throws in
       let tasks = Array(repeating: #"{"task":"w","args":"\#(gate)"}"#, count: 4).joined(separator: ",")
       let waiting = node.loop.spawn { try await node.ask("POST", "/tasks?wait=60", "[\(tasks)]") }
-      try await eventually(node.loop, "they run") { node.pool.table.running == 4 }
+      try await eventually(node.loop, "they run") { node.pool.registry.running == 4 }
       let drained = node.loop.spawn { await node.service.drain() }
       try await eventually(node.loop, "it drains") { node.pool.isDraining }
       try Data().write(to: URL(filePath: gate))
@@ -75,7 +75,7 @@ struct WorkerNodeTests {
   func close() async throws {
     try await withNode(types: types("sleep 600 | sleep 600", processes: 1)) { node async throws in
       let waiting = node.loop.spawn { try await node.ask("POST", "/tasks?wait=60", #"[{"task":"w"},{"task":"w"}]"#) }
-      try await eventually(node.loop, "they run") { node.pool.table.running == 2 }
+      try await eventually(node.loop, "they run") { node.pool.registry.running == 2 }
       await node.service.close()
       let answers = try await waiting.value.json["tasks"]?.elements ?? []
       #expect(answers.map { $0["state"]?.string } == ["cancelled", "cancelled"])

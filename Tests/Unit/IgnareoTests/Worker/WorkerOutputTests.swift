@@ -33,7 +33,7 @@ struct WorkerOutputTests {
       for number in range(5000): say(f'line {number}')
       for task in tasks(): answer(task, value=1)
       """
-    try await withWorker(program, change: { $0.limits.logLinesASecond = 10 }) { bench async throws in
+    try await withWorker(program, change: { $0.limits.maxLogLinesPerSecond = 10 }) { bench async throws in
       #expect(try await bench.run("{}").value?.int == 1)
       try await bench.event("worker_lines_left_out")
       try await eventually(bench.loop, "all are counted") {
@@ -69,7 +69,7 @@ struct WorkerOutputTests {
       let gate = TaskGate()
       BackgroundThread.offloadIfLarge(1 << 20, on: bench.loop, { while !gate.hasOpened { usleep(1_000) } }) {}
       let task = try bench.add("{}")
-      try await eventually(bench.loop, "the answer is there") { bench.worker.processes[0].linesBeingRead == 1 }
+      try await eventually(bench.loop, "the answer is there") { bench.worker.processes[0].linesBeingParsed == 1 }
       bench.pool.cancel(task)
       gate.open()
       #expect(try await bench.pool.end(of: task).value?.bytes.count == 1_000_002)
@@ -90,12 +90,12 @@ struct WorkerOutputTests {
       let (long, hanging) = (try bench.add(#""long""#), try bench.add(#""never""#))
       BackgroundThread.offloadIfLarge(1 << 20, on: bench.loop, { while !gate.hasOpened { usleep(1_000) } }) {}
       try await eventually(bench.loop, "the answer is there, and the other task") {
-        bench.worker.processes[0].linesBeingRead == 1 && bench.worker.processes[0].heldCount == 2
+        bench.worker.processes[0].linesBeingParsed == 1 && bench.worker.processes[0].inFlightCount == 2
       }
       bench.pool.cancel(hanging)
       let next = try bench.add(#""short""#)
-      try await eventually(bench.loop, "it waits") { next.place == .running || next.place == .queued }
-      #expect(bench.worker.processes[0].heldCount == 2)
+      try await eventually(bench.loop, "it waits") { next.category == .running || next.category == .queued }
+      #expect(bench.worker.processes[0].inFlightCount == 2)
       gate.open()
       #expect(try await bench.pool.end(of: long).value?.bytes.count == 1_000_002)
       #expect(try await bench.pool.end(of: next).value?.int == 1)
@@ -129,8 +129,8 @@ struct WorkerOutputTests {
   func noiseFlood(_ command: String) async throws {
     try await withWorker(command: command) { bench async throws in
       let failure = try #require(try await bench.run("{}").failure)
-      #expect(failure.code == .workerCrashed && failure.message.contains("\(Limits.workerNoise) lines"))
-      #expect(bench.log.events("worker_output_ignored").count < 10 * Limits.workerLogLinesASecond)
+      #expect(failure.code == .workerCrashed && failure.message.contains("\(Limits.maxWorkerStrayLines) lines"))
+      #expect(bench.log.events("worker_output_ignored").count < 10 * Limits.maxWorkerLogLinesPerSecond)
     }
   }
 
@@ -139,7 +139,7 @@ struct WorkerOutputTests {
     let program = """
       for task in tasks(): answer(task, value='x' * task['args'])
       """
-    try await withWorker(program, change: { $0.limits.lineBytes = 1 << 20 }) { bench async throws in
+    try await withWorker(program, change: { $0.limits.maxLineBytes = 1 << 20 }) { bench async throws in
       #expect(try await bench.run("1000000").value?.string?.utf8.count == 1_000_000)
       let failure = try #require(try await bench.run("2000000").failure)
       #expect(failure.code == .workerCrashed && failure.message.contains("a line of more than 1048576 bytes"))
@@ -147,7 +147,7 @@ struct WorkerOutputTests {
     }
   }
 
-  @Test("a value that is nested too deeply fails only its own task", arguments: [Limits.valueDepth + 1, 5_000])
+  @Test("a value that is nested too deeply fails only its own task", arguments: [Limits.maxValueDepth + 1, 5_000])
   func deepValue(_ depth: Int) async throws {
     let program = """
       for task in tasks():
@@ -168,6 +168,6 @@ struct WorkerOutputTests {
       $0.member("id", "\(Int.max)")
       $0.member("value", .null)
     }
-    #expect(Limits.valueBytes + envelope.bytes.count < Limits.workerLineBytes)
+    #expect(Limits.maxValueBytes + envelope.bytes.count < Limits.maxWorkerLineBytes)
   }
 }

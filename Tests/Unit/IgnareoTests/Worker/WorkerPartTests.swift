@@ -7,10 +7,10 @@ import Testing
 @Suite("Components of a worker pool") struct WorkerPartTests {
   private func cut(_ text: String, limit: Int, pieces size: Int) -> [String] {
     let bytes = Array(text.utf8)
-    var lines = CutLines(limit: limit)
+    var lines = TruncatingLineSplitter(limit: limit)
     var found: [String] = []
     for start in stride(from: 0, to: bytes.count, by: size) {
-      lines.take(bytes[start..<min(start + size, bytes.count)].span) { found.append($0) }
+      lines.feed(bytes[start..<min(start + size, bytes.count)].span) { found.append($0) }
     }
     lines.finish { found.append($0) }
     return found
@@ -25,14 +25,14 @@ import Testing
 
   @Test("lines over the per-second limit are dropped and counted, and the count is due when the second ends")
   func allowance() {
-    var allowance = LineAllowance(linesASecond: 2)
+    var allowance = LogRateLimiter(linesPerSecond: 2)
     let start = Instant.zero + .seconds(10)
-    #expect(allowance.take(at: start) == .line)
-    #expect(allowance.take(at: start + .milliseconds(1)) == .line)
-    #expect(allowance.take(at: start + .milliseconds(2)) == .leftOut(sumDue: start + .seconds(1)))
-    #expect(allowance.take(at: start + .milliseconds(999)) == .leftOut(sumDue: nil))
-    #expect(allowance.takeSum() == 2 && allowance.takeSum() == 0)
-    #expect(allowance.take(at: start + .seconds(1)) == .line)
+    #expect(allowance.take(at: start) == .allow)
+    #expect(allowance.take(at: start + .milliseconds(1)) == .allow)
+    #expect(allowance.take(at: start + .milliseconds(2)) == .drop(summaryDue: start + .seconds(1)))
+    #expect(allowance.take(at: start + .milliseconds(999)) == .drop(summaryDue: nil))
+    #expect(allowance.takeDroppedCount() == 2 && allowance.takeDroppedCount() == 0)
+    #expect(allowance.take(at: start + .seconds(1)) == .allow)
   }
 
   @Test("the restart backoff doubles up to its maximum, with jitter, and a response resets it")
@@ -44,11 +44,11 @@ import Testing
     for _ in 0..<200 {
       var backoff = WorkerBackoff(limits)
       for death in longest.indices {
-        #expect(backoff.isHopeless == (death >= Limits.workerDeaths))
-        longest[death] = max(longest[death], backoff.noteDeath(&generator))
+        #expect(backoff.isCrashLooping == (death >= Limits.maxWorkerCrashes))
+        longest[death] = max(longest[death], backoff.noteCrash(&generator))
       }
-      backoff.noteAnswer()
-      #expect(!backoff.isHopeless && backoff.noteDeath(&generator) <= .milliseconds(100))
+      backoff.noteResponse()
+      #expect(!backoff.isCrashLooping && backoff.noteCrash(&generator) <= .milliseconds(100))
     }
     for (death, pause) in longest.enumerated() {
       let bound = min(Duration.seconds(30), .milliseconds(100) * (1 << min(death, 20)))
@@ -73,7 +73,7 @@ import Testing
 
   @Test("the calls of a process are split into read and unread by whether it read their entire line")
   func held() {
-    var held = HeldCalls()
+    var held = InFlightCalls()
     let calls = (0..<4).map { _ in WorkerCall(.null) }
     for (number, call) in calls.enumerated() { held.add(call, id: number + 1, lineEnd: 10 * (number + 1)) }
     #expect(held.take(2) === calls[1] && held.take(2) == nil && held.count == 3)

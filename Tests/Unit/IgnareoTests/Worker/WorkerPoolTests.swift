@@ -63,9 +63,9 @@ struct WorkerPoolTests {
       // A hand-back asks the node to give up a task that has not started. The task's start is reported in a separate
       // event loop job. This closure keeps requeuing itself, so it runs just before that job.
       @Sendable func handBackInGap() {
-        guard bench.worker.processes[0].heldCount > 0 else { return bench.pool.loop.execute(handBackInGap) }
+        guard bench.worker.processes[0].inFlightCount > 0 else { return bench.pool.loop.execute(handBackInGap) }
         switch record.state {
-        case .running(let attempt), .placing(let attempt):
+        case .running(let attempt), .waitingToStart(let attempt):
           guard case .held(let run) = attempt.phase else { fallthrough }
           run.runner.handBack(attempt) { _ in }
         default: Issue.record("the task is \(record.state)")
@@ -130,7 +130,7 @@ struct WorkerPoolTests {
           time.sleep(600)
       for task in tasks(): answer(task, value=len(task['args']))
       """
-    let short: (inout WorkerSpecification) -> Void = { $0.limits.exitPatience = .milliseconds(10) }
+    let short: (inout WorkerSpecification) -> Void = { $0.limits.exitGracePeriod = .milliseconds(10) }
     try await withWorker(program, processes: 2, tasks: 10_000, change: short) { bench async throws in
       try await bench.says("is deaf")
       let text = "\"" + String(repeating: "x", count: 1_000) + "\""
@@ -205,7 +205,7 @@ struct WorkerPoolTests {
           say(f'child {child}')
           time.sleep(600)
       """
-    try await withWorker(program, change: { $0.limits.killPatience = .milliseconds(30) }) { bench async throws in
+    try await withWorker(program, change: { $0.limits.killGracePeriod = .milliseconds(30) }) { bench async throws in
       let record = try bench.add("{}")
       let said = try await bench.event("worker_says")
       let child = try #require(Int32(said["line"]?.string?.dropFirst("child ".count) ?? ""))

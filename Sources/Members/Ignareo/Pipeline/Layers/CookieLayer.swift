@@ -45,9 +45,9 @@ struct CookieLayer: FetchLayer {
     -> HTTPClientResponse
   {
     let jar = refill.jar
-    var obstacle: String?
+    var fillError: String?
     for url in refill.urls where url != refill.ownURL {
-      obstacle = try await fill(jar, from: url, like: request) ?? obstacle
+      fillError = try await fill(jar, from: url, like: request) ?? fillError
     }
     if let url = refill.ownURL, jar.claim(url, at: MonotonicClock.now) == .granted {
       var outcome: SharedCookieJar.Claim?
@@ -60,7 +60,7 @@ struct CookieLayer: FetchLayer {
     }
     let pending = refill.pendingURLs.filter { !jar.isFilled(from: $0) }
     let response = try await next.send(&request, into: sink)
-    if let obstacle { try report(obstacle, despite: response) }
+    if let fillError { try report(fillError, despite: response) }
     guard !pending.isEmpty, Self.mayLackCookie(response) else { return response }
     for url in pending { _ = try await fill(jar, from: url, like: request) }
     return jar.hasReceived ? try await next.send(&request, into: sink) : response
@@ -68,9 +68,9 @@ struct CookieLayer: FetchLayer {
 
   /// Reports that the jar could not be filled. If the response suggests a missing cookie and the task has attempts
   /// left, this throws so that the task is retried. In all other cases it adds a warning.
-  private func report(_ obstacle: String, despite response: HTTPClientResponse) throws(TaskFailure) {
-    if Self.mayLackCookie(response), context.run.shared.attemptsLeft > 0 { throw TaskFailure.badResponse(obstacle) }
-    context.run.shared.warn(.missingCookies, "\(obstacle); pages that need them may be missing")
+  private func report(_ fillError: String, despite response: HTTPClientResponse) throws(TaskFailure) {
+    if Self.mayLackCookie(response), context.run.shared.attemptsLeft > 0 { throw TaskFailure.badResponse(fillError) }
+    context.run.shared.warn(.missingCookies, "\(fillError); pages that need them may be missing")
   }
 
   /// Whether the response suggests a missing cookie: a 401, a 403, or a redirect within the same origin.
@@ -84,35 +84,37 @@ struct CookieLayer: FetchLayer {
   private func claim(_ url: String, in jar: SharedCookieJar) async throws -> SharedCookieJar.Claim {
     try await context.poll {
       let claim = jar.claim(url, at: MonotonicClock.now)
-      return claim == .taken ? nil : claim
+      return claim == .inProgress ? nil : claim
     }
   }
 
   /// Requests a start URL to get its cookies, unless another task has already done so.
   ///
   /// - Returns: the reason why the jar still lacks the URL's cookies, or nil on success.
-  private func fill(_ jar: SharedCookieJar, from url: String, like model: HTTPClientRequest) async throws -> String? {
+  private func fill(_ jar: SharedCookieJar, from url: String, like originalRequest: HTTPClientRequest) async throws
+    -> String?
+  {
     switch try await claim(url, in: jar) {
     case .granted: break
-    case .failed(let obstacle, _): return obstacle
-    case .filled, .taken: return nil
+    case .failed(let fillError, _): return fillError
+    case .filled, .inProgress: return nil
     }
-    var (request, outcome) = (model.sideRequest(for: url), SharedCookieJar.Claim?.none)
+    var (request, outcome) = (originalRequest.sideRequest(for: url), SharedCookieJar.Claim?.none)
     request.cookies = jar
     defer { jar.release(url, as: outcome) }
     let start = MonotonicClock.now
-    let (response, failure) = try await next.sendAside(request, into: BufferSink(reading: .headsOnly), context)
+    let (response, failure) = try await next.sendSideRequest(request, into: BufferSink(reading: .headsOnly), context)
     if let response, !Self.isTransient(response.status) {
       outcome = .filled
       return nil
     }
     let cause = response.map { "status \($0.status)" } ?? failure ?? "no response"
-    let obstacle = "this node could not get the cookies of \(URLTarget.forPeople(url)): \(cause)"
+    let fillError = "this node could not get the cookies of \(URLTarget.forPeople(url)): \(cause)"
     // Back off for four times the request's duration, so that tasks spend at most a fifth of their time on a broken
     // start URL.
     let now = MonotonicClock.now
-    outcome = .failed(obstacle, until: now + max(TaskContext.longestPollPause, (now - start) * 4))
-    return obstacle
+    outcome = .failed(fillError, until: now + max(TaskContext.longestPollPause, (now - start) * 4))
+    return fillError
   }
 
   static func isTransient(_ status: Int) -> Bool { status >= 500 || status == 429 }

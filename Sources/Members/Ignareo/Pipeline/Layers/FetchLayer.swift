@@ -13,7 +13,7 @@ extension FetchLayer {
   /// count toward the attempt's timeout, so it cannot fail the task's own request.
   ///
   /// - Returns: the response, or the reason why there is none.
-  func sendAside(_ side: HTTPClientRequest, into sink: any BodySink, _ context: TaskContext) async throws
+  func sendSideRequest(_ side: HTTPClientRequest, into sink: any BodySink, _ context: TaskContext) async throws
     -> (response: HTTPClientResponse?, failure: String?)
   {
     var side = side
@@ -29,7 +29,7 @@ extension FetchLayer {
 
 extension HTTPClientRequest {
   /// Headers that apply only to the original request, and are removed from a side request.
-  private static let headersOfOneRequest = [
+  private static let requestSpecificHeaders = [
     "content-type", "content-encoding", "expect", "idempotency-key", "range", "if-range", "if-match", "if-none-match",
     "if-modified-since", "if-unmodified-since",
   ]
@@ -41,7 +41,7 @@ extension HTTPClientRequest {
     var side = self
     (side.method, side.url, side.body) = ("GET", url, .none)
     (side.redirectToGetVeto, side.isErrorStatus) = (nil, nil)
-    for name in Self.headersOfOneRequest { side.headers.remove(name) }
+    for name in Self.requestSpecificHeaders { side.headers.remove(name) }
     if exchange(&side.hasAutomaticReferrer, with: false) { side.headers.remove(Referrer.fieldName) }
     return side
   }

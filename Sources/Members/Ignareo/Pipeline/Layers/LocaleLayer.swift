@@ -27,7 +27,7 @@ struct LocaleLayer: FetchLayer {
     if need == .possible {
       var side = request.sideRequest(for: request.url)
       side.cookies = cookies.withReserved()
-      let probe = try await next.sendAside(side, into: BufferSink(reading: .headsOnly), context)
+      let probe = try await next.sendSideRequest(side, into: BufferSink(reading: .headsOnly), context)
       let helped = probe.response.map { $0.status / 100 == 2 } ?? false
       cookies.recordProbe(helped: helped)
       guard helped else { return response }

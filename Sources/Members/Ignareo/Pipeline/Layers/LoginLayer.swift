@@ -10,7 +10,7 @@ internal import Net
 struct LoginLayer: FetchLayer {
   let login: LoginCookies
   /// The task's own request.
-  let model: FetchRequest
+  let originalRequest: FetchRequest
   let visit: Visit?
   let context: TaskContext
   let next: any FetchLayer
@@ -24,26 +24,27 @@ struct LoginLayer: FetchLayer {
     }
     var response = try await next.send(&request, into: sink)
     if visit?.readsCookies != true { Self.hideCookieValues(in: &response.head.headers) }
-    if !model.ignoredChecks.has(.loginPage) { try await check(response, to: request, with: cookies) }
+    if !originalRequest.ignoredChecks.has(.loginPage) { try await check(response, to: request, with: cookies) }
     return response
   }
 
   /// Throws or warns if the response shows that the login has expired. A site may respond the same way to an expired
-  /// login and to a page that the account may not read, so `LoginWitness` requests other pages to distinguish the two.
+  /// login and to a page that the account may not read, so `LoginVerifier` requests other pages to distinguish the two.
   private func check(_ response: HTTPClientResponse, to request: HTTPClientRequest, with cookies: (any CookieSource)?)
     async throws
   {
-    let redirected = LoginDenial(request, like: model, response)
+    let redirected = LoginDenial(request, like: originalRequest, response)
     let hasForm = redirected == nil && !login.hasFormEverywhere && PasswordField.isIn(response)
     guard let denial = hasForm ? .passwordField : redirected ?? notFound(response, with: cookies) else {
       if response.head.isPage || response.status == 304, !response.wasRedirected { openedPages?.add(request.url) }
       return warnIfSentBack(response, request)
     }
-    let witness = LoginWitness(
-      login: login, model: model, earlierPage: hasForm ? nil : earlierPage(for: denial), opened: openedPages,
-      context: context, next: next, doubt: MonotonicClock.now)
+    let verifier = LoginVerifier(
+      login: login, originalRequest: originalRequest, earlierPage: hasForm ? nil : earlierPage(for: denial),
+      openedPages: openedPages,
+      context: context, next: next, suspectedAt: MonotonicClock.now)
     let event = "\(request.method) \(URLTarget.forPeople(request.url)) \(denial.cause)"
-    switch (try await witness.finding(on: denial, to: request), denial.kind) {
+    switch (try await verifier.verdict(on: denial, to: request), denial.kind) {
     case (.alive, _), (.unknown, .missing), (.unknown, .ordinary), (.unavailable, .ordinary): break
     case (.unavailable, .missing):
       let cause = "\(event), and no page responded that shows whether the login still works"
@@ -70,7 +71,9 @@ struct LoginLayer: FetchLayer {
   /// Returns a denial for a 404 that would count as a success, because some sites respond with 404 after a login
   /// expires.
   private func notFound(_ response: HTTPClientResponse, with cookies: (any CookieSource)?) -> LoginDenial? {
-    guard response.status == 404, visit?.traversal != nil || model.acceptsRemoval, model.expected.contains(404) else {
+    guard response.status == 404, visit?.traversal != nil || originalRequest.acceptsRemoval,
+      originalRequest.expected.contains(404)
+    else {
       return nil
     }
     // `LocaleLayer` is about to repeat this request with locale cookies. Checking now would be unreliable, because the

@@ -6,7 +6,7 @@ internal import Net
 struct OAuthLayer: FetchLayer {
   /// How often a request may be withdrawn because its token expired in a queue. The limit ensures that the request is
   /// eventually sent, even if the queue takes longer than any token lasts.
-  private static let withdrawals = 2
+  private static let maxWithdrawals = 2
 
   let source: TokenSource
   let context: TaskContext
@@ -27,15 +27,16 @@ struct OAuthLayer: FetchLayer {
   /// Sends the request with a valid token. If the token expires while the request is queued, the request is withdrawn
   /// until there is a new token. Waiting for a 401 is not enough, because some APIs report an expired token with status
   /// 200.
-  private func sendWithToken(_ model: HTTPClientRequest, into sink: any BodySink) async throws
+  private func sendWithToken(_ originalRequest: HTTPClientRequest, into sink: any BodySink) async throws
     -> (HTTPClientResponse, BearerToken)
   {
     let (source, runner, shared) = (source, context.runner, context.run.shared)
-    var (request, withdrawn) = (model, 0)
+    var (request, withdrawn) = (originalRequest, 0)
     while true {
-      let use = TokenUse(try await source.token(like: model, context), mayWithdraw: withdrawn < Self.withdrawals)
+      let use = TokenUse(
+        try await source.token(like: originalRequest, context), mayWithdraw: withdrawn < Self.maxWithdrawals)
       request.authorizationProvider = {
-        guard use.proceeds(with: source.current(renewingLike: model, on: runner)) else { return nil }
+        guard use.proceeds(with: source.current(renewingLike: originalRequest, on: runner)) else { return nil }
         if !shared.masks.contains(use.token.mask) { shared.masks.append(use.token.mask) }
         return use.token.header
       }

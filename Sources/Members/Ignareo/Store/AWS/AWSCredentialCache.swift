@@ -10,7 +10,7 @@ final class AWSCredentialCache: Sendable {
     var refreshedAt: Instant?
     /// Set during a refresh, which holds the semaphore's only permit. Uploads wait on the semaphore, because that wait
     /// can be cancelled.
-    var refresh: (semaphore: FairSemaphore, share: FairSemaphore.Share?)?
+    var refresh: (semaphore: FairSemaphore, share: FairSemaphore.Permit?)?
 
     /// The latest credentials, unless they have expired.
     var valid: SignatureV4.Credentials? {
@@ -22,7 +22,7 @@ final class AWSCredentialCache: Sendable {
   /// their remaining lifetime instead.
   private static let refreshLead = Duration.seconds(900)
   /// The minimum time between refreshes, so that repeatedly failing uploads do not each start a `credential_process`.
-  private static let refreshInterval = Duration.seconds(1)
+  private static let minRefreshInterval = Duration.seconds(1)
 
   private let transport: S3Transport
   private let thread: BackgroundThread
@@ -54,8 +54,8 @@ final class AWSCredentialCache: Sendable {
   private func refresh(_ state: inout State) -> FairSemaphore {
     if let refresh = state.refresh { return refresh.semaphore }
     let semaphore = FairSemaphore(1)
-    state.refresh = (semaphore, semaphore.acquireNow(1))
-    let pause = state.refreshedAt.map { $0 + Self.refreshInterval - MonotonicClock.now } ?? .zero
+    state.refresh = (semaphore, semaphore.tryAcquire(1))
+    let pause = state.refreshedAt.map { $0 + Self.minRefreshInterval - MonotonicClock.now } ?? .zero
     transport.loop.start { [self] _ in
       if pause > .zero { try? await transport.loop.sleep(for: pause) }
       do throws(StoreSetupError) { finish(.success(try await load())) } catch { finish(.failure(error)) }

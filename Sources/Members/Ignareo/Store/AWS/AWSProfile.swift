@@ -35,8 +35,8 @@ struct AWSProfile {
   private static func isSpace(_ byte: UInt8) -> Bool { byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") }
 
   private static func trimmed(_ bytes: ArraySlice<UInt8>) -> String {
-    var rest = bytes.drop(while: isSpace)
-    while rest.last.map(isSpace) == true { rest.removeLast() }
-    return String(decoding: rest, as: UTF8.self)
+    var remaining = bytes.drop(while: isSpace)
+    while remaining.last.map(isSpace) == true { remaining.removeLast() }
+    return String(decoding: remaining, as: UTF8.self)
   }
 }

@@ -11,7 +11,7 @@ struct AWSSettings: Sendable {
 
   let region: String
   /// The custom CA bundle as PEM text, if one is configured.
-  let authorities: String?
+  let caBundle: String?
   /// Looks up an environment variable. An empty value counts as unset.
   private let variable: @Sendable (String) -> String?
   private let profileName: String
@@ -38,8 +38,8 @@ struct AWSSettings: Sendable {
     services = setting("services").map { AWSProfile(named: $0, kind: "services", in: config) }
     region = variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? setting("region") ?? "us-east-1"
     let bundle = variable("AWS_CA_BUNDLE") ?? setting("ca_bundle")
-    authorities = bundle.map { String(decoding: contents($0), as: UTF8.self) }
-    if let bundle, authorities == "" { throw StoreSetupError("cannot read the CA bundle \(bundle)") }
+    caBundle = bundle.map { String(decoding: contents($0), as: UTF8.self) }
+    if let bundle, caBundle == "" { throw StoreSetupError("cannot read the CA bundle \(bundle)") }
     guard Self.isRegion(region) else { throw StoreSetupError("'\(region)' is not an AWS region") }
   }
 
@@ -79,7 +79,7 @@ struct AWSSettings: Sendable {
       return .webIdentity(
         WebIdentity(
           tokenFile: file, role: role, session: option("role_session_name") ?? "ignareo",
-          url: try AWSEndpoint.sts(self).url, authorities: authorities))
+          url: try AWSEndpoint.sts(self).url, caBundle: caBundle))
     }
     if let line = self["credential_process"] {
       guard let words = CommandWords.split(line), !words.isEmpty else {

@@ -5,8 +5,8 @@ enum CommandWords {
     var words: [String] = []
     var word: String?
     var quote: Unicode.Scalar?
-    var rest = line.unicodeScalars[...]
-    while let scalar = rest.popFirst() {
+    var remaining = line.unicodeScalars[...]
+    while let scalar = remaining.popFirst() {
       if quote == nil, scalar == " " || scalar == "\t" {
         if let finished = word.take() { words.append(finished) }
         continue
@@ -16,8 +16,8 @@ enum CommandWords {
         quote = nil
       } else if quote == nil, scalar == "'" || scalar == "\"" {
         quote = scalar
-      } else if scalar == "\\", quote == nil || quote == "\"" && (rest.first == "\"" || rest.first == "\\") {
-        guard let escaped = rest.popFirst() else { return nil }
+      } else if scalar == "\\", quote == nil || quote == "\"" && (remaining.first == "\"" || remaining.first == "\\") {
+        guard let escaped = remaining.popFirst() else { return nil }
         word?.unicodeScalars.append(escaped)
       } else {
         word?.unicodeScalars.append(scalar)

@@ -10,12 +10,12 @@ internal import Loop
 /// Guarded by: the event loop's thread.
 final class CredentialProcess: ChildProcessDelegate {
   private static let timeoutSeconds = 45
-  private static let outputBytes = 64 << 10
+  private static let maxOutputBytes = 64 << 10
 
   private let words: [String]
   private var output: [UInt8] = []
   /// The reason why the process was killed. Nil if it was not killed.
-  private var excess: String?
+  private var killReason: String?
   private var waiter: UnsafeContinuation<ProcessTermination, Never>?
 
   init(_ words: [String]) { self.words = words }
@@ -34,7 +34,9 @@ final class CredentialProcess: ChildProcessDelegate {
     }
     let end = await withUnsafeContinuation { waiter = $0 }
     timer.cancel()
-    guard excess == nil, end == .exited(status: 0) || end == .unknown else { throw failure(excess ?? end.description) }
+    guard killReason == nil, end == .exited(status: 0) || end == .unknown else {
+      throw failure(killReason ?? end.description)
+    }
     guard let json = try? JSONValue.parse(output), json["Version"]?.int == 1,
       let credentials = SignatureV4.Credentials(fields: { json[$0]?.string })
     else { throw failure(#"did not print JSON with "Version": 1, AccessKeyId and SecretAccessKey"#) }
@@ -46,13 +48,13 @@ final class CredentialProcess: ChildProcessDelegate {
   }
 
   private func kill(_ child: ChildProcess, because reason: String) {
-    excess = reason
+    killReason = reason
     child.send(SIGKILL)
   }
 
   func child(_ child: ChildProcess, wrote bytes: Span<UInt8>, to stream: ChildProcess.Stream) {
-    guard output.count + bytes.count <= Self.outputBytes else {
-      return kill(child, because: "printed more than \(Self.outputBytes) bytes")
+    guard output.count + bytes.count <= Self.maxOutputBytes else {
+      return kill(child, because: "printed more than \(Self.maxOutputBytes) bytes")
     }
     bytes.withUnsafeBufferPointer { output += $0 }
   }

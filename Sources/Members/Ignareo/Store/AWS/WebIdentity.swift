@@ -16,7 +16,7 @@ struct WebIdentity: Sendable {
   /// The URL of the STS endpoint.
   let url: String
   /// The custom CA bundle as PEM text, if one is configured.
-  let authorities: String?
+  let caBundle: String?
 
   /// Requests credentials from STS. Must be called on the transport's event loop. The token file is read on every call,
   /// because its issuer rotates the token.
@@ -28,8 +28,8 @@ struct WebIdentity: Sendable {
       throw StoreSetupError("cannot read a web identity token from \(tokenFile); check AWS_WEB_IDENTITY_TOKEN_FILE")
     }
     var cause = ""
-    for tries in 0..<StoreLimits.s3Tries {
-      if tries > 0 { try? await transport.loop.sleep(for: StoreLimits.s3Backoff.wholePause(afterFailures: tries)) }
+    for tries in 0..<StoreLimits.maxS3Tries {
+      if tries > 0 { try? await transport.loop.sleep(for: StoreLimits.s3Backoff.basePause(afterFailures: tries)) }
       switch await transport.fetch(request(token)) {
       case .failure(let error): cause = "did not respond: \(error.message)"
       case .success(let response):
@@ -52,7 +52,7 @@ struct WebIdentity: Sendable {
     var request = HTTPClientRequest(
       url, method: "POST", headers: ["Content-Type": "application/x-www-form-urlencoded"],
       body: .bytes(FormBody.bytes(form)))
-    (request.isClusterInternal, request.followsRedirects, request.caBundle) = (true, false, authorities)
+    (request.isClusterInternal, request.followsRedirects, request.caBundle) = (true, false, caBundle)
     (request.timeout, request.maxBodyBytes, request.isIdempotent) = (Self.timeout, 64 << 10, true)
     return request
   }

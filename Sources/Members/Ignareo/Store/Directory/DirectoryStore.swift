@@ -89,7 +89,7 @@ final class DirectoryStore: Store {
         case EFBIG: throw TaskFailure(.tooLarge, cause)
         default: throw TaskFailure(.internal, cause)
         }
-      throw TaskFailure.storeFault("\(cause); \(fix)", directory: name)
+      throw TaskFailure.storeFailure("\(cause); \(fix)", directory: name)
     }
   }
 

@@ -15,14 +15,14 @@ struct FileClaim {
   init(on file: File) { self.file = file }
 
   /// Whether the file is unclaimed, or claimed only by `owner`.
-  func isOpen(to owner: FileOwner) -> Bool { file.text(ofAttribute: Self.attribute).map(owner.owns) != false }
+  func isAvailable(to owner: FileOwner) -> Bool { file.text(ofAttribute: Self.attribute).map(owner.owns) != false }
 
   /// Claims the file for `owner`, or marks the file as shared if another download has already claimed it.
   ///
   /// Errors are ignored, because on a file system without extended attributes, claims never decide whether a file is
   /// replaced.
   func add(_ owner: FileOwner) {
-    let claim = isOpen(to: owner) ? owner.id : Self.shared
+    let claim = isAvailable(to: owner) ? owner.id : Self.shared
     if claim != file.text(ofAttribute: Self.attribute) {
       fsetxattr(file.descriptor, Self.attribute, claim, claim.utf8.count, 0)
     }

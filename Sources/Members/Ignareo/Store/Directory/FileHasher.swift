@@ -19,7 +19,7 @@ final class FileHasher: @unchecked Sendable {
   ///
   /// - Returns: the SHA-256 after the last step, and otherwise nil.
   func step() throws(FileError) -> String? {
-    let end = min(size, offset + StoreLimits.rehashedBytes)
+    let end = min(size, offset + StoreLimits.rehashStepBytes)
     try digest.update(offset..<end, of: file)
     offset = end
     return end == size ? digest.finish() : nil

@@ -24,12 +24,12 @@ struct Publisher {
 
   private static let attribute = "user.ignareo.owner"
   /// The hidden directory that holds the marker files.
-  private static let markers = "\(SavePath.reservedPrefix)-owners"
+  private static let markerDirectory = "\(SavePath.reservedPrefix)-owners"
 
   private let root: Directory
   private var lastDirectory: (path: [String], directory: Directory)?
   /// The directories that have new entries and must be synced.
-  private var changed = SyncGroup()
+  private var changedDirectories = SyncGroup()
 
   init(root path: String) throws(FileError) { root = try Directory(path) }
 
@@ -52,11 +52,11 @@ struct Publisher {
   mutating func publish(_ complete: StagedFile.Complete, isTagged: Bool) throws -> (path: String, wasMoved: Bool) {
     let path = complete.target.path
     let directory = try directory(path.directories)
-    changed.add(directory.file)
+    changedDirectories.add(directory.file)
     var names = path.knownNames
     // If an earlier run saved this URL under a fallback name, reuse that name, even if a preferred name is now free.
-    if let kept = names.indices.dropFirst().last(where: { Directory.exists(names[$0], in: directory) }) {
-      names.insert(names.remove(at: kept), at: 0)
+    if let fallbackIndex = names.indices.dropFirst().last(where: { Directory.exists(names[$0], in: directory) }) {
+      names.insert(names.remove(at: fallbackIndex), at: 0)
     }
     // Skip a name that other downloads of the job also derive, unless a file with that name already exists here.
     if let shared = complete.target.sharedName, !Directory.exists(shared, in: directory) {
@@ -88,7 +88,7 @@ struct Publisher {
       let isOwn =
         Self.owner(of: file).map(target.owner.owns)
         ?? (Self.isCopy(file, size: size, of: target)
-          || Directory.exists(Self.markers, in: root)
+          || Directory.exists(Self.markerDirectory, in: root)
             && !markers(of: name, target, sha256: Self.sha256(of: file, size: size) ?? "").isEmpty)
       guard isOwn else { continue }
       return (try? file.read(StoreLimits.sniffedBytes, at: 0)) ?? []
@@ -116,7 +116,7 @@ struct Publisher {
   }
 
   /// Makes the new names durable.
-  func sync() throws(FileError) { try changed.sync() }
+  func sync() throws(FileError) { try changedDirectories.sync() }
 
   /// Opens a directory and creates it if needed. Opens one path component at a time, so that no symbolic link is
   /// followed.
@@ -125,7 +125,7 @@ struct Publisher {
     var current = root
     for name in path {
       if try Directory.create(name, permissions: StoreLimits.directoryPermissions, in: current) {
-        changed.add(current.file)
+        changedDirectories.add(current.file)
       }
       current = try Directory(name, in: current, followsLink: false)
     }
@@ -158,7 +158,7 @@ struct Publisher {
   /// file.
   private static func isCopy(_ file: File, size: Int, of target: SaveTarget) -> Bool {
     let hashes = target.cachedContents.filter { $0.bytes == size }.map(\.sha256)
-    return !hashes.isEmpty && FileClaim(on: file).isOpen(to: target.owner)
+    return !hashes.isEmpty && FileClaim(on: file).isAvailable(to: target.owner)
       && sha256(of: file, size: size).map(hashes.contains) == true
   }
 
@@ -183,12 +183,12 @@ struct Publisher {
   }
 
   private static func marker(_ owner: String, _ path: String, sha256: String) -> String {
-    "\(markers)/\(Digest.identifier(owner, path, sha256))"
+    "\(markerDirectory)/\(Digest.identifier(owner, path, sha256))"
   }
 
   /// The marker is not synced, because losing it in a crash only makes a later download refuse to replace the file.
   private func createMarker(_ marker: String) throws(FileError) {
-    _ = try? Directory.create(Self.markers, permissions: StoreLimits.directoryPermissions, in: root)
+    _ = try? Directory.create(Self.markerDirectory, permissions: StoreLimits.directoryPermissions, in: root)
     _ = try File(marker, [.writeOnly, .create, .noFollow], permissions: StoreLimits.filePermissions, in: root.file)
   }
 }

@@ -23,7 +23,7 @@ final class StagedFile: @unchecked Sendable {
   /// The version of the remote file that the next write starts. Non-nil from `begin` until the first write.
   private var newVersion: RemoteVersion?
   /// Whether a resume record may exist for the open file.
-  private var hasRecord = false
+  private var hasResumeRecord = false
   /// The offset up to which writeback to disk has been started.
   private var writebackOffset = 0
   private(set) var size = 0
@@ -43,7 +43,7 @@ final class StagedFile: @unchecked Sendable {
     guard let text = try? File.contents(at: area.recordPath(key)), let file = try area.lockPartial(key) else {
       return nil
     }
-    (opened, hasRecord) = (file, true)
+    (opened, hasResumeRecord) = (file, true)
     // Read the record again, because the first read happened before the lock was taken.
     guard text == (try? File.contents(at: area.recordPath(key))), let record = try? JSONValue.parse(text),
       record["boot"]?.string == Self.bootID, let validator = record["validator"]?.string
@@ -57,7 +57,7 @@ final class StagedFile: @unchecked Sendable {
 
   /// Hashes the next piece of a recovered file.
   func rehash(upTo offset: Int) throws(FileError) {
-    let end = min(offset, size + StoreLimits.rehashedBytes)
+    let end = min(offset, size + StoreLimits.rehashStepBytes)
     if let opened { try digest.update(size..<end, of: opened) }
     size = end
   }
@@ -86,7 +86,7 @@ final class StagedFile: @unchecked Sendable {
     let file = try write(tail, isLast: true)
     let sha256 = digest.finish()
     // Remove the record here, because the lock stops protecting it once the file has been renamed.
-    removeRecord()
+    removeResumeRecord()
     try target.verify(sha256: sha256)
     return Complete(file: file, target: target, size: size, sha256: sha256)
   }
@@ -95,9 +95,9 @@ final class StagedFile: @unchecked Sendable {
   func didPublish() { opened = nil }
 
   func close(keepingPartial: Bool) {
-    guard let file = opened.take(), !(keepingPartial && hasRecord) else { return }
+    guard let file = opened.take(), !(keepingPartial && hasResumeRecord) else { return }
     withExtendedLifetime(file) {
-      removeRecord()
+      removeResumeRecord()
       try? Directory.removeFile(file.name)
     }
   }
@@ -112,13 +112,13 @@ final class StagedFile: @unchecked Sendable {
   }
 
   private func restart(_ version: RemoteVersion, isResumable: Bool) throws(FileError) {
-    let isResumable = isResumable && version.validator != nil && version.length ?? .max >= StoreLimits.resumableBytes
+    let isResumable = isResumable && version.validator != nil && version.length ?? .max >= StoreLimits.minResumableBytes
     if opened == nil, isResumable, let file = try area.lockPartial(key) {
-      (opened, hasRecord) = (file, true)
+      (opened, hasResumeRecord) = (file, true)
     }
     guard let file = opened else { return opened = try area.createTemporary() }
     // Remove the record before truncating, so that a crash never leaves a record that describes different bytes.
-    removeRecord()
+    removeResumeRecord()
     try file.truncate(to: 0)
     (digest, size, writebackOffset) = (Digest(), 0, 0)
     guard isResumable, file.name == area.partialPath(key) else { return }
@@ -127,14 +127,14 @@ final class StagedFile: @unchecked Sendable {
       $0.member("validator", ifPresent: version.validator)
       $0.member("length", ifPresent: version.length)
     }
-    hasRecord = true
+    hasResumeRecord = true
     area.setHasPartial(key, true)
     let options: File.Options = [.writeOnly, .create, .truncate, .noFollow]
     try File(area.recordPath(key), options, permissions: StoreLimits.filePermissions).write(record.bytes)
   }
 
-  private func removeRecord() {
-    guard exchange(&hasRecord, with: false) else { return }
+  private func removeResumeRecord() {
+    guard exchange(&hasResumeRecord, with: false) else { return }
     try? Directory.removeFile(area.recordPath(key))
     area.setHasPartial(key, false)
   }

@@ -44,7 +44,7 @@ final class StagingArea: Sendable {
       if error.code != EWOULDBLOCK { try? Directory.removeFile(file.name) }
       return nil
     }
-    return hasItsName(file) ? file : nil
+    return isStillAtItsPath(file) ? file : nil
   }
 
   /// Removes the directory if it is empty. If not, deletes stale files, at most once per sweep interval.
@@ -79,7 +79,7 @@ final class StagingArea: Sendable {
 
   /// Whether the file's path still refers to the open file. The previous holder of the lock may have renamed or removed
   /// the file after this process opened it.
-  private func hasItsName(_ file: File) -> Bool {
+  private func isStillAtItsPath(_ file: File) -> Bool {
     (try? FileStatus(at: file.name, followsLink: false).inode == file.status().inode) == true
   }
 
@@ -99,7 +99,7 @@ final class StagingArea: Sendable {
     let age = time(nil) - Int(try file.status().modified.components.seconds)
     if age < StoreLimits.partialRetentionSeconds, Directory.exists(recordPath(key)) { return setHasPartial(key, true) }
     try file.lock()
-    guard hasItsName(file) else { return }
+    guard isStillAtItsPath(file) else { return }
     withExtendedLifetime(file) {
       for path in [recordPath(key), name] { try? Directory.removeFile(path) }
     }

@@ -32,9 +32,9 @@ final class MultipartUpload: @unchecked Sendable {
   /// holds this download's earlier object. An explicit path is refused only if it holds another download's object of a
   /// different length.
   private static func chooseKey(for target: SaveTarget, length: Int?, _ client: S3Client) async throws -> String {
-    for path in try await S3Key.candidates(for: target, client) {
+    for path in try await S3KeyState.candidates(for: target, client) {
       let isClaimed = client.store.keys.claim(path, for: target)
-      switch try await S3Key.look(at: path, for: target, client) {
+      switch try await S3KeyState.lookUp(at: path, for: target, client) {
       case .own: return path
       case .free, .hidden: if isClaimed { return path }
       case .foreign(let occupant): if !target.path.isDerived, length == nil || occupant.length == length { return path }
@@ -46,8 +46,8 @@ final class MultipartUpload: @unchecked Sendable {
   /// Waits until the previous part has been uploaded, then starts uploading `part`.
   func add(_ part: S3Part) async throws {
     try await finishSending()
-    guard parts.count < StoreLimits.parts else {
-      throw TaskFailure(.tooLarge, "a file of unknown length needs more than \(StoreLimits.parts) parts in S3")
+    guard parts.count < StoreLimits.maxParts else {
+      throw TaskFailure(.tooLarge, "a file of unknown length needs more than \(StoreLimits.maxParts) parts in S3")
     }
     sending = client.runner.loop.spawn { [self] in
       let query = "partNumber=\(parts.count + 1)&\(query)"
@@ -70,7 +70,7 @@ final class MultipartUpload: @unchecked Sendable {
     let commit = S3Commit(
       request: S3Store.Request(method: "POST", key: key, query: query, body: body), sha256: sha256, etag: etag,
       metadata: metadata, target: target, client: client)
-    switch try await commit.run(onUnneeded: abort) {
+    switch try await commit.run(onAlreadyStored: abort) {
     case .stored: return key
     case .taken where !target.path.isDerived: throw target.conflict
     case .taken, .contended: throw S3Upload.KeyWasTaken()
@@ -96,7 +96,7 @@ struct S3Part: Sendable {
   let bytes: [UInt8]
   let md5: [UInt8]?
   /// A reservation that counts `bytes` toward the memory budget until this part is released.
-  let share: FairSemaphore.Share?
+  let reservation: FairSemaphore.Permit?
 
   func request(key: String, query: String = "") -> S3Store.Request {
     let headers = md5.map { ["content-md5": Base64.encode($0)] } ?? [:]

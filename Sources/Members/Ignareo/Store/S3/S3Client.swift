@@ -44,7 +44,7 @@ struct S3Client: Sendable {
         let code = document.errorCode
         if response.status / 100 == 2, code == nil, element.map({ document[$0] != nil }) ?? true { return response }
         let actual = response.headers["x-amz-bucket-region"] ?? document["Region"] ?? region
-        if tries < StoreLimits.s3Tries, store.adopt(region: actual, insteadOf: region) { continue }
+        if tries < StoreLimits.maxS3Tries, store.adopt(region: actual, insteadOf: region) { continue }
         failure = self.failure(status: response.status, code: code ?? "", request)
         if tolerated.contains(response.status), !request.isWrite || !failure.isRetryable { return response }
         // Reload the credentials once after an error that needs an operator, such as rejected credentials. A 400 for
@@ -76,12 +76,12 @@ struct S3Client: Sendable {
 
   private func credentials(replacing rejected: SignatureV4.Credentials?) async throws -> SignatureV4.Credentials {
     do { return try await store.credentials.credentials(replacing: rejected) } catch let error as StoreSetupError {
-      throw TaskFailure.storeFault("cannot write to \(store.location): \(error.message)")
+      throw TaskFailure.storeFailure("cannot write to \(store.location): \(error.message)")
     }
   }
 
   private func backOff(after tries: Int, orThrow failure: TaskFailure) async throws {
-    guard tries < StoreLimits.s3Tries else { throw failure }
+    guard tries < StoreLimits.maxS3Tries else { throw failure }
     try await runner.loop.sleep(for: StoreLimits.s3Backoff.pause(afterFailures: tries, using: &runner.generator))
   }
 
@@ -90,7 +90,7 @@ struct S3Client: Sendable {
     guard error.code == .dns || error.code == .connect || error.code == .tls else {
       return TaskFailure(.internal, cause)
     }
-    return .storeFault("\(cause); check AWS_ENDPOINT_URL, AWS_REGION and AWS_CA_BUNDLE on the node")
+    return .storeFailure("\(cause); check AWS_ENDPOINT_URL, AWS_REGION and AWS_CA_BUNDLE on the node")
   }
 
   func failure(status: Int, code: String, _ request: S3Store.Request) -> TaskFailure {
@@ -108,7 +108,7 @@ struct S3Client: Sendable {
       case (300..<400, _), (_, "AuthorizationHeaderMalformed"): "check AWS_REGION and AWS_ENDPOINT_URL on the node"
       default: nil
       }
-    if let fix { return .storeFault("\(cause); \(fix)") }
+    if let fix { return .storeFailure("\(cause); \(fix)") }
     let isTransient = Self.transientStatuses.contains(status) || Self.transientCodes.contains(code)
     return TaskFailure(.internal, cause, isRetryable: isTransient)
   }

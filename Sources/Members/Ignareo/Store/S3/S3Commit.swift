@@ -20,7 +20,7 @@ struct S3Commit {
   private struct KeyChanged: Error {}
 
   /// Allows for races with other writers, plus two fallbacks to weaker conditional headers.
-  private static let tries = StoreLimits.keyRaces + 2
+  private static let maxTries = StoreLimits.maxKeyRaces + 2
 
   let request: S3Store.Request
   let sha256: String
@@ -33,23 +33,23 @@ struct S3Commit {
 
   private var isMultipart: Bool { request.method == "POST" }
 
-  /// - Parameter onUnneeded: called if the write is skipped because the object already has this content.
-  func run(onUnneeded: () async -> Void = {}) async throws -> Outcome {
+  /// - Parameter onAlreadyStored: called if the write is skipped because the object already has this content.
+  func run(onAlreadyStored: () async -> Void = {}) async throws -> Outcome {
     let keys = client.store.keys
     // Many URLs may derive the same key. Only the upload that has claimed the key in this process, or the owner of the
     // existing object, needs to wait for exclusive access.
-    if !keys.claim(request.key, for: target), !isMultipart, try await look().etag == nil { return .taken }
-    return try await keys.exclusively(request.key) { try await write(onUnneeded) }
+    if !keys.claim(request.key, for: target), !isMultipart, try await lookUp().etag == nil { return .taken }
+    return try await keys.exclusively(request.key) { try await write(onAlreadyStored) }
   }
 
-  private func write(_ onUnneeded: () async -> Void) async throws -> Outcome {
+  private func write(_ onAlreadyStored: () async -> Void) async throws -> Outcome {
     var conditions = client.store.conditions(for: request.method)
-    var key = try await look()
+    var key = try await lookUp()
     var isUploadGone = false
-    for _ in 0..<Self.tries {
-      if key == .hidden, !conditions.protectsNewKeys { key = try await look(mayBeHidden: false) }
+    for _ in 0..<Self.maxTries {
+      if key == .hidden, !conditions.protectsNewKeys { key = try await lookUp(mayBeHidden: false) }
       if isSatisfied(by: key, ignoringMetadata: isUploadGone) {
-        await onUnneeded()
+        await onAlreadyStored()
         return .stored
       }
       if case .foreign = key { return .taken }
@@ -60,7 +60,7 @@ struct S3Commit {
         return .stored
       }
       let earlier = key
-      key = try await look()
+      key = try await lookUp()
       guard let response else { continue }
       let (status, code) = (response.status, S3Document(response.body).errorCode)
       // An earlier try may have completed the upload, even though its response was lost.
@@ -75,7 +75,7 @@ struct S3Commit {
   }
 
   /// Whether the existing object already has the content, so that no write is needed.
-  private func isSatisfied(by key: S3Key, ignoringMetadata: Bool) -> Bool {
+  private func isSatisfied(by key: S3KeyState, ignoringMetadata: Bool) -> Bool {
     switch key {
     case .free, .hidden: false
     case .foreign(let occupant): (isMultipart || !target.path.isDerived) && occupant.has(sha256: sha256, etag: etag)
@@ -88,19 +88,19 @@ struct S3Commit {
   }
 
   /// Sends the write with the given conditional headers. Returns nil if the object changed before a retry.
-  private func send(_ condition: [String: String], expecting key: S3Key) async throws -> HTTPClientResponse? {
+  private func send(_ condition: [String: String], expecting key: S3KeyState) async throws -> HTTPClientResponse? {
     var request = request
     request.headers.merge(condition) { $1 }
     var tolerated: Set = isMultipart ? [404, 409, 412] : [409, 412]
     if !condition.isEmpty { tolerated.formUnion(WriteConditions.refusalStatuses.union([404])) }
     do {
       return try await client.send(request, tolerating: tolerated, requiring: isMultipart ? "ETag" : nil) {
-        guard try await look() == key else { throw KeyChanged() }
+        guard try await lookUp() == key else { throw KeyChanged() }
       }
     } catch is KeyChanged { return nil }
   }
 
-  private func look(mayBeHidden: Bool = true) async throws -> S3Key {
-    try await S3Key.look(at: request.key, for: target, mayBeHidden: mayBeHidden, client)
+  private func lookUp(mayBeHidden: Bool = true) async throws -> S3KeyState {
+    try await S3KeyState.lookUp(at: request.key, for: target, mayBeHidden: mayBeHidden, client)
   }
 }

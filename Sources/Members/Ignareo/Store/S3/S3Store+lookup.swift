@@ -14,7 +14,7 @@ extension S3Store {
       // An empty object yields 416. Errors 400 and 403 are ignored here, because the write that follows reports them.
       let response = try await client.send(request, tolerating: [400, 403, 404, 416])
       if response.status == 404, key != former { return nil }
-      if response.status / 100 == 2, target.owner.owns(response.headers[S3Key.ownerHeader] ?? "") {
+      if response.status / 100 == 2, target.owner.owns(response.headers[S3KeyState.ownerHeader] ?? "") {
         return response.body
       }
     }
@@ -24,8 +24,8 @@ extension S3Store {
   /// Returns the object that the download would replace, if that object already has the given content.
   func file(at target: SaveTarget, with content: FileContent, _ context: TaskContext) async throws -> SavedFile? {
     let client = S3Client(store: self, runner: context.runner)
-    for key in try await S3Key.candidates(for: target, client) {
-      guard case .own(let occupant) = try await S3Key.look(at: key, for: target, client) else { continue }
+    for key in try await S3KeyState.candidates(for: target, client) {
+      guard case .own(let occupant) = try await S3KeyState.lookUp(at: key, for: target, client) else { continue }
       return occupant.has(content) ? SavedFile(path: key, bytes: content.bytes, sha256: content.sha256) : nil
     }
     return nil

@@ -32,7 +32,7 @@ final class S3Store: Store {
   /// Guarded by: its lock.
   private let address: Lock<(region: String, endpoint: AWSEndpoint)>
   /// The conditional write headers that the server supports, by request method. Guarded by: its lock.
-  private let supported = Lock<[String: WriteConditions]>([:])
+  private let supportedConditions = Lock<[String: WriteConditions]>([:])
 
   init(_ location: String) throws(StoreSetupError) {
     let segments = Self.segments(location.dropFirst("s3://".count))
@@ -50,10 +50,12 @@ final class S3Store: Store {
     S3Upload(target, S3Client(store: self, runner: context.runner))
   }
 
-  func conditions(for method: String) -> WriteConditions { supported.withLock { $0[method] ?? WriteConditions() } }
+  func conditions(for method: String) -> WriteConditions {
+    supportedConditions.withLock { $0[method] ?? WriteConditions() }
+  }
 
   func restrictConditions(for method: String, to conditions: WriteConditions) {
-    supported.withLock { $0[method, default: conditions].restrict(to: conditions) }
+    supportedConditions.withLock { $0[method, default: conditions].restrict(to: conditions) }
   }
 
   /// Switches to the region that a response has named as the bucket's real region.
@@ -68,7 +70,9 @@ final class S3Store: Store {
   }
 
   /// Builds and signs the HTTP request. Signatures expire, so call this right before each try.
-  func signed(_ request: Request, with keys: SignatureV4.Credentials) -> (request: HTTPClientRequest, region: String) {
+  func signed(_ request: Request, with credentials: SignatureV4.Credentials) -> (
+    request: HTTPClientRequest, region: String
+  ) {
     let (region, endpoint) = address.withLock { $0 }
     let (scheme, host) = (endpoint.scheme, endpoint.host)
     let segments = prefix + Self.segments(request.key[...])
@@ -78,11 +82,11 @@ final class S3Store: Store {
       body: request.isWrite ? .bytes(request.body) : .none)
     // The signed Content-MD5 protects the body, which saves a second pass of SHA-256 over it.
     let payloadHash = request.headers["content-md5"] == nil ? Digest.sha256(request.body) : "UNSIGNED-PAYLOAD"
-    let headers = SignatureV4(credentials: keys, region: region).sign(
+    let headers = SignatureV4(credentials: credentials, region: region).sign(
       request.method, path: path, query: request.query, headers: request.headers.merging(["host": host]) { $1 },
       payloadHash: payloadHash, at: WallClock.now)
     for (name, value) in headers { result.headers.add(name, value) }
-    (result.isClusterInternal, result.followsRedirects, result.caBundle) = (true, false, settings.authorities)
+    (result.isClusterInternal, result.followsRedirects, result.caBundle) = (true, false, settings.caBundle)
     (result.timeout, result.idleTimeout) = (StoreLimits.s3Timeout, StoreLimits.idleTimeout)
     return (result, region)
   }

@@ -13,7 +13,7 @@ final class S3Transport: @unchecked Sendable {
   let loop: EventLoop
   private lazy var client = {
     var configuration = HTTPClientConfiguration()
-    configuration.maxConnectionsPerHost = StoreLimits.s3Connections
+    configuration.maxConnectionsPerHost = StoreLimits.maxS3Connections
     return HTTPClient(loop: loop, configuration: configuration)
   }()
 

@@ -16,7 +16,7 @@ final class S3Upload: Destination, @unchecked Sendable {
   }
 
   /// The memory budget in bytes for the parts of all uploads.
-  private static let memory = FairSemaphore(StoreLimits.partMemoryBytes)
+  private static let memory = FairSemaphore(StoreLimits.maxPartMemoryBytes)
 
   private let target: SaveTarget
   private let client: S3Client
@@ -28,13 +28,13 @@ final class S3Upload: Destination, @unchecked Sendable {
   private var digest = Digest()
   private var buffer: [UInt8] = []
   /// The memory reserved for `buffer`.
-  private var share: FairSemaphore.Share?
+  private var reservation: FairSemaphore.Permit?
   private var multipart: MultipartUpload?
 
   init(_ target: SaveTarget, _ client: S3Client) { (self.target, self.client) = (target, client) }
 
   /// All parts but the last have the same size, as Cloudflare R2 requires.
-  private var partBytes: Int { max(StoreLimits.partBytes, (length ?? 0) / StoreLimits.parts + 1) }
+  private var partBytes: Int { max(StoreLimits.minPartBytes, (length ?? 0) / StoreLimits.maxParts + 1) }
 
   /// Never resumes, because a new attempt cannot continue the SHA-256 of the parts that are already in S3.
   func recover(isRetry: Bool) async throws -> (version: RemoteVersion, offset: Int)? { nil }
@@ -43,19 +43,19 @@ final class S3Upload: Destination, @unchecked Sendable {
 
   func write(_ block: [UInt8]) async throws {
     try await restartIfNeeded()
-    var rest = block[...]
-    while !rest.isEmpty {
+    var remaining = block[...]
+    while !remaining.isEmpty {
       if buffer.count == partBytes { try await sendPart() }
-      if share == nil {
+      if reservation == nil {
         // Reserve memory for a whole part at once, because downloads that each held a fraction could deadlock.
         let bytes = min(partBytes, (length ?? .max) - size)
-        share = try await Self.memory.acquire(bytes)
+        reservation = try await Self.memory.acquire(bytes)
         buffer.reserveCapacity(bytes)
       }
-      let piece = rest.prefix(partBytes - buffer.count)
+      let piece = remaining.prefix(partBytes - buffer.count)
       buffer += piece
       size += piece.count
-      rest = rest.dropFirst(piece.count)
+      remaining = remaining.dropFirst(piece.count)
     }
   }
 
@@ -72,19 +72,19 @@ final class S3Upload: Destination, @unchecked Sendable {
   }
 
   func abandon(keepingPartial: Bool) async {
-    (buffer, share) = ([], nil)
+    (buffer, reservation) = ([], nil)
     await multipart.take()?.abort()
     client.store.keys.releaseClaims(of: target)
   }
 
   private func restartIfNeeded() async throws {
     guard let version = newVersion.take() else { return }
-    guard version.length ?? 0 <= StoreLimits.objectBytes else {
-      throw TaskFailure(.tooLarge, "a file for S3 may have at most \(StoreLimits.objectBytes) bytes")
+    guard version.length ?? 0 <= StoreLimits.maxObjectBytes else {
+      throw TaskFailure(.tooLarge, "a file for S3 may have at most \(StoreLimits.maxObjectBytes) bytes")
     }
     await abandon(keepingPartial: false)
     (length, size, digest) = (version.length, 0, Digest())
-    metadata = Self.contentHeaders(of: version).merging([S3Key.ownerHeader: target.owner.id]) { $1 }
+    metadata = Self.contentHeaders(of: version).merging([S3KeyState.ownerHeader: target.owner.id]) { $1 }
   }
 
   /// Returns the `Content-Type` and `Content-Encoding` to store with the object, omitting values that S3 could reject.
@@ -102,10 +102,10 @@ final class S3Upload: Destination, @unchecked Sendable {
   }
 
   private func takePart() async -> S3Part {
-    let (bytes, share) = (exchange(&buffer, with: []), share.take())
+    let (bytes, share) = (exchange(&buffer, with: []), reservation.take())
     return await client.store.thread.run(on: client.runner.loop) { [self] in
       digest.update(bytes[...])
-      return S3Part(bytes: bytes, md5: Digest.md5(bytes), share: share)
+      return S3Part(bytes: bytes, md5: Digest.md5(bytes), reservation: share)
     }
   }
 
@@ -117,10 +117,10 @@ final class S3Upload: Destination, @unchecked Sendable {
   /// - Returns: the key of the object.
   private func put(_ part: S3Part, _ sha256: String) async throws -> String {
     defer { withExtendedLifetime(part) {} }
-    for path in try await S3Key.candidates(for: target, client) {
+    for path in try await S3KeyState.candidates(for: target, client) {
       var request = part.request(key: path)
       request.headers.merge(metadata) { $1 }
-      request.headers[S3Key.sha256Header] = sha256
+      request.headers[S3KeyState.sha256Header] = sha256
       let commit = S3Commit(
         request: request, sha256: sha256, etag: part.md5.map(Digest.hex), metadata: metadata, target: target,
         client: client)

@@ -3,12 +3,12 @@ internal import JSON
 internal import Net
 
 /// Encodes the messages that a node sends to clients on the WebSocket `/socket`.
-enum SocketAnswer {
+enum SocketResponse {
   /// Confirms a registration, with one object for a single task, or with an array in the submitted order for a list.
   static func registered(_ records: [TaskRecord], asList: Bool) -> [UInt8] {
-    message("registered") { answer in
-      guard asList else { return write(records[0], into: &answer) }
-      answer.array { for record in records { write(record, into: &$0) } }
+    message("registered") { writer in
+      guard asList else { return write(records[0], into: &writer) }
+      writer.array { for record in records { write(record, into: &$0) } }
     }
   }
 
@@ -28,8 +28,8 @@ enum SocketAnswer {
 
   /// An error, with the problem details of RFC 9457. `retry_after_s` replaces HTTP's `Retry-After` header.
   static func refused(_ problem: Problem, submittedID: String?) -> [UInt8] {
-    message("error") { answer in
-      answer.object { error in
+    message("error") { writer in
+      writer.object { error in
         problem.writeMembers(into: &error)
         error.member("submitted_id", ifPresent: submittedID)
         error.member("retry_after_s", ifPresent: problem.retryAfter)
@@ -48,7 +48,7 @@ enum SocketAnswer {
       object.member("id", record.id.text)
       object.member("href", record.href)
       object.member("submitted_id", ifPresent: record.name)
-      if withState { object.member("state", record.place.stateName.rawValue) }
+      if withState { object.member("state", record.category.stateName.rawValue) }
     }
   }
 }

@@ -8,57 +8,57 @@ internal import Net
 /// reserved in the node's task pool until validation ends, and parsing stops if the pool is full.
 ///
 /// Guarded by: the task pool's event loop.
-final class SubmissionReading: @unchecked Sendable {
+final class SubmissionBodyReader: @unchecked Sendable {
   private let bytes: [UInt8]
   private let pool: TaskPool
-  private let isWanted: () -> Bool
-  private let checked: (Result<TaskSubmission, Problem>) -> Void
+  private let isClientConnected: () -> Bool
+  private let completion: (Result<TaskSubmission, Problem>) -> Void
   private let reservation: Reservation
 
   private var elements: JSONElements
   private var submission: TaskSubmission
   /// The array index of the next task.
-  private var place = 0
+  private var nextIndex = 0
 
   /// - Parameters:
-  ///   - isWanted: called before each slice; returns whether the client is still connected.
-  ///   - checked: receives a submission with either all tasks or the errors of the first invalid tasks. It receives a
-  ///     problem if the document is not valid JSON or the pool is full. It is not called after `isWanted` returns
-  ///     false.
+  ///   - isClientConnected: called before each slice; returns whether the client is still connected.
+  ///   - completion: receives a submission with either all tasks or the errors of the first invalid tasks. It receives
+  ///     a problem if the document is not valid JSON or the pool is full. It is not called after `isClientConnected`
+  ///     returns false.
   init(
-    _ bytes: [UInt8], _ pool: TaskPool, isWanted: @escaping () -> Bool,
-    checked: @escaping (Result<TaskSubmission, Problem>) -> Void
+    _ bytes: [UInt8], _ pool: TaskPool, isClientConnected: @escaping () -> Bool,
+    completion: @escaping (Result<TaskSubmission, Problem>) -> Void
   ) {
-    (self.bytes, self.pool, self.isWanted, self.checked) = (bytes, pool, isWanted, checked)
+    (self.bytes, self.pool, self.isClientConnected, self.completion) = (bytes, pool, isClientConnected, completion)
     reservation = Reservation(pool)
     elements = JSONElements(bytes)
     submission = TaskSubmission(types: pool.types)
   }
 
   func read() {
-    guard isWanted() else { return reservation.release() }
+    guard isClientConnected() else { return reservation.release() }
     let parse: @Sendable () -> Slice = { [elements, bytes, types = pool.types] in
       elements.isArray ? Slice(elements, of: bytes, types) : Slice(one: bytes, types)
     }
-    BackgroundThread.offloadIfLarge(bytes.count, on: pool.loop, parse) { [self] in take($0) }
+    BackgroundThread.offloadIfLarge(bytes.count, on: pool.loop, parse) { [self] in process($0) }
   }
 
   private func finish(_ result: Result<TaskSubmission, Problem>) {
     reservation.release()
-    checked(result)
+    completion(result)
   }
 
-  private func take(_ slice: Slice) {
+  private func process(_ slice: Slice) {
     if slice.isTooLarge { submission.refuse(line: nil, CheckedTask.tooLarge) }
     for task in slice.tasks {
-      submission.add(task, at: slice.elements == nil ? nil : place)
-      if submission.isHopeless { return finish(.success(submission)) }
-      place += 1
+      submission.add(task, at: slice.elements == nil ? nil : nextIndex)
+      if submission.hasReachedErrorLimit { return finish(.success(submission)) }
+      nextIndex += 1
     }
-    if let flaw = slice.flaw { return refuse(flaw) }
+    if let syntaxError = slice.syntaxError { return refuse(syntaxError) }
     guard let elements = slice.elements, !slice.isLast else { return finish(.success(submission)) }
     do throws(PoolRefusal) {
-      try reservation.grow(tasks: submission.drafts.count, bytes: submission.bytes)
+      try reservation.grow(tasks: submission.tasks.count, bytes: submission.bytes)
     } catch {
       return finish(.failure(Problem(error)))
     }
@@ -66,20 +66,20 @@ final class SubmissionReading: @unchecked Sendable {
     pool.loop.execute { [self] in read() }
   }
 
-  private func refuse(_ flaw: Slice.Flaw) {
-    let detail = "\(flaw.error.message), at \(flaw.place)"
+  private func refuse(_ syntaxError: Slice.SyntaxError) {
+    let detail = "\(syntaxError.error.message), at \(syntaxError.position)"
     let problem = Problem(
       status: 400, code: "invalid_json", title: "The body is not valid JSON", detail: detail,
-      errors: [Problem.ErrorDetail(line: flaw.place.line, detail: detail)])
+      errors: [Problem.ErrorDetail(line: syntaxError.position.line, detail: detail)])
     finish(.failure(problem))
   }
 }
 
 /// The part of a document that is parsed in one step.
 private struct Slice: Sendable {
-  struct Flaw: Sendable {
+  struct SyntaxError: Sendable {
     let error: JSONError
-    let place: JSONPosition
+    let position: JSONPosition
   }
 
   var tasks: [Result<CheckedTask, TaskFailure>] = []
@@ -88,7 +88,7 @@ private struct Slice: Sendable {
   var isLast = false
   var isTooLarge = false
   /// The JSON syntax error that follows `tasks`, if any.
-  var flaw: Flaw?
+  var syntaxError: SyntaxError?
 
   init(_ elements: JSONElements, of bytes: [UInt8], _ types: TaskTypes) {
     var (next, sum) = (elements, 0)
@@ -102,7 +102,7 @@ private struct Slice: Sendable {
         sum += task.bytes.count
       }
     } catch {
-      flaw = Flaw(error: error, place: error.position(in: bytes))
+      syntaxError = SyntaxError(error: error, position: error.position(in: bytes))
     }
     self.elements = next
   }
@@ -111,12 +111,13 @@ private struct Slice: Sendable {
   init(one bytes: [UInt8], _ types: TaskTypes) {
     let isSpace = { (byte: UInt8) in [0x20, 0x09, 0x0a, 0x0d].contains(byte) }
     let text = bytes.drop(while: isSpace)
-    if text.count > Limits.taskBytes, (text.lastIndex { !isSpace($0) } ?? 0) - text.startIndex >= Limits.taskBytes {
+    if text.count > Limits.maxTaskBytes, (text.lastIndex { !isSpace($0) } ?? 0) - text.startIndex >= Limits.maxTaskBytes
+    {
       isTooLarge = true
       return
     }
     do throws(JSONError) { tasks = [TaskSubmission.check(try JSONValue.parse(bytes), types)] } catch {
-      flaw = Flaw(error: error, place: error.position(in: bytes))
+      syntaxError = SyntaxError(error: error, position: error.position(in: bytes))
     }
   }
 }

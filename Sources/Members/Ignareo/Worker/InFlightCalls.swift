@@ -2,7 +2,7 @@
 ///
 /// Each call is sent as one line on the process's standard input. `lineEnd` is the offset in that stream at which the
 /// line ends.
-struct HeldCalls {
+struct InFlightCalls {
   private var calls: [Int: (call: WorkerCall, lineEnd: Int)] = [:]
 
   var count: Int { calls.count }

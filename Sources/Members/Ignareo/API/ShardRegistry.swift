@@ -8,19 +8,19 @@ internal import Messages
 /// reader. Active and idle shards have separate budgets.
 ///
 /// Guarded by: the task pool's event loop.
-final class ShardShelf {
+final class ShardRegistry {
   /// The time and size limits for retained shards.
   struct Bounds {
     /// How long a shard's tasks keep running after the connection to its coordinator breaks.
     var grace = Limits.shardGrace
     /// How long the results of an idle shard are retained.
-    var keptFor = Limits.shardResultsKeptFor
+    var retention = Limits.shardResultRetention
     /// The budget for the results of active shards.
-    var bytes = Limits.shardResultBytes
-    /// The budget for the results of idle shards, or nil to use the same value as `bytes`.
-    var restingBytes: Int?
+    var maxActiveBytes = Limits.maxRunningShardBytes
+    /// The budget for the results of idle shards, or nil to use the same value as `maxActiveBytes`.
+    var maxIdleBytes: Int?
     /// The bytes of results that a running shard without a reader may accumulate before it stops starting tasks.
-    var backlog = Limits.shardBacklogBytes
+    var maxBacklogBytes = Limits.maxShardBacklogBytes
     /// Limits the large results that coordinators have not acknowledged. Nil disables this flow control.
     var window: ResultWindow?
   }
@@ -30,12 +30,12 @@ final class ShardShelf {
   /// The memory footprint of the active shards, in bytes.
   private(set) var activeBytes = 0
   /// The memory footprint of the idle shards, in bytes.
-  private(set) var restingBytes = 0
-  private var restingRepeatable = EvictionQueue()
-  private var restingNonRepeatable = EvictionQueue()
+  private(set) var idleBytes = 0
+  private var idleRepeatable = EvictionQueue()
+  private var idleNonRepeatable = EvictionQueue()
   /// Every shard accepted after this instant is either still registered or was released by its coordinator. So if a
   /// coordinator asks for an unknown shard that it sent after this instant, the node never accepted that shard.
-  private(set) var knowsSince = MonotonicClock.now
+  private(set) var completeSince = MonotonicClock.now
   /// The shards that were reported to a coordinator as unknown. Their requests may still be unread in the buffer of a
   /// broken connection, and must be rejected if they arrive.
   private var denied: Set<UUIDv7> = []
@@ -51,7 +51,7 @@ final class ShardShelf {
   subscript(id: UUIDv7) -> ShardRun? { shards[id] }
 
   /// Whether shards without a reader should stop starting tasks.
-  var isFull: Bool { activeBytes > bounds.bytes }
+  var isFull: Bool { activeBytes > bounds.maxActiveBytes }
 
   func add(_ shard: ShardRun) {
     shards[shard.id] = shard
@@ -62,21 +62,21 @@ final class ShardShelf {
   /// - Parameter isDone: whether the coordinator has confirmed that it no longer needs the shard.
   func remove(_ shard: ShardRun, isDone: Bool) {
     guard shards.removeValue(forKey: shard.id) != nil else { return }
-    if !isDone { knowsSince = max(knowsSince, shard.receivedAt) }
-    if shard.isResting { restingBytes -= shard.weight } else { activeBytes -= shard.weight }
+    if !isDone { completeSince = max(completeSince, shard.receivedAt) }
+    if shard.isIdle { idleBytes -= shard.weight } else { activeBytes -= shard.weight }
     dequeue(shard)
   }
 
   private func dequeue(_ shard: ShardRun) {
-    shard.isResting = false
-    if shard.isRepeatable { restingRepeatable.remove(shard) } else { restingNonRepeatable.remove(shard) }
+    shard.isIdle = false
+    if shard.isRepeatable { idleRepeatable.remove(shard) } else { idleNonRepeatable.remove(shard) }
   }
 
   /// Returns to a coordinator the unstarted tasks of all its disconnected shards. Without this, those tasks would start
   /// in the slots that its canceled tasks free, only to be canceled too.
   func handBackDetached(of coordinator: String) {
     for shard in Array(shards.values) where shard.isDetached && !shard.hasEnded && shard.sender.name == coordinator {
-      shard.handBackRest()
+      shard.handBackUnstarted()
     }
   }
 
@@ -88,13 +88,13 @@ final class ShardShelf {
   func deny(_ id: UUIDv7) {
     guard denied.insert(id).inserted else { return }
     deniedInOrder.append(id)
-    if deniedInOrder.count > Limits.deniedShards, let oldest = deniedInOrder.popFirst() { denied.remove(oldest) }
+    if deniedInOrder.count > Limits.maxDeniedShards, let oldest = deniedInOrder.popFirst() { denied.remove(oldest) }
   }
 
   // MARK: Bounds
 
   /// Accounts for `bytes` of new results in an active shard.
-  func grew(_ shard: ShardRun, by bytes: Int) {
+  func recordGrowth(_ shard: ShardRun, by bytes: Int) {
     activeBytes += bytes
     trim()
   }
@@ -103,15 +103,15 @@ final class ShardShelf {
   func release(_ shard: ShardRun, through number: Int) {
     let before = shard.weight
     shard.release(through: number)
-    if shard.isResting { restingBytes -= before - shard.weight } else { activeBytes -= before - shard.weight }
+    if shard.isIdle { idleBytes -= before - shard.weight } else { activeBytes -= before - shard.weight }
   }
 
   /// While the active shards exceed their budget, discards the oldest sent lines of the shard that retains the most
   /// sent data.
   func trim() {
-    while activeBytes > bounds.bytes, let heaviest = shards.values.max(by: { $0.sentWeight < $1.sentWeight }) {
+    while activeBytes > bounds.maxActiveBytes, let heaviest = shards.values.max(by: { $0.sentWeight < $1.sentWeight }) {
       let before = heaviest.weight
-      heaviest.forgetSent(by: heaviest.sentWeight / 2 + 1)
+      heaviest.discardSent(by: heaviest.sentWeight / 2 + 1)
       guard heaviest.weight < before else { return }
       activeBytes -= before - heaviest.weight
     }
@@ -120,30 +120,30 @@ final class ShardShelf {
   /// Marks a shard as idle. While the idle shards exceed their budget, the oldest are evicted, starting with repeatable
   /// shards, whose tasks can safely run again. The last remaining shard loses only lines that were already sent,
   /// because its coordinator may be about to ask for its results.
-  func rest(_ shard: ShardRun) {
-    guard shards[shard.id] === shard, !shard.isResting else { return }
-    shard.isResting = true
-    if shard.isRepeatable { restingRepeatable.append(shard) } else { restingNonRepeatable.append(shard) }
+  func markIdle(_ shard: ShardRun) {
+    guard shards[shard.id] === shard, !shard.isIdle else { return }
+    shard.isIdle = true
+    if shard.isRepeatable { idleRepeatable.append(shard) } else { idleNonRepeatable.append(shard) }
     activeBytes -= shard.weight
-    restingBytes += shard.weight
-    let budget = bounds.restingBytes ?? bounds.bytes
-    while restingBytes > budget, let oldest = restingRepeatable.first ?? restingNonRepeatable.first {
-      guard restingRepeatable.count + restingNonRepeatable.count == 1 else {
-        oldest.letGo(isDone: false)
+    idleBytes += shard.weight
+    let budget = bounds.maxIdleBytes ?? bounds.maxActiveBytes
+    while idleBytes > budget, let oldest = idleRepeatable.first ?? idleNonRepeatable.first {
+      guard idleRepeatable.count + idleNonRepeatable.count == 1 else {
+        oldest.discard(isDone: false)
         continue
       }
       let before = oldest.weight
-      oldest.forgetSent(by: restingBytes - budget)
-      restingBytes -= before - oldest.weight
+      oldest.discardSent(by: idleBytes - budget)
+      idleBytes -= before - oldest.weight
       return
     }
   }
 
   /// Marks an idle shard as active, because a coordinator is reading it again.
-  func wake(_ shard: ShardRun) {
-    guard shard.isResting else { return }
+  func markActive(_ shard: ShardRun) {
+    guard shard.isIdle else { return }
     dequeue(shard)
-    restingBytes -= shard.weight
+    idleBytes -= shard.weight
     activeBytes += shard.weight
   }
 }

@@ -8,7 +8,7 @@ internal import Loop
 /// responding and the cluster declares it dead.
 ///
 /// Guarded by: the loop's thread.
-final class ComputingTurns: @unchecked Sendable {
+final class ComputeBudget: @unchecked Sendable {
   private let loop: EventLoop
   /// The loop's cached time, which identifies the turn that `spent` refers to.
   private var turn = Instant.zero
@@ -17,7 +17,7 @@ final class ComputingTurns: @unchecked Sendable {
   init(_ loop: EventLoop) { self.loop = loop }
 
   /// Whether the budget of the current turn is used up.
-  var areSpent: Bool { turn == loop.now && spent >= Limits.computingShare }
+  var isExhausted: Bool { turn == loop.now && spent >= Limits.flowTimeSlice }
 
   /// Runs `body` and charges its duration to the current turn.
   func compute<Result>(_ body: () -> Result) -> Result {
@@ -32,12 +32,12 @@ final class ComputingTurns: @unchecked Sendable {
 extension TaskContext {
   /// Runs a long computation on the event loop's background thread, or inline if that thread could not be started.
   func offLoop<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
-    guard let reader = runner.reader else { return try work() }
+    guard let reader = runner.backgroundThread else { return try work() }
     return try await reader.perform(on: runner.loop, work)
   }
 
   /// Waits for a later turn of the event loop if the current turn's budget is used up.
   func yieldIfTurnIsSpent() async throws {
-    while runner.computing.areSpent { try await sleep(.zero) }
+    while runner.computing.isExhausted { try await sleep(.zero) }
   }
 }

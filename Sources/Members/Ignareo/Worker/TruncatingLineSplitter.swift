@@ -1,20 +1,20 @@
 /// Splits a process's output into lines, regardless of chunk boundaries, and truncates each line to a maximum length.
 /// Skips empty lines, and strips a carriage return before the line break.
-struct CutLines {
+struct TruncatingLineSplitter {
   private let limit: Int
   private var line: [UInt8] = []
-  private var isCut = false
+  private var isTruncated = false
 
   /// - Parameter limit: the maximum number of bytes kept of each line.
   init(limit: Int) { self.limit = limit }
 
   /// Consumes a chunk of output, and calls `body` with each completed line.
-  mutating func take(_ bytes: Span<UInt8>, _ body: (String) -> Void) {
+  mutating func feed(_ bytes: Span<UInt8>, _ body: (String) -> Void) {
     var start = 0
-    for place in bytes.indices where bytes[place] == 0x0a {
-      append(bytes.extracting(start..<place))
+    for index in bytes.indices where bytes[index] == 0x0a {
+      append(bytes.extracting(start..<index))
       finish(body)
-      start = place + 1
+      start = index + 1
     }
     append(bytes.extracting(start..<bytes.count))
   }
@@ -22,14 +22,14 @@ struct CutLines {
   /// Emits the buffered line. Call this at the end of the output, where the last line may lack a line break.
   mutating func finish(_ body: (String) -> Void) {
     if line.last == 0x0d { line.removeLast() }
-    if !line.isEmpty { body(String(decoding: line, as: UTF8.self) + (isCut ? "…" : "")) }
+    if !line.isEmpty { body(String(decoding: line, as: UTF8.self) + (isTruncated ? "…" : "")) }
     line.removeAll(keepingCapacity: true)
-    isCut = false
+    isTruncated = false
   }
 
   private mutating func append(_ piece: Span<UInt8>) {
-    let room = limit - line.count
-    if piece.count > room { isCut = true }
-    piece.extracting(first: min(room, piece.count)).withUnsafeBufferPointer { line.append(contentsOf: $0) }
+    let remainingCapacity = limit - line.count
+    if piece.count > remainingCapacity { isTruncated = true }
+    piece.extracting(first: min(remainingCapacity, piece.count)).withUnsafeBufferPointer { line.append(contentsOf: $0) }
   }
 }

@@ -1,7 +1,7 @@
 internal import Loop
 
 /// Describes how a worker process exited, in the error messages of the affected tasks.
-struct WorkerStory {
+struct WorkerExitReport {
   let worker: String
   let number: Int
   let pid: Int32
@@ -14,30 +14,30 @@ struct WorkerStory {
   }
 
   /// Describes the exit status. A shell that runs a compound command reports death by signal N as exit status 128 + N.
-  private var ending: String {
+  private var exitDescription: String {
     guard case .exited(let status) = end, status > 128, status <= 192 else { return "\(end)" }
     let signal = ProcessTermination.killed(signal: status - 128)
     return "\(end), which in a shell means that its command \(signal)"
   }
 
   private var subject: String { "the worker '\(worker)' (process \(number), pid \(pid))" }
-  private var lastWords: String {
+  private var lastLineSuffix: String {
     lastLine.isEmpty ? "" : "; the last line on its standard error was: \(lastLine)"
   }
 
   /// Returns a phrase that completes the sentence "the process …".
-  func how(_ cause: WorkerProcess.Cause?) -> String {
+  func summary(_ cause: WorkerProcess.TerminationCause?) -> String {
     switch cause {
-    case .misbehaviour(let what): "\(what) and was terminated\(lastWords)"
-    case .stop, nil: "\(ending)\(lastWords)"
+    case .misbehaviour(let violation): "\(violation) and was terminated\(lastLineSuffix)"
+    case .stop, nil: "\(exitDescription)\(lastLineSuffix)"
     }
   }
 
   /// The message for a task that the process had read before it exited.
-  func crash(_ cause: WorkerProcess.Cause?) -> String {
+  func crashMessage(_ cause: WorkerProcess.TerminationCause?) -> String {
     switch cause {
-    case nil: "\(subject) \(ending) while running this task\(lastWords)"
-    case .misbehaviour: "\(subject) \(how(cause)) while running this task"
+    case nil: "\(subject) \(exitDescription) while running this task\(lastLineSuffix)"
+    case .misbehaviour: "\(subject) \(summary(cause)) while running this task"
     case .stop:
       "\(subject) was terminated while running this task, because another of its tasks was cancelled or timed out; "
         + "use --worker-tasks \(worker)=1 to isolate tasks"
@@ -45,13 +45,13 @@ struct WorkerStory {
   }
 
   /// The message for a task that several processes in a row, including this one, exited without reading.
-  func unread(_ processes: Int) -> String {
+  func unreadMessage(_ processes: Int) -> String {
     "\(processes) processes in a row exited without reading this task; the last one: "
-      + "\(subject) \(ending)\(lastWords); \(WorkerWords.wayOut)"
+      + "\(subject) \(exitDescription)\(lastLineSuffix); \(WorkerErrorMessages.suggestedFix)"
   }
 
   /// The message for a task that was cancelled or timed out after it was sent to the process.
-  func stopped(wasRead: Bool) -> String {
+  func stoppedMessage(wasRead: Bool) -> String {
     wasRead
       ? "\(subject) had not responded and was terminated; write each response as one line and flush it"
       : "\(subject) had not read the task and was terminated"

@@ -7,8 +7,8 @@ internal import Synchronization
 ///
 /// One object observes the whole group, so each task needs only two words of storage for it.
 ///
-/// Guarded by: the loop's thread, except for the atomic `hasEnded`.
-final class EndOrder: AnyTaskWait, @unchecked Sendable {
+/// Guarded by: the loop's thread, except for the atomic `isShutDown`.
+final class CompletionQueue: AnyTaskWait, @unchecked Sendable {
   private enum State {
     /// No consumer is waiting.
     case open
@@ -23,17 +23,17 @@ final class EndOrder: AnyTaskWait, @unchecked Sendable {
   private var state = State.open
   private var ended = FIFO<Int>()
   /// Whether this queue was cancelled or closed. It is atomic because tasks on other event loops read it.
-  private let hasEnded = Atomic<Bool>(false)
+  private let isShutDown = Atomic<Bool>(false)
 
   init(on loop: EventLoop) { self.loop = loop }
 
-  override var isOver: Bool { hasEnded.load(ordering: .relaxed) }
+  override var isOver: Bool { isShutDown.load(ordering: .relaxed) }
 
   override func taskHasEnded(_ task: TaskRun, tag: Int) {
-    if loop.isCurrent { note(tag) } else { loop.execute { [self] in note(tag) } }
+    if loop.isCurrent { enqueue(tag) } else { loop.execute { [self] in enqueue(tag) } }
   }
 
-  func note(_ tag: Int) {
+  func enqueue(_ tag: Int) {
     switch state {
     case .open: ended.append(tag)
     case .waiting(let continuation):
@@ -65,11 +65,11 @@ final class EndOrder: AnyTaskWait, @unchecked Sendable {
     let before = self.state
     self.state = state
     ended = FIFO()
-    hasEnded.store(true, ordering: .relaxed)
+    isShutDown.store(true, ordering: .relaxed)
     if case .waiting(let continuation) = before { continuation.resume(throwing: CancellationError()) }
   }
 
-  private func onLoop(_ work: @escaping @Sendable (EndOrder) -> Void) {
+  private func onLoop(_ work: @escaping @Sendable (CompletionQueue) -> Void) {
     if loop.isCurrent { work(self) } else { loop.execute { [self] in work(self) } }
   }
 }

@@ -5,18 +5,18 @@ internal import Net
 /// Sends a JSON response that lists tasks, `{…,"tasks":[…]}`, no faster than the client reads it.
 ///
 /// Guarded by: the task pool's event loop.
-final class TaskAnswer: @unchecked Sendable {
+final class TaskListResponse: @unchecked Sendable {
   /// The approximate chunk size. A response that fits in one chunk is sent with a `Content-Length`.
-  private static let pieceBytes = 256 << 10
+  private static let chunkBytes = 256 << 10
 
   private let exchange: HTTPExchange
   private let next: () -> [ArraySlice<UInt8>]?
-  private var piece: [UInt8]
-  /// The parts of a large element, which are written after `piece` without being copied.
-  private var long: [ArraySlice<UInt8>] = []
+  private var chunk: [UInt8]
+  /// The parts of a large element, which are written after `chunk` without being copied.
+  private var largeElementParts: [ArraySlice<UInt8>] = []
   private var isFirst = true
   /// Whether the end of the JSON document has been generated.
-  private var isWhole = false
+  private var isComplete = false
 
   /// - Parameters:
   ///   - members: writes the object's members other than `tasks`.
@@ -25,28 +25,28 @@ final class TaskAnswer: @unchecked Sendable {
     (self.exchange, self.next) = (exchange, next)
     var writer = JSONWriter()
     writer.object(members)
-    piece = Array(writer.bytes.dropLast())
-    if piece.count > 1 { piece.append(UInt8(ascii: ",")) }
-    piece += #""tasks":["#.utf8
+    chunk = Array(writer.bytes.dropLast())
+    if chunk.count > 1 { chunk.append(UInt8(ascii: ",")) }
+    chunk += #""tasks":["#.utf8
   }
 
   /// - Parameter sent: called after the last element is written. Not called if the client disconnects earlier.
   func send(_ status: Int, _ headers: HTTPHeaders, sent: @escaping () -> Void) {
     fill()
-    if isWhole {
-      exchange.respond(status: status, headers: headers, body: piece)
+    if isComplete {
+      exchange.respond(status: status, headers: headers, body: chunk)
       return sent()
     }
     exchange.startStream(status: status, headers: headers)
-    sendRest(sent)
+    sendRemaining(sent)
   }
 
-  private func sendRest(_ sent: @escaping () -> Void) {
+  private func sendRemaining(_ sent: @escaping () -> Void) {
     while exchange.isOpen {
-      exchange.write(piece)
-      for part in long { exchange.write(part) }
-      (piece, long) = ([], [])
-      if isWhole {
+      exchange.write(chunk)
+      for part in largeElementParts { exchange.write(part) }
+      (chunk, largeElementParts) = ([], [])
+      if isComplete {
         exchange.finish()
         return sent()
       }
@@ -58,19 +58,19 @@ final class TaskAnswer: @unchecked Sendable {
   private func fillAndSend(_ sent: @escaping () -> Void) {
     guard exchange.isOpen else { return }
     fill()
-    sendRest(sent)
+    sendRemaining(sent)
   }
 
   private func fill() {
-    while piece.count < Self.pieceBytes, long.isEmpty {
+    while chunk.count < Self.chunkBytes, largeElementParts.isEmpty {
       guard let element = next() else {
-        isWhole = true
-        piece += "]}".utf8
+        isComplete = true
+        chunk += "]}".utf8
         return
       }
-      if !isFirst { piece.append(UInt8(ascii: ",")) }
+      if !isFirst { chunk.append(UInt8(ascii: ",")) }
       isFirst = false
-      if element.count == 1 { piece += element[0] } else { long = element }
+      if element.count == 1 { chunk += element[0] } else { largeElementParts = element }
     }
   }
 }

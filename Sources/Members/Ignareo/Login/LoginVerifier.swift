@@ -11,8 +11,8 @@ internal import Net
 ///
 /// It sends probes, which are requests for pages that opened earlier with this login, such as the landing page on which
 /// the login ended. It compares the responses with the login's cookies (as a member) and without them (as a guest).
-struct LoginWitness {
-  enum Finding {
+struct LoginVerifier {
+  enum Verdict {
     case lost, alive, unknown
     /// A page that might have settled the question gave no usable response.
     case unavailable
@@ -27,85 +27,86 @@ struct LoginWitness {
     var opensAgain = true
   }
 
-  private static let redirects = 5
+  private static let maxRedirects = 5
 
   let login: LoginCookies
   /// The task's own request.
-  let model: FetchRequest
+  let originalRequest: FetchRequest
   /// A page that this job has already read: either the referrer of the request, or the first page of its paginated
   /// listing.
   let earlierPage: String?
   /// Other pages that the crawl has recently read on this node.
-  let opened: OpenedPages?
+  let openedPages: OpenedPages?
   let context: TaskContext
   let next: any FetchLayer
   /// When the suspicious response arrived. Probes that began earlier cannot show whether the login is still valid.
-  let doubt: Instant
+  let suspectedAt: Instant
 
   /// Whether a GET of the URL is likely to be harmless.
   static func mayRequest(_ url: String) -> Bool {
     !Redactor.hasMask(url) && CrawlURL(url).map { !ActionLink.matches($0) } == true
   }
 
-  func finding(on denial: LoginDenial, to request: HTTPClientRequest) async throws -> Finding {
-    let isMissing = denial.kind == .missing
-    let pages = pages(for: request, isMissing: isMissing)
-    let others = isMissing ? (opened?.witnesses ?? []).filter { url in !pages.contains { $0.url == url } } : []
-    var finding = Finding.unknown
+  func verdict(on denial: LoginDenial, to request: HTTPClientRequest) async throws -> Verdict {
+    let isNotFound = denial.kind == .missing
+    let pages = pages(for: request, isNotFound: isNotFound)
+    let others = isNotFound ? (openedPages?.candidates ?? []).filter { url in !pages.contains { $0.url == url } } : []
+    var verdict = Verdict.unknown
     for page in pages {
       // A proof is an extra guest request that shows that the page needs the login. Without a proof, a valid login is
       // reported as `unknown`. After a 404, the only benefit of a proof is to avoid further probes.
-      let needsProof = isMissing ? page != pages.last || opened != nil : denial.kind != .ordinary
-      switch try await testimony(of: page, like: request, isMissing: isMissing, needsProof: needsProof) {
+      let needsProof = isNotFound ? page != pages.last || openedPages != nil : denial.kind != .ordinary
+      switch try await check(of: page, like: request, isNotFound: isNotFound, needsProof: needsProof) {
       case .alive: return .alive
       case .lost: return .lost
-      case .unavailable: finding = .unavailable
+      case .unavailable: verdict = .unavailable
       case .unknown, .doubtful: break
       }
     }
     // Any of these pages may have been deleted or be single-use, so a later page can overrule an earlier one.
     for url in others where Self.mayRequest(url, like: request) {
-      switch try await testimony(of: Page(url: url), like: request, isMissing: true, needsProof: true) {
+      switch try await check(of: Page(url: url), like: request, isNotFound: true, needsProof: true) {
       case .alive: return .alive
       case .lost:
-        finding = [.doubtful, .lost].contains(finding) || opened?.hasMembersOnlyPage == true ? .lost : .doubtful
+        verdict = [.doubtful, .lost].contains(verdict) || openedPages?.hasMembersOnlyPage == true ? .lost : .doubtful
       case .unavailable, .unknown, .doubtful: break
       }
     }
-    return finding
+    return verdict
   }
 
   /// Probes one page and returns what that page shows about the login.
-  private func testimony(of page: Page, like request: HTTPClientRequest, isMissing: Bool, needsProof: Bool)
-    async throws -> Finding
+  private func check(of page: Page, like request: HTTPClientRequest, isNotFound: Bool, needsProof: Bool)
+    async throws -> Verdict
   {
-    func guest(since doubt: Instant?) async throws -> ProbeOutcome? {
-      try await outcome(of: page, like: request, asGuest: true, since: doubt)
+    func guest(since suspectedAt: Instant?) async throws -> ProbeOutcome? {
+      try await outcome(of: page, like: request, asGuest: true, since: suspectedAt)
     }
     // A public page proves nothing.
-    if isMissing, needsProof, try await guest(since: nil)?.isOpen == true {
-      opened?.recordPublic(page.url)
+    if isNotFound, needsProof, try await guest(since: nil)?.isAccessible == true {
+      openedPages?.recordPublic(page.url)
       return .unknown
     }
-    guard let member = try await outcome(of: page, like: request, asGuest: false, since: doubt) else {
+    guard let member = try await outcome(of: page, like: request, asGuest: false, since: suspectedAt) else {
       return .unavailable
     }
-    if member.isOpen, needsProof, try await guest(since: nil)?.isTurnedAway == true {
-      opened?.recordMembersOnly(page.url)
+    if member.isAccessible, needsProof, try await guest(since: nil)?.isDenied == true {
+      openedPages?.recordMembersOnly(page.url)
       return .alive
     }
     if member.denial == .conventional { return .lost }
-    guard member.isTurnedAway, member.status != 404 || page.opensAgain else { return .unknown }
+    guard member.isDenied, member.status != 404 || page.opensAgain else { return .unknown }
     // The first page of a listing may always have redirected, as from `?page=1` to the bare path.
-    if isMissing, page.url != login.landingURL, member.wasRedirected, member.status < 300 { return .unknown }
+    if isNotFound, page.url != login.landingURL, member.wasRedirected, member.status < 300 { return .unknown }
     // A page that has moved also redirects. The login counts as lost only if members and guests get the same response.
-    guard let guest = try await guest(since: doubt) else { return .unavailable }
-    return guest.isTurnedAway && member.status == guest.status && member.end == guest.end ? .lost : .unknown
+    guard let guest = try await guest(since: suspectedAt) else { return .unavailable }
+    return guest.isDenied && member.status == guest.status && member.finalURLHash == guest.finalURLHash
+      ? .lost : .unknown
   }
 
-  private func pages(for request: HTTPClientRequest, isMissing: Bool) -> [Page] {
+  private func pages(for request: HTTPClientRequest, isNotFound: Bool) -> [Page] {
     var pages = earlierPage.map { [Page(url: $0)] } ?? []
-    if let url = login.landingURL, url != earlierPage, login.landingOpensAgain || !isMissing {
+    if let url = login.landingURL, url != earlierPage, login.landingOpensAgain || !isNotFound {
       pages.insert(Page(url: url, opensAgain: login.landingOpensAgain), at: 0)
     }
     return pages.filter { Self.mayRequest($0.url, like: request) }
@@ -119,26 +120,26 @@ struct LoginWitness {
   /// Sends a probe, or reuses the probe of another task. Returns nil if there is no response, or if the status is 429
   /// or 5xx.
   ///
-  /// - Parameter doubt: the earliest start time of a reusable probe, or nil if a probe of any age is acceptable.
-  private func outcome(of page: Page, like request: HTTPClientRequest, asGuest: Bool, since doubt: Instant?)
+  /// - Parameter suspectedAt: the earliest start time of a reusable probe, or nil if a probe of any age is acceptable.
+  private func outcome(of page: Page, like request: HTTPClientRequest, asGuest: Bool, since suspectedAt: Instant?)
     async throws -> ProbeOutcome?
   {
     var probe = request.sideRequest(for: page.url)
-    (probe.followsRedirects, probe.maxRedirects) = (true, Self.redirects)
-    (probe.maxBodyBytes, probe.hasStrictCredentialScope) = (PasswordField.searchedBytes, true)
+    (probe.followsRedirects, probe.maxRedirects) = (true, Self.maxRedirects)
+    (probe.maxBodyBytes, probe.hasStrictCredentialScope) = (PasswordField.maxSearchedBytes, true)
     if asGuest { probe.cookies = CookieJar() }
     let text = ([page.url] + probe.headers.all.flatMap { [$0.name, $0.value] }).joined(separator: "\n")
     let key = LoginProbes.Key(login: login.identity, request: OnceKey(text.utf8), isGuest: asGuest)
     let probes = context.run.shared.batch?.caches.cookieJars.loginProbes ?? LoginProbes()
     let claim = try await context.poll {
-      let claim = probes.claim(key, since: doubt)
-      return claim == .taken ? nil : claim
+      let claim = probes.claim(key, since: suspectedAt)
+      return claim == .inFlight ? nil : claim
     }
     if case .shared(let outcome) = claim { return outcome }
     var result: LoginProbes.Result?
     defer { probes.release(key, with: result) }
     let start = MonotonicClock.now
-    let response = try await next.sendAside(probe, into: BufferSink(reading: .pages), context).response
+    let response = try await next.sendSideRequest(probe, into: BufferSink(reading: .pages), context).response
     result = (start, response.flatMap { outcome(of: $0, to: probe) })
     return result?.outcome
   }
@@ -148,16 +149,16 @@ struct LoginWitness {
     // A password field is evidence only on the landing page, the only page that is known to have none while logged in.
     let hasForm = probe.url == login.landingURL && PasswordField.isIn(response)
     return ProbeOutcome(
-      status: response.status, end: OnceKey(response.url.prefix { $0 != "?" }.utf8),
-      denial: (LoginDenial(probe, like: model, response) ?? (hasForm ? .passwordField : nil))?.kind,
+      status: response.status, finalURLHash: OnceKey(response.url.prefix { $0 != "?" }.utf8),
+      denial: (LoginDenial(probe, like: originalRequest, response) ?? (hasForm ? .passwordField : nil))?.kind,
       wasRedirected: response.wasRedirected)
   }
 }
 
 extension LoginDenial {
-  /// - Parameter model: the task's own request, from which `sent` differs at most in its URL and method.
-  init?(_ sent: HTTPClientRequest, like model: FetchRequest, _ response: HTTPClientResponse) {
-    var request = model
+  /// - Parameter originalRequest: the task's own request, from which `sent` differs at most in its URL and method.
+  init?(_ sent: HTTPClientRequest, like originalRequest: FetchRequest, _ response: HTTPClientResponse) {
+    var request = originalRequest
     (request.target.url, request.method) = (sent.url, sent.method)
     let location = response.status / 100 == 3 ? response.headers["location"] : nil
     self.init(

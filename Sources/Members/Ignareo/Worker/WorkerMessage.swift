@@ -4,8 +4,8 @@ internal import JSON
 
 /// One parsed line of the standard output of a worker (an external process that runs tasks). Most lines are responses
 /// to tasks: `{"id":"…","value":…}` or `{"id":"…","error":{"message":"…"}}`.
-enum WorkerAnswer {
-  case answer(id: Int, Result<WorkerSuccess, TaskFailure>)
+enum WorkerMessage {
+  case response(id: Int, Result<WorkerSuccess, TaskFailure>)
   /// The process reports that it is ready, and which features it supports.
   case hello(WorkerHello)
   /// A line that a task has printed.
@@ -16,22 +16,23 @@ enum WorkerAnswer {
   /// A message about a permit, which is the rate limiter's permission for the worker to send one HTTP request.
   case permit(PermitMessage)
   /// A line that is not a valid message, with the reason.
-  case noise(String)
+  case invalid(String)
 
   /// Parses a line. A null member counts as absent, so that a worker may always write all members. The exception is a
   /// null `value` without an `error`, which is a successful result.
   ///
   /// - Parameters:
-  ///   - isCut: whether the process exited before writing the line break, so that the line may be incomplete.
+  ///   - isTruncated: whether the process exited before writing the line break, so that the line may be incomplete.
   ///   - now: the current time, for interpreting dates in the HTTP headers that the worker reports.
-  init(_ line: ArraySlice<UInt8>, isCut: Bool = false, now: @autoclosure () -> Timestamp) {
+  init(_ line: ArraySlice<UInt8>, isTruncated: Bool = false, now: @autoclosure () -> Timestamp) {
     let whole: JSONValue
     do throws(JSONError) { whole = try JSONValue.parse(line) } catch {
-      guard error.code == .tooDeep || !isCut, let id = Self.id(inUnreadable: line) else {
-        self = .noise("it is not JSON: \(error)")
+      guard error.code == .tooDeep || !isTruncated, let id = Self.id(inUnreadable: line) else {
+        self = .invalid("it is not JSON: \(error)")
         return
       }
-      self = .answer(id: id, .failure(error.code == .tooDeep ? .tooDeep("the worker's response") : Self.notJSON(error)))
+      self = .response(
+        id: id, .failure(error.code == .tooDeep ? .tooDeep("the worker's response") : Self.notJSON(error)))
       return
     }
     var (id, value, error, add): (JSONValue?, JSONValue?, JSONValue?, JSONValue?)
@@ -50,7 +51,7 @@ enum WorkerAnswer {
     }
     guard let text = id?.string, let number = Int(text) else {
       let hello = whole["hello"].flatMap(WorkerHello.init)
-      self = hello.map(Self.hello) ?? .noise("it has no id, which must be the task's id as a string")
+      self = hello.map(Self.hello) ?? .invalid("it has no id, which must be the task's id as a string")
       return
     }
     if value == nil, error == nil, let progress = Self.progress(of: number, whole) {
@@ -60,14 +61,14 @@ enum WorkerAnswer {
     let result = Self.result(value, error, whole, now: now).flatMap { value in
       Result { () throws(TaskFailure) in try WorkerSuccess(value: value, add: add) }
     }
-    self = .answer(id: number, result)
+    self = .response(id: number, result)
   }
 
-  private static func progress(of id: Int, _ line: JSONValue) -> WorkerAnswer? {
+  private static func progress(of id: Int, _ line: JSONValue) -> WorkerMessage? {
     if let text = line["log"]?.string {
-      let isCut = text.utf8.count > Limits.workerLogLineBytes
+      let isTruncated = text.utf8.count > Limits.workerLogLineBytes
       return .log(
-        id: id, String(decoding: text.utf8.prefix(Limits.workerLogLineBytes), as: UTF8.self) + (isCut ? "…" : ""))
+        id: id, String(decoding: text.utf8.prefix(Limits.workerLogLineBytes), as: UTF8.self) + (isTruncated ? "…" : ""))
     }
     return line["running"]?.bool == true ? .stillRunning(id: id, diagnostics(in: line)) : nil
   }
@@ -98,16 +99,16 @@ enum WorkerAnswer {
     case (let value?, nil): .success(value)
     case (nil, let error?): .failure(failure(error, now: now()))
     case (let value?, let error?) where value.isNull: .failure(failure(error, now: now()))
-    case (.some, .some): .failure(refused("both a value and an error", whole))
-    case (nil, nil): .failure(refused("neither a value nor an error", whole))
+    case (.some, .some): .failure(malformedResponse("both a value and an error", whole))
+    case (nil, nil): .failure(malformedResponse("neither a value nor an error", whole))
     }
   }
 
   /// The failure for a malformed response. It is not retryable, because the worker would respond in the same way again.
-  private static func refused(_ what: String, _ whole: JSONValue) -> TaskFailure {
+  private static func malformedResponse(_ problem: String, _ whole: JSONValue) -> TaskFailure {
     let names = whole.members?.map(\.key.string).joined(separator: ", ") ?? ""
     return TaskFailure(
-      .internal, "the worker responded with \(what); the response's fields are \(names)", isRetryable: false)
+      .internal, "the worker responded with \(problem); the response's fields are \(names)", isRetryable: false)
   }
 
   /// Converts a worker's `error` member into a failure. Notes about invalid fields are appended to the message.
@@ -148,35 +149,35 @@ enum WorkerAnswer {
 
   /// Extracts the ID from a response that cannot be parsed, so that the matching task can fail immediately.
   private static func id(inUnreadable line: ArraySlice<UInt8>) -> Int? {
-    var (depth, place) = (0, line.startIndex)
+    var (depth, index) = (0, line.startIndex)
     var key: ArraySlice<UInt8> = []
     var isAfterColon = false
-    while place < line.endIndex {
-      switch line[place] {
+    while index < line.endIndex {
+      switch line[index] {
       case UInt8(ascii: "\""):
-        guard let end = endOfString(line, from: place + 1) else { return nil }
+        guard let end = endOfString(line, from: index + 1) else { return nil }
         if depth == 1, isAfterColon, key.elementsEqual("id".utf8) {
-          return Int(String(decoding: line[place + 1..<end], as: UTF8.self))
+          return Int(String(decoding: line[index + 1..<end], as: UTF8.self))
         }
-        if depth == 1, !isAfterColon { key = line[place + 1..<end] }
-        place = end
+        if depth == 1, !isAfterColon { key = line[index + 1..<end] }
+        index = end
       case UInt8(ascii: ":") where depth == 1: isAfterColon = true
       case UInt8(ascii: ",") where depth == 1: isAfterColon = false
       case UInt8(ascii: "{"), UInt8(ascii: "["): depth += 1
       case UInt8(ascii: "}"), UInt8(ascii: "]"): depth -= 1
       default: break
       }
-      place += 1
+      index += 1
     }
     return nil
   }
 
   /// Returns the index of the quote that closes a JSON string.
   private static func endOfString(_ line: ArraySlice<UInt8>, from start: Int) -> Int? {
-    var place = start
-    while place < line.endIndex {
-      if line[place] == UInt8(ascii: "\"") { return place }
-      place += line[place] == UInt8(ascii: "\\") ? 2 : 1
+    var index = start
+    while index < line.endIndex {
+      if line[index] == UInt8(ascii: "\"") { return index }
+      index += line[index] == UInt8(ascii: "\\") ? 2 : 1
     }
     return nil
   }

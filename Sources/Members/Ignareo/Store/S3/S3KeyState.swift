@@ -6,7 +6,7 @@ internal import Net
 /// The state of an S3 object key as a HEAD request shows it, from the viewpoint of one download (the target).
 ///
 /// Each object's metadata names its owner: a hash of the download request that saved the object.
-enum S3Key: Equatable {
+enum S3KeyState: Equatable {
   /// No object has this key.
   case free
   /// The HEAD request was refused. AWS reports a missing key this way if the credentials lack s3:ListBucket.
@@ -29,13 +29,13 @@ enum S3Key: Equatable {
     /// Whether the object has the given content, judged by its SHA-256 metadata or its ETag. A different ETag does not
     /// prove different content, because the ETag of an encrypted object is not its MD5.
     func has(sha256: String, etag expected: String?) -> Bool {
-      headers[S3Key.sha256Header] == sha256 || etag.filter { $0 != "\"" } == expected
+      headers[S3KeyState.sha256Header] == sha256 || etag.filter { $0 != "\"" } == expected
     }
 
     /// Whether the object has the given content. An object from a multipart upload has no SHA-256 metadata. Such an
     /// object matches if it has the same length and was written after the content was first seen.
     func has(_ content: FileContent) -> Bool {
-      if let sha256 = headers[S3Key.sha256Header] { return sha256 == content.sha256 }
+      if let sha256 = headers[S3KeyState.sha256Header] { return sha256 == content.sha256 }
       guard length == content.bytes, let firstSeen = content.firstSeen,
         let written = headers["last-modified"].flatMap(HTTPDate.unixSeconds)
       else { return false }
@@ -51,7 +51,7 @@ enum S3Key: Equatable {
   /// The keys to try, in order. If an earlier run saved the target under a different name, that name comes first.
   static func candidates(for target: SaveTarget, _ client: S3Client) async throws -> [String] {
     guard let former = target.path.formerName.map(target.path.path(of:)),
-      case .own = try await look(at: former, for: target, client)
+      case .own = try await lookUp(at: former, for: target, client)
     else { return target.path.candidates }
     return [former] + target.path.candidates
   }
@@ -60,8 +60,8 @@ enum S3Key: Equatable {
   ///
   /// - Parameter mayBeHidden: if false, a refused request throws instead of returning `.hidden`. Prefer true when a
   ///   write follows, because a HEAD response has no body and the write's error is more informative.
-  static func look(at path: String, for target: SaveTarget, mayBeHidden: Bool = true, _ client: S3Client) async throws
-    -> S3Key
+  static func lookUp(at path: String, for target: SaveTarget, mayBeHidden: Bool = true, _ client: S3Client) async throws
+    -> S3KeyState
   {
     let request = S3Store.Request(method: "HEAD", key: path)
     let response = try await client.send(request, tolerating: mayBeHidden ? [400, 403, 404] : [404])

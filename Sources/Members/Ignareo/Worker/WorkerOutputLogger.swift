@@ -5,22 +5,22 @@ internal import Loop
 /// the rate limit are dropped, and only their count is logged.
 ///
 /// Guarded by: the thread of the worker pool's loop.
-final class WorkerSpeech: @unchecked Sendable {
+final class WorkerOutputLogger: @unchecked Sendable {
   private let worker: String
   private let number: Int
   private let loop: EventLoop
   private let log: Log
   private var pid: Int32 = 0
-  private var lines = CutLines(limit: Limits.workerLogLineBytes)
-  private var allowance: LineAllowance
-  private var sumTimer: LoopTimer?
+  private var lines = TruncatingLineSplitter(limit: Limits.workerLogLineBytes)
+  private var rateLimiter: LogRateLimiter
+  private var summaryTimer: LoopTimer?
   /// The last line of the process's standard error, which usually explains a crash.
   private(set) var lastLine = ""
 
   init(_ specification: WorkerSpecification, number: Int, loop: EventLoop, log: Log) {
     worker = specification.name
     (self.number, self.loop, self.log) = (number, loop, log)
-    allowance = LineAllowance(linesASecond: specification.limits.logLinesASecond)
+    rateLimiter = LogRateLimiter(linesPerSecond: specification.limits.maxLogLinesPerSecond)
   }
 
   /// Call this when a new child process starts.
@@ -30,15 +30,15 @@ final class WorkerSpeech: @unchecked Sendable {
   }
 
   /// Logs a chunk of the process's standard error.
-  func hear(_ bytes: Span<UInt8>) { lines.take(bytes) { say($0) } }
+  func receiveStandardError(_ bytes: Span<UInt8>) { lines.feed(bytes) { logLine($0) } }
 
   /// Call this when the process has exited. Logs any unterminated last line and the count of dropped lines.
   func end() {
-    lines.finish { say($0) }
-    sayLeftOut()
+    lines.finish { logLine($0) }
+    logDroppedCount()
   }
 
-  private func say(_ line: String) {
+  private func logLine(_ line: String) {
     lastLine = line
     guard mayLog() else { return }
     log.relay("worker_says", ["worker": worker, "number": "\(number)", "pid": "\(pid)", "line": line])
@@ -46,7 +46,7 @@ final class WorkerSpeech: @unchecked Sendable {
 
   /// Logs a line that one task has printed, with the task's batch and index if known.
   func relay(_ line: String, of call: WorkerCall) {
-    guard let (batch, index) = call.origin else { return say(line) }
+    guard let (batch, index) = call.origin else { return logLine(line) }
     guard mayLog() else { return }
     log.relay(
       "worker_says",
@@ -59,33 +59,33 @@ final class WorkerSpeech: @unchecked Sendable {
   }
 
   /// Warns about a line of standard output that is not a valid response.
-  func ignore(_ line: ArraySlice<UInt8>, because why: String) {
+  func ignore(_ line: ArraySlice<UInt8>, because reason: String) {
     guard mayLog() else { return }
-    let isCut = line.count > Limits.workerLogLineBytes
-    let text = String(decoding: line.prefix(Limits.workerLogLineBytes), as: UTF8.self) + (isCut ? "…" : "")
+    let isTruncated = line.count > Limits.workerLogLineBytes
+    let text = String(decoding: line.prefix(Limits.workerLogLineBytes), as: UTF8.self) + (isTruncated ? "…" : "")
     log.warning(
       "worker_output_ignored",
       [
-        "worker": worker, "number": "\(number)", "pid": "\(pid)", "cause": why, "line": text,
+        "worker": worker, "number": "\(number)", "pid": "\(pid)", "cause": reason, "line": text,
         "way_out": "write only responses to standard output, one per line; write everything else to standard error",
       ])
   }
 
   private func mayLog() -> Bool {
-    switch allowance.take(at: loop.now) {
-    case .line: return true
-    case .leftOut(let due):
-      if let due { sumTimer = loop.schedule(at: due) { [weak self] in self?.sayLeftOut() } }
+    switch rateLimiter.take(at: loop.now) {
+    case .allow: return true
+    case .drop(let due):
+      if let due { summaryTimer = loop.schedule(at: due) { [weak self] in self?.logDroppedCount() } }
       return false
     }
   }
 
-  private func sayLeftOut() {
-    sumTimer?.cancel()
-    sumTimer = nil
-    guard allowance.leftOut > 0 else { return }
+  private func logDroppedCount() {
+    summaryTimer?.cancel()
+    summaryTimer = nil
+    guard rateLimiter.droppedCount > 0 else { return }
     log.warning(
       "worker_lines_left_out",
-      ["worker": worker, "number": "\(number)", "pid": "\(pid)", "count": "\(allowance.takeSum())"])
+      ["worker": worker, "number": "\(number)", "pid": "\(pid)", "count": "\(rateLimiter.takeDroppedCount())"])
   }
 }
