@@ -84,7 +84,7 @@ struct Command: Sendable {
 extension ScannedFlags {
   /// Returns the operands, and throws unless there is exactly one non-empty operand for each of `names`.
   func operands(_ names: String...) throws(UsageError) -> [String] {
-    for (place, name) in names.enumerated() where operands.count <= place || operands[place].isEmpty {
+    for (index, name) in names.enumerated() where operands.count <= index || operands[index].isEmpty {
       throw UsageError(origin: name, reason: "is missing")
     }
     try expectOperands(atMost: names.count)

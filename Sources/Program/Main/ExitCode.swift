@@ -1,6 +1,6 @@
 /// The exit codes of the `ignareo` program, as `ignareo help` documents them.
 enum ExitCode: Int32 {
-  case well = 0
+  case success = 0
   /// A task failed, a batch was cancelled, or a request was rejected.
   case failed = 1
   /// The command line is invalid.

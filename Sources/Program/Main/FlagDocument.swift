@@ -9,7 +9,7 @@ struct FlagDocument {
   static let flag = Flag(
     "flags-from", .value("FILE"), "read flags from a JSON object, which keeps secrets off the command line",
     readsEnvironment: false)
-  static let byteLimit = 16 << 20
+  static let maxBytes = 16 << 20
   /// The JSON key whose value holds the operands (positional arguments).
   private static let operandsName = "--"
 
@@ -20,7 +20,7 @@ struct FlagDocument {
   /// Parses the document. Error messages never quote a value, because the value may be a secret.
   init(_ bytes: [UInt8], declared: [Flag]) throws(UsageError) {
     scanner = FlagScanner(declared)
-    guard bytes.count < Self.byteLimit, let members = (try? JSONValue.parse(bytes))?.members else {
+    guard bytes.count < Self.maxBytes, let members = (try? JSONValue.parse(bytes))?.members else {
       throw Self.error(Self.flag.name, "needs a JSON object of less than 16 MiB, such as {\"limit\":\"5/s\"}")
     }
     for (key, value) in members {
@@ -77,7 +77,7 @@ struct FlagDocument {
   }
 
   private static func text(_ value: JSONValue) -> String { value.string ?? value.text }
-  private static func error(_ name: String, _ why: String) -> UsageError {
-    UsageError(origin: "flag --" + name, reason: why)
+  private static func error(_ name: String, _ reason: String) -> UsageError {
+    UsageError(origin: "flag --" + name, reason: reason)
   }
 }

@@ -44,11 +44,13 @@ struct FlagGroup {
       case "crawl": [common, scope, links] + topics
       default: []
       }
-    var rest = command.flags
+    var remaining = command.flags
     let sections = groups.map { group in
-      let flags = group.names.compactMap { name in rest.firstIndex { $0.name == name }.map { rest.remove(at: $0) } }
+      let flags = group.names.compactMap { name in
+        remaining.firstIndex { $0.name == name }.map { remaining.remove(at: $0) }
+      }
       return (heading: group.heading, flags: flags)
     }
-    return (sections + [(groups.isEmpty ? common.heading : "Other flags", rest)]).filter { !$0.flags.isEmpty }
+    return (sections + [(groups.isEmpty ? common.heading : "Other flags", remaining)]).filter { !$0.flags.isEmpty }
   }
 }

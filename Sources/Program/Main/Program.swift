@@ -33,7 +33,7 @@ import Loop
     do {
       if arguments.prefix(while: { $0 != "--" }).contains(where: { $0 == "--help" || $0 == "-h" }) {
         Terminal.write(command.page(width: Terminal.outputColumns))
-        return .well
+        return .success
       }
       return try command.run(try scan(arguments, for: command))
     } catch let error as UsageError {
@@ -47,12 +47,12 @@ import Loop
   private static func scan(_ arguments: [String], for command: Command) throws(UsageError) -> ScannedFlags {
     let flags: ScannedFlags
     do { flags = try FlagScanner(command.flags).scan(arguments) } catch {
-      throw CurlHabit.explaining(error, of: command)
+      throw CurlHints.explaining(error, of: command)
     }
     let name = FlagDocument.flag.name
     guard flags.isDeclared(name), let path = flags.text(name) else { return flags }
     let bytes: [UInt8]
-    do { bytes = try File.contents(at: path, limit: FlagDocument.byteLimit) } catch {
+    do { bytes = try File.contents(at: path, limit: FlagDocument.maxBytes) } catch {
       throw flags.error(name, "cannot read '\(Table.printable(path))': \(error.reason)")
     }
     return try FlagDocument(bytes, declared: command.flags).scan(with: arguments)

@@ -45,7 +45,7 @@ import Testing
   @Test(
     "the exit status is 1 when a task failed or the batch was cancelled",
     arguments: [
-      ("\"done\",\"total\":2,\"ok\":2", ExitCode.well), ("\"done\",\"total\":2,\"ok\":1,\"error\":1", .failed),
+      ("\"done\",\"total\":2,\"ok\":2", ExitCode.success), ("\"done\",\"total\":2,\"ok\":1,\"error\":1", .failed),
       ("\"done\",\"ok\":1,\"unknown\":1", .failed), ("\"cancelled\",\"ok\":2", .failed),
     ])
   func exitCode(_ rest: String, _ status: ExitCode) throws {
@@ -145,7 +145,7 @@ import Testing
     let (targets, answer) = try FakeCoordinator.serve { exchange, _ in
       exchange.respond(text: #"{"name":"a b","status":"draining"}"#, status: 202)
     } _: { client, fake in
-      let answer = try await DrainCommand.ask("a b/ü", client)
+      let answer = try await DrainCommand.requestDrain("a b/ü", client)
       return (fake.targets, answer.text)
     }
     #expect(targets == ["/nodes/a%20b%2F%C3%BC/drain"] && answer.contains("draining"))

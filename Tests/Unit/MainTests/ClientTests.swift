@@ -13,9 +13,9 @@ import Testing
       if exchange.request.path == "/nodes" { return exchange.respond(text: "{\"nodes\":[]}") }
       exchange.respond(Problem(status: 404, code: "not_found", title: "No such batch", detail: "b1 is not here"))
     } _: { client, _ in
-      let nodes = try await client.ask("/nodes")
+      let nodes = try await client.fetchJSON("/nodes")
       #expect(nodes.text == "{\"nodes\":[]}")
-      return await #expect(throws: Failure.self) { try await client.ask("/batches/b1") }
+      return await #expect(throws: Failure.self) { try await client.fetchJSON("/batches/b1") }
     }
     #expect(failure == Failure("No such batch: b1 is not here", code: "not_found"))
   }
@@ -27,7 +27,7 @@ import Testing
       defer { http.close() }
       // Nothing listens on port 1, because binding it requires root and its service, tcpmux, is obsolete.
       let client = ClusterClient(loop: loop, http: http, base: "http://127.0.0.1:1")
-      return await #expect(throws: Failure.self) { try await client.ask("/nodes") }
+      return await #expect(throws: Failure.self) { try await client.fetchJSON("/nodes") }
     }
     #expect(failure?.status == .unreachable)
     for part in ["http://127.0.0.1:1", "ignareo up", "--coordinator"] { #expect(failure?.text.contains(part) == true) }
@@ -38,8 +38,8 @@ import Testing
     let failure = try FakeCoordinator.serve { exchange, _ in
       exchange.respond(text: body, status: exchange.request.path == "/nodes" ? 200 : 404)
     } _: { client, _ in
-      _ = await #expect(throws: Failure.self) { try await client.ask("/batches") }
-      return await #expect(throws: Failure.self) { try await client.ask("/nodes") }
+      _ = await #expect(throws: Failure.self) { try await client.fetchJSON("/batches") }
+      return await #expect(throws: Failure.self) { try await client.fetchJSON("/nodes") }
     }
     #expect(failure?.status == .unreachable)
   }

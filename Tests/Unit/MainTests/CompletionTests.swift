@@ -16,13 +16,13 @@ import Testing
 
   @Test("the completions for each operand are derived from the command's usage line")
   func places() {
-    #expect(Command.submit.places == [.files])
-    #expect(Command.add.places == [.column(of: "batches"), .files])
-    #expect(Command.pool.places == [.column(of: "pools"), .words(["add", "close", "drop"]), .files])
-    #expect(Command.keys.places == [.words(["list", "install", "use", "remove"]), .nothing])
-    #expect(Command.simulate.places == [.words(["membership", "batch", "failover"])])
-    #expect(Command.completion.places == [.words(["bash", "zsh", "fish"])])
-    #expect(Command.version.places.isEmpty)
+    #expect(Command.submit.operandCompletions == [.files])
+    #expect(Command.add.operandCompletions == [.column(of: "batches"), .files])
+    #expect(Command.pool.operandCompletions == [.column(of: "pools"), .words(["add", "close", "drop"]), .files])
+    #expect(Command.keys.operandCompletions == [.words(["list", "install", "use", "remove"]), .nothing])
+    #expect(Command.simulate.operandCompletions == [.words(["membership", "batch", "failover"])])
+    #expect(Command.completion.operandCompletions == [.words(["bash", "zsh", "fish"])])
+    #expect(Command.version.operandCompletions.isEmpty)
   }
 
   /// Returns bash's completions for the last word. A stub of `timeout` prints a table instead of running `ignareo`.

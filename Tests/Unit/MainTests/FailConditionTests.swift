@@ -42,7 +42,7 @@ import Testing
       ("error>1%%", "'error>1%'"),
     ])
   func misspelt(_ text: String, _ hint: String) {
-    let error = #expect(throws: FailCondition.Misspelling.self) { try FailCondition(text) }
+    let error = #expect(throws: FailCondition.ParseError.self) { try FailCondition(text) }
     #expect(error?.text.contains(hint) == true, "\(error?.text ?? "")")
   }
 
@@ -63,7 +63,7 @@ import Testing
   func exitCode() throws {
     let batch = try Self.batch()
     var said: [String] = []
-    #expect(try conditions("error>5%", "p99>1s").judge(batch) { said.append($0) } == .well)
+    #expect(try conditions("error>5%", "p99>1s").judge(batch) { said.append($0) } == .success)
     #expect(said == ["✓  not error>5%  1% (10 of 1,000)", "✓  not p99>1s    500.3 ms"])
     said = []
     #expect(try conditions("error>5%", "unknown>0").judge(batch) { said.append($0) } == .failed)
@@ -73,7 +73,7 @@ import Testing
 
   @Test("a condition that a healthy batch would meet gives a warning")
   func doubts() throws {
-    #expect(try conditions("error<1%", "p99<=500ms").doubts.count == 2)
-    #expect(try conditions("error>1%", "rate<100/s", "ok<99%", "p99>1s", "unknown==1").doubts.isEmpty)
+    #expect(try conditions("error<1%", "p99<=500ms").warnings.count == 2)
+    #expect(try conditions("error>1%", "rate<100/s", "ok<99%", "p99>1s", "unknown==1").warnings.isEmpty)
   }
 }

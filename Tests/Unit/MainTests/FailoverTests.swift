@@ -19,7 +19,7 @@ import Testing
     ])
   func trust(_ source: String, _ target: String, _ given: String, _ isFollowed: Bool) {
     var access = ClusterAccess()
-    (access.token, access.authorities) = (given.isEmpty ? nil : "t", given.hasSuffix("ca") ? "PEM" : nil)
+    (access.token, access.caBundle) = (given.isEmpty ? nil : "t", given.hasSuffix("ca") ? "PEM" : nil)
     #expect(Self.url(source).mayRedirect(to: Self.url(target), access) == isFollowed)
   }
 
@@ -63,8 +63,9 @@ import Testing
     let failure = try FakeCoordinator.serve { exchange, _ in
       exchange.respond(Problem(status: 503, code: "standby", title: "None is active", detail: "Wait.", retryAfter: 1))
     } _: { client, _ in
-      let hasty = ClusterClient(loop: client.loop, http: client.http, base: client.base, patience: .milliseconds(150))
-      return await #expect(throws: Failure.self) { try await hasty.ask("/batches") }
+      let hasty = ClusterClient(
+        loop: client.loop, http: client.http, base: client.base, failoverTimeout: .milliseconds(150))
+      return await #expect(throws: Failure.self) { try await hasty.fetchJSON("/batches") }
     }
     #expect(failure?.status == .unreachable && failure?.text.contains("None is active") == true)
   }
@@ -74,7 +75,7 @@ import Testing
     let (failure, count) = try FakeCoordinator.serve { exchange, _ in
       exchange.respond(Problem(status: 503, code: "full", title: "Full", detail: "Later.", retryAfter: 10))
     } _: { client, fake in
-      (await #expect(throws: Failure.self) { try await client.ask("/batches") }, fake.targets.count)
+      (await #expect(throws: Failure.self) { try await client.fetchJSON("/batches") }, fake.targets.count)
     }
     #expect(failure?.status == .failed && failure?.code == "full" && count == 1)
   }
@@ -90,7 +91,8 @@ import Testing
       exchange.startStream(status: 200)
       exchange.loop.schedule(after: .milliseconds(200)) { exchange.abort() }
     } _: { client, _ in
-      let hasty = ClusterClient(loop: client.loop, http: client.http, base: client.base, patience: .milliseconds(100))
+      let hasty = ClusterClient(
+        loop: client.loop, http: client.http, base: client.base, failoverTimeout: .milliseconds(100))
       let reader = ResultReader(hasty, "b", after: 0) { _ in }
       try await reader.read(follow: true)
       return reader.after

@@ -30,7 +30,7 @@ import Testing
     #expect(NodesCommand.table(response).split(separator: "\n").count { $0.contains("alive, outdated") } == 33)
     let advice = ClusterHealth.releases(response)
     #expect(advice.map(\.text) == ["n0, n1, n2 and 30 more are outdated"])
-    #expect(advice.allSatisfy { $0.isWell && $0.wayOut?.hasSuffix("--each; --login") == true })
+    #expect(advice.allSatisfy { $0.isOK && $0.remedy?.hasSuffix("--each; --login") == true })
   }
 
   @Test("a terminal shows how many members suspect a node, and a pipe gets their names")
@@ -41,7 +41,7 @@ import Testing
 
   @Test("only the latest dead nodes are listed, and the summary counts the others")
   func abridged() {
-    let omitted = NodesCommand.longGone(response)
+    let omitted = NodesCommand.oldDepartedMembers(response)
     #expect(omitted == Set((45..<60).map { "n\($0)" }))
     #expect(NodesCommand.table(response, omitting: omitted).split(separator: "\n").count == 46)
     #expect(

@@ -31,13 +31,13 @@ import Testing
         ("use", file, .use(key.fingerprint)), ("use", text, .use(key.fingerprint)),
         ("remove", key.base64, .remove(key.fingerprint)), ("remove", text, .remove(key.fingerprint)),
       ] {
-        guard case .change(let found, let held, _) = try plan([verb, operand, "--gossip-key-file", file]).work else {
+        guard case .change(let found, let held, _) = try plan([verb, operand, "--gossip-key-file", file]).action else {
           Issue.record("\(verb) is no change")
           continue
         }
         #expect(found == change && held.keys == [key])
       }
-      guard case .list = try plan(["list"]).work else {
+      guard case .list = try plan(["list"]).action else {
         Issue.record("list is no list")
         return
       }
@@ -86,6 +86,6 @@ import Testing
       """#)
     let text = KeysCommand.table(answer)
     for word in ["0123456789abcdef", "n1", "done", "not asked: not an Ignareo member"] { #expect(text.contains(word)) }
-    #expect(KeysCommand.exitCode(answer) == .well)
+    #expect(KeysCommand.exitCode(answer) == .success)
   }
 }

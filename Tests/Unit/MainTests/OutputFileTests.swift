@@ -48,9 +48,9 @@ import Testing
       file.flush()
     }
     let input = try InputFile(path)
-    #expect(throws: UsageError.self) { try OutputFile("/tmp/./ignareo-output-input-\(getpid())", besides: input) }
-    _ = try OutputFile("/dev/null", besides: InputFile("/dev/null"))
-    _ = try OutputFile(path, besides: InputFile(holding: [], name: "the command line"))
+    #expect(throws: UsageError.self) { try OutputFile("/tmp/./ignareo-output-input-\(getpid())", distinctFrom: input) }
+    _ = try OutputFile("/dev/null", distinctFrom: InputFile("/dev/null"))
+    _ = try OutputFile(path, distinctFrom: InputFile(holding: [], name: "the command line"))
   }
 
   @Test("a file that another program has locked with flock, as a cron job may, can still be opened for output")

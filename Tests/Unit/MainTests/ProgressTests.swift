@@ -24,8 +24,8 @@ import Testing
   @Test("byte counts determine the percentage and the remaining time only if all lengths are known")
   func bytes() throws {
     let received = [4_000_000, 5_000_000]
-    #expect(try bar(#""total":1"#, received: received).words == "0/1, 50%, 5.0 MB of 10.0 MB, 1.0 MB/s, 5 s left")
-    #expect(try bar(#""total":2"#, received: received).words == "0/2, 0%, 5.0 MB, 1.0 MB/s")
+    #expect(try bar(#""total":1"#, received: received).logText == "0/1, 50%, 5.0 MB of 10.0 MB, 1.0 MB/s, 5 s left")
+    #expect(try bar(#""total":2"#, received: received).logText == "0/2, 0%, 5.0 MB, 1.0 MB/s")
   }
 
   @Test("the bar shows a wait for a response only after three seconds without a result or a byte")
@@ -57,6 +57,6 @@ import Testing
     var watch = JournalWatch(.wait)
     let notices = try [full, full, status(#""total":1"#), full].map { try watch.check($0, at: .zero) != nil }
     #expect(notices == [true, false, true, true])
-    #expect(throws: Failure.fullDisk) { try watch.check(full, at: .zero + JournalWatch.patience) }
+    #expect(throws: Failure.fullDisk) { try watch.check(full, at: .zero + JournalWatch.maxWait) }
   }
 }

@@ -29,11 +29,11 @@ import Testing
     #expect(record.contains { $0.contains("updated") })
     try withFile("\(Self.scenario)----\n\(record.joined(separator: "\n"))\n") { file in
       let (report, expected) = try run(["membership", "--scenario", file])
-      #expect(expected?.isOther == nil && expected?.difference(from: report.record) == nil)
+      #expect(expected?.skipReason == nil && expected?.difference(from: report.record) == nil)
       // A run with different parameters is not compared with the recorded output.
       for other in [["--seed", "6"], ["--members", "4"], ["--lifeguard", "off"]] {
         let (report, expected) = try run(["membership", "--scenario", file] + other)
-        #expect(expected?.isOther?.contains("seed 5, 3 members") == true)
+        #expect(expected?.skipReason?.contains("seed 5, 3 members") == true)
         #expect(expected?.difference(from: report.record) == nil)
       }
     }

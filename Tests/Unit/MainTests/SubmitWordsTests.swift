@@ -13,7 +13,7 @@ import Testing
 
   @Test("a reused idempotency key is reported with its batch, and with a note that nothing was sent twice")
   func usedKey() throws {
-    let text = Submit.isThere(try batch(#""total":2,"created_at":"2026-01-01T00:00:00.000Z""#))
+    let text = Submit.existingBatchMessage(try batch(#""total":2,"created_at":"2026-01-01T00:00:00.000Z""#))
     for part in ["b1", "2 tasks", "2026-01-01", "nothing was sent twice"] { #expect(text.contains(part)) }
   }
 
@@ -36,7 +36,7 @@ import Testing
         exchange.respond(text: "{\"cluster\":{\"alive\":\(alive)},\"nodes\":[\(coordinator)]}")
       } _: { client, _ in
         let lines = Lines()
-        await MissingTypes.tell(["ecko"], client) { lines.all.append($0) }
+        await MissingTypes.report(["ecko"], client) { lines.all.append($0) }
         return lines.all
       }
     }

@@ -31,7 +31,7 @@ import Testing
 
   @Test("columns that do not fit the terminal are dropped or truncated, and IDs are truncated last")
   func fitting() {
-    var table = Table([.left("ID"), .left("NAME", .cut), .right("OK", .goes(1)), .left("SINCE", .goes(2))])
+    var table = Table([.left("ID"), .left("NAME", .truncate), .right("OK", .drop(1)), .left("SINCE", .drop(2))])
     table.add(["0190a0b0", "a long name", "12", "2026-01-01"])
     #expect(table.text(width: 37) == "ID        NAME         OK  SINCE\n0190a0b0  a long name  12  2026-01-01\n")
     #expect(table.text(width: 36) == "ID        NAME         OK\n0190a0b0  a long name  12\n")

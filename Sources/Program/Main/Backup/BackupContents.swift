@@ -4,12 +4,12 @@ import Batch
 /// and pools in it. A pool is a stored collection of input items for tasks.
 struct BackupContents {
   /// How many bytes to keep, for display, of the list of directories that an incomplete backup omits.
-  private static let shownBytes = 1 << 10
+  private static let maxOmittedListBytes = 1 << 10
 
   private var reader = BackupReader()
   private(set) var totals = JournalTotals()
   /// The name of the archive member (file) that is being read.
-  private var member = ""
+  private var memberName = ""
   /// Reads the first record of a pool's log. That record shows whether the log only holds a queue's dead letters
   /// (failed tasks), in which case the log is not counted as a pool.
   private var poolScanner: RecordScanner?
@@ -21,13 +21,13 @@ struct BackupContents {
     for event in events {
       switch event {
       case .member(let name):
-        member = name
+        memberName = name
         if name.hasSuffix("/tasks.log") { totals.batches += 1 }
         if name.hasSuffix("/items.log") { totals.pools += 1 }
         poolScanner = name.hasSuffix("/items.log") ? RecordScanner() : nil
-      case .data(let bytes) where member == BackupFormat.omittedName:
+      case .data(let bytes) where memberName == BackupFormat.omittedName:
         omitted.count += bytes.count { $0 == 0x0a }
-        omitted.lines += bytes.prefix(Self.shownBytes - omitted.lines.count)
+        omitted.lines += bytes.prefix(Self.maxOmittedListBytes - omitted.lines.count)
       case .data(let bytes): inspectPool(bytes)
       }
     }

@@ -8,8 +8,8 @@ import Loop
 final class RestoredDirectory {
   /// The contents of the `format` file until the backup is verified. They stop a coordinator from opening the remains
   /// of a restore that was killed.
-  private static let unfinished = "unfinished restore: delete this directory and restore again\n"
-  private static let mostFormatBytes = 256
+  private static let unfinishedMarker = "unfinished restore: delete this directory and restore again\n"
+  private static let maxFormatBytes = 256
 
   private let path: String
   private let directory: Directory
@@ -36,7 +36,7 @@ final class RestoredDirectory {
     }
     // The file is created exclusively, so only one of two concurrent restores continues.
     try create("format")
-    do throws(Failure) { try write(Array(Self.unfinished.utf8)[...]) } catch {
+    do throws(Failure) { try write(Array(Self.unfinishedMarker.utf8)[...]) } catch {
       discard()
       throw error
     }
@@ -81,7 +81,7 @@ final class RestoredDirectory {
   }
 
   private func write(_ bytes: ArraySlice<UInt8>) throws(Failure) {
-    guard let member else { return format += bytes.prefix(Self.mostFormatBytes - format.count) }
+    guard let member else { return format += bytes.prefix(Self.maxFormatBytes - format.count) }
     do { try member.write(bytes) } catch { throw Failure(error, "cannot write \(member.name)") }
   }
 

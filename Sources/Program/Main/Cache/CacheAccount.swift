@@ -16,17 +16,17 @@ struct CacheAccount: Sendable {
   /// The names of the headers that carry the credentials.
   private let headers: [String]
   private let files: HashFiles
-  private let credentials: String
-  private let job: String?
+  private let credentialsHash: String
+  private let jobHash: String?
 
   init(in cache: String, _ given: JobCredentials) {
     let files = HashFiles(directory: "\(cache)/accounts")
     self.files = files
     headers = given.names
-    credentials = Digest.identifier("credentials", given.text)
-    job = given.jobID.map { Digest.identifier("job", $0) }
-    let known = headers.isEmpty ? "" : files[credentials]
-    let inherited = job.flatMap { files[$0] }
+    credentialsHash = Digest.identifier("credentials", given.text)
+    jobHash = given.jobID.map { Digest.identifier("job", $0) }
+    let known = headers.isEmpty ? "" : files[credentialsHash]
+    let inherited = jobHash.flatMap { files[$0] }
     isRotated = known == nil && inherited != nil
     id = known ?? inherited ?? Digest.identifier("account", String(UInt64.random(in: 0 ... .max)))
   }
@@ -44,8 +44,8 @@ struct CacheAccount: Sendable {
     guard !id.isEmpty else { return }
     // Unmap the previous credentials. They may belong to a different account, which must not get this account's
     // responses.
-    if let earlier = files[id], earlier != credentials { try files.remove(earlier) }
-    for case (let name?, let hash) in [(job, id), (id, credentials), (credentials, id)] {
+    if let earlier = files[id], earlier != credentialsHash { try files.remove(earlier) }
+    for case (let name?, let hash) in [(jobHash, id), (id, credentialsHash), (credentialsHash, id)] {
       try files.set(name, to: hash)
     }
   }

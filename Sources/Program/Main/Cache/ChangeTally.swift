@@ -8,7 +8,7 @@ import Job
 /// Guarded by: the loop's thread, on which the command runs.
 final class ChangeTally: ResultObserver, @unchecked Sendable {
   /// No warning is given for this many pages or fewer, because so few pages can plausibly all change.
-  private static let fewPages = 4
+  private static let maxPagesWithoutWarning = 4
 
   private var counts: [PageChange: Int] = [:]
   /// The number of unchanged pages. Redirects are excluded, because they rarely change on any site.
@@ -53,10 +53,10 @@ final class ChangeTally: ResultObserver, @unchecked Sendable {
     return Self.nearlyAll(changed, against: samePages).map { ("all_changed", "\($0) have changed; \(advice)") }
   }
 
-  /// Returns text such as "95 of 100 pages" if `count` is at least 90% of the total and exceeds `fewPages`; otherwise
-  /// nil.
+  /// Returns text such as "95 of 100 pages" if `count` is at least 90% of the total and exceeds
+  /// `maxPagesWithoutWarning`; otherwise nil.
   private static func nearlyAll(_ count: Int, against others: Int) -> String? {
-    guard count > fewPages, count >= 9 * others else { return nil }
+    guard count > maxPagesWithoutWarning, count >= 9 * others else { return nil }
     return "\(Quantity.count(count)) of \(Quantity.counted(count + others, "page"))"
   }
 }

@@ -15,19 +15,19 @@ struct JobSource: Sendable {
   private let id: String
   private let files: HashFiles
   /// The hash of the secrets and the proxy.
-  private let values: String
-  private let job: String?
+  private let valuesHash: String
+  private let jobHash: String?
   /// The hash of the job's previous values, if the new values inherit their source ID.
   private let replaced: String?
 
   init(in cache: String, _ given: JobCredentials, _ secrets: Secrets) {
     let files = HashFiles(directory: "\(cache)/sources")
     self.files = files
-    values = Digest.identifier("values", secrets.json.text, given.proxy ?? "")
-    job = given.jobID.map { Digest.identifier("job", $0) }
-    let known = secrets.isEmpty && given.proxy == nil ? "" : files[values]
+    valuesHash = Digest.identifier("values", secrets.json.text, given.proxy ?? "")
+    jobHash = given.jobID.map { Digest.identifier("job", $0) }
+    let known = secrets.isEmpty && given.proxy == nil ? "" : files[valuesHash]
     // No ID is inherited if another job has since taken over that ID, which removes the previous values' mapping.
-    let earlier = job.flatMap { files[$0] }
+    let earlier = jobHash.flatMap { files[$0] }
     let inherited = earlier.flatMap { files[$0] }
     replaced = known == nil && inherited != nil ? earlier : nil
     id = known ?? inherited ?? Digest.identifier("source", String(UInt64.random(in: 0 ... .max)))
@@ -41,7 +41,7 @@ struct JobSource: Sendable {
     guard !id.isEmpty else { return }
     // Unmap the previous values. They may belong to a different account, which must not get this account's responses.
     if let replaced { try files.remove(replaced) }
-    try files.set(values, to: id)
-    if let job { try files.set(job, to: values) }
+    try files.set(valuesHash, to: id)
+    if let jobHash { try files.set(jobHash, to: valuesHash) }
   }
 }

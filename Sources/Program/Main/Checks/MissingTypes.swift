@@ -4,7 +4,7 @@ import JSON
 /// has not joined yet.
 enum MissingTypes {
   /// The maximum number of task types to report.
-  private static let most = 5
+  private static let maxReportedTypes = 5
 
   /// Returns the reason why an embedded run (a single in-process node, which no other node will join) can never run the
   /// batch's queued tasks. Returns nil if there is no such reason, or if the node is still starting.
@@ -22,23 +22,25 @@ enum MissingTypes {
 
   /// Fetches the task types that the nodes support. Returns nil if the request fails.
   private static func known(_ client: ClusterClient) async -> [String]? {
-    (try? await client.ask("/task-types")).map { $0["task_types"]?.elements?.compactMap { $0["name"]?.string } ?? [] }
+    (try? await client.fetchJSON("/task-types")).map {
+      $0["task_types"]?.elements?.compactMap { $0["name"]?.string } ?? []
+    }
   }
 
   /// Prints each of `types` that no node supports, with the most similar supported name. If the cluster has no nodes,
   /// prints how to start one.
   ///
   /// - Parameter hasBatch: whether a batch has already been accepted and is waiting for these types.
-  static func tell(
+  static func report(
     _ types: [String], _ client: ClusterClient, hasBatch: Bool = true, say: (String) -> Void = Terminal.say
   ) async {
     guard !types.isEmpty, let known = await known(client) else { return }
-    if known.isEmpty, let nodes = try? await client.ask("/nodes"),
-      let start = ClusterHealth.firstNode(nodes, isLocked: client.access.authorities != nil)
+    if known.isEmpty, let nodes = try? await client.fetchJSON("/nodes"),
+      let start = ClusterHealth.firstNodeCommand(nodes, isSecured: client.access.caBundle != nil)
     {
       return say("there is no node yet\(hasBatch ? ", and the batch waits" : ""): start one with `\(start)`")
     }
-    let missing = types.prefix(most).filter { !known.contains($0) }
+    let missing = types.prefix(maxReportedTypes).filter { !known.contains($0) }
     for type in missing {
       let hint = NearestName.of(type, among: known).map { "; did you mean \($0)?" } ?? "."
       let wait = hasBatch ? " The batch waits for one that has it." : ""

@@ -10,8 +10,8 @@ enum TaskCheck {
 
   /// Returns the reason why the task is invalid, such as an unknown field or argument, or nil if it is valid. Arguments
   /// are checked only for built-in task types, because only the nodes know the other types.
-  static func fault(of task: ArraySlice<UInt8>) -> String? {
-    if let why = TaskMaker.fault(of: task) { return why }
+  static func validationError(of task: ArraySlice<UInt8>) -> String? {
+    if let reason = TaskMaker.fault(of: task) { return reason }
     let value = JSONValue(trusted: task)
     guard let type = value["task"]?.string.flatMap({ types[$0] }) else { return nil }
     do throws(TaskFailure) {
@@ -23,7 +23,7 @@ enum TaskCheck {
   }
 
   /// Returns a warning if the task is valid but probably a mistake: it has a request body but defaults to GET.
-  static func doubt(of task: ArraySlice<UInt8>) -> String? {
+  static func warning(of task: ArraySlice<UInt8>) -> String? {
     let value = JSONValue(trusted: task)
     guard FetchKind(task: value) == .http, let args = value["args"], args["method"] == nil,
       let body = ["json", "form", "files", "body", "body_base64", "body_file"].first(where: { args[$0] != nil })

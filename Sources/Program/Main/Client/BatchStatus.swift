@@ -70,7 +70,7 @@ struct BatchStatus {
   var nodes: [NodeShare] = []
   var duration: Percentiles?
   /// The coordinator's description of any corruption in the batch's journal.
-  var damage: String?
+  var corruption: String?
 
   struct NodeShare: Equatable {
     let node: String
@@ -103,9 +103,9 @@ struct BatchStatus {
     secondsLeft = added > 0 ? nil : value["eta_s"]?.double
     createdAt = value["created_at"]?.string
     finishedAt = value["finished_at"]?.string
-    damage = value["damage"]?.string
+    corruption = value["damage"]?.string
     priority = value["priority"]?.int
-    limits = (value["limits"]?.members ?? []).map { ($0.key.string, LimitText.words($0.value)) }
+    limits = (value["limits"]?.members ?? []).map { ($0.key.string, LimitText.formatted($0.value)) }
     waitingFor = value["waiting_for"]?.string
     (detail, stopReason) = (value["detail"]?.string, value["stop_reason"]?.string)
     failing = value["failing"].map(FailureCause.init)
@@ -141,5 +141,5 @@ struct BatchStatus {
   var notOK: Int { error + cancelled + unknown }
 
   /// The exit code of a command that followed this batch to its end.
-  var exitCode: ExitCode { state == "done" && notOK == 0 ? .well : .failed }
+  var exitCode: ExitCode { state == "done" && notOK == 0 ? .success : .failed }
 }

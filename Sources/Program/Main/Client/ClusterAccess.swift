@@ -7,11 +7,11 @@ import Role
 /// The credentials with which a client command connects to a secured cluster: an access token and the CA certificates
 /// to trust.
 struct ClusterAccess: Sendable {
-  private static let fileBytes = 1 << 20
+  private static let maxFileBytes = 1 << 20
 
   var token: String?
   /// The CA bundle in PEM format, or nil to use the system's CAs.
-  var authorities: String?
+  var caBundle: String?
   /// The `--ca` and `--secure` flags as the user gave them, for inclusion in suggested follow-up commands.
   private(set) var flags = ""
   /// Whether the coordinator's URL has a password and comes from `IGNAREO_COORDINATOR`.
@@ -29,18 +29,18 @@ struct ClusterAccess: Sendable {
     if let urls = FlagScanner.environment("IGNAREO_COORDINATOR") {
       hasPasswordInEnvironment = urls.contains("@") && urls == flags.text("coordinator")
     }
-    let folder = flags.text("secure")
+    let directory = flags.text("secure")
     if let file = flags.text("ca") { self.flags += " --ca \(Table.printable(file))" }
-    if let folder { self.flags += " --secure \(Table.printable(folder))" }
-    if let file = flags.text("ca") ?? folder.map({ "\($0)/\(CredentialFiles.Name.caBundle)" }) {
-      do { authorities = try Self.text(file) } catch {
+    if let directory { self.flags += " --secure \(Table.printable(directory))" }
+    if let file = flags.text("ca") ?? directory.map({ "\($0)/\(CredentialFiles.Name.caBundle)" }) {
+      do { caBundle = try Self.text(file) } catch {
         throw flags.error(flags.has("ca") ? "ca" : "secure", "\(file) cannot be read: \(error.reason)")
       }
     }
-    guard token == nil, let folder else { return }
+    guard token == nil, let directory else { return }
     // Use the token of the most privileged role that is present. The CA's directory has a token for every role, but a
     // user's copy may have only some.
-    token = AccessRole.allCases.reversed().lazy.compactMap { try? Self.text("\(folder)/\($0.rawValue).token") }.first
+    token = AccessRole.allCases.reversed().lazy.compactMap { try? Self.text("\(directory)/\($0.rawValue).token") }.first
     token = token.map { String($0.prefix { !$0.isWhitespace }) }
   }
 
@@ -48,7 +48,7 @@ struct ClusterAccess: Sendable {
   /// source file is missing, and plain HTTP needs no CA.
   private static func text(_ path: String) throws(FileError) -> String {
     let file = try File(path)
-    return String(decoding: (try? file.readToEnd(limit: fileBytes)) ?? [], as: UTF8.self)
+    return String(decoding: (try? file.readToEnd(limit: maxFileBytes)) ?? [], as: UTF8.self)
   }
 
   func authenticate(_ request: inout HTTPClientRequest, at url: CoordinatorURL) {
@@ -59,6 +59,6 @@ struct ClusterAccess: Sendable {
     } else if let token {
       request.headers["Authorization"] = "Bearer \(token)"
     }
-    request.caBundle = authorities
+    request.caBundle = caBundle
   }
 }

@@ -10,12 +10,12 @@ import Net
 /// coordinator and its standbys.
 struct ClusterClient: Sendable {
   /// The timeout of a non-streaming request. It is long because writing a large batch to disk is slow.
-  static let answerTimeout = Duration.seconds(60)
+  static let responseTimeout = Duration.seconds(60)
   /// The idle timeout of a stream that has heartbeats. After this long without data, the coordinator is considered
   /// lost.
-  static let silenceLimit = Duration.seconds(10)
+  static let streamIdleTimeout = Duration.seconds(10)
   /// The `Failure.code` of a stream that timed out.
-  static let silent = "silent"
+  static let idleTimeoutCode = "silent"
 
   let loop: EventLoop
   let http: HTTPClient
@@ -26,7 +26,7 @@ struct ClusterClient: Sendable {
   /// The URL of the coordinator in use, for messages.
   var base: String { group.preferred.description }
   /// The flags that a suggested follow-up command needs to reach the same cluster.
-  var sameFlags: String {
+  var connectionFlags: String {
     // Omit `--coordinator` if the environment variable has a password, because the flag would override the variable and
     // lacks the password.
     let isImplied = access.hasPasswordInEnvironment || group.text == "http://127.0.0.1:55555"
@@ -80,13 +80,13 @@ struct ClusterClient: Sendable {
   func untilSignal(
     of numbers: [Int32] = [SIGINT, SIGTERM], _ body: @escaping @Sendable (ClusterClient) async throws -> ExitCode
   ) async throws -> ExitCode {
-    let story = loop.spawn { try await body(self) }
+    let bodyTask = loop.spawn { try await body(self) }
     let signals = try Signals(numbers, on: loop) { number in
-      if story.isCancelled, number != SIGHUP { exit(ExitCode.interrupted.rawValue) }
-      story.cancel()
+      if bodyTask.isCancelled, number != SIGHUP { exit(ExitCode.interrupted.rawValue) }
+      bodyTask.cancel()
     }
     defer { signals.close() }
-    return try await story.value
+    return try await bodyTask.value
   }
 
   /// Creates a request whose `url` is only a path. `CoordinatorCall` later adds a coordinator's address and the
@@ -97,7 +97,7 @@ struct ClusterClient: Sendable {
     _ path: String, method: String = "GET", headers: HTTPHeaders = [:], body: HTTPClientRequest.Body = .none
   ) -> HTTPClientRequest {
     var request = HTTPClientRequest(path, method: method, headers: headers, body: body)
-    request.timeout = Self.answerTimeout
+    request.timeout = Self.responseTimeout
     return request
   }
 
@@ -113,30 +113,30 @@ struct ClusterClient: Sendable {
 
   /// Sends a request and returns the JSON body of the response.
   /// - Throws: a `Failure` if no coordinator is reachable or the coordinator rejects the request.
-  func ask(_ path: String, method: String = "GET") async throws(Failure) -> JSONValue {
-    try await ask(request(path, method: method))
+  func fetchJSON(_ path: String, method: String = "GET") async throws(Failure) -> JSONValue {
+    try await fetchJSON(request(path, method: method))
   }
 
-  func ask(_ request: HTTPClientRequest) async throws(Failure) -> JSONValue { try json(await send(request)) }
+  func fetchJSON(_ request: HTTPClientRequest) async throws(Failure) -> JSONValue { try json(await send(request)) }
 
-  /// Like `ask`, but never resends a request that may have arrived. For non-idempotent requests that cannot have an
-  /// idempotency key.
-  func askOnce(_ request: HTTPClientRequest) async throws(Failure) -> JSONValue {
+  /// Like `fetchJSON`, but never resends a request that may have arrived. For non-idempotent requests that cannot have
+  /// an idempotency key.
+  func fetchJSONOnce(_ request: HTTPClientRequest) async throws(Failure) -> JSONValue {
     var failover = Failover(request, self)
     failover.sendsOnce = true
     return try json(await failover.run { await $0.fetch() })
   }
 
-  /// Like `ask`, for a request that is cheap to serve. It uses a short idle timeout and so is retried sooner, because
-  /// health checks through a proxy cannot detect a frozen coordinator.
+  /// Like `fetchJSON`, for a request that is cheap to serve. It uses a short idle timeout and so is retried sooner,
+  /// because health checks through a proxy cannot detect a frozen coordinator.
   func poll(_ path: String) async throws(Failure) -> JSONValue {
     var request = request(path)
-    request.idleTimeout = Self.silenceLimit
-    return try await ask(request)
+    request.idleTimeout = Self.streamIdleTimeout
+    return try await fetchJSON(request)
   }
 
   /// Sends a request and discards the response body.
-  func order(_ path: String, method: String) async throws(Failure) {
+  func sendIgnoringResponse(_ path: String, method: String) async throws(Failure) {
     _ = try await send(request(path, method: method))
   }
 
@@ -155,7 +155,7 @@ struct ClusterClient: Sendable {
   /// timeout.
   /// - Throws: a `Failure`. If the coordinator rejects the request, `chunk` is never called.
   func follow(
-    _ path: String, silence: Duration? = Self.silenceLimit, while chunk: @escaping ([UInt8]) -> Bool
+    _ path: String, silence: Duration? = Self.streamIdleTimeout, while chunk: @escaping ([UInt8]) -> Bool
   ) async throws(Failure) {
     var request = request(path)
     (request.timeout, request.idleTimeout) = (nil, silence)
@@ -166,8 +166,8 @@ struct ClusterClient: Sendable {
 
 extension ClusterClient {
   /// Creates a client for a single coordinator that this program has started.
-  init(loop: EventLoop, http: HTTPClient, base: String, patience: Duration = Patience.limit) {
+  init(loop: EventLoop, http: HTTPClient, base: String, failoverTimeout: Duration = RetryBackoff.defaultTimeout) {
     guard let url = CoordinatorURL(base) else { preconditionFailure("\(base) is not a coordinator's URL") }
-    self.init(loop: loop, http: http, group: CoordinatorGroup([url], patience: patience))
+    self.init(loop: loop, http: http, group: CoordinatorGroup([url], failoverTimeout: failoverTimeout))
   }
 }

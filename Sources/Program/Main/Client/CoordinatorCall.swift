@@ -42,11 +42,11 @@ struct CoordinatorCall: Sendable {
   /// - Parameter chunk: called with each chunk of a 2xx response's body, until it returns false.
   /// - Throws: a `Failure` if that body is cut off. This is not retried, because only the caller knows where to resume.
   func stream(_ chunk: @escaping ([UInt8]) -> Bool) async throws(Failure) -> Outcome {
-    let stream = AnswerStream(chunk)
+    let stream = ResponseStream(chunk)
     let probe = LivenessProbe(url, client) { stream.cancel() }
     defer { probe.stop() }
-    guard let error = await stream.run(request, client.http), !stream.isOver else {
-      return .success(Response(status: stream.status, headers: stream.headers, body: stream.refused))
+    guard let error = await stream.run(request, client.http), !stream.isStopped else {
+      return .success(Response(status: stream.status, headers: stream.headers, body: stream.errorBody))
     }
     guard (200..<300).contains(stream.status) else { return .failure(probe.failure ?? error) }
     client.group.recordActive(url)
@@ -56,6 +56,6 @@ struct CoordinatorCall: Sendable {
         ? Failure.stalled.text
         : "the response of the coordinator at \(url) was cut off: \((probe.failure ?? error).message)",
       status: .unreachable,
-      code: error.code == .timeout ? ClusterClient.silent : nil)
+      code: error.code == .timeout ? ClusterClient.idleTimeoutCode : nil)
   }
 }

@@ -10,7 +10,7 @@ import Messages
 final class CoordinatorFeatures: @unchecked Sendable {
   private let client: ClusterClient
   /// The cached response to `GET /nodes`. Nil until it is fetched, and JSON null if this client cannot read it.
-  private var members: JSONValue?
+  private var nodesResponse: JSONValue?
 
   init(_ client: ClusterClient) { self.client = client }
 
@@ -27,7 +27,7 @@ final class CoordinatorFeatures: @unchecked Sendable {
   /// because its response does not echo the key.
   func lookUp(key: String) async throws(Failure) -> KeyLookup {
     let page: JSONValue
-    do { page = try await client.ask("/batches?limit=1&idempotency_key=\(PercentEncoding.encoded(key))") } catch {
+    do { page = try await client.fetchJSON("/batches?limit=1&idempotency_key=\(PercentEncoding.encoded(key))") } catch {
       guard error.code == "batch_gone" else { throw error }
       return .gone
     }
@@ -43,21 +43,21 @@ final class CoordinatorFeatures: @unchecked Sendable {
   /// cannot read the version.
   func messageVersion() async throws(Failure) -> Int? {
     do throws(Failure) {
-      if members == nil { members = try await client.ask("/nodes?role=node&state=alive,suspect") }
+      if nodesResponse == nil { nodesResponse = try await client.fetchJSON("/nodes?role=node&state=alive,suspect") }
     } catch {
       guard error.status != .unreachable, !Task.isCancelled else { throw error }
       // A proxy may expose only the batch endpoints.
-      members = .some(.null)
+      nodesResponse = .some(.null)
     }
-    return members?.isNull == false ? members?[MessageVersion.name]?.int ?? 1 : nil
+    return nodesResponse?.isNull == false ? nodesResponse?[MessageVersion.name]?.int ?? 1 : nil
   }
 
   /// Checks that the coordinator, and every node that has one of `stores` (download destinations), supports the task
   /// field `save.shared_names`. Returns what the user must do if support is missing or unknown; otherwise nil.
   func obstacleToSharedNames(in stores: Set<String>) async throws(Failure) -> String? {
-    guard let version = try await messageVersion(), let members else { return "let this client read /nodes" }
+    guard let version = try await messageVersion(), let nodesResponse else { return "let this client read /nodes" }
     guard version >= MessageVersion.sharedNames else { return "upgrade the coordinator" }
-    let outdated = members["nodes"]?.elements?.first { node in
+    let outdated = nodesResponse["nodes"]?.elements?.first { node in
       node[MessageVersion.name]?.int ?? .max < MessageVersion.sharedNames
         && node["stores"]?.elements?.contains { $0.string.map(stores.contains) == true } == true
     }

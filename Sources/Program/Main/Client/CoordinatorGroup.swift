@@ -8,22 +8,22 @@ final class CoordinatorGroup: @unchecked Sendable {
   /// The URLs that the user specified. Never empty.
   let listed: [CoordinatorURL]
   /// How long a command waits for an active coordinator.
-  let patience: Duration
+  let failoverTimeout: Duration
   /// The coordinator to try first.
   private(set) var preferred: CoordinatorURL
   /// Whether a coordinator, a standby or a proxy has responded. Until then, requests fail without waiting, because the
   /// URL may be wrong.
-  private(set) var exists = false
+  private(set) var hasResponded = false
   /// When the current outage began. Requests share this time so that consecutive failing requests do not each wait for
   /// the full timeout.
   private var outageStart: Instant?
   /// The `journal_id` of each coordinator that has reported one. Coordinators with the same ID share a journal.
-  var journals: [CoordinatorURL: String] = [:]
+  var journalIDs: [CoordinatorURL: String] = [:]
   /// Shows the user a message that the command is waiting. Commands that redraw the terminal replace this closure.
   var notify: (String) -> Void = { Terminal.say($0) }
 
-  init(_ listed: [CoordinatorURL], patience: Duration = Patience.limit) {
-    (self.listed, self.patience, preferred) = (listed, patience, listed[0])
+  init(_ listed: [CoordinatorURL], failoverTimeout: Duration = RetryBackoff.defaultTimeout) {
+    (self.listed, self.failoverTimeout, preferred) = (listed, failoverTimeout, listed[0])
   }
 
   /// The listed URLs in the format of `--coordinator`.
@@ -36,7 +36,7 @@ final class CoordinatorGroup: @unchecked Sendable {
     return !Set(first.split(separator: ",")).isDisjoint(with: second.split(separator: ","))
   }
 
-  func recordActive(_ url: CoordinatorURL) { (preferred, exists, outageStart) = (url, true, nil) }
+  func recordActive(_ url: CoordinatorURL) { (preferred, hasResponded, outageStart) = (url, true, nil) }
 
   /// Records that a response from `url` was cut off, so that the next request starts with another coordinator.
   func recordInterruption(_ url: CoordinatorURL) {
@@ -50,8 +50,10 @@ final class CoordinatorGroup: @unchecked Sendable {
   /// - Returns: when the outage began.
   func recordOutage(_ cause: String?, at now: Instant) -> Instant {
     if let outageStart { return outageStart }
-    (exists, outageStart) = (true, now)
-    if let cause, patience > .zero { notify("waiting up to \(Int(patience.inSeconds)) s for a coordinator: \(cause)") }
+    (hasResponded, outageStart) = (true, now)
+    if let cause, failoverTimeout > .zero {
+      notify("waiting up to \(Int(failoverTimeout.inSeconds)) s for a coordinator: \(cause)")
+    }
     return now
   }
 }
@@ -59,7 +61,7 @@ final class CoordinatorGroup: @unchecked Sendable {
 /// One pass of a request over the coordinators. It yields each coordinator once, in the order in which to try them.
 struct FailoverRound {
   /// The maximum number of redirect targets that the user did not list. It bounds a chain of redirects.
-  private static let mostUnlisted = 4
+  private static let maxUnlisted = 4
 
   private let listed: [CoordinatorURL]
   private var queue: [CoordinatorURL]
@@ -77,7 +79,7 @@ struct FailoverRound {
   mutating func redirect(to target: CoordinatorURL) {
     if listed.contains(target) {
       if let index = queue.firstIndex(of: target) { queue.insert(queue.remove(at: index), at: 0) }
-    } else if unlisted.count < Self.mostUnlisted, unlisted.insert(target).inserted {
+    } else if unlisted.count < Self.maxUnlisted, unlisted.insert(target).inserted {
       queue.append(target)
     }
   }

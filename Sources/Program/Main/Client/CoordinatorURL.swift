@@ -47,7 +47,7 @@ struct CoordinatorURL: Hashable, Sendable, CustomStringConvertible {
       let isLocal = address.hasPrefix("127.") || address.hasPrefix("localhost") || address.hasPrefix("[::1]")
       // A token or password must not cross a network in the clear.
       let hasSecret = access.token != nil || userInfo != nil
-      let scheme = access.authorities != nil || hasSecret && !isLocal ? "https" : "http"
+      let scheme = access.caBundle != nil || hasSecret && !isLocal ? "https" : "http"
       guard let url = Self(hasScheme ? text : "\(scheme)://\(text)") else {
         guard !value.contains("@") else { throw flags.error("coordinator", invalidWithPassword) }
         throw flags.error("coordinator", "'\(Table.printable(text))' is not a valid URL such as http://127.0.0.1:55555")
@@ -73,7 +73,7 @@ struct CoordinatorURL: Hashable, Sendable, CustomStringConvertible {
     let isUpgrade = !isHTTPS && authority.host == target.authority.host
     // The system's CAs sign certificates for unrelated hosts too, so only the cluster's own CA proves that the target
     // may receive the token.
-    return access.token == nil || access.authorities != nil || isUpgrade
+    return access.token == nil || access.caBundle != nil || isUpgrade
   }
 
   static func == (left: Self, right: Self) -> Bool {

@@ -37,7 +37,7 @@ struct Failover {
   private(set) var hasConnected = false
 
   init(_ request: HTTPClientRequest, _ client: ClusterClient) {
-    (self.client, self.request, isWorthWaiting) = (client, request, client.group.exists)
+    (self.client, self.request, isWorthWaiting) = (client, request, client.group.hasResponded)
     round = FailoverRound(client.group.listed, first: client.group.preferred)
   }
 
@@ -48,7 +48,7 @@ struct Failover {
   mutating func run(
     rewind: () -> Bool = { true }, _ attempt: (CoordinatorCall) async throws(Failure) -> CoordinatorCall.Outcome
   ) async throws(Failure) -> Response {
-    var patience: Patience?
+    var backoff: RetryBackoff?
     while true {
       while let url = round.next() {
         guard try await maySend(to: url) else { continue }
@@ -58,7 +58,7 @@ struct Failover {
           if try isFinal(response, from: url) { return response }
         case .failure(let error):
           hasConnected = hasConnected || !error.isRefused
-          if !error.isRefused { resends.recordLostResponse(from: url, journal: client.group.journals[url]) }
+          if !error.isRefused { resends.recordLostResponse(from: url, journal: client.group.journalIDs[url]) }
           if error.code == .timeout || error.code == .closed {
             mayHaveArrived = mayHaveArrived || !error.isKnownUnprocessed
             if mayHaveArrived, request.method != "GET" { isWorthWaiting = true }
@@ -75,8 +75,8 @@ struct Failover {
       // A load balancer picks a coordinator per connection, so a kept-alive connection could stay pinned to a standby.
       request.headers["Connection"] = "close"
       // This request keeps its first deadline, even if other requests succeed in the meantime and end the outage.
-      patience = patience ?? Patience(client, since: start)
-      try await patience?.wait(after: unavailable)
+      backoff = backoff ?? RetryBackoff(client, since: start)
+      try await backoff?.wait(after: unavailable)
       (round, causes, advice) = (FailoverRound(client.group.listed, first: client.group.preferred), [], nil)
     }
   }
@@ -85,7 +85,7 @@ struct Failover {
   /// journal ID before the first attempt, because the coordinator may be gone after a response is lost.
   private mutating func maySend(to url: CoordinatorURL) async throws(Failure) -> Bool {
     guard request.headers["Idempotency-Key"] != nil, client.group.listed.count > 1 else { return true }
-    if client.group.journals[url] == nil {
+    if client.group.journalIDs[url] == nil {
       let outcome = await CoordinatorCall(client.request("/status"), at: url, client).fetch()
       guard !Task.isCancelled else { throw Failure("interrupted", status: .interrupted) }
       switch outcome {
@@ -97,10 +97,10 @@ struct Failover {
         causes.append("\(url) responds with \(response.status)")
         return false
       case .success(let response):
-        client.group.journals[url] = (try? JSONValue.parse(response.body))?["journal_id"]?.string
+        client.group.journalIDs[url] = (try? JSONValue.parse(response.body))?["journal_id"]?.string
       }
     }
-    guard let origin = resends.origin, !resends.allows(url, journal: client.group.journals[url]) else { return true }
+    guard let origin = resends.origin, !resends.allows(url, journal: client.group.journalIDs[url]) else { return true }
     causes.append("\(url) is skipped: it does not share the journal of \(origin), which may have accepted the request")
     return false
   }
@@ -131,7 +131,7 @@ struct Failover {
       throw refusal
     }
     (isWorthWaiting, mayHaveArrived) = (true, mayHaveArrived || isProxy)
-    if isProxy { resends.recordLostResponse(from: url, journal: client.group.journals[url]) }
+    if isProxy { resends.recordLostResponse(from: url, journal: client.group.journalIDs[url]) }
     causes.append(isProxy ? "the proxy at \(url) responds with \(response.status)" : "\(url): \(refusal)")
     return false
   }
@@ -156,7 +156,7 @@ struct Failover {
   private mutating func record(_ error: HTTPClientError, at url: CoordinatorURL) throws(Failure) {
     switch error.code {
     case .badURL, .badRequest, .tooLarge, .headTooLarge, .tooManyRedirects, .forbidden: throw Failure(error.message)
-    case .tls where client.access.authorities == nil:
+    case .tls where client.access.caBundle == nil:
       advice = advice ?? "Pass the cluster's CA: --ca FILE, or --secure DIR with the cluster's directory."
     case .tls:
       advice =

@@ -3,23 +3,23 @@ import JSON
 /// The `storage_full` field of a batch's status. It is present when the coordinator's data has reached the size limit
 /// set by `--keep`, at which point the coordinator stops dispatching tasks.
 struct FullStorage {
-  private let limit: Int
+  private let limitBytes: Int
   /// The bytes used by running batches and by pools (stored collections of task inputs).
-  private let running: Int
+  private let runningBytes: Int
   /// The bytes used by finished segments (the batches that make up a queue) that cannot be deleted yet.
-  private let queues: Int?
+  private let queueBytes: Int?
   private let largest: (id: String, bytes: Int)?
 
   init(_ json: JSONValue) {
-    (limit, running) = (json["limit_bytes"]?.int ?? 0, json["running_bytes"]?.int ?? 0)
-    queues = json["queue_bytes"]?.int
+    (limitBytes, runningBytes) = (json["limit_bytes"]?.int ?? 0, json["running_bytes"]?.int ?? 0)
+    queueBytes = json["queue_bytes"]?.int
     largest = json["largest_batch"]?.string.map { ($0, json["largest_batch_bytes"]?.int ?? 0) }
   }
 
   /// The message for the user: first the cause, then the fix.
   var sentences: [String] {
-    let cause = "The storage limit is reached, so no task starts: --keep allows \(Quantity.bytes(limit))"
-    guard running > limit else {
+    let cause = "The storage limit is reached, so no task starts: --keep allows \(Quantity.bytes(limitBytes))"
+    guard runningBytes > limitBytes else {
       return [
         "\(cause), and finished batches that are not read yet hold the last of it.",
         "Retention deletes such a batch a minute after its end or its latest read.",
@@ -31,11 +31,11 @@ struct FullStorage {
       "The largest batch holds \(Quantity.bytes($0.bytes)). `ignareo cancel \($0.id)` gives up its unfinished tasks, "
         + "and retention may then delete its results."
     }
-    let pinned = queues.map {
+    let pinned = queueBytes.map {
       "Finished segments of queues hold \(Quantity.bytes($0)) of that. They stay until they are acknowledged, and the "
         + "last one of a queue for up to ten minutes."
     }
-    return ["\(cause), and running batches and pools hold \(Quantity.bytes(running)).", fix]
+    return ["\(cause), and running batches and pools hold \(Quantity.bytes(runningBytes)).", fix]
       + [pinned, batch].compactMap(\.self)
   }
 }

@@ -21,7 +21,7 @@ final class LivenessProbe: @unchecked Sendable {
   /// Starts polling, unless there is no other coordinator to fail over to.
   init(_ url: CoordinatorURL, _ client: ClusterClient, onFailure: @escaping () -> Void) {
     (http, request, self.onFailure) = (client.http, HTTPClientRequest("\(url)/healthz"), onFailure)
-    (request.caBundle, request.timeout, request.followsRedirects) = (client.access.authorities, Self.timeout, false)
+    (request.caBundle, request.timeout, request.followsRedirects) = (client.access.caBundle, Self.timeout, false)
     // Without these credentials, a reverse proxy would respond with 401 and never contact the coordinator.
     if let basicAuth = url.basicAuth { request.headers["Authorization"] = basicAuth }
     if client.group.listed != [url] { schedule() }

@@ -3,7 +3,7 @@ import JSON
 /// A group of cluster members for which `GET /nodes` reports the same problem or the same missing features. Grouping
 /// lets a large cluster be reported with one line per group.
 struct NodeGroup {
-  private static let namesShown = 3
+  private static let maxNamesShown = 3
 
   private(set) var members: [String]
   /// The problem, or the list of missing features, that the members have in common.
@@ -13,8 +13,8 @@ struct NodeGroup {
 
   /// The members' names, abbreviated as in `a, b, c and 30 more`.
   var names: String {
-    let first = members.prefix(Self.namesShown).joined(separator: ", ")
-    return members.count > Self.namesShown ? "\(first) and \(members.count - Self.namesShown) more" : first
+    let first = members.prefix(Self.maxNamesShown).joined(separator: ", ")
+    return members.count > Self.maxNamesShown ? "\(first) and \(members.count - Self.maxNamesShown) more" : first
   }
 
   /// Groups the members by their `problem` field. Errors come before warnings.

@@ -23,9 +23,9 @@ struct Refusal {
     let title = problem["title"]?.string ?? "the coordinator returned \(status)"
     var text = Table.printable(title)
     if let detail = problem["detail"]?.string, detail != title { text += ": \(Table.printable(detail))" }
-    let faults = problem["errors"]?.elements ?? []
+    let errors = problem["errors"]?.elements ?? []
     // `detail` already describes the first error, so a single error is not listed again.
-    for line in faults.count > 1 ? faults.compactMap(Self.line) : [] { text += "\n  \(line)" }
+    for line in errors.count > 1 ? errors.compactMap(Self.line) : [] { text += "\n  \(line)" }
     self.text = Self.commands.reduce(text) { text, words in
       text.split(separator: words.0, omittingEmptySubsequences: false).joined(separator: words.1)
     }
@@ -35,8 +35,8 @@ struct Refusal {
   private static func line(_ entry: JSONValue) -> String? {
     let line = entry["line"]?.int.map { "line \($0)" }
     let pointer = entry["pointer"]?.string.flatMap { $0.isEmpty ? nil : $0 }
-    let place = [line, pointer].compactMap { $0 }.joined(separator: ", ")
-    guard !place.isEmpty else { return nil }
-    return Table.printable("\(place): \(entry["detail"]?.string ?? "is invalid")")
+    let location = [line, pointer].compactMap { $0 }.joined(separator: ", ")
+    guard !location.isEmpty else { return nil }
+    return Table.printable("\(location): \(entry["detail"]?.string ?? "is invalid")")
   }
 }

@@ -18,32 +18,32 @@ final class ResultReader: @unchecked Sendable {
   /// Whether results are read in input order instead of completion order.
   private let isInOrder: Bool
   private let validates: Bool
-  private let line: (ArraySlice<UInt8>) -> Void
-  private let pause: () -> Void
+  private let onResult: (ArraySlice<UInt8>) -> Void
+  private let onIdle: () -> Void
   /// The stream's idle timeout. It doubles each time a stream times out without any data, because older coordinators
   /// send no heartbeats and may take a long time to find a matching result.
-  private var silenceLimit = ClusterClient.silenceLimit
+  private var idleTimeout = ClusterClient.streamIdleTimeout
 
   /// - Parameters:
-  ///   - validates: whether to validate each result as JSON. Pass false if `line` only copies the bytes, which the
+  ///   - validates: whether to validate each result as JSON. Pass false if `onResult` only copies the bytes, which the
   ///     coordinator has already validated.
-  ///   - line: called with each result, as one line without the line break.
-  ///   - pause: called after all data received so far has been delivered, so that the caller can flush its output.
+  ///   - onResult: called with each result, as one line without the line break.
+  ///   - onIdle: called after all data received so far has been delivered, so that the caller can flush its output.
   init(
     _ client: ClusterClient, _ id: String, after: Int, statuses: [String] = [], isInOrder: Bool = false,
     validates: Bool = true,
-    line: @escaping (ArraySlice<UInt8>) -> Void,
-    pause: @escaping () -> Void = {}
+    onResult: @escaping (ArraySlice<UInt8>) -> Void,
+    onIdle: @escaping () -> Void = {}
   ) {
     (self.client, self.id, self.after, self.statuses) = (client, id, after, statuses)
-    (self.isInOrder, self.validates, self.line, self.pause) = (isInOrder, validates, line, pause)
+    (self.isInOrder, self.validates, self.onResult, self.onIdle) = (isInOrder, validates, onResult, onIdle)
   }
 
   /// - Parameter follow: whether to keep reading until the batch has ended.
   func read(follow: Bool) async throws(Failure) {
     // The retry deadline applies only while results exist but cannot be read. It is reset otherwise, because a running
     // batch may produce no results for any length of time.
-    var patience: Patience?
+    var backoff: RetryBackoff?
     var hadEnded = false
     while true {
       let start = after
@@ -53,20 +53,20 @@ final class ResultReader: @unchecked Sendable {
         failure = error
       }
       if failure == nil, !follow || hadEnded && after == start { return }
-      if after > start || failure?.code == ClusterClient.silent { patience = nil }
+      if after > start || failure?.code == ClusterClient.idleTimeoutCode { backoff = nil }
       if follow, failure == nil || after == start {
         // A response also ends when the coordinator shuts down, so check the batch's status to see whether more results
         // remain.
         guard let batch = BatchStatus(try await client.poll("/batches/\(id)")) else { return }
         hadEnded = batch.hasEnded
-        if !hadEnded { patience = nil }
+        if !hadEnded { backoff = nil }
         if hadEnded, failure == nil {
           if statuses.isEmpty, after >= batch.done { return }
           continue
         }
       }
-      patience = patience ?? Patience(client)
-      if let failure { try await patience?.wait(after: failure) } else { try await patience?.pause() }
+      backoff = backoff ?? RetryBackoff(client)
+      if let failure { try await backoff?.wait(after: failure) } else { try await backoff?.pause() }
     }
   }
 
@@ -102,19 +102,19 @@ final class ResultReader: @unchecked Sendable {
     let wanted = statuses.isEmpty ? "" : "&status=\(statuses.joined(separator: ","))"
     let query = "\(isInOrder ? "order=index&from" : "after")=\(after)\(follow ? "&follow=true" : "")\(wanted)"
     do throws(Failure) {
-      try await client.follow("/batches/\(id)/results?\(query)&heartbeat=true", silence: silenceLimit) { [self] chunk in
-        (isEmpty, silenceLimit) = (false, ClusterClient.silenceLimit)
+      try await client.follow("/batches/\(id)/results?\(query)&heartbeat=true", silence: idleTimeout) { [self] chunk in
+        (isEmpty, idleTimeout) = (false, ClusterClient.streamIdleTimeout)
         try? lines.feed(chunk) { line, _ in
           // A line without a sequence number is a heartbeat or the final summary, not a result.
           guard let seq = seq(of: line), seq > after else { return }
           after = seq
-          self.line(line)
+          self.onResult(line)
         }
-        pause()
+        onIdle()
         return true
       }
     } catch {
-      if isEmpty, error.code == ClusterClient.silent { silenceLimit = min(silenceLimit * 2, .seconds(3_600)) }
+      if isEmpty, error.code == ClusterClient.idleTimeoutCode { idleTimeout = min(idleTimeout * 2, .seconds(3_600)) }
       throw error
     }
     // If a proxy ends responses by closing the connection, a truncated response looks complete except for its partial

@@ -16,9 +16,9 @@ extension Command {
     let id = try BatchID(first)
     let (plan, wantsJSON) = (try AddPlan(flags, file: flags.operands.dropFirst().first), flags.has("json"))
     return try ClusterClient.run(flags) { client in
-      guard let answer = try await plan.send(to: .tasks(batch: id.description), client) else { return .well }
-      Terminal.write(wantsJSON ? answer.line : BatchStatus(answer).map(BatchCommand.text) ?? answer.line)
-      return .well
+      guard let response = try await plan.send(to: .tasks(batch: id.description), client) else { return .success }
+      Terminal.write(wantsJSON ? response.line : BatchStatus(response).map(BatchCommand.text) ?? response.line)
+      return .success
     }
   }
 
@@ -29,9 +29,9 @@ extension Command {
     let id = try BatchID(flags)
     let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
-      let answer = try await client.ask("/batches/\(id)/close", method: "POST")
-      Terminal.write(wantsJSON ? answer.line : BatchStatus(answer).map(BatchCommand.text) ?? answer.line)
-      return .well
+      let response = try await client.fetchJSON("/batches/\(id)/close", method: "POST")
+      Terminal.write(wantsJSON ? response.line : BatchStatus(response).map(BatchCommand.text) ?? response.line)
+      return .success
     }
   }
 }

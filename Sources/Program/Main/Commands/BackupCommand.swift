@@ -23,7 +23,7 @@ extension Command {
     return try ClusterClient.runUntilSignal(flags) { client in
       let contents = try await BackupCommand.save(to: path, client)
       contents.totals.report("backed up", asJSON: wantsJSON)
-      guard let omission = contents.omission else { return .well }
+      guard let omission = contents.omission else { return .success }
       throw Failure(
         "\(omission)\nThe rest is saved. Restore these in --data from a copy, or delete them, and restart it.")
     }
@@ -34,9 +34,9 @@ extension Command {
 enum BackupCommand {
   /// The maximum number of download attempts. An interrupted download restarts from the beginning, because each request
   /// gets a different snapshot.
-  private static let attempts = 3
+  private static let maxAttempts = 3
   /// The `Failure.code` of a download that was cut off or is corrupt.
-  private static let brokeOff = "backup_broke_off"
+  private static let incompleteDownloadCode = "backup_broke_off"
 
   static func save(to path: String, _ client: ClusterClient) async throws(Failure) -> BackupContents {
     var attempt = 1
@@ -51,8 +51,8 @@ enum BackupCommand {
         if error.code == "not_found" {
           throw Failure("\(client.base) has no backups: it is a node, or a coordinator of an older release")
         }
-        guard error.code == brokeOff else { throw error }
-        guard attempt < attempts, !file.isStandardOutput else {
+        guard error.code == incompleteDownloadCode else { throw error }
+        guard attempt < maxAttempts, !file.isStandardOutput else {
           throw Failure("\(error)\nThe coordinator logs its own errors as backup_failed.", status: .unreachable)
         }
         Terminal.say("\(error); starting over")
@@ -66,17 +66,21 @@ enum BackupCommand {
     var failure: Failure?
     var hasBegun = false
     do throws(Failure) {
-      try await client.follow("/backup", silence: ClusterClient.answerTimeout) { piece in
+      try await client.follow("/backup", silence: ClusterClient.responseTimeout) { piece in
         hasBegun = true
         do {
           _ = try contents.read(piece)
           try file.write(piece)
-        } catch { failure = error as? Failure ?? Failure("the response is not usable: \(error)", code: brokeOff) }
+        } catch {
+          failure = error as? Failure ?? Failure("the response is not usable: \(error)", code: incompleteDownloadCode)
+        }
         return failure == nil
       }
-    } catch { throw hasBegun ? Failure(error.text, code: brokeOff) : error }
+    } catch { throw hasBegun ? Failure(error.text, code: incompleteDownloadCode) : error }
     if let failure { throw failure }
-    do { try contents.finish() } catch { throw Failure("the response is not usable: \(error)", code: brokeOff) }
+    do { try contents.finish() } catch {
+      throw Failure("the response is not usable: \(error)", code: incompleteDownloadCode)
+    }
     return contents
   }
 }

@@ -15,11 +15,11 @@ extension Command {
     let id = try BatchID(flags)
     let wantsJSON = flags.has("json")
     let conditions = try FailConditions(flags)
-    conditions.doubts.forEach(Terminal.say)
+    conditions.warnings.forEach(Terminal.say)
     return try ClusterClient.run(flags) { client in
-      let answer = try await client.ask("/batches/\(id)")
-      Terminal.write(wantsJSON ? answer.line : BatchStatus(answer).map(BatchCommand.text) ?? answer.line)
-      guard !conditions.all.isEmpty, let batch = BatchStatus(answer) else { return .well }
+      let response = try await client.fetchJSON("/batches/\(id)")
+      Terminal.write(wantsJSON ? response.line : BatchStatus(response).map(BatchCommand.text) ?? response.line)
+      guard !conditions.all.isEmpty, let batch = BatchStatus(response) else { return .success }
       guard batch.hasEnded else {
         throw Failure(
           "--fail-if needs a finished batch; to wait for it, use `ignareo results \(id) --follow --fail-if …`")
@@ -40,7 +40,7 @@ enum BatchCommand {
     add("name", batch.name)
     add("state", batch.shownState)
     add("stopped", batch.stopReason)
-    add("damaged", batch.damage)
+    add("damaged", batch.corruption)
     add("created", batch.createdAt)
     add("finished", batch.finishedAt)
     add("tasks", Quantity.count(batch.total) + (batch.isGrowing ? " so far" : ""))

@@ -17,41 +17,42 @@ extension Command {
     let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
       let after = flags.text("after").map { "?after=\(PercentEncoding.encoded($0))" } ?? ""
-      let answer = try await client.ask("/batches\(after)")
+      let response = try await client.fetchJSON("/batches\(after)")
       if wantsJSON {
-        Terminal.write(answer.line)
-        return .well
+        Terminal.write(response.line)
+        return .success
       }
-      var (pages, next) = ([answer], answer["next"]?.string)
+      var (pages, next) = ([response], response["next"]?.string)
       // Beyond the first page, fetch only running batches, because users often look for a batch that has been running
       // for days.
-      while let place = next, pages.count < 20 {
-        let older = try await client.ask("/batches?state=running&limit=1000&after=\(place)")
+      while let cursor = next, pages.count < 20 {
+        let older = try await client.fetchJSON("/batches?state=running&limit=1000&after=\(cursor)")
         pages.append(older)
         next = older["next"]?.string
       }
       Terminal.write(BatchesCommand.table(pages, width: Terminal.outputColumns))
-      if let last = answer["next"]?.string {
+      if let last = response["next"]?.string {
         Terminal.say("older finished batches, if any: ignareo batches --after \(last)")
       }
-      return .well
+      return .success
     }
   }
 }
 
 enum BatchesCommand {
-  /// Formats pages of `GET /batches` responses as one table. If the table is too wide, `.cut` columns are truncated and
-  /// `.goes` columns are dropped, highest number first.
+  /// Formats pages of `GET /batches` responses as one table. If the table is too wide, `.truncate` columns are
+  /// truncated and `.drop` columns are dropped, highest number first.
   ///
   /// - Parameter width: the available width, in terminal columns.
-  static func table(_ answers: [JSONValue], width: Int = .max) -> String {
-    let batches = answers.flatMap { $0["batches"]?.elements ?? [] }.compactMap(BatchStatus.init)
+  static func table(_ pages: [JSONValue], width: Int = .max) -> String {
+    let batches = pages.flatMap { $0["batches"]?.elements ?? [] }.compactMap(BatchStatus.init)
     let hasOwners = batches.contains { $0.owner != nil }
     var table = Table(
       [
-        .left("ID"), .left("NAME", .cut), .left("STATE"), .right("TOTAL"), .right("OK", .goes(3)), .right("NOT OK"),
-        .right("LEFT", .goes(2)), .right("AGE"), .left("CREATED", .goes(4)),
-      ] + (hasOwners ? [.left("OWNER", .goes(1))] : []))
+        .left("ID"), .left("NAME", .truncate), .left("STATE"), .right("TOTAL"), .right("OK", .drop(3)),
+        .right("NOT OK"),
+        .right("LEFT", .drop(2)), .right("AGE"), .left("CREATED", .drop(4)),
+      ] + (hasOwners ? [.left("OWNER", .drop(1))] : []))
     let now = WallClock.now
     for batch in batches {
       table.add(

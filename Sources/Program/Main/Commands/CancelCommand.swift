@@ -11,9 +11,9 @@ extension Command {
     let id = try BatchID(flags)
     let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
-      let answer = try await client.ask("/batches/\(id)", method: "DELETE")
-      Terminal.write(wantsJSON ? answer.line : BatchStatus(answer).map(BatchCommand.text) ?? answer.line)
-      return .well
+      let response = try await client.fetchJSON("/batches/\(id)", method: "DELETE")
+      Terminal.write(wantsJSON ? response.line : BatchStatus(response).map(BatchCommand.text) ?? response.line)
+      return .success
     }
   }
 }

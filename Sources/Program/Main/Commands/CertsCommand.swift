@@ -32,25 +32,25 @@ private func runCerts(_ flags: ScannedFlags) throws -> ExitCode {
     guard flags.operands.count == 2 else {
       throw UsageError(origin: "DIR", reason: "is missing: the directory to create")
     }
-    let folder = try CADirectory(creatingAt: flags.operands[1])
-    Terminal.write("\(folder.path)\n")
+    let directory = try CADirectory(creatingAt: flags.operands[1])
+    Terminal.write("\(directory.path)\n")
     Terminal.say(
-      "Next: `ignareo certs issue NAME...` creates a directory for each member; commands take --secure \(folder.path)."
+      "Next: `ignareo certs issue NAME...` creates a directory for each member; commands take --secure \(directory.path)."
     )
   case "issue":
     let names = flags.operands.dropFirst()
     guard !names.isEmpty else { throw UsageError(origin: "NAME", reason: "is missing: a member's name, or 'node-*'") }
-    let folder = try CADirectory(finding: flags.text("secure"))
-    for name in names { Terminal.write(try folder.issue(to: name, hosts: flags.values("host")) + "\n") }
+    let directory = try CADirectory(finding: flags.text("secure"))
+    for name in names { Terminal.write(try directory.issue(to: name, hosts: flags.values("host")) + "\n") }
     Terminal.say("Copy each directory to its member's host, and start the member with --secure DIR.")
   case "rotate":
     try flags.expectOperands(atMost: 1)
-    for folder in try CADirectory(finding: flags.text("secure")).rotate() { Terminal.write(folder + "\n") }
+    for directory in try CADirectory(finding: flags.text("secure")).rotate() { Terminal.write(directory + "\n") }
     Terminal.say("Copy each directory to its member's host, in any order, and send the member SIGHUP.")
     Terminal.say("Give clients and Prometheus the new authorities.pem: their old copy fails after the next rotation.")
   case nil: throw UsageError("missing subcommand: init DIR, issue NAME or rotate")
   case let other?:
     throw UsageError(origin: "'\(Table.printable(other))'", reason: "must be init, issue or rotate")
   }
-  return .well
+  return .success
 }

@@ -26,9 +26,9 @@ extension Command {
     }
     let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
-      let answer = try await client.change(id, body)
-      Terminal.write(wantsJSON ? answer.line : BatchStatus(answer).map(BatchCommand.text) ?? answer.line)
-      return .well
+      let response = try await client.change(id, body)
+      Terminal.write(wantsJSON ? response.line : BatchStatus(response).map(BatchCommand.text) ?? response.line)
+      return .success
     }
   }
 }
@@ -61,7 +61,7 @@ extension ClusterClient {
   /// - Parameter change: the body of `PATCH /batches/{id}`.
   /// - Returns: the batch's updated status.
   func change(_ batch: some CustomStringConvertible, _ change: JSONValue) async throws(Failure) -> JSONValue {
-    try await ask(request("/batches/\(batch)", method: "PATCH", json: change))
+    try await fetchJSON(request("/batches/\(batch)", method: "PATCH", json: change))
   }
 
   /// Pauses or resumes a batch.

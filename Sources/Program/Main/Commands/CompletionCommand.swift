@@ -18,6 +18,6 @@ extension Command {
       throw UsageError(origin: "SHELL", reason: "'\(Table.printable(name))' is not one of bash, zsh, fish")
     }
     Terminal.write(shell.script)
-    return .well
+    return .success
   }
 }

@@ -34,7 +34,7 @@ extension Command {
   ) { given in
     let start = try CrawlStart(given)
     let flags = try CrawlFlags.forRun(given, from: start)
-    var plan = try RunPlan(flags, isCrawl: true, writesResults: !LinkCheckFlags.replaceResults(given))
+    var plan = try RunPlan(flags, isCrawl: true, writesResults: !LinkCheckFlags.replacesResults(given))
     if start.isFile { plan.listSites() }
     // `newestFeature` is the most recently introduced feature that the job uses. The coordinator must support it.
     if given.has("check-links") { plan.newestFeature = ("--check-links", MessageVersion.linkChecks) }

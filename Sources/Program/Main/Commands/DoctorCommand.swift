@@ -19,7 +19,7 @@ extension Command {
     return try ClusterClient.run(flags) { client in
       let diagnoses = local + (await ClusterHealth.diagnoses(client))
       Terminal.write(wantsJSON ? DoctorCommand.json(diagnoses) : DoctorCommand.text(diagnoses))
-      return diagnoses.allSatisfy(\.isWell) ? .well : .failed
+      return diagnoses.allSatisfy(\.isOK) ? .success : .failed
     }
   }
 }
@@ -29,23 +29,23 @@ enum DoctorCommand {
   static func text(_ diagnoses: [Diagnosis]) -> String {
     var table = Table([.left(""), .left(""), .left("")])
     for diagnosis in diagnoses {
-      let mark = !diagnosis.isWell ? "✗" : diagnosis.wayOut == nil ? "✓" : "!"
+      let mark = !diagnosis.isOK ? "✗" : diagnosis.remedy == nil ? "✓" : "!"
       table.add([mark, diagnosis.subject, diagnosis.text])
-      if let wayOut = diagnosis.wayOut { table.add(["", "", "→ \(wayOut)"]) }
+      if let wayOut = diagnosis.remedy { table.add(["", "", "→ \(wayOut)"]) }
     }
     return table.text()
   }
 
   static func json(_ diagnoses: [Diagnosis]) -> String {
     JSONValue.object { object in
-      object.member("ok", diagnoses.allSatisfy(\.isWell))
+      object.member("ok", diagnoses.allSatisfy(\.isOK))
       object.array("checks") { array in
         for diagnosis in diagnoses {
           array.object {
             $0.member("name", diagnosis.subject)
-            $0.member("ok", diagnosis.isWell)
+            $0.member("ok", diagnosis.isOK)
             $0.member("detail", diagnosis.text)
-            $0.member("way_out", ifPresent: diagnosis.wayOut)
+            $0.member("way_out", ifPresent: diagnosis.remedy)
           }
         }
       }

@@ -22,9 +22,9 @@ extension Command {
     let (wantsJSON, waits) = (flags.has("json"), flags.has("wait"))
     return try ClusterClient.run(flags) { client in
       guard !waits else { return try await DrainCommand.wait(for: name, client, wantsJSON: wantsJSON) }
-      let answer = try await DrainCommand.ask(name, client)
-      Terminal.write(wantsJSON ? answer.line : "\(Table.printable(name)) drains\n")
-      return .well
+      let response = try await DrainCommand.requestDrain(name, client)
+      Terminal.write(wantsJSON ? response.line : "\(Table.printable(name)) drains\n")
+      return .success
     }
   }
 }
@@ -34,20 +34,20 @@ enum DrainCommand {
   /// The interval is short because a node that restarts immediately is listed as `left` for only a second.
   private static let pollInterval = Duration.milliseconds(250)
 
-  static func ask(_ name: String, _ client: ClusterClient) async throws(Failure) -> JSONValue {
-    try await client.ask("/nodes/\(PercentEncoding.encoded(name))/drain", method: "POST")
+  static func requestDrain(_ name: String, _ client: ClusterClient) async throws(Failure) -> JSONValue {
+    try await client.fetchJSON("/nodes/\(PercentEncoding.encoded(name))/drain", method: "POST")
   }
 
   static func wait(for name: String, _ client: ClusterClient, wantsJSON: Bool) async throws -> ExitCode {
     let path = "/nodes/\(PercentEncoding.encoded(name))"
-    let (asked, node) = (try await client.ask("/status"), try await client.ask(path))
-    guard asked["name"]?.string != name || node["role"]?.string != "node" else {
+    let (serverStatus, node) = (try await client.fetchJSON("/status"), try await client.fetchJSON(path))
+    guard serverStatus["name"]?.string != name || node["role"]?.string != "node" else {
       throw Failure(
         "\(client.base) is that node itself, and cannot report its own end; pass the coordinator's address",
         status: .usage)
     }
     var progress = DrainProgress(before: node)
-    _ = try await ask(name, client)
+    _ = try await requestDrain(name, client)
     let start = MonotonicClock.now
     while true {
       try await client.loop.sleep(for: pollInterval)
@@ -67,7 +67,7 @@ enum DrainCommand {
           "ignareo drain: \(client.base) cannot tell whether tasks of batches were lost; that needs the address of "
             + "an active coordinator newer than 0.5.0")
       }
-      return .well
+      return .success
     }
   }
 

@@ -17,21 +17,21 @@ extension Command {
     let id = try BatchID(flags)
     let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
-      let answer = try await client.ask("/batches/\(id)/errors")
+      let response = try await client.fetchJSON("/batches/\(id)/errors")
       guard !wantsJSON else {
-        Terminal.write(answer.line)
-        return .well
+        Terminal.write(response.line)
+        return .success
       }
       // The node list only adds detail, so the failures are shown even if this request fails.
       let nodes = try? await client.poll("/nodes?role=node")
-      Terminal.write(ErrorsCommand.text(answer, nodes: nodes, width: Terminal.outputColumns))
-      return .well
+      Terminal.write(ErrorsCommand.text(response, nodes: nodes, width: Terminal.outputColumns))
+      return .success
     }
   }
 }
 
 enum ErrorsCommand {
-  private static let mostAdvice = 5
+  private static let maxAdviceCount = 5
 
   /// Formats the response of `GET /batches/{id}/errors`.
   ///
@@ -58,7 +58,7 @@ enum ErrorsCommand {
       final.compactMap { $0.nodeAdvice(retrying: response["id"]?.string) }
       + failing.compactMap { $0.nodeAdvice(retrying: nil) }
     let problems = nodes.map { WhyCommand.problems($0, of: Set((final + failing).flatMap(\.nodes))) } ?? []
-    let notes = advice.prefix(mostAdvice) + problems
+    let notes = advice.prefix(maxAdviceCount) + problems
     if !notes.isEmpty {
       sections.append(notes.map { HelpTable.wrappingLongLines(Table.printable($0), to: width) + "\n" }.joined())
     }
@@ -71,8 +71,8 @@ enum ErrorsCommand {
   private static func list(_ causes: [FailureCause], _ showsExamples: Bool, width: Int) -> String {
     func examples(_ cause: FailureCause) -> String { cause.examples.map(String.init).joined(separator: " ") }
     var table = Table(
-      [.right("COUNT"), .left("CODE"), .left("HOST", .cut)] + (showsExamples ? [.left("EXAMPLES")] : [])
-        + [.left("MESSAGE", .cut)])
+      [.right("COUNT"), .left("CODE"), .left("HOST", .truncate)] + (showsExamples ? [.left("EXAMPLES")] : [])
+        + [.left("MESSAGE", .truncate)])
     for cause in causes {
       let cells = [Quantity.count(cause.count), cause.code, cause.hosts ?? "-"]
       table.add(cells + (showsExamples ? [examples(cause)] : []) + [cause.message])

@@ -15,6 +15,6 @@ extension Command {
   ) { flags in
     try flags.expectOperands(atMost: 0)
     try runOnLoop { try await PermitServer.serve(input: STDIN_FILENO, output: STDOUT_FILENO, on: $0) }
-    return .well
+    return .success
   }
 }

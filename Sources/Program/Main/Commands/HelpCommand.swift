@@ -11,12 +11,12 @@ extension Command {
     if flags.operands.first == "tasks", let name = flags.operands.dropFirst().first {
       try flags.expectOperands(atMost: 2)
       Terminal.write(try TaskTypePage(builtIn: name).text(width: width))
-      return .well
+      return .success
     }
     try flags.expectOperands(atMost: 1)
     Terminal.write(
       try flags.operands.first.map { try Command.named($0).page(width: width) } ?? HelpCommand.overview(width: width))
-    return .well
+    return .success
   }
 }
 

@@ -30,6 +30,6 @@ extension Command {
       }
     }
     JournalTotals(batches: batches, pools: pools, bytes: bytes).report("imported", asJSON: flags.has("json"))
-    return .well
+    return .success
   }
 }

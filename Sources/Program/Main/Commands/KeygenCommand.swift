@@ -11,6 +11,6 @@ extension Command {
   ) { flags in
     try flags.expectOperands(atMost: 0)
     Terminal.write(GossipKey.generate().base64 + "\n")
-    return .well
+    return .success
   }
 }

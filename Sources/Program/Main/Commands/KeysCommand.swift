@@ -35,8 +35,8 @@ private func runKeys(_ flags: ScannedFlags) throws -> ExitCode {
   let plan = try KeysPlan(flags)
   let (directory, isSecured) = (flags.text("secure"), flags.has("secure") || flags.has("ca"))
   return try ClusterClient.run(flags) { client in
-    let before = try await client.ask("/keys")
-    guard case .change(let change, let held, let file) = plan.work else {
+    let before = try await client.fetchJSON("/keys")
+    guard case .change(let change, let held, let file) = plan.action else {
       Terminal.write(plan.wantsJSON ? before.line : KeysCommand.table(before))
       return KeysCommand.exitCode(before)
     }
@@ -44,7 +44,7 @@ private func runKeys(_ flags: ScannedFlags) throws -> ExitCode {
     var request = client.request("/keys", method: "POST")
     request.headers.add("Content-Type", "application/json")
     request.body = .bytes(body)
-    let after = try await client.ask(request)
+    let after = try await client.fetchJSON(request)
     Terminal.write(plan.wantsJSON ? after.line : KeysCommand.table(after))
     if let remark = KeysCommand.remark(change, before, after) { Terminal.say("ignareo keys: \(remark)") }
     if isSecured, after["ok"]?.bool == true {
@@ -59,32 +59,34 @@ private func runKeys(_ flags: ScannedFlags) throws -> ExitCode {
 enum KeysCommand {
   /// Builds the body of `POST /keys`: the key change, encrypted with a key that both the user and the cluster have.
   ///
-  /// `held` contains the user's keys, which were read from `file`. `answer` comes from `GET /keys`; it lists the
+  /// `held` contains the user's keys, which were read from `file`. `response` comes from `GET /keys`; it lists the
   /// cluster's keys and includes a single-use challenge that prevents replay.
   static func body(
-    _ change: KeyChange, isForced: Bool, _ held: Keyring, _ file: String, _ answer: JSONValue
+    _ change: KeyChange, isForced: Bool, _ held: Keyring, _ file: String, _ response: JSONValue
   ) throws(Failure) -> [UInt8] {
-    let known = Set((answer["keys"]?.elements ?? []).compactMap { $0["fingerprint"]?.string })
+    let known = Set((response["keys"]?.elements ?? []).compactMap { $0["fingerprint"]?.string })
     guard let key = held.keys.first(where: { known.contains($0.fingerprint.text) }) else {
       throw Failure(
         "no key in \(file) is one that the cluster has (`ignareo keys list` shows those): is it the right file?")
     }
     guard
-      let order = answer["challenge"]?.string.flatMap({ SealedKeyRequest(change, isForced: isForced, challenge: $0) })
+      let keyRequest = response["challenge"]?.string.flatMap({
+        SealedKeyRequest(change, isForced: isForced, challenge: $0)
+      })
     else { throw Failure("the member does not accept key changes; was it started with a gossip key?") }
-    return order.sealed(with: key)
+    return keyRequest.sealed(with: key)
   }
 
   /// Formats a `/keys` response (`{"ok":…,"keys":[…],"members":[…]}`) as a table of keys and a table of cluster
   /// members.
-  static func table(_ answer: JSONValue) -> String {
+  static func table(_ response: JSONValue) -> String {
     var keys = Table([.left("KEY"), .right("MEMBERS"), .right("PRIMARY ON")])
-    answer["keys"]?.forEachElement { key in
+    response["keys"]?.forEachElement { key in
       func count(_ name: String) -> String { key[name]?.int.map(Quantity.count) ?? "-" }
       keys.add([key["fingerprint"]?.string ?? "-", count("members"), count("primary_on")])
     }
     var members = Table([.left("MEMBER"), .left("STATE"), .left("OUTCOME"), .left("PRIMARY"), .left("ALSO HOLDS")])
-    answer["members"]?.forEachElement { member in
+    response["members"]?.forEachElement { member in
       func text(_ key: String) -> String { member[key]?.string ?? "-" }
       let others = (member["keys"]?.elements ?? []).dropFirst().compactMap(\.string).joined(separator: " ")
       let outcome = text("outcome") == "not_asked" ? "not asked" : text("outcome")
@@ -109,5 +111,5 @@ enum KeysCommand {
     return isHeld ? nil : "no member held the key \(fingerprint): there was nothing to remove"
   }
 
-  static func exitCode(_ answer: JSONValue) -> ExitCode { answer["ok"]?.bool == true ? .well : .failed }
+  static func exitCode(_ response: JSONValue) -> ExitCode { response["ok"]?.bool == true ? .success : .failed }
 }

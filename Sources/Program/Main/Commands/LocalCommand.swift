@@ -39,7 +39,7 @@ extension Command {
       Terminal.write(ready.bytes + [0x0a])
       try await BlockingCall.run("parent", on: loop) { while getchar() != EOF {} }
       await cluster.close()
-      return .well
+      return .success
     }
   }
 }

@@ -28,16 +28,16 @@ extension Command {
     let path = "/nodes" + NodesCommand.query(flags)
     let isAbridged = Terminal.outputIsTerminal && !flags.has("state")
     return try ClusterClient.run(flags) { client in
-      let answer = try await client.ask(path)
+      let response = try await client.fetchJSON(path)
       guard !wantsJSON else {
-        Terminal.write(answer.line)
-        return .well
+        Terminal.write(response.line)
+        return .success
       }
-      let omitted = isAbridged ? NodesCommand.longGone(answer) : []
-      Terminal.write(NodesCommand.table(answer, width: Terminal.outputColumns, omitting: omitted))
-      if let summary = NodesCommand.summary(answer, omitted: omitted.count) { Terminal.say(summary) }
-      for line in NodesCommand.problems(answer) { Terminal.say(line) }
-      return .well
+      let omitted = isAbridged ? NodesCommand.oldDepartedMembers(response) : []
+      Terminal.write(NodesCommand.table(response, width: Terminal.outputColumns, omitting: omitted))
+      if let summary = NodesCommand.summary(response, omitted: omitted.count) { Terminal.say(summary) }
+      for line in NodesCommand.problems(response) { Terminal.say(line) }
+      return .success
     }
   }
 }
@@ -48,9 +48,9 @@ private enum ResourceColumn: CaseIterable {
 
   var column: Table.Column {
     switch self {
-    case .cpu: .right("CPU", .goes(2))
-    case .memory: .right("MEMORY", .goes(2))
-    case .disk: .right("DISK FREE", .goes(4))
+    case .cpu: .right("CPU", .drop(2))
+    case .memory: .right("MEMORY", .drop(2))
+    case .disk: .right("DISK FREE", .drop(4))
     }
   }
 
@@ -64,16 +64,16 @@ private enum ResourceColumn: CaseIterable {
   }
 }
 
-/// Builds the query and formats the output of `ignareo nodes`. If the table is too wide, `.cut` columns are truncated
-/// and `.goes` columns are dropped, highest number first.
+/// Builds the query and formats the output of `ignareo nodes`. If the table is too wide, `.truncate` columns are
+/// truncated and `.drop` columns are dropped, highest number first.
 enum NodesCommand {
   /// A table with more rows than this gets a summary line.
-  private static let shortTable = 10
+  private static let maxRowsWithoutSummary = 10
   /// How many dead or departed members an abridged table shows.
-  private static let goneShown = 5
-  private static let problemsShown = 10
+  private static let maxDepartedShown = 5
+  private static let maxProblemsShown = 10
   /// The maximum width, in characters, of the list of members that suspect a member of having failed.
-  private static let accusersWidth = 16
+  private static let maxSuspectedByWidth = 16
 
   /// Builds the query string from the filter flags. Validation is left to the server, which may be newer and accept
   /// more values.
@@ -87,19 +87,19 @@ enum NodesCommand {
   /// Formats a `GET /nodes` response (`{"cluster":{…},"nodes":[…]}`) as a table.
   ///
   /// - Parameter width: the available width, in terminal columns.
-  static func table(_ answer: JSONValue, width: Int = .max, omitting: Set<String> = []) -> String {
-    let nodes = (answer["nodes"]?.elements ?? []).filter { !omitting.contains($0["name"]?.string ?? "") }
+  static func table(_ response: JSONValue, width: Int = .max, omitting: Set<String> = []) -> String {
+    let nodes = (response["nodes"]?.elements ?? []).filter { !omitting.contains($0["name"]?.string ?? "") }
     let hasFailures = nodes.contains { ($0["failed"]?.int ?? 0) > 0 }
     let hasTags = nodes.contains { $0["tags"]?.members?.isEmpty == false }
-    let failed = hasFailures ? [Table.Column.right("FAILED", .goes(1))] : []
-    let tags = hasTags ? [Table.Column.left("TAGS", .goes(2))] : []
+    let failed = hasFailures ? [Table.Column.right("FAILED", .drop(1))] : []
+    let tags = hasTags ? [Table.Column.left("TAGS", .drop(2))] : []
     let resources = ResourceColumn.allCases.filter { column in nodes.contains { column.cell(of: $0) != nil } }
     var table = Table(
       [
-        .left("NAME"), .left("ROLE"), .left("STATE", .cut), .left("HTTP"), .left("GOSSIP", .goes(6)),
-        .right("CAPACITY", .goes(5)), .right("RUNNING"), .right("QUEUED", .goes(3)), .right("DONE", .goes(0)),
-        .right("RATE", .goes(4)), .left("SINCE", .goes(7)), .right("RTT MS", .goes(8)), .right("LAG MS", .goes(9)),
-        .right("VERSION", .goes(10)),
+        .left("NAME"), .left("ROLE"), .left("STATE", .truncate), .left("HTTP"), .left("GOSSIP", .drop(6)),
+        .right("CAPACITY", .drop(5)), .right("RUNNING"), .right("QUEUED", .drop(3)), .right("DONE", .drop(0)),
+        .right("RATE", .drop(4)), .left("SINCE", .drop(7)), .right("RTT MS", .drop(8)), .right("LAG MS", .drop(9)),
+        .right("VERSION", .drop(10)),
       ] + failed + resources.map(\.column) + tags)
     for node in nodes {
       func text(_ key: String) -> String { node[key]?.string ?? "-" }
@@ -120,15 +120,15 @@ enum NodesCommand {
 
   /// Returns the names of the dead or departed members to omit, which are all but the most recent few. A fleet of spot
   /// instances has hundreds of such members.
-  static func longGone(_ response: JSONValue) -> Set<String> {
+  static func oldDepartedMembers(_ response: JSONValue) -> Set<String> {
     let gone = (response["nodes"]?.elements ?? []).filter { ["dead", "left"].contains($0["state"]?.string) }
     let oldestFirst = gone.sorted { $0["since"]?.string ?? "" < $1["since"]?.string ?? "" }
-    return Set(oldestFirst.dropLast(goneShown).compactMap { $0["name"]?.string })
+    return Set(oldestFirst.dropLast(maxDepartedShown).compactMap { $0["name"]?.string })
   }
 
   /// Returns a line with the cluster's totals, or nil if the table is short and complete.
   static func summary(_ response: JSONValue, omitted: Int) -> String? {
-    guard omitted > 0 || response["nodes"]?.elements?.count ?? 0 > shortTable else { return nil }
+    guard omitted > 0 || response["nodes"]?.elements?.count ?? 0 > maxRowsWithoutSummary else { return nil }
     func count(_ name: String) -> Int { response["cluster"]?[name]?.int ?? 0 }
     let states = ["alive", "suspect", "dead", "left"].filter { $0 == "alive" || count($0) > 0 }
     return "nodes: \(states.map { "\(Quantity.count(count($0))) \($0)" }.joined(separator: ", ")); "
@@ -138,23 +138,24 @@ enum NodesCommand {
 
   /// Returns warning lines: one for unauthenticated (`open`) members, one per distinct problem, and one per group of
   /// outdated members.
-  static func problems(_ answer: JSONValue) -> [String] {
-    let nodes = answer["nodes"]?.elements ?? []
+  static func problems(_ response: JSONValue) -> [String] {
+    let nodes = response["nodes"]?.elements ?? []
     let open = nodes.filter { $0["open"]?.bool == true && $0["state"]?.string == "alive" }.count
-    let doors =
+    let securityWarnings =
       open == 0
       ? []
       : [
         "ignareo nodes: \(Quantity.counted(open, "member")) open to anyone who can reach the port: "
           + "`ignareo help certs` explains how to secure the cluster"
       ]
-    let problems = NodeGroup.withProblems(in: answer)
-    let rest = problems.dropFirst(problemsShown).reduce(0) { $0 + $1.members.count }
+    let problems = NodeGroup.withProblems(in: response)
+    let omittedMembers = problems.dropFirst(maxProblemsShown).reduce(0) { $0 + $1.members.count }
     let lines =
-      problems.prefix(problemsShown).map { "\($0.names): \($0.text)" }
-      + (rest == 0 ? [] : ["--json shows the problems of \(Quantity.counted(rest, "other member"))"])
-      + NodeGroup.outdated(in: answer).map { "\($0.names): outdated; upgrade to run tasks that need \($0.text)" }
-    return doors + lines.map { Table.printable("ignareo nodes: \($0)") }
+      problems.prefix(maxProblemsShown).map { "\($0.names): \($0.text)" }
+      + (omittedMembers == 0
+        ? [] : ["--json shows the problems of \(Quantity.counted(omittedMembers, "other member"))"])
+      + NodeGroup.outdated(in: response).map { "\($0.names): outdated; upgrade to run tasks that need \($0.text)" }
+    return securityWarnings + lines.map { Table.printable("ignareo nodes: \($0)") }
   }
 
   /// Formats milliseconds with one decimal place.
@@ -178,7 +179,7 @@ enum NodesCommand {
     let names = accusers.joined(separator: " ")
     // Show a count instead of a long list of names. One long cell would widen the column and push the load columns off
     // the terminal.
-    let isCounted = isBrief && names.count > accusersWidth
+    let isCounted = isBrief && names.count > maxSuspectedByWidth
     if !accusers.isEmpty { words.append("by \(isCounted ? Quantity.counted(accusers.count, "member") : names)") }
     return words.joined(separator: ", ")
   }

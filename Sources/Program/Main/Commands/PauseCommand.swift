@@ -19,13 +19,13 @@ extension Command {
       let secrets = isPaused ? Secrets() : try SecretFlag.secrets(flags)
       let (wantsJSON, resends) = (flags.has("json"), !isPaused && flags.has("resend"))
       return try ClusterClient.run(flags) { client in
-        let before = isPaused || resends ? nil : try await client.ask("/batches/\(id)")
-        let answer = try await client.setPaused(isPaused, id, secrets: secrets, resends: resends)
+        let before = isPaused || resends ? nil : try await client.fetchJSON("/batches/\(id)")
+        let response = try await client.setPaused(isPaused, id, secrets: secrets, resends: resends)
         if before?["in_doubt"]?.string != nil {
           Terminal.say(PauseCommand.abandonedNote(of: "batch", retrying: "\(id)"))
         }
-        Terminal.write(wantsJSON ? answer.line : BatchStatus(answer).map(BatchCommand.text) ?? answer.line)
-        return .well
+        Terminal.write(wantsJSON ? response.line : BatchStatus(response).map(BatchCommand.text) ?? response.line)
+        return .success
       }
     }
   }

@@ -11,9 +11,9 @@ extension Command {
     try flags.expectOperands(atMost: 0)
     let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
-      let answer = try await client.ask("/pools?limit=1000")
-      Terminal.write(wantsJSON ? answer.line : PoolCommand.table(answer))
-      return .well
+      let response = try await client.fetchJSON("/pools?limit=1000")
+      Terminal.write(wantsJSON ? response.line : PoolCommand.table(response))
+      return .success
     }
   }
 
@@ -37,10 +37,10 @@ extension Command {
   ) { flags in
     let plan = try PoolPlan(flags)
     return try ClusterClient.run(flags) { client in
-      let answer = try await plan.run(client)
-      guard let answer else { return .well }
-      Terminal.write(plan.wantsJSON ? answer.line : PoolCommand.text(answer))
-      return .well
+      let response = try await plan.run(client)
+      guard let response else { return .success }
+      Terminal.write(plan.wantsJSON ? response.line : PoolCommand.text(response))
+      return .success
     }
   }
 }
@@ -98,10 +98,10 @@ struct PoolPlan: Sendable {
   /// - Returns: the pool's status, or nil if there is none to show, as after `drop`.
   func run(_ client: ClusterClient) async throws(Failure) -> JSONValue? {
     switch work {
-    case .show: return try await client.ask("/pools/\(name)")
-    case .close: return try await client.ask("/pools/\(name)/close", method: "POST")
+    case .show: return try await client.fetchJSON("/pools/\(name)")
+    case .close: return try await client.fetchJSON("/pools/\(name)/close", method: "POST")
     case .drop:
-      try await client.order("/pools/\(name)", method: "DELETE")
+      try await client.sendIgnoringResponse("/pools/\(name)", method: "DELETE")
       return nil
     case .add(let plan, let reuse): return try await plan.send(to: .items(pool: name, reuse: reuse), client)
     }
@@ -110,12 +110,12 @@ struct PoolPlan: Sendable {
 
 enum PoolCommand {
   /// Formats a `GET /pools` response (`{"pools":[…]}`) as a table.
-  static func table(_ answer: JSONValue) -> String {
+  static func table(_ response: JSONValue) -> String {
     var table = Table([
       .left("NAME"), .left("STATE"), .right("ITEMS"), .right("FREE"), .right("LEASED"), .right("USED"),
       .right("FAILED"), .right("REUSE"), .right("BATCHES"),
     ])
-    answer["pools"]?.forEachElement { pool in
+    response["pools"]?.forEachElement { pool in
       func count(_ key: String) -> String { Quantity.count(pool[key]?.int ?? 0) }
       table.add([
         pool["name"]?.string ?? "?", pool["state"]?.string ?? "?", count("items"), count("free"), count("leased"),
@@ -123,7 +123,7 @@ enum PoolCommand {
         Quantity.count(pool["batches"]?.elements?.count ?? 0),
       ])
     }
-    let more = answer["next"] == nil ? "" : "and more: see GET /pools?after=\(answer["next"]?.string ?? "")\n"
+    let more = response["next"] == nil ? "" : "and more: see GET /pools?after=\(response["next"]?.string ?? "")\n"
     return table.rows.isEmpty ? "no pools\n" : table.text() + more
   }
 

@@ -11,9 +11,9 @@ enum QueueCommand {
     try flags.expectOperands(atMost: 0)
     let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
-      let page = try await client.ask("/queues?limit=1000")
+      let page = try await client.fetchJSON("/queues?limit=1000")
       Terminal.write(wantsJSON ? page.line : QueueText.table(page))
-      return .well
+      return .success
     }
   }
 
@@ -55,7 +55,7 @@ enum QueueCommand {
       if let queue = try await action.run(on: name, client) {
         Terminal.write(wantsJSON ? queue.line : QueueText.details(queue))
       }
-      return .well
+      return .success
     }
   }
 }

@@ -20,7 +20,7 @@ extension Command {
     return try ClusterClient.run(flags) { client in
       try await ReportCommand.save(id, to: output, client)
       if !output.isStandardOutput { Terminal.say("saved as \(path)") }
-      return .well
+      return .success
     }
   }
 }

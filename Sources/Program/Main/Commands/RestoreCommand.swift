@@ -30,7 +30,7 @@ extension Command {
       contents.totals.report("restored")
       if let omission = contents.omission { Terminal.say(omission) }
       Terminal.say("`ignareo coordinator --data \(Table.printable(path))` starts with the unfinished batches paused")
-      return .well
+      return .success
     }
   }
 }

@@ -36,8 +36,8 @@ extension Command {
   ) { flags in
     let plan = try ResultsPlan(flags)
     let output = try OutputFile(plan.choice.path ?? "-")
-    if let folder = plan.folder { return try plan.print(from: folder, to: output) }
-    plan.conditions.doubts.forEach(Terminal.say)
+    if let dataDirectory = plan.dataDirectory { return try plan.print(from: dataDirectory, to: output) }
+    plan.conditions.warnings.forEach(Terminal.say)
     Signals.block([SIGINT, SIGTERM])
     return try ClusterClient.runUntilSignal(flags) { client in try await plan.run(client, output) }
   }
@@ -50,7 +50,7 @@ struct ResultsPlan {
   let after: Int
   let follow: Bool
   /// The data directory to read (`--data`), or nil to read from a coordinator.
-  let folder: String?
+  let dataDirectory: String?
   let statuses: [String]
   let isInOrder: Bool
   /// The output file and format.
@@ -63,7 +63,7 @@ struct ResultsPlan {
   init(_ flags: ScannedFlags) throws(UsageError) {
     id = try BatchID(flags)
     after = try flags.integer("after", in: 0...Int.max) ?? 0
-    (follow, folder) = (flags.has("follow"), flags.text("data"))
+    (follow, dataDirectory) = (flags.has("follow"), flags.text("data"))
     (statuses, choice) = (flags.values("status"), try OutputChoice(flags))
     isInOrder = flags.has("in-order") || choice.needsInputOrder && !flags.has("after")
     conditions = try FailConditions(flags)
@@ -77,10 +77,10 @@ struct ResultsPlan {
     if isInOrder, flags.has("after") {
       throw flags.error("after", "counts in completion order; omit --in-order")
     }
-    for flag in ["status", "in-order"] where folder != nil && flags.has(flag) {
+    for flag in ["status", "in-order"] where dataDirectory != nil && flags.has(flag) {
       throw flags.error(flag, "needs a coordinator; omit --data")
     }
-    if folder != nil, follow {
+    if dataDirectory != nil, follow {
       throw UsageError("flag --follow: cannot follow a data directory; omit --data")
     }
     if !follow, flags.has("fail-if") {
@@ -96,13 +96,13 @@ struct ResultsPlan {
   func run(_ client: ClusterClient, _ output: OutputFile) async throws(Failure) -> ExitCode {
     // Fail immediately if the coordinator is unreachable from the start. `ResultReader` would treat that as a dropped
     // connection and keep retrying.
-    _ = try await client.ask("/batches/\(id)")
+    _ = try await client.fetchJSON("/batches/\(id)")
     output.begin()
     let writer = writer(output)
     let reader = ResultReader(
       client, id.description, after: after, statuses: statuses, isInOrder: isInOrder, validates: writer.parsesLines,
-      line: writer.add,
-      pause: writer.flush)
+      onResult: writer.add,
+      onIdle: writer.flush)
     do throws(Failure) {
       try await reader.read(follow: follow)
     } catch {
@@ -122,22 +122,24 @@ struct ResultsPlan {
     _ client: ClusterClient, _ writer: ResultWriter, _ output: OutputFile
   ) async throws(Failure) -> ExitCode {
     try finish(writer, output)
-    let document = try await client.ask("/batches/\(id)")
-    if let damage = document["damage"]?.string { throw Failure("the coordinator's journal is corrupt: \(damage)") }
-    guard follow, var ended = BatchStatus(document) else { return .well }
+    let document = try await client.fetchJSON("/batches/\(id)")
+    if let corruption = document["damage"]?.string {
+      throw Failure("the coordinator's journal is corrupt: \(corruption)")
+    }
+    guard follow, var ended = BatchStatus(document) else { return .success }
     ended.outputWarnings = writer.warnings
     return try await conditions.judge(ended, at: client)
   }
 
   /// Prints the batch's results directly from a coordinator's data directory.
-  func print(from folder: String, to output: OutputFile) throws -> ExitCode {
+  func print(from dataDirectory: String, to output: OutputFile) throws -> ExitCode {
     guard let uuid = UUIDv7(id.description) else {
-      throw UsageError(origin: "ID", reason: "'\(id)' is not a batch id; `ls \(folder)/batches` lists them")
+      throw UsageError(origin: "ID", reason: "'\(id)' is not a batch id; `ls \(dataDirectory)/batches` lists them")
     }
     let writer = writer(output)
-    let damage: String?
+    let corruption: String?
     do throws(JournalReader.Failure) {
-      damage = try JournalReader.readResults(of: uuid, in: folder, after: after) { line in
+      corruption = try JournalReader.readResults(of: uuid, in: dataDirectory, after: after) { line in
         if writer.count == 0 { output.begin() }
         writer.add(line.dropLast())
         if writer.count % 1000 == 0 { writer.flush() }
@@ -148,8 +150,8 @@ struct ResultsPlan {
     }
     if writer.count == 0 { output.begin() }
     try finish(writer, output)
-    if let damage { throw Failure(damage) }
-    return .well
+    if let corruption { throw Failure(corruption) }
+    return .success
   }
 
   private func finish(_ writer: ResultWriter, _ output: OutputFile) throws(Failure) {

@@ -33,7 +33,7 @@ extension Command {
     ] + OutputChoice.flags + FailConditions.flags
   ) { flags in
     let plan = try RetryPlan(flags)
-    plan.conditions.doubts.forEach(Terminal.say)
+    plan.conditions.warnings.forEach(Terminal.say)
     let output = try plan.output.path.map { path throws(UsageError) in try OutputFile(path) }
     return try ClusterClient.run(flags) { client in try await plan.run(client, output) }
   }
@@ -46,9 +46,9 @@ struct RetryPlan: Sendable {
   private let filter: RetryFilter
   private let secrets: Secrets
   /// Whether to include tasks that were already retried (`--again`).
-  private let isAgain: Bool
+  private let includesRetried: Bool
   /// Whether to ask the user for confirmation before retrying tasks that may have taken effect.
-  private let asks: Bool
+  private let asksForConfirmation: Bool
   private let detach: Bool
   private let wantsJSON: Bool
   let output: OutputChoice
@@ -56,8 +56,8 @@ struct RetryPlan: Sendable {
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     (id, secrets) = (try BatchID(flags), try SecretFlag.secrets(flags))
-    (isAgain, wantsJSON, detach) = (flags.has("again"), flags.has("json"), flags.has("detach"))
-    asks = !flags.has("yes") && Terminal.isInteractive
+    (includesRetried, wantsJSON, detach) = (flags.has("again"), flags.has("json"), flags.has("detach"))
+    asksForConfirmation = !flags.has("yes") && Terminal.isInteractive
     (output, conditions) = (try OutputChoice(flags), try FailConditions(flags))
     for flag in OutputChoice.names + ["fail-if"] where detach && flags.has(flag) {
       throw flags.error(flag, "cannot be combined with --detach")
@@ -69,34 +69,38 @@ struct RetryPlan: Sendable {
 
   func run(_ client: ClusterClient, _ output: OutputFile?) async throws(Failure) -> ExitCode {
     try await confirm(client)
-    let answer: JSONValue
+    let response: JSONValue
     // Set if an earlier batch has already retried these tasks.
     var earlier: JSONValue?
     do throws(Failure) {
-      var request = client.request("/batches/\(id)/retry?new=\(!isAgain)\(query)", method: "POST")
+      var request = client.request("/batches/\(id)/retry?new=\(!includesRetried)\(query)", method: "POST")
       request.headers["Idempotency-Key"] = ClusterClient.newIdempotencyKey()
       SecretFlag.attach(secrets, to: &request)
-      answer = try await client.ask(request)
+      response = try await client.fetchJSON(request)
     } catch {
-      guard !isAgain, error.code == "nothing_to_retry", let found = try await ranAgain(client) else { throw error }
-      (answer, earlier) = (found, found)
+      guard !includesRetried, error.code == "nothing_to_retry", let found = try await findEarlierRetry(client) else {
+        throw error
+      }
+      (response, earlier) = (found, found)
     }
-    guard let batch = BatchStatus(answer) else { throw Failure("the coordinator's response is not a batch") }
+    guard let batch = BatchStatus(response) else { throw Failure("the coordinator's response is not a batch") }
     if earlier != nil {
       let isCancelled = batch.state == "cancelled"
       Terminal.say(
         "these tasks were already retried as batch \(batch.id): nothing was sent now. "
           + "`ignareo retry \(batch.id)\(isCancelled ? " --status cancelled" : "")` runs what "
           + "\(isCancelled ? "was left" : "failed") there, and --again all of them")
-    } else if answer["results_to"] == nil, let pool = try? await client.ask("/batches/\(id)")["results_to"]?.string {
+    } else if response["results_to"] == nil,
+      let pool = try? await client.fetchJSON("/batches/\(id)")["results_to"]?.string
+    {
       Terminal.say(
         "the pool \(pool), which got the first results, is closed and has items left: these results are not put into it"
       )
     }
     if detach {
-      let answer = wantsJSON ? answer.line : batch.id + "\n"
-      Terminal.write(answer, orSay: "batch \(batch.id) was accepted and keeps running")
-      return .well
+      let response = wantsJSON ? response.line : batch.id + "\n"
+      Terminal.write(response, orSay: "batch \(batch.id) was accepted and keeps running")
+      return .success
     }
     if earlier == nil { Terminal.say("batch \(batch.id): \(Quantity.counted(batch.total, "task")) once more") }
     output?.begin()
@@ -109,7 +113,8 @@ struct RetryPlan: Sendable {
         BatchCommand.text(ended)
       } else {
         SummaryReport(
-          ended, try await client.ask("/batches/\(batch.id)/summary"), field: nil, took: MonotonicClock.now - start
+          ended, try await client.fetchJSON("/batches/\(batch.id)/summary"), field: nil,
+          took: MonotonicClock.now - start
         ).text(width: Terminal.outputColumns)
       }
     if output?.isStandardOutput == true { Terminal.say(text) } else { Terminal.write(text) }
@@ -119,17 +124,19 @@ struct RetryPlan: Sendable {
 
   /// Warns if some of the tasks may already have taken effect and, in a terminal, asks the user whether to continue.
   private func confirm(_ client: ClusterClient) async throws(Failure) {
-    var request = client.request("/batches/\(id)/retryable?new=\(!isAgain)\(query)")
+    var request = client.request("/batches/\(id)/retryable?new=\(!includesRetried)\(query)")
     // Disable the timeout, because the coordinator has to read every result of the batch.
     request.timeout = nil
     do throws(Failure) {
-      guard let warning = Self.warning(try await client.ask(request), errorsCommand: "errors \(id)") else { return }
+      guard let warning = Self.warning(try await client.fetchJSON(request), errorsCommand: "errors \(id)") else {
+        return
+      }
       Terminal.say(warning)
     } catch {
       guard error.code == "not_found" else { throw error }
       Terminal.say("the coordinator's release cannot say how many of these tasks may have taken effect")
     }
-    if asks, !Self.isConfirmed("retry anyway?") { throw Failure("nothing was sent") }
+    if asksForConfirmation, !Self.isConfirmed("retry anyway?") { throw Failure("nothing was sent") }
   }
 
   /// Returns a warning if `preview` (a count of the tasks to retry) includes tasks that may have taken effect;
@@ -147,10 +154,10 @@ struct RetryPlan: Sendable {
   }
 
   /// Returns the latest batch that has already retried some of these tasks, or nil if there is none.
-  private func ranAgain(_ client: ClusterClient) async throws(Failure) -> JSONValue? {
-    for _ in 0..<Self.looks {
-      let old = try await client.ask("/batches/\(id)")
-      if let batch = await ranAgain(old, client) { return batch }
+  private func findEarlierRetry(_ client: ClusterClient) async throws(Failure) -> JSONValue? {
+    for _ in 0..<Self.maxPolls {
+      let old = try await client.fetchJSON("/batches/\(id)")
+      if let batch = await findEarlierRetry(old, client) { return batch }
       if old["retried_as"] == nil { return nil }
       // Another client may have just requested a retry whose batch does not exist yet, so wait and poll again.
       do { try await client.loop.sleep(for: .milliseconds(200)) } catch {
@@ -161,20 +168,22 @@ struct RetryPlan: Sendable {
   }
 
   /// How many times to poll for a retry batch that is still being created.
-  private static let looks = 25
+  private static let maxPolls = 25
 
   /// Returns the latest of the retry batches listed in `old` (the original batch's status) whose filters overlap with
   /// this command's filters.
-  private func ranAgain(_ old: JSONValue, _ client: ClusterClient) async -> JSONValue? {
+  private func findEarlierRetry(_ old: JSONValue, _ client: ClusterClient) async -> JSONValue? {
     for retry in (old["retried_as"]?.elements ?? []).reversed().compactMap(\.string) {
       // The retry batch may have been deleted.
-      guard let batch = try? await client.ask("/batches/\(retry)") else { continue }
-      func words(_ name: String) -> [String] { batch[name]?.elements?.compactMap(\.string) ?? [] }
-      func isOther(_ wanted: Set<String>, _ theirs: [String]) -> Bool {
+      guard let batch = try? await client.fetchJSON("/batches/\(retry)") else { continue }
+      func strings(_ name: String) -> [String] { batch[name]?.elements?.compactMap(\.string) ?? [] }
+      func areDisjoint(_ wanted: Set<String>, _ theirs: [String]) -> Bool {
         !wanted.isEmpty && !theirs.isEmpty && wanted.isDisjoint(with: theirs)
       }
-      let isDisjoint = isOther(filter.statuses, words("retry_status"))
-      if !isDisjoint, !isOther(filter.codes, words("retry_code")), !isOther(filter.hosts, words("retry_host")) {
+      let isDisjoint = areDisjoint(filter.statuses, strings("retry_status"))
+      if !isDisjoint, !areDisjoint(filter.codes, strings("retry_code")),
+        !areDisjoint(filter.hosts, strings("retry_host"))
+      {
         return batch
       }
     }

@@ -46,7 +46,7 @@ extension RunPlan {
   func perform(_ flags: ScannedFlags) throws -> ExitCode {
     let input = try submit.source.input()
     let hasOutput = writesResults && !submit.source.isDryRun && !job.showsResponses
-    let output = hasOutput ? try OutputFile(submit.output.path ?? "-", besides: input) : nil
+    let output = hasOutput ? try OutputFile(submit.output.path ?? "-", distinctFrom: input) : nil
     // Handle SIGHUP only if it is not already ignored, as it is under `nohup`.
     var hangup = sigaction()
     sigaction(SIGHUP, nil, &hangup)
@@ -60,17 +60,18 @@ extension RunPlan {
         let preflight = Preflight(submit, idempotencyHeader: job.idempotencyHeader, cluster)
         if let (name, version) = newestFeature { try await preflight.checkSupport(of: name, since: version) }
         // Until the login has run, use placeholder values for its secrets so that the tasks can be checked.
-        if let login { plan.submit.secrets = try login.standIns() }
+        if let login { plan.submit.secrets = try login.placeholderSecrets() }
         let reader = try await JobReader(input, job, plan.submit, cache, preflight, on: client.loop)
         var warnings = preflight.warnings
         if let login, !submit.source.isDryRun {
           // Pagination, crawls and the cache may count a 404 as a success, so they need a reference page that reveals
           // an expired login.
-          let needsWitness = reader.tasks.hasPages || cache != nil
+          let needsSessionCheckPage = reader.tasks.hasPages || cache != nil
           let cookies =
             cache?.isOffline == true
             ? login.withoutSession
-            : try await login.logIn(needsWitness: needsWitness, on: client.loop, like: node, warnings: &warnings)
+            : try await login.logIn(
+              needsSessionCheckPage: needsSessionCheckPage, on: client.loop, like: node, warnings: &warnings)
           plan.submit.secrets = try login.secrets(with: cookies, for: reader.tasks, used: reader.usedSecrets)
         }
         return try await JobRun(plan, reader.tasks, inputName: input.name, warnings, client, to: output).run()

@@ -35,8 +35,8 @@ extension SimulateCommand {
 
   private static func bytes(_ path: String, _ flags: ScannedFlags) throws(UsageError) -> [UInt8] {
     try TemplateFile.read(path) { cause, isTooLarge in
-      let why = isTooLarge ? "is too large for a scenario" : cause
-      return flags.error("scenario", "'\(Table.printable(path))' cannot be read: \(why)")
+      let reason = isTooLarge ? "is too large for a scenario" : cause
+      return flags.error("scenario", "'\(Table.printable(path))' cannot be read: \(reason)")
     }
   }
 }
@@ -47,16 +47,16 @@ struct ExpectedRecord {
   let path: String
   /// The reason why the record does not apply to this run, such as a different seed. Nil if the run uses the file's own
   /// settings.
-  let isOther: String?
+  let skipReason: String?
 
   /// Describes the first line that differs from `record`. Returns nil if all lines match or if the comparison is
   /// skipped.
   func difference(from record: [String]) -> String? {
-    guard isOther == nil else { return nil }
-    for place in 0..<max(lines.count, record.count) {
-      let (wanted, found) = (lines.dropFirst(place).first, record.dropFirst(place).first)
+    guard skipReason == nil else { return nil }
+    for index in 0..<max(lines.count, record.count) {
+      let (wanted, found) = (lines.dropFirst(index).first, record.dropFirst(index).first)
       guard wanted != found else { continue }
-      return "line \(place + 1) after ---- of \(Table.printable(path)):\n  expected \(Self.shown(wanted))\n"
+      return "line \(index + 1) after ---- of \(Table.printable(path)):\n  expected \(Self.shown(wanted))\n"
         + "  recorded \(Self.shown(found))"
     }
     return nil

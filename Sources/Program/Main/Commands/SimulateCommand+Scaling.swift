@@ -8,7 +8,7 @@ import Simulation
 /// of simulated nodes.
 extension SimulateCommand {
   static func showScaling(_ flags: ScannedFlags) throws -> ExitCode {
-    try refuse(["members", "lifeguard"], of: "membership", flags)
+    try rejectFlags(["members", "lifeguard"], of: "membership", flags)
     for name in ["seed", "runs", "trace"] where flags.has(name) {
       throw flags.error(name, "\(DispatchScaling.scenario) is a benchmark: its runs are not reproducible")
     }
@@ -16,12 +16,14 @@ extension SimulateCommand {
     // `--beside` is the assumed extra cost per task, in microseconds, of work that is not simulated: sockets, HTTP and
     // JSON.
     let given = flags.text("beside") ?? "0"
-    guard let beside = Double(given), (0...1_000).contains(beside) else {
+    guard let overheadMicroseconds = Double(given), (0...1_000).contains(overheadMicroseconds) else {
       throw flags.error("beside", "'\(given)' is not a number from 0 to 1000, such as 1.8")
     }
-    let figures = DispatchScaling.run(nodes: nodes, beside: .nanoseconds(Int64(beside * 1_000))) { threadTime() }
-    Terminal.write(flags.has("json") ? figures.jsonLine : Array(figures.text.utf8))
-    return .well
+    let statistics = DispatchScaling.run(nodes: nodes, beside: .nanoseconds(Int64(overheadMicroseconds * 1_000))) {
+      threadTime()
+    }
+    Terminal.write(flags.has("json") ? statistics.jsonLine : Array(statistics.text.utf8))
+    return .success
   }
 
   /// Returns the CPU time that the current thread has used.
@@ -64,11 +66,11 @@ extension ScalingFigures {
 
   fileprivate var text: String {
     func short(_ number: Double) -> String { "\((number * 100).rounded() / 100)" }
-    let processor = [("scheduler", scheduling), ("reports", reports), ("records", writing)]
+    let cpuTimes = [("scheduler", scheduling), ("reports", reports), ("records", writing)]
       .map { "\($0.0) \(short(microsecondsPerTask($0.1)))" }.joined(separator: ", ")
     let latency = short(probe(0.5))
     return
       "batch: scenario \(DispatchScaling.scenario), \(nodes) nodes: \(Int(ratePerSecond)) of \(Int(offered)) tasks a "
-      + "second; microseconds a task: \(processor); a batch of one: \(latency) ms in the median\n"
+      + "second; microseconds a task: \(cpuTimes); a batch of one: \(latency) ms in the median\n"
   }
 }

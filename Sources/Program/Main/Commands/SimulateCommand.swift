@@ -75,13 +75,13 @@ enum SimulateCommand {
   /// Performs all `--runs` runs, and continues after a run that fails. The runs share one process, because starting a
   /// process takes longer than a small run.
   ///
-  /// - Parameter passes: performs the run with the given zero-based number, and returns whether it passed.
-  static func eachRun(_ flags: ScannedFlags, _ passes: (UInt64) throws -> Bool) throws -> ExitCode {
+  /// - Parameter performRun: performs the run with the given zero-based number, and returns whether it passed.
+  static func eachRun(_ flags: ScannedFlags, _ performRun: (UInt64) throws -> Bool) throws -> ExitCode {
     let runs = try flags.integer("runs", in: 1...10_000_000) ?? 1
     if runs > 1, flags.has("trace") {
       throw flags.error("trace", "traces a single run: pass its --seed, without --runs")
     }
-    return try (0..<UInt64(runs)).count(where: passes) == runs ? .well : .failed
+    return try (0..<UInt64(runs)).count(where: performRun) == runs ? .success : .failed
   }
 
   /// Runs one membership simulation and prints its report.
@@ -90,7 +90,9 @@ enum SimulateCommand {
   static func showMembership(_ flags: ScannedFlags, run: UInt64) throws -> Bool {
     let (report, expected) = try membership(flags, run: run)
     let passed = try show(report, flags)
-    if let other = expected?.isOther { Terminal.say("ignareo simulate: the record is not compared: \(other)") }
+    if let mismatchReason = expected?.skipReason {
+      Terminal.say("ignareo simulate: the record is not compared: \(mismatchReason)")
+    }
     guard let difference = expected?.difference(from: report.record) else { return passed }
     Terminal.say("ignareo simulate: FAILED record: \(difference)")
     return false
@@ -107,13 +109,13 @@ enum SimulateCommand {
 
   /// Runs one membership simulation. `run` is added to the seed. `expected` is the scenario file's record, if any.
   static func membership(_ flags: ScannedFlags, run: UInt64 = 0) throws -> (report: Report, expected: ExpectedRecord?) {
-    try refuse(["nodes", "beside"], of: "batch", flags)
-    let given = try seed(flags)
-    let wanted = try flags.integer("members", in: MembershipSimulation.sizes)
+    try rejectFlags(["nodes", "beside"], of: "batch", flags)
+    let explicitSeed = try seed(flags)
+    let explicitMembers = try flags.integer("members", in: MembershipSimulation.sizes)
     let name = flags.text("scenario") ?? "chaos"
     let file = name.hasSuffix(".txt") ? try read(name, flags) : nil
-    let seed = (given ?? file?.scenario.seed ?? anySeed) &+ run
-    let members = wanted ?? file?.scenario.members ?? 5
+    let seed = (explicitSeed ?? file?.scenario.seed ?? randomSeed) &+ run
+    let members = explicitMembers ?? file?.scenario.members ?? 5
     guard var scenario = file?.scenario ?? Scenario.named(name, seed: seed, members: members) else {
       throw flags.error(
         "scenario", "'\(Table.printable(name))' is not one of \(Scenario.names.joined(separator: ", "))")
@@ -129,21 +131,22 @@ enum SimulateCommand {
     }
     let report = MembershipSimulation.run(seed: seed, members: members, scenario: scenario)
     guard let file, let record = file.record else { return (report, nil) }
-    let isOwn = seed == file.scenario.seed && members == file.scenario.members && profile == scenario.profile
-    let owned =
+    let usesRecordedSettings =
+      seed == file.scenario.seed && members == file.scenario.members && profile == scenario.profile
+    let mismatchReason =
       "it was recorded with seed \(file.scenario.seed.map(String.init) ?? "(none)"), "
       + "\(file.scenario.members.map(String.init) ?? "(none)") members and the file's own lifeguard"
-    return (report, ExpectedRecord(lines: record, path: name, isOther: isOwn ? nil : owned))
+    return (report, ExpectedRecord(lines: record, path: name, skipReason: usesRecordedSettings ? nil : mismatchReason))
   }
 
   static func batch(_ flags: ScannedFlags, run: UInt64 = 0) throws -> BatchReport {
-    try refuse(["members", "lifeguard"], of: "membership", flags)
+    try rejectFlags(["members", "lifeguard"], of: "membership", flags)
     if flags.has("beside") { throw flags.error("beside", "applies only to scenario \(DispatchScaling.scenario)") }
-    let seed = try (seed(flags) ?? anySeed) &+ run
+    let seed = try (seed(flags) ?? randomSeed) &+ run
     let nodes = try flags.integer("nodes", in: BatchSimulation.sizes) ?? 5
     let name = flags.text("scenario") ?? "chaos"
-    let written = name.hasSuffix(".txt") ? try readBatches(name, flags) : nil
-    guard let scenario = written ?? BatchScenario.named(name, seed: seed) else {
+    let fileScenario = name.hasSuffix(".txt") ? try readBatches(name, flags) : nil
+    guard let scenario = fileScenario ?? BatchScenario.named(name, seed: seed) else {
       let names = BatchScenario.names.joined(separator: ", ")
       throw flags.error("scenario", "'\(Table.printable(name))' is not one of \(names)")
     }
@@ -151,15 +154,15 @@ enum SimulateCommand {
   }
 
   static func failover(_ flags: ScannedFlags, run: UInt64) throws -> FailoverReport {
-    try refuse(["members", "lifeguard"], of: "membership", flags)
-    try refuse(["beside"], of: "batch", flags)
+    try rejectFlags(["members", "lifeguard"], of: "membership", flags)
+    try rejectFlags(["beside"], of: "batch", flags)
     guard flags.text("scenario") ?? "chaos" == "chaos" else { throw flags.error("scenario", "failover has only chaos") }
     let nodes = try flags.integer("nodes", in: FailoverSimulation.sizes) ?? 5
-    return FailoverSimulation.run(seed: try (seed(flags) ?? anySeed) &+ run, nodes: nodes)
+    return FailoverSimulation.run(seed: try (seed(flags) ?? randomSeed) &+ run, nodes: nodes)
   }
 
   /// Throws if any of the flags `names` is set, because they apply only to the simulation `machine`.
-  static func refuse(_ names: [String], of machine: String, _ flags: ScannedFlags) throws(UsageError) {
+  static func rejectFlags(_ names: [String], of machine: String, _ flags: ScannedFlags) throws(UsageError) {
     for name in names where flags.has(name) { throw flags.error(name, "applies only to `simulate \(machine)`") }
   }
 
@@ -171,7 +174,7 @@ enum SimulateCommand {
     if let failure = file.failure { throw failure }
   }
 
-  private static let anySeed = UInt64.random(in: 0..<1_000_000)
+  private static let randomSeed = UInt64.random(in: 0..<1_000_000)
 
   static func seed(_ flags: ScannedFlags) throws(UsageError) -> UInt64? {
     guard let text = flags.text("seed") else { return nil }

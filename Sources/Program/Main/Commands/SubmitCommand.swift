@@ -56,10 +56,10 @@ extension Command {
     if plan.source.isDryRun {
       return try ClusterClient.run(flags) { client in
         try await DryRun(client, plan.submission(Preflight(plan, nil))).run(input)
-        return .well
+        return .success
       }
     }
-    let output = try plan.output.path.map { path throws(UsageError) in try OutputFile(path, besides: input) }
+    let output = try plan.output.path.map { path throws(UsageError) in try OutputFile(path, distinctFrom: input) }
     Signals.block([SIGINT, SIGTERM])
     return try ClusterClient.runUntilSignal(flags) { client in
       try await Submit(plan, client, input, output).run()

@@ -21,11 +21,11 @@ extension Command {
     try flags.expectOperands(atMost: 0)
     let (wantsJSON, query) = (flags.has("json"), flags.has("reuse-items") ? "?reuse_items=true" : "")
     return try ClusterClient.run(flags) { client in
-      let answer = try await client.ask("/takeover\(query)", method: "POST")
-      let isActive = answer["standing"]?.string == "active"
+      let response = try await client.fetchJSON("/takeover\(query)", method: "POST")
+      let isActive = response["standing"]?.string == "active"
       let text = isActive ? "the coordinator is active" : "the coordinator takes over once it has checked the nodes"
-      Terminal.write(wantsJSON ? answer.line : "\(text)\n")
-      return .well
+      Terminal.write(wantsJSON ? response.line : "\(text)\n")
+      return .success
     }
   }
 }

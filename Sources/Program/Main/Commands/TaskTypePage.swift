@@ -22,9 +22,9 @@ struct TaskTypePage {
     }
   }
 
-  /// Finds the task type `name` in `answer`, the body returned by `GET /task-types`.
-  init(_ name: String, in answer: JSONValue) throws(Failure) {
-    let types = answer["task_types"]?.elements ?? []
+  /// Finds the task type `name` in `response`, the body returned by `GET /task-types`.
+  init(_ name: String, in response: JSONValue) throws(Failure) {
+    let types = response["task_types"]?.elements ?? []
     guard let type = types.first(where: { $0["name"]?.string == name }) else {
       let known = types.compactMap { $0["name"]?.string }
       let hint = NearestName.of(name, among: known).map { "; did you mean \($0)?" } ?? ""
@@ -39,7 +39,8 @@ struct TaskTypePage {
     let required = Set(schema?["required"]?.elements?.compactMap(\.string) ?? [])
     var arguments = HelpTable()
     for (key, argument) in schema?["properties"]?.members ?? [] {
-      arguments.add(key.string, Self.words(argument, isRequired: required.contains(key.string)), example(key, argument))
+      arguments.add(
+        key.string, Self.describe(argument, isRequired: required.contains(key.string)), example(key, argument))
     }
     let text = arguments.text(indent: 2, width: width)
     lines.append(text.isEmpty ? "  Its arguments may be any JSON value." : String(text.dropLast()))
@@ -50,10 +51,10 @@ struct TaskTypePage {
     return lines.map { HelpTable.wrappingLongLines($0, to: width) + "\n" }.joined()
   }
 
-  private static func words(_ argument: JSONValue, isRequired: Bool) -> String {
-    let standard = argument["default"].map { "default \($0.text)" }
-    let about = argument["description"]?.string ?? argument["type"]?.string ?? "any JSON value"
-    return Table.printable(about) + (isRequired ? " (required)" : standard.map { " (\($0))" } ?? "")
+  private static func describe(_ argument: JSONValue, isRequired: Bool) -> String {
+    let defaultText = argument["default"].map { "default \($0.text)" }
+    let summary = argument["description"]?.string ?? argument["type"]?.string ?? "any JSON value"
+    return Table.printable(summary) + (isRequired ? " (required)" : defaultText.map { " (\($0))" } ?? "")
   }
 
   private func example(_ key: JSONKey, _ argument: JSONValue) -> String {

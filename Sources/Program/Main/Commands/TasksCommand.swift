@@ -13,14 +13,14 @@ extension Command {
     let name = flags.operands.first
     let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
-      let answer = try await client.ask("/task-types")
+      let response = try await client.fetchJSON("/task-types")
       if let name {
-        let page = try TaskTypePage(name, in: answer)
+        let page = try TaskTypePage(name, in: response)
         Terminal.write(wantsJSON ? page.type.line : page.text(width: Terminal.outputColumns))
-        return .well
+        return .success
       }
-      Terminal.write(wantsJSON ? answer.line : TasksCommand.text(answer, width: Terminal.outputColumns))
-      return .well
+      Terminal.write(wantsJSON ? response.line : TasksCommand.text(response, width: Terminal.outputColumns))
+      return .success
     }
   }
 }
@@ -29,11 +29,11 @@ extension Command {
 enum TasksCommand {
   /// Returns a table if it fits into `width` columns. Some types have too many arguments for one line, so the fallback
   /// is a paragraph for each type.
-  static func text(_ answer: JSONValue, width: Int) -> String {
-    let table = table(answer)
+  static func text(_ response: JSONValue, width: Int) -> String {
+    let table = table(response)
     guard table.split(separator: "\n").contains(where: { TextWidth.of(String($0)) > width }) else { return table }
     var types = HelpTable()
-    answer["task_types"]?.forEachElement { type in
+    response["task_types"]?.forEachElement { type in
       types.add(
         Table.printable(type["name"]?.string ?? "-"), Table.printable(type["summary"]?.string ?? ""),
         Table.printable(arguments(type["arguments"])))
@@ -41,11 +41,11 @@ enum TasksCommand {
     return types.text(width: width)
   }
 
-  /// Formats `answer`, the body returned by `GET /task-types`: `{"task_types":[{"name","summary","arguments"}]}`, where
-  /// `arguments` is a JSON Schema.
-  static func table(_ answer: JSONValue) -> String {
+  /// Formats `response`, the body returned by `GET /task-types`: `{"task_types":[{"name","summary","arguments"}]}`,
+  /// where `arguments` is a JSON Schema.
+  static func table(_ response: JSONValue) -> String {
     var table = Table([.left("TASK"), .left("WHAT IT DOES"), .left("ARGUMENTS")])
-    answer["task_types"]?.forEachElement { type in
+    response["task_types"]?.forEachElement { type in
       table.add([type["name"]?.string ?? "-", type["summary"]?.string ?? "", arguments(type["arguments"])])
     }
     return table.rows.isEmpty ? "no task types: no node has joined yet\n" : table.text()

@@ -50,5 +50,5 @@ private func runToken(_ flags: ScannedFlags) throws -> ExitCode {
   case nil: throw UsageError("missing subcommand: new, list or remove NAME")
   case let other?: throw UsageError(origin: "'\(Table.printable(other))'", reason: "must be new, list or remove")
   }
-  return .well
+  return .success
 }

@@ -18,7 +18,7 @@ extension Command {
       return try ClusterClient.run(flags) { client in
         let frame = try await TopCommand.frame(client)
         Terminal.write(wantsJSON ? frame.line : TopCommand.text(frame))
-        return .well
+        return .success
       }
     }
     Signals.block([SIGINT, SIGTERM])
@@ -27,7 +27,7 @@ extension Command {
       // other command.
       let first = try await TopCommand.frame(client)
       await TopScreen(client, first).run()
-      return .well
+      return .success
     }
   }
 }
@@ -47,28 +47,28 @@ enum TopCommand {
   }
 
   static func text(_ frame: JSONValue) -> String {
-    var picture = ClusterPicture()
-    picture.take(frame)
-    return TopPage(picture: picture).lines().map { $0 + "\n" }.joined()
+    var picture = ClusterSnapshot()
+    picture.apply(frame)
+    return TopPage(snapshot: picture).lines().map { $0 + "\n" }.joined()
   }
 }
 
 extension ClusterClient {
-  /// Reads the server-sent events of `/events` and passes each frame to `take`, until `take` returns false.
-  func followCluster(_ take: @escaping (JSONValue) -> Bool) async throws(Failure) {
+  /// Reads the server-sent events of `/events` and passes each frame to `onFrame`, until `onFrame` returns false.
+  func followCluster(_ onFrame: @escaping (JSONValue) -> Bool) async throws(Failure) {
     var lines = LineSplitter()
     try await follow(
       "/events",
       while: { bytes in
-        var isOver = false
+        var isDone = false
         try? lines.feed(bytes) { line, _ in
           let label = Array("data: ".utf8)
-          guard !isOver, line.starts(with: label), let frame = try? JSONValue.parse(line.dropFirst(label.count)) else {
+          guard !isDone, line.starts(with: label), let frame = try? JSONValue.parse(line.dropFirst(label.count)) else {
             return
           }
-          isOver = !take(frame)
+          isDone = !onFrame(frame)
         }
-        return !isOver
+        return !isDone
       })
   }
 }

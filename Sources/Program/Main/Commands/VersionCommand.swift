@@ -5,6 +5,6 @@ extension Command {
     try flags.expectOperands(atMost: 0)
     let commit = BuiltFrom.commit
     Terminal.write("ignareo \(Release.version)\(commit.isEmpty ? "" : " (\(commit))")\n")
-    return .well
+    return .success
   }
 }

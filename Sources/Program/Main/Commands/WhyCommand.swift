@@ -16,22 +16,22 @@ extension Command {
     return try ClusterClient.run(flags) { client in
       var index = task.flatMap { Int($0) }
       if let task, index == nil { index = try await WhyCommand.index(of: task, in: id, client) }
-      let answer = try await client.ask("/batches/\(id)" + (index.map { "/tasks/\($0)" } ?? ""))
+      let response = try await client.fetchJSON("/batches/\(id)" + (index.map { "/tasks/\($0)" } ?? ""))
       if wantsJSON {
-        Terminal.write(answer.line)
+        Terminal.write(response.line)
       } else {
-        let isQueuedTask = index != nil && answer["waiting_for"]?.string == "capacity"
-        let storage = BatchStatus(isQueuedTask ? try await client.ask("/batches/\(id)") : answer)?.fullStorage
-        var text = index == nil ? WhyCommand.batch(answer) : WhyCommand.task(answer, showsReason: storage == nil)
-        if index == nil, let last = answer["last_in_line"]?.int {
+        let isQueuedTask = index != nil && response["waiting_for"]?.string == "capacity"
+        let storage = BatchStatus(isQueuedTask ? try await client.fetchJSON("/batches/\(id)") : response)?.fullStorage
+        var text = index == nil ? WhyCommand.batch(response) : WhyCommand.task(response, showsReason: storage == nil)
+        if index == nil, let last = response["last_in_line"]?.int {
           // The task may have finished since the first request, in which case it has no queue position to report.
-          let task = try await client.ask("/batches/\(id)/tasks/\(last)")
-          if answer["silent_lease"] == nil, let line = WhyCommand.limit(task) {
+          let task = try await client.fetchJSON("/batches/\(id)/tasks/\(last)")
+          if response["silent_lease"] == nil, let line = WhyCommand.limit(task) {
             text.append("Task \(last), one of the last: \(line).")
           }
         }
-        if index == nil, let batch = BatchStatus(answer), !batch.hasEnded, batch.failing != nil || batch.error > 0 {
-          let errors = try await client.ask("/batches/\(id)/errors")
+        if index == nil, let batch = BatchStatus(response), !batch.hasEnded, batch.failing != nil || batch.error > 0 {
+          let errors = try await client.fetchJSON("/batches/\(id)/errors")
           // Failures are more often the root cause than the backlog that they produce, so list them directly after the
           // counts.
           text.insert(contentsOf: WhyCommand.failures(errors), at: 1)
@@ -42,9 +42,9 @@ extension Command {
         // The explanation is still useful if the nodes cannot be listed, so ignore that error.
         if let nodes = try? await client.poll("/nodes?role=node") { text += WhyCommand.problems(nodes) }
         let lines = text.map { HelpTable.wrappingLongLines(Table.printable($0), to: Terminal.outputColumns) + "\n" }
-        Terminal.write(lines.joined() + WhyCommand.diagnostics(answer))
+        Terminal.write(lines.joined() + WhyCommand.diagnostics(response))
       }
-      return .well
+      return .success
     }
   }
 }
@@ -62,16 +62,17 @@ enum WhyCommand {
   ) async throws(Failure) -> Int {
     var next: Int? = 0
     while let after = next {
-      let answer = try await client.ask("/batches/\(id)/tasks?id=\(PercentEncoding.encoded(task))&after=\(after)")
-      if let index = answer["index"]?.int { return index }
-      next = answer["next"]?.int
+      let response = try await client.fetchJSON(
+        "/batches/\(id)/tasks?id=\(PercentEncoding.encoded(task))&after=\(after)")
+      if let index = response["index"]?.int { return index }
+      next = response["next"]?.int
     }
     throw Failure("no task of batch \(id) has the id '\(Table.printable(task))'")
   }
 
   /// Explains what a batch is waiting for, given the response to `GET /batches/{id}`.
-  static func batch(_ answer: JSONValue) -> [String] {
-    guard let batch = BatchStatus(answer) else { return ["the coordinator's response is not a batch"] }
+  static func batch(_ response: JSONValue) -> [String] {
+    guard let batch = BatchStatus(response) else { return ["the coordinator's response is not a batch"] }
     guard !batch.hasEnded else {
       let failed = batch.notOK == 0 ? "" : "; `ignareo errors \(batch.id)` shows what failed"
       let ended = "\(Quantity.count(batch.done)) of \(Quantity.counted(batch.total, "task"))"
@@ -80,28 +81,28 @@ enum WhyCommand {
     var lines = ["\(Quantity.count(batch.running)) running, \(Quantity.count(batch.queued)) queued."]
     guard batch.fullStorage == nil || batch.isPaused else { return lines }
     if batch.isPaused {
-      lines.append(batch.stopReason.map { "It is paused: \($0)." } ?? sentence("paused", answer))
-    } else if let nodes = answer["unreachable_nodes"]?.elements {
-      lines.append(unreachable(nodes, answer))
-    } else if let lease = answer["silent_lease"] {
-      lines += silentHolder(lease)
-    } else if let reason = answer["waiting_for"]?.string {
-      lines.append(sentence(reason, answer))
+      lines.append(batch.stopReason.map { "It is paused: \($0)." } ?? sentence("paused", response))
+    } else if let nodes = response["unreachable_nodes"]?.elements {
+      lines.append(unreachable(nodes, response))
+    } else if let lease = response["silent_lease"] {
+      lines += unresponsiveLeaseHolder(lease)
+    } else if let reason = response["waiting_for"]?.string {
+      lines.append(sentence(reason, response))
     }
-    let waiting = answer["waiting"]?.members ?? []
+    let waiting = response["waiting"]?.members ?? []
     if waiting.count > 1 {
       let parts = waiting.map { "\(Quantity.count($0.value.int ?? 0)) \($0.key.string)" }
       lines.append("By reason: \(parts.joined(separator: ", ")).")
     }
-    if let pools = answer["missing_items"]?.elements?.compactMap(\.string), !pools.isEmpty {
+    if let pools = response["missing_items"]?.elements?.compactMap(\.string), !pools.isEmpty {
       lines.append("There are no items in \(pools.joined(separator: ", ")): `ignareo pool NAME add` adds some.")
     }
-    if answer["open"]?.bool == true, batch.queued + batch.running == 0 {
-      let source = answer["queue"]?.string.map { "from the queue \($0)" } ?? "until `ignareo close \(batch.id)`"
+    if response["open"]?.bool == true, batch.queued + batch.running == 0 {
+      let source = response["queue"]?.string.map { "from the queue \($0)" } ?? "until `ignareo close \(batch.id)`"
       lines.append("It is open: more tasks may come, \(source).")
     }
-    if let detail = answer["detail"]?.string { lines.append(detail) }
-    if let left = batch.secondsLeft, left > 0, answer["silent_lease"] == nil {
+    if let detail = response["detail"]?.string { lines.append(detail) }
+    if let left = batch.secondsLeft, left > 0, response["silent_lease"] == nil {
       lines.append("At this rate it takes \(Quantity.span(seconds: left)) more.")
     }
     return lines
@@ -117,7 +118,7 @@ enum WhyCommand {
   }
 
   /// Explains that tasks are waiting because the node that holds their limit's lease has stopped responding.
-  private static func silentHolder(_ lease: JSONValue) -> [String] {
+  private static func unresponsiveLeaseHolder(_ lease: JSONValue) -> [String] {
     let (node, key) = (lease["node"]?.string ?? "?", lease["key"]?.string ?? "a host")
     let (silence, left) = (lease["silent_s"]?.double ?? 0, lease["expires_in_s"]?.double ?? 0)
     return [
@@ -147,24 +148,24 @@ enum WhyCommand {
   }
 
   /// Describes the state and the attempts of one task.
-  static func task(_ answer: JSONValue, showsReason: Bool = true) -> [String] {
-    var lines = ["Task \(answer["index"]?.int ?? 0) is \(answer["state"]?.string ?? "?")."]
-    if let lease = answer["silent_lease"] {
-      lines += silentHolder(lease)
-    } else if showsReason, let reason = answer["waiting_for"]?.string {
-      lines.append(limit(answer) ?? sentence(reason, answer))
+  static func task(_ response: JSONValue, showsReason: Bool = true) -> [String] {
+    var lines = ["Task \(response["index"]?.int ?? 0) is \(response["state"]?.string ?? "?")."]
+    if let lease = response["silent_lease"] {
+      lines += unresponsiveLeaseHolder(lease)
+    } else if showsReason, let reason = response["waiting_for"]?.string {
+      lines.append(limit(response) ?? sentence(reason, response))
     }
-    for attempt in answer["attempts"]?.elements ?? [] {
-      let place = "Attempt \(attempt["attempt"]?.int ?? 1) on \(attempt["node"]?.string ?? "?")"
+    for attempt in response["attempts"]?.elements ?? [] {
+      let prefix = "Attempt \(attempt["attempt"]?.int ?? 1) on \(attempt["node"]?.string ?? "?")"
       if let error = attempt["error"] {
-        lines.append("\(place): \(error["code"]?.string ?? ""): \(error["message"]?.string ?? "")")
+        lines.append("\(prefix): \(error["code"]?.string ?? ""): \(error["message"]?.string ?? "")")
       } else if let sent = attempt["sent_at"]?.string {
-        lines.append("\(place) is in progress; it was sent at \(sent).")
+        lines.append("\(prefix) is in progress; it was sent at \(sent).")
       } else {
-        lines.append("\(place) took \(Quantity.milliseconds(attempt["duration_ms"]?.double ?? 0)).")
+        lines.append("\(prefix) took \(Quantity.milliseconds(attempt["duration_ms"]?.double ?? 0)).")
       }
     }
-    if let error = answer["result"]?["error"], answer["attempts"]?.elements?.isEmpty != false {
+    if let error = response["result"]?["error"], response["attempts"]?.elements?.isEmpty != false {
       lines.append("\(error["code"]?.string ?? ""): \(error["message"]?.string ?? "")")
     }
     return lines
@@ -187,13 +188,13 @@ enum WhyCommand {
     guard let limit = task["limit"], let ahead = limit["ahead"]?.int else { return nil }
     let time = limit["eta_s"]?.double.map { ", about \(Quantity.span(seconds: $0))" } ?? ""
     return
-      "\(limit["key"]?.string ?? "its key"): \(LimitText.words(limit)) allowed, \(Quantity.count(ahead)) ahead\(time)"
+      "\(limit["key"]?.string ?? "its key"): \(LimitText.formatted(limit)) allowed, \(Quantity.count(ahead)) ahead\(time)"
   }
 
   /// Explains a `waiting_for` value of the API, and how to resolve it.
-  private static func sentence(_ reason: String, _ answer: JSONValue) -> String {
-    let until = answer["until"]?.string.map { ", until \($0)" } ?? ""
-    let types = answer["missing_task_types"]?.elements?.compactMap(\.string).joined(separator: ", ") ?? ""
+  private static func sentence(_ reason: String, _ response: JSONValue) -> String {
+    let until = response["until"]?.string.map { ", until \($0)" } ?? ""
+    let types = response["missing_task_types"]?.elements?.compactMap(\.string).joined(separator: ", ") ?? ""
     return switch reason {
     case "capacity":
       "It waits for capacity: all slots on the nodes are in use. Add nodes, or raise "

@@ -5,8 +5,8 @@ enum BashCompletion {
   static func script(_ commands: [Command]) -> String {
     let cases = commands.map { command in
       let flags = command.flags.map { "--\($0.name)" + ($0.completion.map { "=" + word($0) } ?? "") } + ["--help"]
-      let places = command.places.map(word).joined(separator: " ")
-      return "    \(command.name)) flags='\(flags.joined(separator: " "))' places=(\(places)) ;;\n"
+      let operands = command.operandCompletions.map(word).joined(separator: " ")
+      return "    \(command.name)) flags='\(flags.joined(separator: " "))' places=(\(operands)) ;;\n"
     }.joined()
     return head(commands.map(\.name).joined(separator: " ")) + cases + tail
   }
@@ -17,7 +17,7 @@ enum BashCompletion {
     switch completion {
     case .nothing: "@"
     case .files: "@files"
-    case .folders: "@folders"
+    case .directories: "@folders"
     case .words(let words): words.joined(separator: ",")
     case .column(let command): "@table:\(command)"
     }

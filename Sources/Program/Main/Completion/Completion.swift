@@ -6,7 +6,7 @@ import Job
 enum Completion: Equatable {
   case nothing
   case files
-  case folders
+  case directories
   case words([String])
   /// The first column of the table that the named command prints. Running that command queries the cluster.
   case column(of: String)
@@ -15,7 +15,7 @@ enum Completion: Equatable {
     let parts = operand.split(separator: "|").map(String.init)
     switch parts.first {
     case "FILE": self = .files
-    case "DIR": self = .folders
+    case "DIR": self = .directories
     case "ID": self = .column(of: "batches")
     case "NODE": self = .column(of: "nodes")
     case "FIELD": self = .words(ResultField.known)
@@ -47,16 +47,16 @@ extension Flag {
 extension Command {
   /// The suggestions for each operand position after the command's name. For example, the usage
   /// `NAME [add FILE|- | close | drop]` yields a name, then one of three words, then a file.
-  var places: [Completion] {
+  var operandCompletions: [Completion] {
     let text = operands.filter { !"[]".contains($0) }
-    let ways = text.split(separator: " | ").map { $0.split(separator: " ").map(String.init) }
-    guard let first = ways.first else { return [] }
-    guard ways.count > 1 else { return first.map(completion) }
+    let alternatives = text.split(separator: " | ").map { $0.split(separator: " ").map(String.init) }
+    guard let first = alternatives.first else { return [] }
+    guard alternatives.count > 1 else { return first.map(completion) }
     // The first alternative begins with the uppercase operands that all alternatives share.
     let common = Array(first.prefix { $0 == $0.uppercased() })
-    let branches = [Array(first.dropFirst(common.count))] + ways.dropFirst()
-    let rest = branches.compactMap { $0.count > 1 ? $0[1] : nil }
-    return common.map(completion) + [.words(branches.compactMap(\.first))] + rest.prefix(1).map(completion)
+    let branches = [Array(first.dropFirst(common.count))] + alternatives.dropFirst()
+    let branchOperands = branches.compactMap { $0.count > 1 ? $0[1] : nil }
+    return common.map(completion) + [.words(branches.compactMap(\.first))] + branchOperands.prefix(1).map(completion)
   }
 
   private func completion(_ operand: String) -> Completion {

@@ -4,12 +4,14 @@ import Flags
 enum FishCompletion {
   static func script(_ commands: [Command]) -> String {
     let lines = commands.flatMap { command in
-      let isThis = "-n '__ignareo_is \(command.name)'"
+      let condition = "-n '__ignareo_is \(command.name)'"
       let flags = command.flags.map { flag in
-        "complete -c ignareo \(isThis) -l \(flag.name)\(value(flag)) -d \(quoted(flag.summary))"
+        "complete -c ignareo \(condition) -l \(flag.name)\(value(flag)) -d \(quoted(flag.summary))"
       }
-      let places = command.places.compactMap(offer).map { "complete -c ignareo \(isThis) \($0)" }
-      return ["complete -c ignareo -n __ignareo_is -a \(command.name) -d \(quoted(command.summary))"] + flags + places
+      let operands = command.operandCompletions.compactMap(suggestionOptions).map {
+        "complete -c ignareo \(condition) \($0)"
+      }
+      return ["complete -c ignareo -n __ignareo_is -a \(command.name) -d \(quoted(command.summary))"] + flags + operands
     }
     return """
       # Completes the words of ignareo. Once: ignareo completion fish > ~/.config/fish/completions/ignareo.fish
@@ -30,15 +32,15 @@ enum FishCompletion {
   private static func value(_ flag: Flag) -> String {
     guard let completion = flag.completion else { return "" }
     // Use `-x` unless files are wanted, because with `-r` alone fish also suggests file names.
-    return (completion == .files ? " -r" : " -x") + (offer(completion).map { " " + $0 } ?? "")
+    return (completion == .files ? " -r" : " -x") + (suggestionOptions(completion).map { " " + $0 } ?? "")
   }
 
   /// Returns the options of fish's `complete` that produce these suggestions; nil if there are none.
-  private static func offer(_ completion: Completion) -> String? {
+  private static func suggestionOptions(_ completion: Completion) -> String? {
     switch completion {
     case .nothing: nil
     case .files: "-F"
-    case .folders: "-a '(__fish_complete_directories)'"
+    case .directories: "-a '(__fish_complete_directories)'"
     case .words(let words): "-a \(quoted(words.joined(separator: " ")))"
     case .column(let command): "-a '(__ignareo_table \(command))'"
     }

@@ -7,10 +7,10 @@ enum ZshCompletion {
     let names = commands.map { "    \(quoted("\($0.name):\($0.summary)"))\n" }.joined()
     let cases = commands.map { command in
       let flags = command.flags.map { "        \(quoted(specification($0)))" }
-      let places = command.places.enumerated().map { place, completion in
-        "        \(quoted("\(place + 1):\(command.name):\(action(completion))"))"
+      let operands = command.operandCompletions.enumerated().map { index, completion in
+        "        \(quoted("\(index + 1):\(command.name):\(action(completion))"))"
       }
-      let words = (flags + ["        '--help[show the command'\\''s own page]'"] + places).joined(separator: " \\\n")
+      let words = (flags + ["        '--help[show the command'\\''s own page]'"] + operands).joined(separator: " \\\n")
       return "    \(command.name))\n      _arguments \\\n\(words)\n      ;;\n"
     }.joined()
     return """
@@ -51,14 +51,14 @@ enum ZshCompletion {
     switch completion {
     case .nothing: " "
     case .files: "_files"
-    case .folders: "_files -/"
+    case .directories: "_files -/"
     case .words(let words): "(\(words.joined(separator: " ")))"
     case .column(let command): "{_ignareo_table \(command)}"
     }
   }
 
-  private static func escaped(_ text: String, _ signs: String) -> String {
-    text.reduce(into: "") { $0 += signs.contains($1) ? "\\\($1)" : String($1) }
+  private static func escaped(_ text: String, _ specialCharacters: String) -> String {
+    text.reduce(into: "") { $0 += specialCharacters.contains($1) ? "\\\($1)" : String($1) }
   }
 
   private static func quoted(_ text: String) -> String {

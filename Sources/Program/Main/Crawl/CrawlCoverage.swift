@@ -12,13 +12,13 @@ import Job
 final class CrawlCoverage: ResultObserver, @unchecked Sendable {
   /// The members of a result's value that only this command reads, each with the bytes of its JSON key for a fast
   /// search.
-  private static let reports = [LinkReport.field, LinkEvidence.field, OmittedLinks.field].map {
+  private static let internalFields = [LinkReport.field, LinkEvidence.field, OmittedLinks.field].map {
     (name: $0, sign: Array("\"\($0)\":".utf8))
   }
 
   private var skipped: SkippedList?
   /// Whether the flags limit the crawl to its start URLs, so that finding a single page is expected.
-  private let isBounded: Bool
+  private let isLimitedToStartURLs: Bool
   private var follow: FollowWatch
   /// The number of results that are not redirects, capped at two.
   private var pageCount = 0
@@ -33,7 +33,8 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
   init(_ flags: ScannedFlags, hasSeparateSites: Bool) throws(UsageError) {
     sites = hasSeparateSites ? SiteWatch() : nil
     skipped = try SkippedList(flags)
-    isBounded = flags.text("depth") == "0" || ["max-pages", "max-pages-per-site"].contains { flags.text($0) == "1" }
+    isLimitedToStartURLs =
+      flags.text("depth") == "0" || ["max-pages", "max-pages-per-site"].contains { flags.text($0) == "1" }
     follow = FollowWatch(flags)
     replay = try ReplayWatch(flags)
   }
@@ -65,9 +66,9 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
     hasFailure = hasFailure || result["status"]?.isString("ok") != true
   }
 
-  /// Returns the result without the `reports` members, which are not meant for the user's output.
+  /// Returns the result without the `internalFields` members, which are not meant for the user's output.
   func shown(_ line: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-    Self.reports.reduce(line) { line, report in
+    Self.internalFields.reduce(line) { line, report in
       guard line.firstMatch(of: report.sign) != nil, let result = try? JSONValue.parse(line),
         let value = result["value"], value[report.name]?.kind == .object
       else { return line }
@@ -102,7 +103,7 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
     if follow.searchedPages > 0 {
       return notices + follow.warnings(isComplete: isComplete, skipped: counts, listing: listing)
     }
-    guard isComplete, !isBounded, !hasReachedLimit else { return notices }
+    guard isComplete, !isLimitedToStartURLs, !hasReachedLimit else { return notices }
     if let sites { return notices + [sites.sitesWithOnePage(listing: listing)].compactMap(\.self) }
     guard pageCount == 1, !hasFailure else { return notices }
     let reasons = counts.map { "\(Table.printable($0.reason)): \($0.count)" }.joined(separator: ", ")

@@ -8,7 +8,7 @@ import Tables
 /// Defines the flags of `ignareo crawl`, and translates them into the flags of an equivalent `ignareo run`. That run
 /// starts with one task, or with one task for each row of a file of sites.
 enum CrawlFlags {
-  private static let own = [
+  private static let crawlOnlyFlags = [
     Flag(
       "within", .repeated("PREFIX"),
       "follow only URLs with this prefix: https://host/docs/ or /docs/ (default: each start URL's origin)"),
@@ -38,7 +38,7 @@ enum CrawlFlags {
 
   /// The flags of `run` that `crawl` does not inherit, because they concern templates or requests other than page
   /// fetches.
-  private static let withheld = Set(
+  private static let excludedRunFlags = Set(
     CurlFlags.bodyNames + [
       "template", "task", "arg", "url", "method", "keep-columns", "open", "results-to", "rows", "next", "next-while",
       "max-pages",
@@ -47,7 +47,8 @@ enum CrawlFlags {
   /// A placeholder for a row's URL, used to validate the other arguments.
   private static let exampleURL = "http://site.example/"
 
-  static let flags = own + LinkCheckFlags.flags + RunPlan.flags.filter { !withheld.contains($0.name) }
+  static let flags =
+    crawlOnlyFlags + LinkCheckFlags.flags + RunPlan.flags.filter { !excludedRunFlags.contains($0.name) }
 
   /// Validates the flags of `crawl`, and returns the equivalent flags of `run`.
   static func forRun(_ flags: ScannedFlags, from start: CrawlStart) throws(UsageError) -> ScannedFlags {
@@ -82,7 +83,7 @@ enum CrawlFlags {
 
   /// Returns the warning to show before a crawl with credentials starts; nil if the crawl has none.
   static func caution(for plan: RunPlan, _ flags: ScannedFlags) -> String? {
-    let layers = [plan.submit.source.order.template?.task, plan.submit.request.overrides]
+    let layers = [plan.submit.source.conversionOptions.template?.task, plan.submit.request.overrides]
     guard layers.contains(where: { $0?["args"].map(CrawlCredentials.are) == true }) else { return nil }
     let sites =
       plan.submit.output.hasSites ? "credentials and headers go to every site of the file, also over http; " : ""
@@ -100,9 +101,9 @@ enum CrawlFlags {
     let (urls, credentials): ([String], [String]?) =
       if case .urls(let urls, let credentials) = start { (urls, credentials) } else { ([], nil) }
     let others = try flags.pairs("arg")
-    let taken =
+    let reservedNames =
       ["crawl"] + (start.isFile ? [] : ["url"]) + ["follow"].filter(flags.has) + (credentials == nil ? [] : ["auth"])
-    if let name = others.map(\.key).first(where: taken.contains) {
+    if let name = others.map(\.key).first(where: reservedNames.contains) {
       throw flags.error("arg", "\(name) is already set by the start URLs and the other flags")
     }
     let depth = try flags.integer("depth", in: 0...CrawlLimits.largestBound)
@@ -154,18 +155,18 @@ enum CrawlFlags {
       throw flags.error("save", "needs a directory in a crawl, such as site/")
     }
     let task = task(arguments, url: url, extract: try ExtractFlag.arguments(flags))
-    guard let fault = TaskCheck.fault(of: task.bytes).map(Table.printable) else { return }
+    guard let problem = TaskCheck.validationError(of: task.bytes).map(Table.printable) else { return }
     for name in ["within", "exclude", "include", "follow"] where flags.has(name) {
-      guard case let pointer = name == "follow" ? "/args/follow/" : "/args/crawl/\(name)/", fault.hasPrefix(pointer)
+      guard case let pointer = name == "follow" ? "/args/follow/" : "/args/crawl/\(name)/", problem.hasPrefix(pointer)
       else { continue }
-      let rest = fault.trimmingPrefix(pointer)
-      let text = flags.values(name)[Int(rest.prefix(while: \.isNumber)) ?? 0]
-      throw flags.error(name, "'\(Table.printable(text))'\(rest.drop(while: \.isNumber))")
+      let remainder = problem.trimmingPrefix(pointer)
+      let text = flags.values(name)[Int(remainder.prefix(while: \.isNumber)) ?? 0]
+      throw flags.error(name, "'\(Table.printable(text))'\(remainder.drop(while: \.isNumber))")
     }
-    if fault.hasPrefix("/args/crawl") { throw UsageError("the \(fault.trimmingPrefix("/args/"))") }
-    throw fault.hasPrefix("/args/extract/")
-      ? flags.error("extract", String(fault.trimmingPrefix("/args/extract/")))
-      : flags.error("arg", String(fault.trimmingPrefix("/args/")))
+    if problem.hasPrefix("/args/crawl") { throw UsageError("the \(problem.trimmingPrefix("/args/"))") }
+    throw problem.hasPrefix("/args/extract/")
+      ? flags.error("extract", String(problem.trimmingPrefix("/args/extract/")))
+      : flags.error("arg", String(problem.trimmingPrefix("/args/")))
   }
 
   /// Returns the default columns of table output. They are listed explicitly, because columns inferred from the first

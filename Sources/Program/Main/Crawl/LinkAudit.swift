@@ -76,16 +76,16 @@ final class LinkAudit: ResultObserver, @unchecked Sendable {
     judge.isComplete = isComplete
     var summary = LinkSummary(pages: pageCount, hasReport: report != nil)
     guard let report else {
-      try join(into: &summary) { _ in }
+      try collectFindings(into: &summary) { _ in }
       return summary
     }
-    try report.write { add throws(Failure) in try join(into: &summary, addRow: add) }
+    try report.write { add throws(Failure) in try collectFindings(into: &summary, addRow: add) }
     return summary
   }
 
   /// Classifies the links of each spooled page, adds the findings to `summary`, and passes each to `addRow` as a report
   /// row.
-  private func join(into summary: inout LinkSummary, addRow: ([JSONValue]) -> Void) throws(Failure) {
+  private func collectFindings(into summary: inout LinkSummary, addRow: ([JSONValue]) -> Void) throws(Failure) {
     let reader = LineFile.Reader(spool)
     while let line = try Failure.wrapping(reader.nextLine) {
       guard let entry = JSONValue(trusted: line).elements, let page = entry[0].string else { continue }

@@ -31,7 +31,7 @@ enum LinkCheckFlags {
 
   /// Whether the link report replaces the crawl's results as the only output. By default it does, because a result line
   /// for each URL would bury the dead links.
-  static func replaceResults(_ flags: ScannedFlags) -> Bool {
+  static func replacesResults(_ flags: ScannedFlags) -> Bool {
     flags.has("check-links") && !resultFlags.contains(where: flags.has) && !ExtractFlag.wantsMarkdown(flags)
   }
 }

@@ -4,11 +4,11 @@ import JSON
 /// Counts the findings of `--check-links` (dead links, and links that could not be checked). It also keeps a list of
 /// them, grouped by page and short enough for a terminal or a CI log.
 struct LinkSummary {
-  private static let shownDead = 500
-  private static let shownUnchecked = 20
+  private static let maxShownDead = 500
+  private static let maxShownUnchecked = 20
   /// The maximum number of times that one link is listed, so that a dead link in a footer cannot crowd out the others.
-  private static let pagesPerLink = 10
-  private static let linkCharacters = 500
+  private static let maxPagesPerLink = 10
+  private static let maxLinkLength = 500
 
   /// The number of dead links. A link counts once for each page that contains it.
   private var dead = 0
@@ -17,7 +17,7 @@ struct LinkSummary {
   private let hasReport: Bool
   private var lines: [String] = []
   private var shownByVerdict: [LinkProblem.Verdict: Int] = [:]
-  /// How often each link has been listed, keyed by the result of `cause(of:_:)`.
+  /// How often each link has been listed, keyed by the result of `groupingKey(of:_:)`.
   private var shownByLink: [Substring: Int] = [:]
   private var examples: [LinkProblem.Verdict: String] = [:]
 
@@ -34,9 +34,9 @@ struct LinkSummary {
     for finding in findings {
       let verdict = finding.problem.verdict
       if verdict == .dead { dead += 1 } else { unchecked += 1 }
-      guard shownByVerdict[verdict] ?? 0 < (verdict == .dead ? Self.shownDead : Self.shownUnchecked),
-        case let link = finding.link.prefix(Self.linkCharacters), case let cause = Self.cause(of: finding, link),
-        shownByLink[cause] ?? 0 < Self.pagesPerLink
+      guard shownByVerdict[verdict] ?? 0 < (verdict == .dead ? Self.maxShownDead : Self.maxShownUnchecked),
+        case let link = finding.link.prefix(Self.maxLinkLength), case let cause = Self.groupingKey(of: finding, link),
+        shownByLink[cause] ?? 0 < Self.maxPagesPerLink
       else { continue }
       shownByVerdict[verdict, default: 0] += 1
       shownByLink[cause, default: 0] += 1
@@ -47,8 +47,8 @@ struct LinkSummary {
   }
 
   /// Returns a grouping key that is equal for all links to the same missing page, regardless of their URL fragments.
-  private static func cause(of finding: LinkJudge.Finding, _ link: Substring) -> Substring {
-    link.prefix { $0 != "#" } + " " + finding.problem.reason.prefix(linkCharacters)
+  private static func groupingKey(of finding: LinkJudge.Finding, _ link: Substring) -> Substring {
+    link.prefix { $0 != "#" } + " " + finding.problem.reason.prefix(maxLinkLength)
   }
 
   /// The summary for the terminal, without a trailing newline.
@@ -56,10 +56,10 @@ struct LinkSummary {
     guard pages > 0 else { return "no link was checked, because no page could be read" }
     let hidden = dead + unchecked - shownByVerdict.values.reduce(0, +)
     let listing = hasReport ? "the file of --report lists all" : "--report FILE lists all"
-    let rest = hidden > 0 ? ["and \(Quantity.count(hidden)) more; \(listing)"] : []
+    let overflow = hidden > 0 ? ["and \(Quantity.count(hidden)) more; \(listing)"] : []
     let counts = "\(Quantity.count(dead)) dead, \(Quantity.count(unchecked)) unchecked"
     let total = "links on \(Quantity.counted(pages, "page")): \(counts)"
-    return (lines + rest + [total]).joined(separator: "\n")
+    return (lines + overflow + [total]).joined(separator: "\n")
   }
 
   /// The value of `links` in the command's JSON summary.

@@ -13,7 +13,7 @@ import Messages
 struct SkippedList {
   /// The maximum size of `reported`. Further URLs are not deduplicated, so they are listed each time that they are
   /// found.
-  private static let rememberedLimit = 16_000_000
+  private static let maxRememberedURLs = 16_000_000
 
   /// Whether the crawl was started without `--skipped`. Its results then report no URLs, because later tasks inherit
   /// the options of the first task.
@@ -102,7 +102,7 @@ struct SkippedList {
 
   private mutating func isNew(_ url: JSONValue) -> Bool {
     let key = OnceKey(url.bytes)
-    return reported.count < Self.rememberedLimit ? reported.insert(key).inserted : !reported.contains(key)
+    return reported.count < Self.maxRememberedURLs ? reported.insert(key).inserted : !reported.contains(key)
   }
 
   private mutating func append(_ url: JSONValue, _ group: String, _ referrer: JSONValue?) {

@@ -4,7 +4,7 @@ import JSON
 
 /// Checks when the certificates of a cluster's members expire.
 enum CertificateHealth {
-  private static let namesShown = 5
+  private static let maxNamesShown = 5
 
   /// Returns one `ignareo doctor` finding for the members' certificates and one for their CA; none without TLS.
   ///
@@ -21,12 +21,14 @@ enum CertificateHealth {
   private static func diagnosis(_ expiries: [(String, CertificateExpiry)], now: Timestamp) -> Diagnosis? {
     guard let (name, first) = expiries.first else { return nil }
     let (subject, date) = (first.kind == .ca ? "CA certificate" : "certificate", first.time.rfc3339.prefix(10))
-    guard first.expiresSoon(at: now) else { return .well(subject, "valid until \(date) or later on all members") }
+    guard first.expiresSoon(at: now) else { return .ok(subject, "valid until \(date) or later on all members") }
     let others = expiries.dropFirst().filter { $0.1.expiresSoon(at: now) }.map(\.0)
-    var rest = others.isEmpty ? "" : "; also due: " + others.prefix(namesShown).joined(separator: ", ")
-    if others.count > namesShown { rest += " and \(others.count - namesShown) more" }
-    guard first.time > now else { return .ill(subject, "\(name): expired on \(date)\(rest)", first.kind.remedy) }
+    var othersText = others.isEmpty ? "" : "; also due: " + others.prefix(maxNamesShown).joined(separator: ", ")
+    if others.count > maxNamesShown { othersText += " and \(others.count - maxNamesShown) more" }
+    guard first.time > now else {
+      return .failed(subject, "\(name): expired on \(date)\(othersText)", first.kind.remedy)
+    }
     let left = Quantity.counted(first.daysLeft(at: now) + 1, "day")
-    return .advice(subject, "\(name): expires within \(left), on \(date)\(rest)", first.kind.remedy)
+    return .advice(subject, "\(name): expires within \(left), on \(date)\(othersText)", first.kind.remedy)
   }
 }

@@ -9,7 +9,7 @@ import Net
 enum ClusterHealth {
   /// The maximum tolerated clock skew in seconds. Skew matters because members compare each other's timestamps with
   /// their own clocks.
-  private static let clocksApart = 5
+  private static let maxClockSkewSeconds = 5
 
   /// Checks each configured coordinator, then the cluster as a whole.
   static func diagnoses(_ client: ClusterClient) async -> [Diagnosis] {
@@ -24,9 +24,9 @@ enum ClusterHealth {
     guard responds else { return found }
     let clock = [clock(date, now: Int(WallClock.now.milliseconds / 1_000))].compactMap { $0 }
     // Use a zero timeout, so that the check does not wait for a standby to take over.
-    let group = CoordinatorGroup(client.group.listed, patience: .zero)
-    let impatient = ClusterClient(loop: client.loop, http: client.http, group: group, access: client.access)
-    return found + clock + (await nodes(impatient))
+    let group = CoordinatorGroup(client.group.listed, failoverTimeout: .zero)
+    let nonWaitingClient = ClusterClient(loop: client.loop, http: client.http, group: group, access: client.access)
+    return found + clock + (await nodes(nonWaitingClient))
   }
 
   /// Checks one coordinator.
@@ -45,11 +45,11 @@ enum ClusterHealth {
       // A node also responds to `/readyz`, so identify a coordinator by `/batches`, which a node does not serve.
       let batches = try await get("/batches?limit=1")
       if batches.status == 404 {
-        return (.ill("coordinator", "\(url) is not a coordinator, perhaps a node", "pass --coordinator URL"), nil)
+        return (.failed("coordinator", "\(url) is not a coordinator, perhaps a node", "pass --coordinator URL"), nil)
       }
       let location = batches.status == 307 ? batches.headers["Location"] : nil
       if let active = location.flatMap({ CoordinatorURL(location: $0, of: "/batches") }) {
-        return (.well("coordinator", "\(url) is a standby of \(active)"), readiness)
+        return (.ok("coordinator", "\(url) is a standby of \(active)"), readiness)
       }
       return (ready(url.description, readiness.status, readiness.body), readiness)
     } catch {
@@ -57,40 +57,40 @@ enum ClusterHealth {
         error.certificate == .server
         ? "renew its certificate with `ignareo certs issue NAME`, or pass its CA: --ca FILE"
         : "start one with `ignareo up`, or set its address: --coordinator URL"
-      return (.ill("coordinator", "\(url) cannot be reached: \(error.message)", fix), nil)
+      return (.failed("coordinator", "\(url) cannot be reached: \(error.message)", fix), nil)
     }
   }
 
   static func ready(_ base: String, _ status: Int, _ body: [UInt8]) -> Diagnosis {
-    guard status != 200 else { return .well("coordinator", "\(base) accepts batches") }
+    guard status != 200 else { return .ok("coordinator", "\(base) accepts batches") }
     let detail = (try? JSONValue.parse(body))?["detail"]?.string
-    return .ill(
+    return .failed(
       "coordinator", "\(base) responds with \(status)",
       detail ?? "check that this is a coordinator's URL, or pass another with --coordinator")
   }
 
   static func clock(_ date: String?, now: Int) -> Diagnosis? {
     guard let theirs = date.flatMap({ HTTPDate.unixSeconds($0) }) else { return nil }
-    let apart = abs(Int(theirs) - now)
-    guard apart > clocksApart else { return .well("clock", "in sync with the coordinator") }
-    return .ill("clock", "\(apart) s offset from the coordinator", "synchronize both machines with NTP")
+    let skew = abs(Int(theirs) - now)
+    guard skew > maxClockSkewSeconds else { return .ok("clock", "in sync with the coordinator") }
+    return .failed("clock", "\(skew) s offset from the coordinator", "synchronize both machines with NTP")
   }
 
   private static func nodes(_ client: ClusterClient) async -> [Diagnosis] {
-    let answer: JSONValue
-    do throws(Failure) { answer = try await client.poll("/nodes") } catch {
-      return error.status == .unreachable ? [.ill("cluster", "no active coordinator was reached", error.text)] : []
+    let response: JSONValue
+    do throws(Failure) { response = try await client.poll("/nodes") } catch {
+      return error.status == .unreachable ? [.failed("cluster", "no active coordinator was reached", error.text)] : []
     }
-    let problems = NodeGroup.withProblems(in: answer).map { group -> Diagnosis in
+    let problems = NodeGroup.withProblems(in: response).map { group -> Diagnosis in
       let finding = "\(group.names) \(group.members.count == 1 ? "has" : "have") a problem"
-      return group.isWarning ? .advice("node", finding, group.text) : .ill("node", finding, group.text)
+      return group.isWarning ? .advice("node", finding, group.text) : .failed("node", finding, group.text)
     }
-    let start = firstNode(answer, isLocked: client.access.authorities != nil)
+    let start = firstNodeCommand(response, isSecured: client.access.caBundle != nil)
     let count =
-      start.map { .ill("nodes", "none is alive: batches wait", $0) }
-      ?? Diagnosis.well("nodes", "\(Quantity.counted(answer["cluster"]?["alive"]?.int ?? 0, "node")) alive")
-    let certificates = CertificateHealth.diagnoses(answer["nodes"]?.elements ?? [], now: WallClock.now)
-    return [count] + problems.prefix(10) + releases(answer) + certificates + (await otherProblems(client, answer))
+      start.map { .failed("nodes", "none is alive: batches wait", $0) }
+      ?? Diagnosis.ok("nodes", "\(Quantity.counted(response["cluster"]?["alive"]?.int ?? 0, "node")) alive")
+    let certificates = CertificateHealth.diagnoses(response["nodes"]?.elements ?? [], now: WallClock.now)
+    return [count] + problems.prefix(10) + releases(response) + certificates + (await otherProblems(client, response))
   }
 
   /// Fetches and converts `GET /problems`. Coordinators up to release 0.6.0 lack that endpoint, so `not_found` is
@@ -130,14 +130,14 @@ enum ClusterHealth {
     }
   }
 
-  /// Returns the command line that starts the cluster's first node, or nil if a node is already alive. `answer` is the
-  /// body of `GET /nodes`.
-  static func firstNode(_ answer: JSONValue, isLocked: Bool) -> String? {
-    guard answer["cluster"]?["alive"]?.int ?? 0 == 0 else { return nil }
-    let coordinator = answer["nodes"]?.elements?.first { node in
+  /// Returns the command line that starts the cluster's first node, or nil if a node is already alive. `response` is
+  /// the body of `GET /nodes`.
+  static func firstNodeCommand(_ response: JSONValue, isSecured: Bool) -> String? {
+    guard response["cluster"]?["alive"]?.int ?? 0 == 0 else { return nil }
+    let coordinator = response["nodes"]?.elements?.first { node in
       node["role"]?.string == "coordinator" && node["state"]?.string == "alive"
     }
-    let lock = isLocked ? " --secure NODE-DIR" : ""
-    return "ignareo node --join \(coordinator?["gossip"]?.string ?? "HOST:PORT")\(lock)"
+    let secureFlag = isSecured ? " --secure NODE-DIR" : ""
+    return "ignareo node --join \(coordinator?["gossip"]?.string ?? "HOST:PORT")\(secureFlag)"
   }
 }

@@ -1,20 +1,20 @@
 /// The outcome of one check of `ignareo doctor`, with a suggested fix if something is wrong.
 struct Diagnosis: Equatable {
   let subject: String
-  let isWell: Bool
+  let isOK: Bool
   let text: String
-  var wayOut: String?
+  var remedy: String?
 
-  static func well(_ subject: String, _ text: String) -> Diagnosis {
-    Diagnosis(subject: subject, isWell: true, text: text)
+  static func ok(_ subject: String, _ text: String) -> Diagnosis {
+    Diagnosis(subject: subject, isOK: true, text: text)
   }
 
   /// A check that passed, but with a recommendation.
-  static func advice(_ subject: String, _ text: String, _ wayOut: String) -> Diagnosis {
-    Diagnosis(subject: subject, isWell: true, text: text, wayOut: wayOut)
+  static func advice(_ subject: String, _ text: String, _ remedy: String) -> Diagnosis {
+    Diagnosis(subject: subject, isOK: true, text: text, remedy: remedy)
   }
 
-  static func ill(_ subject: String, _ text: String, _ wayOut: String) -> Diagnosis {
-    Diagnosis(subject: subject, isWell: false, text: text, wayOut: wayOut)
+  static func failed(_ subject: String, _ text: String, _ remedy: String) -> Diagnosis {
+    Diagnosis(subject: subject, isOK: false, text: text, remedy: remedy)
   }
 }

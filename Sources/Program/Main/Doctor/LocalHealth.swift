@@ -14,20 +14,20 @@ enum LocalHealth {
   static func diagnoses(data: String) -> [Diagnosis] {
     [
       openFiles(ProcessSetup.openFileLimit), memory(MachineMemory.bytes),
-      outgoing(File.text(at: "/proc/sys/net/ipv4/ip_local_port_range"), PortUsage.reservedPorts),
+      ephemeralPorts(File.text(at: "/proc/sys/net/ipv4/ip_local_port_range"), PortUsage.reservedPorts),
       disk(data),
     ]
   }
 
   static func openFiles(_ limit: Int) -> Diagnosis {
-    guard limit < 4_096 else { return .well("open files", "\(Quantity.count(limit)) at once") }
-    return .ill("open files", "\(limit) at once: tasks will wait for connections", "ulimit -n 65536")
+    guard limit < 4_096 else { return .ok("open files", "\(Quantity.count(limit)) at once") }
+    return .failed("open files", "\(limit) at once: tasks will wait for connections", "ulimit -n 65536")
   }
 
   static func memory(_ bytes: Int) -> Diagnosis {
     let text = "\(bytes >> 20) MiB for this machine or container"
-    guard bytes < 512 << 20 else { return .well("memory", text) }
-    return .ill("memory", text, "run fewer tasks at once: ignareo node --capacity 1000 --memory 200MiB")
+    guard bytes < 512 << 20 else { return .ok("memory", text) }
+    return .failed("memory", text, "run fewer tasks at once: ignareo node --capacity 1000 --memory 200MiB")
   }
 
   /// Checks whether outgoing connections could occupy one of the default `ports`.
@@ -35,35 +35,37 @@ enum LocalHealth {
   /// - Parameters:
   ///   - range: the range of ephemeral ports that Linux uses for outgoing connections, such as `32768 60999`.
   ///   - reserved: the ports that Linux excludes from that range, such as `7946-7947,55555`.
-  static func outgoing(_ range: String, _ reserved: String) -> Diagnosis {
+  static func ephemeralPorts(_ range: String, _ reserved: String) -> Diagnosis {
     let bounds = range.split { $0.isWhitespace }.compactMap { Int($0) }
-    let left = reserved.split { $0 == "," || $0.isWhitespace }.compactMap { part -> ClosedRange<Int>? in
+    let reservedRanges = reserved.split { $0 == "," || $0.isWhitespace }.compactMap { part -> ClosedRange<Int>? in
       let ends = part.split(separator: "-").compactMap { Int($0) }
       guard let first = ends.first, let last = ends.last, first <= last else { return nil }
       return first...last
     }
-    let taken = ports.filter { port in
-      bounds.count == 2 && bounds[0] <= port && port <= bounds[1] && !left.contains { $0.contains(port) }
+    let conflicts = ports.filter { port in
+      bounds.count == 2 && bounds[0] <= port && port <= bounds[1] && !reservedRanges.contains { $0.contains(port) }
     }
-    guard !taken.isEmpty else { return .well("ports", "no conflict with ephemeral ports") }
-    let list = taken.map(String.init).joined(separator: ",")
+    guard !conflicts.isEmpty else { return .ok("ports", "no conflict with ephemeral ports") }
+    let list = conflicts.map(String.init).joined(separator: ",")
     return .advice(
       "ports", "outgoing connections may use \(list) as ephemeral ports, which delays startup",
-      PortUsage.reservationCommand(of: taken, keeping: reserved))
+      PortUsage.reservationCommand(of: conflicts, keeping: reserved))
   }
 
-  private static func disk(_ folder: String) -> Diagnosis {
+  private static func disk(_ directory: String) -> Diagnosis {
     // If the data directory does not exist yet, check the file system of the working directory instead.
-    guard let space = DiskSpace(at: folder) ?? DiskSpace(at: ".") else {
-      return .ill(
-        "disk", "\(folder) cannot be read: \(String(cString: strerror(errno)))", "specify a directory with --data DIR")
+    guard let space = DiskSpace(at: directory) ?? DiskSpace(at: ".") else {
+      return .failed(
+        "disk", "\(directory) cannot be read: \(String(cString: strerror(errno)))",
+        "specify a directory with --data DIR")
     }
-    return space.freeBytes.map { disk(folder, free: $0) } ?? .well("disk", "the free space for \(folder) is unknown")
+    return space.freeBytes.map { disk(directory, free: $0) }
+      ?? .ok("disk", "the free space for \(directory) is unknown")
   }
 
-  static func disk(_ folder: String, free: Int) -> Diagnosis {
-    let text = "\(free >> 20) MiB free for \(folder)"
-    guard free < 1 << 30 else { return .well("disk", text) }
-    return .ill("disk", text, "free disk space, or reduce retention: ignareo coordinator --keep 1d,500MiB")
+  static func disk(_ directory: String, free: Int) -> Diagnosis {
+    let text = "\(free >> 20) MiB free for \(directory)"
+    guard free < 1 << 30 else { return .ok("disk", text) }
+    return .failed("disk", text, "free disk space, or reduce retention: ignareo coordinator --keep 1d,500MiB")
   }
 }

@@ -14,12 +14,12 @@ struct DrainProgress {
 
   /// How long a node must stay `dead` before the drain counts as failed. A live node that responds to its coordinator
   /// refutes a false report of its death within this time.
-  private static let deathPatience = Duration.seconds(3)
+  private static let deathConfirmationDelay = Duration.seconds(3)
   /// How long the queried member may take to learn that the drain has started.
-  private static let startPatience = Duration.seconds(30)
+  private static let startTimeout = Duration.seconds(30)
   /// How long to wait for the count of lost tasks to settle. It exceeds the time that a coordinator waits for the last
   /// results of a node that has left.
-  private static let settlePatience = Duration.seconds(70)
+  private static let settleTimeout = Duration.seconds(70)
 
   private let lostBefore: Int
   private var wasDraining = false
@@ -42,11 +42,11 @@ struct DrainProgress {
     lostDirectTasks = node["lost_direct_tasks"]?.int ?? lostDirectTasks
     if state == "left" { leftAt = leftAt ?? elapsed }
     // Once the node has left, ignore its state, because it may rejoin before the count of lost tasks settles.
-    if let leftAt { return isSettled || elapsed - leftAt > Self.settlePatience ? .left : nil }
+    if let leftAt { return isSettled || elapsed - leftAt > Self.settleTimeout ? .left : nil }
     deadSince = state == "dead" ? deadSince ?? elapsed : nil
-    if let deadSince { return elapsed - deadSince > Self.deathPatience ? .died : nil }
+    if let deadSince { return elapsed - deadSince > Self.deathConfirmationDelay ? .died : nil }
     let isDraining = node["draining"]?.bool == true
     wasDraining = wasDraining || isDraining
-    return !isDraining && (wasDraining || elapsed > Self.startPatience) ? .restarted : nil
+    return !isDraining && (wasDraining || elapsed > Self.startTimeout) ? .restarted : nil
   }
 }

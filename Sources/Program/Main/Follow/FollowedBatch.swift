@@ -65,7 +65,8 @@ struct FollowedBatch: Sendable {
     async throws(Failure) -> (JSONValue, BatchStatus)
   {
     let reader = ResultReader(
-      client, id, after: 0, isInOrder: isInOrder, validates: view.needsValidation, line: sink.add, pause: sink.flush)
+      client, id, after: 0, isInOrder: isInOrder, validates: view.needsValidation, onResult: sink.add,
+      onIdle: sink.flush)
     let reading = client.loop.spawn {
       defer { progress.wake() }
       try await reader.read(follow: true)

@@ -7,14 +7,14 @@ struct JournalWatch {
     /// The batch runs on a cluster, where it outlives the command and resumes automatically. The command only reports
     /// the error.
     case cluster
-    /// Wait up to `patience`, because exiting would lose responses that exist only in memory and must not be requested
+    /// Wait up to `maxWait`, because exiting would lose responses that exist only in memory and must not be requested
     /// again.
     case wait
     /// Fail immediately.
     case end
   }
 
-  static let patience = Duration.seconds(3_600)
+  static let maxWait = Duration.seconds(3_600)
 
   private let policy: Policy
   /// When the current journal error was first seen; nil if there is none.
@@ -30,7 +30,7 @@ struct JournalWatch {
     let isNew = since == nil
     since = since ?? now
     guard policy != .cluster else { return isNew ? "the batch is waiting: \(error.message)" : nil }
-    guard policy == .wait, now - (since ?? now) < Self.patience else {
+    guard policy == .wait, now - (since ?? now) < Self.maxWait else {
       throw error.isDiskFull
         ? .fullDisk : Failure("\(error.message); fix that, then repeat the command", code: Failure.diskFull)
     }

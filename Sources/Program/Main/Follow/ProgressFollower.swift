@@ -11,15 +11,15 @@ import Messages
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class ProgressFollower: @unchecked Sendable {
-  /// The poll interval grows from `firstPause` to `longestPause`, so the end of a small batch is seen at once, and a
-  /// large batch is polled a few times per second.
-  private static let firstPause = Duration.milliseconds(20)
-  private static let longestPause = Duration.milliseconds(250)
+  /// The poll interval grows from `initialPollInterval` to `maxPollInterval`, so the end of a small batch is seen at
+  /// once, and a large batch is polled a few times per second.
+  private static let initialPollInterval = Duration.milliseconds(20)
+  private static let maxPollInterval = Duration.milliseconds(250)
   /// The maximum poll interval if no progress bar is drawn and `wake()` signals the batch's end. Polls then serve only
   /// the progress log.
-  private static let quietPause = Duration.seconds(1)
+  private static let quietPollInterval = Duration.seconds(1)
   /// How long to wait before reporting a missing task type, because a node that is just starting may provide it.
-  private static let typesMayCome = Duration.seconds(2)
+  private static let missingTypeReportDelay = Duration.seconds(2)
 
   /// The `Failure` code for a batch that the coordinator has paused, or that the command should pause.
   static let stopped = "batch_stopped"
@@ -34,10 +34,10 @@ final class ProgressFollower: @unchecked Sendable {
   private var log = ProgressLog(from: MonotonicClock.now)
   /// When a poll first showed that no node provides a task type that the batch needs.
   private var missingSince: Instant?
-  private var hasToldMissing = false
+  private var hasReportedMissingTypes = false
   private var hasReportedUnreachable = false
   /// The last reported reason why tasks cannot run, kept to avoid repeating it.
-  private var toldDetail: String?
+  private var reportedDetail: String?
   private var reportedWarnings: Set<String> = []
   private var sleeper: Task<Void, any Error>?
   private var isWoken = false
@@ -70,14 +70,14 @@ final class ProgressFollower: @unchecked Sendable {
       client.group.notify = notify
       view.show(.progressEnded)
     }
-    var pause = Self.firstPause
+    var pause = Self.initialPollInterval
     while true {
-      let answer = try await client.poll("/batches/\(id)")
-      guard let batch = BatchStatus(answer) else { throw Failure("the coordinator's response is not a batch") }
+      let response = try await client.poll("/batches/\(id)")
+      guard let batch = BatchStatus(response) else { throw Failure("the coordinator's response is not a batch") }
       let bar = tracker.bar(for: batch, DownloadMeter.totals, at: MonotonicClock.now, time: WallClock.now)
       let isLogged = !batch.hasEnded && log.isDue(at: MonotonicClock.now, topics: Self.topics(of: batch))
       view.show(.progress(bar, isLogged: isLogged, isHostDown: batch.awaited?.reason == "host_down"))
-      if batch.hasEnded { return (answer, batch) }
+      if batch.hasEnded { return (response, batch) }
       for warning in batch.warnings.entries where reportedWarnings.insert(warning.code).inserted {
         view.show(.warning(code: warning.code, Table.printable(warning.example)))
       }
@@ -92,7 +92,7 @@ final class ProgressFollower: @unchecked Sendable {
       await adviseOnTimeouts(batch)
       if !isWoken { try await sleep(pause) }
       isWoken = false
-      pause = min(pause * 1.5, expectsWake && !view.drawsProgress ? Self.quietPause : Self.longestPause)
+      pause = min(pause * 1.5, expectsWake && !view.drawsProgress ? Self.quietPollInterval : Self.maxPollInterval)
     }
   }
 
@@ -116,20 +116,21 @@ final class ProgressFollower: @unchecked Sendable {
       guard batch.unservable > 0, let obstacle = await MissingTypes.obstacle(to: batch, client).map(Table.printable)
       else { return }
       if batch.done + batch.unservable == batch.total { throw Failure("stopped: \(obstacle)", code: Self.stopped) }
-      if exchange(&toldDetail, with: obstacle) != obstacle { view.alert(obstacle) }
+      if exchange(&reportedDetail, with: obstacle) != obstacle { view.alert(obstacle) }
       return
     }
     if let node = batch.unreachableNodes.first, !exchange(&hasReportedUnreachable, with: true) {
       view.alert(Table.printable("the batch is waiting, and node \(node.name) is unreachable: \(node.cause)"))
     }
-    if let detail = batch.detail, batch.waitingFor == "where", exchange(&toldDetail, with: detail) != detail {
+    if let detail = batch.detail, batch.waitingFor == "where", exchange(&reportedDetail, with: detail) != detail {
       view.alert("the batch is waiting: \(Table.printable(detail))")
     }
     guard !batch.missingTypes.isEmpty else { return missingSince = nil }
     let since = missingSince ?? MonotonicClock.now
     missingSince = since
-    guard MonotonicClock.now - since >= Self.typesMayCome, !exchange(&hasToldMissing, with: true) else { return }
-    await MissingTypes.tell(batch.missingTypes, client, say: view.alert)
+    guard MonotonicClock.now - since >= Self.missingTypeReportDelay, !exchange(&hasReportedMissingTypes, with: true)
+    else { return }
+    await MissingTypes.report(batch.missingTypes, client, say: view.alert)
   }
 
   private func adviseOnTimeouts(_ batch: BatchStatus) async {
@@ -151,28 +152,28 @@ final class ProgressFollower: @unchecked Sendable {
 /// Decides when to log a progress line if there is no terminal. The interval grows, so that a long batch does not flood
 /// the log.
 struct ProgressLog {
-  static let longestGap = Duration.seconds(600)
-  private static let mostTopics = 20
+  static let maxInterval = Duration.seconds(600)
+  private static let maxTopics = 20
   /// Nothing is logged during this initial period, because the final summary is enough for a shorter batch.
   private static let quietStart = Duration.seconds(2)
 
   private let start: Instant
   private var due: Instant
-  private var gap = Duration.seconds(10)
+  private var interval = Duration.seconds(10)
   private var logged: Set<String> = []
 
-  init(from start: Instant) { (self.start, due) = (start, start + gap) }
+  init(from start: Instant) { (self.start, due) = (start, start + interval) }
 
   /// Returns whether to log a line now. The first line is due after ten seconds, and the interval then doubles up to
-  /// `longestGap`.
+  /// `maxInterval`.
   ///
   /// - Parameter topics: the current error codes and the hosts that are down. A new topic makes a line due immediately.
   mutating func isDue(at now: Instant, topics: [String] = []) -> Bool {
     let known = logged.count
-    if now - start >= Self.quietStart, known < Self.mostTopics { logged.formUnion(topics) }
+    if now - start >= Self.quietStart, known < Self.maxTopics { logged.formUnion(topics) }
     guard now >= due else { return logged.count > known }
-    gap = min(gap * 2, Self.longestGap)
-    due = now + gap
+    interval = min(interval * 2, Self.maxInterval)
+    due = now + interval
     return true
   }
 }

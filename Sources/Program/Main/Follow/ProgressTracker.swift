@@ -22,7 +22,7 @@ struct ProgressTracker {
       lastAdvance = (batch.done, downloads.received, now)
     }
     var bar = ProgressBar(batch)
-    bar.waitingFor = wait(of: batch, stalledFor: now - (lastAdvance?.at ?? now), at: time)
+    bar.waitingFor = waitDescription(of: batch, stalledFor: now - (lastAdvance?.at ?? now), at: time)
     guard downloads.received > 0 else { return bar }
     let rate = rate(reaching: downloads.received, at: now)
     bar.download = ProgressBar.Download(bytes: downloads.received, bytesPerSecond: rate)
@@ -42,7 +42,7 @@ struct ProgressTracker {
   }
 
   /// Describes what the batch is waiting for; nil if there is nothing worth showing.
-  private func wait(of batch: BatchStatus, stalledFor stall: Duration, at time: Timestamp) -> String? {
+  private func waitDescription(of batch: BatchStatus, stalledFor stall: Duration, at time: Timestamp) -> String? {
     if let error = batch.journalError { return error.isDiskFull ? "free disk space" : "the journal" }
     guard let reason = batch.awaited?.reason ?? (batch.running == 0 ? batch.waitingFor : nil) else { return nil }
     let seconds = batch.until.flatMap { Timestamp(rfc3339: $0) }.map { time.duration(to: $0).inSeconds } ?? 0

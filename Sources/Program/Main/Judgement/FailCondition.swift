@@ -47,32 +47,32 @@ struct FailCondition: Equatable {
   let limit: Double
   let unit: Unit
 
-  /// - Throws: `Misspelling`, with a message that shows the correct syntax.
-  init(_ text: String) throws(Misspelling) {
-    let signs = text.filter { $0 != " " }
-    self.text = signs
-    guard let place = signs.firstIndex(where: "<>=!".contains) else { throw Self.withoutComparison(signs) }
-    let (name, rest) = (signs[..<place].lowercased(), signs[place...])
-    for (wrong, right) in ["=>": ">=", "=<": "<="] where rest.hasPrefix(wrong) {
-      throw Misspelling("'\(signs)': write it as '\(name)\(right)\(rest.dropFirst(2))'")
+  /// - Throws: `ParseError`, with a message that shows the correct syntax.
+  init(_ text: String) throws(ParseError) {
+    let compact = text.filter { $0 != " " }
+    self.text = compact
+    guard let operatorIndex = compact.firstIndex(where: "<>=!".contains) else { throw Self.withoutComparison(compact) }
+    let (name, remainder) = (compact[..<operatorIndex].lowercased(), compact[operatorIndex...])
+    for (wrong, right) in ["=>": ">=", "=<": "<="] where remainder.hasPrefix(wrong) {
+      throw ParseError("'\(compact)': write it as '\(name)\(right)\(remainder.dropFirst(2))'")
     }
-    guard let comparison = Comparison.allCases.first(where: { rest.hasPrefix($0.rawValue) }) else {
-      throw Misspelling("'\(signs)' is not a valid operator; use >, >=, <, <=, == or !=, as in 'error>1%'")
+    guard let comparison = Comparison.allCases.first(where: { remainder.hasPrefix($0.rawValue) }) else {
+      throw ParseError("'\(compact)' is not a valid operator; use >, >=, <, <=, == or !=, as in 'error>1%'")
     }
     guard let measure = Measure(rawValue: name) else { throw Self.unknown(name) }
     (self.measure, self.comparison) = (measure, comparison)
-    (limit, unit) = try Self.limit(rest.dropFirst(comparison.rawValue.count), of: measure, comparison)
+    (limit, unit) = try Self.limit(remainder.dropFirst(comparison.rawValue.count), of: measure, comparison)
   }
 
   /// A syntax error in a condition. `text` explains the error and the correct syntax.
-  struct Misspelling: Error, Equatable {
+  struct ParseError: Error, Equatable {
     let text: String
     init(_ text: String) { self.text = text }
   }
 
   /// Whether even a flawless batch meets this condition, as with `error<1%`. The user then probably wrote a success
   /// criterion, as the thresholds of other tools expect, instead of a failure criterion.
-  var isMetByTheBest: Bool {
+  var isMetByHealthyBatch: Bool {
     switch measure {
     case .ok, .rate: false
     case .error, .cancelled, .unknown, .failed, .retried, .hedged, .warnings, .p50, .p90, .p99, .max, .late:
@@ -84,32 +84,32 @@ struct FailCondition: Equatable {
 // MARK: Parsing
 
 extension FailCondition {
-  private static func withoutComparison(_ text: String) -> Misspelling {
+  private static func withoutComparison(_ text: String) -> ParseError {
     guard Measure(rawValue: text.lowercased()) != nil else {
-      return Misspelling("'\(text)' is not a valid condition, such as 'error>1%', 'p99>500ms' or 'rate<100/s'")
+      return ParseError("'\(text)' is not a valid condition, such as 'error>1%', 'p99>500ms' or 'rate<100/s'")
     }
-    return Misspelling(
+    return ParseError(
       "'\(text)' has no comparison. The shell treats > and < as redirections: use quotes, as in '\(text)>…'")
   }
 
-  private static func unknown(_ name: String) -> Misspelling {
+  private static func unknown(_ name: String) -> ParseError {
     let all = Measure.allCases.map(\.rawValue)
     // The coordinator records only p50, p90, p99 and the maximum.
     if name.hasPrefix("p"), name.dropFirst().first?.isNumber == true || name.hasPrefix("p(") {
-      return Misspelling("'\(name)' is not measured; use p50, p90, p99 or max")
+      return ParseError("'\(name)' is not measured; use p50, p90, p99 or max")
     }
     let hint =
       NearestName.of(name, among: all).map { "did you mean \($0)?" } ?? "known: \(all.joined(separator: ", "))"
-    return Misspelling("unknown metric '\(name)'; \(hint)")
+    return ParseError("unknown metric '\(name)'; \(hint)")
   }
 
   private static func limit(
     _ text: Substring, of measure: Measure, _ comparison: Comparison
-  ) throws(Misspelling) -> (Double, Unit) {
+  ) throws(ParseError) -> (Double, Unit) {
     let digits = text.prefix { $0.isASCII && $0.isNumber || $0 == "." }
     let unit = text[digits.endIndex...]
-    func wrong(_ example: String) -> Misspelling {
-      Misspelling("'\(measure)\(comparison.rawValue)\(text)': write it as '\(measure)\(comparison.rawValue)\(example)'")
+    func wrong(_ example: String) -> ParseError {
+      ParseError("'\(measure)\(comparison.rawValue)\(text)': write it as '\(measure)\(comparison.rawValue)\(example)'")
     }
     if unit.first == "," { throw wrong(String(text.map { $0 == "," ? "." : $0 })) }
     let number = Double(digits)
@@ -152,7 +152,7 @@ extension FailCondition {
       // A threshold that could not be measured counts as violated, so that it never passes silently.
       return Verdict(hasFailed: true, measured: "not measured: no task has run")
     }
-    return Verdict(hasFailed: comparison.holds(value, limit), measured: words(value, batch))
+    return Verdict(hasFailed: comparison.holds(value, limit), measured: formatted(value, batch))
   }
 
   private func value(in batch: BatchStatus) -> Double? {
@@ -184,7 +184,7 @@ extension FailCondition {
     }
   }
 
-  private func words(_ value: Double, _ batch: BatchStatus) -> String {
+  private func formatted(_ value: Double, _ batch: BatchStatus) -> String {
     switch unit {
     case .tasks: "\(Quantity.count(Int(value))) of \(Quantity.count(batch.total))"
     case .percent:

@@ -23,7 +23,7 @@ struct FailConditions: Equatable {
   init(_ flags: ScannedFlags) throws(UsageError) {
     var all: [FailCondition] = []
     for text in flags.values("fail-if") {
-      do throws(FailCondition.Misspelling) {
+      do throws(FailCondition.ParseError) {
         all.append(try FailCondition(text))
       } catch {
         throw flags.error("fail-if", Table.printable(error.text))
@@ -33,8 +33,8 @@ struct FailConditions: Equatable {
   }
 
   /// Warnings about conditions that appear to be inverted, to be shown before anything is sent.
-  var doubts: [String] {
-    all.filter(\.isMetByTheBest).map {
+  var warnings: [String] {
+    all.filter(\.isMetByHealthyBatch).map {
       "--fail-if '\($0.text)' fails a healthy batch; a condition describes failure, as in 'error>1%'"
     }
   }
@@ -53,14 +53,14 @@ struct FailConditions: Equatable {
     table.text().split(separator: "\n").forEach { say(String($0)) }
     if verdicts.contains(where: \.hasFailed) { return .failed }
     // A condition on warnings alone must not let a batch with errors pass.
-    return all.allSatisfy { $0.measure == .warnings } ? batch.exitCode : .well
+    return all.allSatisfy { $0.measure == .warnings } ? batch.exitCode : .success
   }
 
   /// Like `judge(_:_:)`, but first fetches the batch's warning counts if a condition needs them.
   func judge(_ batch: BatchStatus, at client: ClusterClient) async throws(Failure) -> ExitCode {
     var batch = batch
     if all.contains(where: { $0.measure == .warnings }) {
-      batch.warnings = WarningCounts(in: try await client.ask("/batches/\(batch.id)/summary"))
+      batch.warnings = WarningCounts(in: try await client.fetchJSON("/batches/\(batch.id)/summary"))
     }
     return judge(batch)
   }

@@ -3,7 +3,7 @@ import JSON
 /// Formats one error group from `GET /batches/{id}/errors`. A group aggregates the failures that have the same cause.
 struct FailureCause {
   /// The coordinator counts at most this many distinct hosts per group.
-  private static let mostHosts = 1_000
+  private static let maxCountedHosts = 1_000
 
   private let group: JSONValue
 
@@ -21,7 +21,7 @@ struct FailureCause {
   var hosts: String? {
     guard let count = group["hosts"]?.int else { return group["host"]?.string }
     let top = group["top_hosts"]?.elements?.first?.string.map { " (\($0), …)" } ?? ""
-    return "\(Quantity.count(count))\(count >= Self.mostHosts ? "+" : "") hosts\(top)"
+    return "\(Quantity.count(count))\(count >= Self.maxCountedHosts ? "+" : "") hosts\(top)"
   }
 
   var nodes: [String] { group["nodes"]?.elements?.compactMap(\.string) ?? [] }

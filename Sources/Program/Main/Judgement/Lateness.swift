@@ -28,16 +28,16 @@ struct Lateness {
     guard let rate = limit?["rate_per_s"]?.double, let starts else { return }
     let span = starts.milliseconds
     let intervals = Double(max(0, starts.attempts - 1))
-    let behind = max(0, span - 1_000 * intervals / rate)
-    milliseconds = max(milliseconds ?? 0, behind)
+    let lag = max(0, span - 1_000 * intervals / rate)
+    milliseconds = max(milliseconds ?? 0, lag)
     // If the limit has another setting, such as a concurrency, the rate is a ceiling and not a target, so it cannot be
     // missed.
-    guard limit?.members?.count == 1, behind > max(Self.tolerance.milliseconds, span * Self.tolerance.share) else {
+    guard limit?.members?.count == 1, lag > max(Self.tolerance.milliseconds, span * Self.tolerance.share) else {
       return
     }
     notes.append(
       "the rate was missed: \(Quantity.rate(1_000 * intervals / span)) instead of \(Quantity.exact(rate))/s, "
-        + "\(Quantity.milliseconds(behind)) behind at the end. The server stalled or asked to wait, or "
+        + "\(Quantity.milliseconds(lag)) behind at the end. The server stalled or asked to wait, or "
         + "--connections-per-host is too low; durations do not include that wait")
   }
 }

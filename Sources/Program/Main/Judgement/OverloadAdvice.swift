@@ -2,8 +2,8 @@ import JSON
 
 /// Suggests `--limit auto` when tasks without a limit get many 429 or 5xx responses.
 struct OverloadAdvice {
-  private static let fewestResponses = 5
-  private static let smallestPercentage = 2
+  private static let minResponses = 5
+  private static let minPercentage = 2
 
   let text: String
   /// The index of one affected task, which is fetched to find out whether the tasks have their own limit.
@@ -15,7 +15,7 @@ struct OverloadAdvice {
   init?(_ batch: BatchStatus, errors: JSONValue) {
     let causes = (FailureCause.all(in: errors["groups"]) + FailureCause.all(in: errors["failing"])).filter(\.isOverload)
     let count = causes.reduce(0) { $0 + $1.count }
-    guard batch.limits.isEmpty, count >= Self.fewestResponses, count * 100 >= batch.done * Self.smallestPercentage,
+    guard batch.limits.isEmpty, count >= Self.minResponses, count * 100 >= batch.done * Self.minPercentage,
       let example = causes.first?.examples.first
     else { return nil }
     self.example = example
@@ -27,7 +27,7 @@ struct OverloadAdvice {
   /// Returns the advice, or nil if it does not apply or the example task cannot be fetched.
   static func text(for batch: BatchStatus, errors: JSONValue?, _ client: ClusterClient) async -> String? {
     guard let errors, let advice = OverloadAdvice(batch, errors: errors),
-      let task = try? await client.ask("/batches/\(batch.id)/tasks/\(advice.example)")["task"]
+      let task = try? await client.fetchJSON("/batches/\(batch.id)/tasks/\(advice.example)")["task"]
     else { return nil }
     return task["limit"]?.kind == .object ? nil : advice.text
   }

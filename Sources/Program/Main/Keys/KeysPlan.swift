@@ -5,14 +5,14 @@ import Role
 /// The parsed arguments of `ignareo keys`, which manages the gossip encryption keys. They are validated before any
 /// request is sent.
 struct KeysPlan {
-  enum Work {
+  enum Action {
     case list
-    /// Installs, activates or removes a key. `held` contains current cluster keys, which authorize the change, and
-    /// `file` is the path that they were read from.
-    case change(KeyChange, held: Keyring, file: String)
+    /// Installs, activates or removes a key. `currentKeys` contains current cluster keys, which authorize the change,
+    /// and `file` is the path that they were read from.
+    case change(KeyChange, currentKeys: Keyring, file: String)
   }
 
-  let work: Work
+  let action: Action
   let isForced: Bool
   let wantsJSON: Bool
 
@@ -23,18 +23,18 @@ struct KeysPlan {
     switch verb {
     case "list":
       try flags.expectOperands(atMost: 1)
-      work = .list
+      action = .list
     case "install", "use", "remove":
       try flags.expectOperands(atMost: 2)
       guard flags.operands.count == 2 else {
         throw UsageError(origin: "KEY", reason: "is missing: a file with the key, or - for standard input")
       }
       let change = try KeyOperand.change(verb, flags.operands[1])
-      let inFolder = flags.text("secure").map { "\($0)/\(CredentialFiles.Name.gossipKey)" }
-      guard let file = flags.text("gossip-key-file") ?? inFolder else {
+      let defaultKeyFile = flags.text("secure").map { "\($0)/\(CredentialFiles.Name.gossipKey)" }
+      guard let file = flags.text("gossip-key-file") ?? defaultKeyFile else {
         throw flags.error("gossip-key-file", "is required: one of the cluster's current keys authorizes the change")
       }
-      work = .change(change, held: try Keyring.reading(file: file), file: file)
+      action = .change(change, currentKeys: try Keyring.reading(file: file), file: file)
     case "": throw UsageError("specify list, install KEY, use KEY or remove KEY")
     default:
       throw UsageError(origin: "'\(Table.printable(verb))'", reason: "must be list, install, use or remove")

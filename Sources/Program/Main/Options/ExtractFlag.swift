@@ -10,12 +10,12 @@ enum ExtractFlag {
     var fields: [(name: String, selector: String)] = []
     for text in flags.values("extract") {
       // In `a[rel=next]`, the first `=` belongs to the selector.
-      guard let sign = text.firstIndex(of: "="), case let name = text[..<sign],
+      guard let equalsIndex = text.firstIndex(of: "="), case let name = text[..<equalsIndex],
         !name.contains("[") || name.hasSuffix("[]")
       else {
         throw flags.error("extract", "'\(Table.printable(text))' needs a name first, as in 'title=h1::text'")
       }
-      fields.append((String(name), String(text[text.index(after: sign)...])))
+      fields.append((String(name), String(text[text.index(after: equalsIndex)...])))
     }
     func arguments(_ selector: (String) -> String) -> JSONValue {
       .object { args in
@@ -29,12 +29,12 @@ enum ExtractFlag {
     }
     // A selector with a `{{placeholder}}` can be validated only after an input row has filled it in, so validate a
     // dummy selector here.
-    func standIn(for selector: String) -> String {
+    func dummySelector(for selector: String) -> String {
       guard flags.text("each")?.contains("::json(") == true else { return "*" }
       return selector == flags.text("each") ? "::json(/)" : "/"
     }
     if !fields.isEmpty || flags.has("each") || flags.has("markdown-from") {
-      try check(arguments { $0.contains("{{") ? standIn(for: $0) : $0 }, flags)
+      try check(arguments { $0.contains("{{") ? dummySelector(for: $0) : $0 }, flags)
     }
     return arguments { $0 }
   }
@@ -49,10 +49,10 @@ enum ExtractFlag {
         if flags.has("save") { args.object("save") { $0.member("store", "any") } }
       }
     }
-    guard let fault = TaskCheck.fault(of: task.bytes).map(Table.printable) else { return }
-    let name = ["each", "markdown"].first { fault.hasPrefix("/args/\($0)") } ?? "extract"
+    guard let problem = TaskCheck.validationError(of: task.bytes).map(Table.printable) else { return }
+    let name = ["each", "markdown"].first { problem.hasPrefix("/args/\($0)") } ?? "extract"
     throw flags.error(
       name == "markdown" && flags.has("markdown-from") ? "markdown-from" : name,
-      String(fault.trimmingPrefix("/args/\(name)").dropFirst()))
+      String(problem.trimmingPrefix("/args/\(name)").dropFirst()))
   }
 }

@@ -45,7 +45,7 @@ struct JobCredentials {
 
   /// Returns `overrides` with the argument `save.job` added, if the job has an ID and credentials. Nodes of older
   /// releases reject that argument.
-  func marking(_ overrides: JSONValue?) -> JSONValue? {
+  func addingJobArgument(_ overrides: JSONValue?) -> JSONValue? {
     guard let arguments = overrides?["args"], let save = arguments["save"], let jobID, !names.isEmpty || hasSecrets
     else { return overrides }
     let job = JSONValue.object {

@@ -17,7 +17,7 @@ enum LimitText {
   /// Formats a limit for the user.
   ///
   /// - Parameter json: the limit as API JSON; null means no limit.
-  static func words(_ json: JSONValue, separator: String = " and ") -> String {
+  static func formatted(_ json: JSONValue, separator: String = " and ") -> String {
     var limit = TaskLimit()
     limit.ratePerSecond = json["rate_per_s"]?.double
     limit.concurrency = json["concurrency"]?.int

@@ -14,22 +14,22 @@ enum OAuthFlag {
   static func argument(_ flags: ScannedFlags) throws(UsageError) -> JSONValue? {
     var values: [String: [String]] = [:]
     for text in flags.values("oauth2") {
-      guard let sign = text.firstIndex(of: "="), sign != text.startIndex else {
+      guard let equalsIndex = text.firstIndex(of: "="), equalsIndex != text.startIndex else {
         throw flags.error("oauth2", "must have the form NAME=VALUE, such as client_id=me")
       }
-      values[String(text[..<sign]), default: []].append(String(text[sign...].dropFirst()))
+      values[String(text[..<equalsIndex]), default: []].append(String(text[equalsIndex...].dropFirst()))
     }
     guard !values.isEmpty else { return nil }
     let missing = OAuthCredentials.requiredFields.filter { values[$0] == nil }
     guard missing.isEmpty else {
       throw flags.error("oauth2", "also needs \(missing.map { "--oauth2 \($0)=…" }.joined(separator: " "))")
     }
-    let further = values.filter { !OAuthCredentials.textFields.contains($0.key) }.sorted { $0.key < $1.key }
+    let extraParameters = values.filter { !OAuthCredentials.textFields.contains($0.key) }.sorted { $0.key < $1.key }
     let client = JSONValue.object { client in
       for name in OAuthCredentials.requiredFields { client.member(name, ifPresent: values[name]?.last) }
       client.member("scope", ifPresent: values["scope"]?.joined(separator: " "))
-      guard !further.isEmpty else { return }
-      client.object("params") { for (name, texts) in further { $0.member(name, texts) } }
+      guard !extraParameters.isEmpty else { return }
+      client.object("params") { for (name, texts) in extraParameters { $0.member(name, texts) } }
     }
     return .object { $0.member("oauth2", client) }
   }

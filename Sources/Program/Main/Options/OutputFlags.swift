@@ -62,7 +62,7 @@ extension OutputChoice {
 extension OutputFile {
   /// Opens the output file that `flag` names, and reports a failure as a usage error. The file must differ from
   /// `input`.
-  convenience init(_ path: String, flag: String = "output", besides input: InputFile? = nil) throws(UsageError) {
+  convenience init(_ path: String, flag: String = "output", distinctFrom input: InputFile? = nil) throws(UsageError) {
     do { try self.init(path: path, input: input) } catch {
       throw UsageError(origin: "flag --\(flag)", reason: "\(error)")
     }

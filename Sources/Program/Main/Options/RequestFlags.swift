@@ -59,7 +59,7 @@ struct RequestFlags: Sendable {
       OAuthFlag.flag, ReadableFiles.flag,
     ] + CurlFlags.flags + PagingFlags.flags
 
-  private static let notForFlows =
+  private static let flagsUnsupportedByFlows =
     ["extract", "each", "markdown", "markdown-from", "next", "ok-if", "method", "user", "oauth2", "cache"]
     + CurlFlags.bodyNames
 
@@ -100,7 +100,7 @@ struct RequestFlags: Sendable {
     if paginates, save?.isDirectory == false {
       throw flags.error("save", "needs a directory with --next, such as pages/")
     }
-    flowConflict = Self.notForFlows.filter(flags.isDeclared).first(where: flags.isOnCommandLine).map {
+    flowConflict = Self.flagsUnsupportedByFlows.filter(flags.isDeclared).first(where: flags.isOnCommandLine).map {
       "--\($0) has no meaning for a flow, whose steps choose their methods, extract fields and repeat requests"
     }
     let startAt = try flags.text("at").map { text throws(UsageError) in

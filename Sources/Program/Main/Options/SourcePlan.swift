@@ -18,7 +18,7 @@ struct SourcePlan: Sendable {
   /// URL operands, which are used instead of a file.
   private(set) var urls: [String] = []
   /// The options for converting the input into tasks.
-  private(set) var order: TaskMaker.Order
+  private(set) var conversionOptions: TaskMaker.Order
   let isDryRun: Bool
   private let decoder: CharsetStream?
 
@@ -75,13 +75,13 @@ struct SourcePlan: Sendable {
       curl == nil ? $0.task : JSONValue(trusted: Array($0.task.text.replacing(#"\\{{"#, with: "{{").utf8)[...])
     }
     if file == nil { order.template = nil }
-    (self.file, self.order, isDryRun) = (file, order, flags.has("dry-run"))
+    (self.file, self.conversionOptions, isDryRun) = (file, order, flags.has("dry-run"))
     decoder = try Self.decoder(flags)
   }
 
   /// For `submit` and `run`, whose operands are one file or any number of URLs.
   init(_ flags: ScannedFlags, request: RequestFlags, isEmbedded: Bool) throws(UsageError) {
-    try CurlHabit.checkJSON(flags)
+    try CurlHints.checkJSON(flags)
     let areURLs = !flags.operands.isEmpty && flags.operands.allSatisfy(Self.isURL)
     if flags.operands.count == 2, !areURLs, let url = flags.operands.first(where: Self.isURL).map(Table.printable) {
       throw UsageError(
@@ -89,28 +89,29 @@ struct SourcePlan: Sendable {
     }
     if !areURLs { try flags.expectOperands(atMost: 1) }
     try self.init(flags, file: flags.operands.first.flatMap { $0.isEmpty ? nil : $0 }, curl: request.template)
-    (order.overrides, order.keepsColumns) = (request.overrides, flags.has("keep-columns"))
+    (conversionOptions.overrides, conversionOptions.keepsColumns) = (request.overrides, flags.has("keep-columns"))
     if isEmbedded, request.save != nil {
-      order.overrides = JobCredentials(request.overrides, template: task, flags).marking(request.overrides)
+      conversionOptions.overrides = JobCredentials(request.overrides, template: task, flags).addingJobArgument(
+        request.overrides)
     }
-    (order.skipsInvalid, order.defaults) = (flags.has("skip-invalid"), request.defaults)
-    for (key, text) in order.format == .tasks ? try flags.pairs("arg") : [] {
-      let arguments = (order.defaults?["args"] ?? .null).setting(key, to: Self.httpArgument(key, text))
-      order.defaults = (order.defaults ?? .null).setting("args", to: arguments)
+    (conversionOptions.skipsInvalid, conversionOptions.defaults) = (flags.has("skip-invalid"), request.defaults)
+    for (key, text) in conversionOptions.format == .tasks ? try flags.pairs("arg") : [] {
+      let arguments = (conversionOptions.defaults?["args"] ?? .null).setting(key, to: Self.httpArgument(key, text))
+      conversionOptions.defaults = (conversionOptions.defaults ?? .null).setting("args", to: arguments)
     }
-    if areURLs { (urls, order.format) = (flags.operands, .urls) }
+    if areURLs { (urls, conversionOptions.format) = (flags.operands, .urls) }
   }
 
   private static func isURL(_ operand: String) -> Bool { operand.contains("://") && !Directory.exists(operand) }
 
   /// Sets an argument on every `http` task, replacing any existing value.
   mutating func override(_ name: String, with value: JSONValue) {
-    let arguments = (order.overrides?["args"] ?? .null).setting(name, to: value)
-    order.overrides = (order.overrides ?? .null).setting("args", to: arguments)
+    let arguments = (conversionOptions.overrides?["args"] ?? .null).setting(name, to: value)
+    conversionOptions.overrides = (conversionOptions.overrides ?? .null).setting("args", to: arguments)
   }
 
   /// Treats each input row as a site to crawl, for `crawl FILE`.
-  mutating func listSites() { order.listsSites = true }
+  mutating func listSites() { conversionOptions.listsSites = true }
 
   func input() throws(UsageError) -> InputFile {
     if !urls.isEmpty { return InputFile(holding: urls.map { $0 + "\n" }.joined().utf8, name: "the command line") }

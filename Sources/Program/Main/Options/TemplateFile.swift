@@ -3,16 +3,16 @@ import Loop
 /// Reads a small file that a flag names, such as a task template, a request body or a simulation scenario.
 enum TemplateFile {
   /// The size limit, which equals the maximum size of a task.
-  private static let maximumBytes = 1 << 20
+  private static let maxBytes = 1 << 20
 
   static func read<Problem: Error>(_ path: String, or problem: (_ cause: String, _ isTooLarge: Bool) -> Problem)
     throws(Problem) -> [UInt8]
   {
     let bytes: [UInt8]
-    do { bytes = try File.contents(at: path, limit: maximumBytes + 1) } catch {
+    do { bytes = try File.contents(at: path, limit: maxBytes + 1) } catch {
       throw problem(error.systemMessage, false)
     }
-    guard bytes.count <= maximumBytes else { throw problem("it exceeds 1 MiB", true) }
+    guard bytes.count <= maxBytes else { throw problem("it exceeds 1 MiB", true) }
     return bytes
   }
 }

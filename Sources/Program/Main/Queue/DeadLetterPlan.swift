@@ -18,7 +18,7 @@ struct DeadLetterPlan: Sendable {
   private let name: String
   private let query: String
   /// Whether to prompt for confirmation.
-  private let asks: Bool
+  private let needsConfirmation: Bool
   private let wantsJSON: Bool
 
   init(_ action: Action, of name: String, _ flags: ScannedFlags) throws(UsageError) {
@@ -26,7 +26,7 @@ struct DeadLetterPlan: Sendable {
     self.name = name
     let parameters = try RetryFilter(flags, statuses: ["error", "unknown"]).parameters
     query = parameters.isEmpty ? "" : "?" + parameters.joined(separator: "&")
-    asks = !flags.has("yes") && Terminal.isInteractive
+    needsConfirmation = !flags.has("yes") && Terminal.isInteractive
     wantsJSON = flags.has("json")
   }
 
@@ -56,7 +56,7 @@ struct DeadLetterPlan: Sendable {
   }
 
   private func listErrors(_ client: ClusterClient) async throws(Failure) {
-    let response = try await client.ask(request("GET", "errors", client))
+    let response = try await client.fetchJSON(request("GET", "errors", client))
     Terminal.write(wantsJSON ? response.line : QueueText.errors(response, width: Terminal.outputColumns))
     if let count = response["dropped"]?.int {
       Terminal.say("\(Self.counted(count)) dropped since the coordinator started; its log has the cause")
@@ -66,21 +66,24 @@ struct DeadLetterPlan: Sendable {
   }
 
   private func confirmRetry(_ client: ClusterClient) async throws(Failure) {
-    let preview = try await client.ask(request("GET", "retryable\(query)", client))
-    let doubt = preview["in_doubt"]?.int.flatMap { count in
+    let preview = try await client.fetchJSON(request("GET", "retryable\(query)", client))
+    let duplicateWarning = preview["in_doubt"]?.int.flatMap { count in
       count == 0
         ? nil
         : "\(Self.counted(count)) may have been retried already: the coordinator's data is a copy, or has lost "
           + "records. Check the target before you retry them"
     }
-    let warnings = [RetryPlan.warning(preview, errorsCommand: "queue \(name) errors"), doubt].compactMap(\.self)
+    let warnings = [RetryPlan.warning(preview, errorsCommand: "queue \(name) errors"), duplicateWarning].compactMap(
+      \.self)
     warnings.forEach(Terminal.say)
-    if asks, !warnings.isEmpty, !RetryPlan.isConfirmed("retry anyway?") { throw Failure("nothing was sent") }
+    if needsConfirmation, !warnings.isEmpty, !RetryPlan.isConfirmed("retry anyway?") {
+      throw Failure("nothing was sent")
+    }
   }
 
   private func confirmDiscard(_ client: ClusterClient) async throws(Failure) {
-    guard asks else { return }
-    let count = try await client.ask(request("GET", "retryable\(query)", client))["tasks"]?.int ?? 0
+    guard needsConfirmation else { return }
+    let count = try await client.fetchJSON(request("GET", "retryable\(query)", client))["tasks"]?.int ?? 0
     if count > 0, !RetryPlan.isConfirmed("delete \(Self.counted(count))?") { throw Failure("nothing was deleted") }
   }
 
@@ -89,14 +92,15 @@ struct DeadLetterPlan: Sendable {
   private func remove(_ request: HTTPClientRequest, counting field: String, _ client: ClusterClient)
     async throws(Failure)
   {
-    let response = try await client.askOnce(request)
+    let response = try await client.fetchJSONOnce(request)
     let count = response[field]?.int ?? 0
     Terminal.write(wantsJSON ? response.line : "\(field) \(Self.counted(count))\n")
     if let left = response["left"]?.int {
       let reason = Table.printable(response["reason"]?.string ?? "")
       throw Failure("\(Self.counted(left)) left. \(reason) Repeat the command for the rest.")
     }
-    guard count == 0, let others = try? await client.ask("/queues/\(name)")["dead_letters"]?.int, others > 0 else {
+    guard count == 0, let others = try? await client.fetchJSON("/queues/\(name)")["dead_letters"]?.int, others > 0
+    else {
       return
     }
     Terminal.say(

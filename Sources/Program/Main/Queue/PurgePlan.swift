@@ -7,17 +7,17 @@ import Net
 struct PurgePlan: Sendable {
   private let name: String
   /// Whether to prompt for confirmation.
-  private let asks: Bool
+  private let needsConfirmation: Bool
   private let wantsJSON: Bool
 
   init(of name: String, _ flags: ScannedFlags) {
     self.name = name
-    asks = !flags.has("yes") && Terminal.isInteractive
+    needsConfirmation = !flags.has("yes") && Terminal.isInteractive
     wantsJSON = flags.has("json")
   }
 
   func run(_ client: ClusterClient) async throws(Failure) {
-    if asks, let count = try await client.ask("/queues/\(name)")["queued"]?.int, count > 0,
+    if needsConfirmation, let count = try await client.fetchJSON("/queues/\(name)")["queued"]?.int, count > 0,
       !RetryPlan.isConfirmed("cancel up to \(Quantity.counted(count, "task"))?")
     {
       throw Failure("nothing was cancelled")
@@ -39,7 +39,9 @@ struct PurgePlan: Sendable {
   private func purge(_ client: ClusterClient) async throws(Failure) -> JSONValue {
     var request = client.request("/queues/\(name)/tasks", method: "DELETE")
     request.timeout = nil
-    do throws(Failure) { return try await client.askOnce(request) } catch  where error.code == "method_not_allowed" {
+    do throws(Failure) { return try await client.fetchJSONOnce(request) } catch
+      where error.code == "method_not_allowed"
+    {
       throw Failure("\(client.base) runs an older release; upgrade it to purge a queue")
     }
   }

@@ -127,14 +127,14 @@ enum QueueAction: Sendable {
     let path = "/queues/\(name)"
     do throws(Failure) {
       switch self {
-      case .show: return try await client.ask(path)
+      case .show: return try await client.fetchJSON(path)
       case .create(let options): return try await create(path, options, client)
       case .add(let plan): return try await plan.send(to: .queue(name), client)
       case .change(let body): return try await change(path, body, client)
       case .results(let options): try await QueueReader(of: name, options, client).run()
       case .deadLetters(let plan): try await plan.run(client)
       case .purge(let plan): try await plan.run(client)
-      case .drop: try await client.order(path, method: "DELETE")
+      case .drop: try await client.sendIgnoringResponse(path, method: "DELETE")
       }
     } catch  where error.code == "not_found" {
       throw Failure("\(client.base) runs an older release; upgrade it to use queues")
@@ -152,8 +152,8 @@ enum QueueAction: Sendable {
   }
 
   private func change(_ path: String, _ body: JSONValue, _ client: ClusterClient) async throws(Failure) -> JSONValue {
-    let before = body["paused"]?.bool == false && body["resend"] == nil ? try await client.ask(path) : nil
-    let queue = try await client.ask(client.request(path, method: "PATCH", json: body))
+    let before = body["paused"]?.bool == false && body["resend"] == nil ? try await client.fetchJSON(path) : nil
+    let queue = try await client.fetchJSON(client.request(path, method: "PATCH", json: body))
     if before?["in_doubt"] != nil { Terminal.say(PauseCommand.abandonedNote(of: "queue", retrying: "BATCH")) }
     return queue
   }

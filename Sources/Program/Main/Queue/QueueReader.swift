@@ -36,10 +36,11 @@ struct QueueReader {
     }
   }
 
-  /// The long-poll timeout. It is shorter than `ClusterClient.silenceLimit`, so that a hung coordinator is detected.
+  /// The long-poll timeout. It is shorter than `ClusterClient.streamIdleTimeout`, so that a hung coordinator is
+  /// detected.
   private static let waitSeconds = 5
   /// The maximum size of a page, whose last result alone may have 256 MiB.
-  private static let pageBytes = 300 << 20
+  private static let maxPageBytes = 300 << 20
 
   private let path: String
   private let options: Options
@@ -50,7 +51,7 @@ struct QueueReader {
   }
 
   func run() async throws(Failure) {
-    let holds = try await client.ask(path)["hold"]?.bool == true
+    let holds = try await client.fetchJSON(path)["hold"]?.bool == true
     guard let output = try? OutputFile("-") else { throw Failure("cannot write to standard output") }
     var (cursor, acknowledges) = (options.cursor, holds && options.cursorPath != nil)
     if Self.endsInPartialLine { output.add([]) }
@@ -78,7 +79,9 @@ struct QueueReader {
   private func page(after cursor: String?) async throws(Failure) -> (results: [JSONValue], cursor: String) {
     let query = "wait=\(options.follows ? Self.waitSeconds : 0)" + (cursor.map { "&after=\($0)" } ?? "")
     var request = client.request("\(path)/results?\(query)")
-    (request.timeout, request.idleTimeout, request.maxBodyBytes) = (nil, ClusterClient.silenceLimit, Self.pageBytes)
+    (request.timeout, request.idleTimeout, request.maxBodyBytes) = (
+      nil, ClusterClient.streamIdleTimeout, Self.maxPageBytes
+    )
     let body: [UInt8]
     do throws(Failure) { body = try await client.send(request).body } catch {
       guard error.code == "cursor_gone", let file = options.cursorPath else { throw error }

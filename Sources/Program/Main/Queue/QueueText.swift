@@ -42,7 +42,7 @@ enum QueueText {
     }
     add("priority", queue["priority"]?.int.map(String.init))
     for limit in queue["limits"]?.members ?? [] {
-      add("limit", "\(LimitText.words(limit.value)) for \(limit.key.string)")
+      add("limit", "\(LimitText.formatted(limit.value)) for \(limit.key.string)")
     }
     for list in ["producers", "consumers"] {
       let names = queue[list]?.elements?.compactMap(\.string) ?? []

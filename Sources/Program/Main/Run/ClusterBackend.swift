@@ -22,13 +22,13 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   /// Extra time for a result to reach the journal after its request has ended.
   private static let drainMargin = Duration.seconds(5)
   /// How long a stopping job waits for requests in flight that a later run could still complete.
-  private static let readDrainTime = Duration.seconds(2)
+  private static let readDrainTimeout = Duration.seconds(2)
   /// With `--events`, a job with more tasks than this journals to disk, because the reading program may be slow.
-  private static let unreadResults = 16
+  private static let maxUnreadResults = 16
   /// After a batch with more tasks than this, an embedded cluster returns freed memory to the operating system, because
   /// processing the results needs a lot of memory.
-  private static let largeBatch = 100_000
-  private static let cancelTime = Duration.seconds(300)
+  private static let largeBatchThreshold = 100_000
+  private static let cancelTimeout = Duration.seconds(300)
 
   private let plan: RunPlan
   private let tasks: JobInput
@@ -45,7 +45,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   /// Whether no task was left in flight when the job was suspended.
   private var isDrained = false
   /// A temporary journal directory, for a job that has no state directory and whose results may not fit in memory.
-  private var scratch: String?
+  private var scratchDirectory: String?
   private var submitted: (batch: String, at: Instant)?
   /// When this command resumed each batch, and how many results the batch had by then. Keyed by batch id.
   private(set) var resumptions: [String: Resumption] = [:]
@@ -61,7 +61,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     failures = FailureWatch(plan, tasks, client, view)
   }
 
-  private var drainTime: Duration { (tasks.longestTimeout ?? Self.defaultTimeout) + Self.drainMargin }
+  private var drainTimeout: Duration { (tasks.longestTimeout ?? Self.defaultTimeout) + Self.drainMargin }
 
   func isAt(_ coordinator: String?) -> Bool {
     CoordinatorGroup.overlap(coordinator, plan.node == nil ? client.group.text : nil)
@@ -73,16 +73,16 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
 
   func open(journal: String?) async throws {
     guard cluster == nil, var node = plan.node else { return }
-    let inMemory = plan.job.emitsResults ? Self.unreadResults : node.cluster.memory / 2 / Self.resultBytes
+    let inMemory = plan.job.emitsResults ? Self.maxUnreadResults : node.cluster.memory / 2 / Self.resultBytes
     if journal == nil, tasks.mayGrow || tasks.count > inMemory {
-      do { scratch = try ScratchDirectory.create() } catch { throw Failure("cannot \(error)") }
+      do { scratchDirectory = try ScratchDirectory.create() } catch { throw Failure("cannot \(error)") }
     }
     if !plan.submit.source.isDryRun {
       node.stores = try plan.submit.request.embeddedStores(adding: plan.cache?.openStore())
       node.stores.cacheSource = plan.cache?.source
     }
     if plan.job.stateDirectory != nil { node.attemptLog = attemptLog }
-    cluster = try await EmbeddedCluster(node, journal: journal ?? scratch)
+    cluster = try await EmbeddedCluster(node, journal: journal ?? scratchDirectory)
   }
 
   func logAttempts(to path: String) { attemptLog.open(path) }
@@ -91,13 +91,13 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
 
   func close() async {
     await cluster?.close()
-    if let scratch { Directory.removeTree(scratch) }
+    if let scratchDirectory { Directory.removeTree(scratchDirectory) }
   }
 
   // MARK: Submitting
 
   func isReachable() async -> Bool {
-    (try? await interruption.allowed { [client] in try await client.ask("/batches?limit=1") }) != nil
+    (try? await interruption.allowed { [client] in try await client.fetchJSON("/batches?limit=1") }) != nil
   }
 
   func lookUp(key: String) async throws -> KeyLookup {
@@ -149,7 +149,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
         isOpen: submit.isOpen, resultsTo: submit.resultsTo, stopAfter: plan.stopAfter(isRetry: request.isRetry),
         inherit: request.inherits, hasLinks: linked != nil)
       let submission = Submission(
-        order: submit.source.order, target: target, idempotencyKey: request.key, name: submit.name,
+        order: submit.source.conversionOptions, target: target, idempotencyKey: request.key, name: submit.name,
         defaultName: JobName(submit), summaryField: submit.summaryBy, secrets: submit.secrets)
       let upload = Upload(client, submission, view: view)
       do {
@@ -169,7 +169,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     (retry.headers["Idempotency-Key"], retry.timeout) = (request.key, nil)
     SecretFlag.attach(submit.secrets, to: &retry)
     JobName(submit)?.attach(to: &retry)
-    return (try await client.ask(retry), true)
+    return (try await client.fetchJSON(retry), true)
   }
 
   private static func explained(_ failure: Failure) -> Failure {
@@ -181,13 +181,13 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
 
   private func status(of id: String) async throws(Failure) -> BatchStatus {
     let document: JSONValue
-    do { document = try await client.ask("/batches/\(id)") } catch { throw Self.explained(error) }
+    do { document = try await client.fetchJSON("/batches/\(id)") } catch { throw Self.explained(error) }
     guard let batch = BatchStatus(document) else { throw .notACoordinator(client.base) }
     return batch
   }
 
   func exists(_ id: String) async throws -> Bool {
-    do throws(Failure) { _ = try await client.ask("/batches/\(id)") } catch {
+    do throws(Failure) { _ = try await client.fetchJSON("/batches/\(id)") } catch {
       guard error.code == "no_batch" else { throw error }
       return false
     }
@@ -243,7 +243,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       throw Failure("the batch \(id) is in doubt, so its unsent rows are not known; see `ignareo why \(id)`")
     }
     try await apply(.object { $0.member("paused", true) }, to: id)
-    try await wait(for: id, within: drainTime) { $0.running == 0 }
+    try await wait(for: id, within: drainTimeout) { $0.running == 0 }
   }
 
   func cancel(_ id: String) async throws {
@@ -251,19 +251,19 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     // that the node gets no new tasks.
     try await apply(.object { $0.member("paused", true) }, to: id)
     connect()
-    try await client.order("/batches/\(id)", method: "DELETE")
-    try await wait(for: id, within: Self.cancelTime) { $0.hasEnded && $0.finishedAt != nil }
+    try await client.sendIgnoringResponse("/batches/\(id)", method: "DELETE")
+    try await wait(for: id, within: Self.cancelTimeout) { $0.hasEnded && $0.finishedAt != nil }
   }
 
-  private func wait(for id: String, within patience: Duration, until isDone: @escaping @Sendable (BatchStatus) -> Bool)
+  private func wait(for id: String, within timeout: Duration, until isDone: @escaping @Sendable (BatchStatus) -> Bool)
     async throws
   {
     connect()
-    try await interruption.allowed { [self] in try await poll(id, within: patience, until: isDone) }
+    try await interruption.allowed { [self] in try await poll(id, within: timeout, until: isDone) }
   }
 
-  private func poll(_ id: String, within patience: Duration, until isDone: (BatchStatus) -> Bool) async throws {
-    let deadline = MonotonicClock.now + patience
+  private func poll(_ id: String, within timeout: Duration, until isDone: (BatchStatus) -> Bool) async throws {
+    let deadline = MonotonicClock.now + timeout
     while case let batch = try await status(of: id), !isDone(batch) {
       guard MonotonicClock.now < deadline else {
         throw Failure("the last run still has \(Quantity.counted(batch.running, "task")) in flight; repeat this later")
@@ -278,7 +278,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
 
   func discard(_ id: String, at coordinator: String) async {
     do throws(Failure) {
-      if isAt(coordinator) { return try await client.order("/batches/\(id)", method: "DELETE") }
+      if isAt(coordinator) { return try await client.sendIgnoringResponse("/batches/\(id)", method: "DELETE") }
     } catch { if error.code == "no_batch" { return } }
     view.alert("the discarded run is still at \(coordinator); `ignareo cancel \(id)` ends it")
   }
@@ -301,7 +301,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     var isWritable = true
     let reader = ResultReader(client, id, after: 0, validates: false) { line in
       isWritable = isWritable && (try? received.add(line)) != nil
-    } pause: {
+    } onIdle: {
       isWritable = isWritable && (try? received.flush()) != nil
     }
     try? await reader.read(follow: true)
@@ -324,9 +324,11 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
         // Without a state directory, this is the only chance to report which tasks were executed.
         return try await followed.end(into: sink, isInOrder: isInOrder) { [self] in await suspend(id) }
       }
-      if let damage = status.damage { view.show(.doubt(code: "journal_corrupt", "the journal is corrupt: \(damage)")) }
+      if let corruption = status.corruption {
+        view.show(.doubt(code: "journal_corrupt", "the journal is corrupt: \(corruption)"))
+      }
       ended = (document, status, submitted.flatMap { $0.batch == id ? MonotonicClock.now - $0.at : nil })
-      if cluster != nil, status.total > Self.largeBatch { ProcessSetup.releaseFreedPages() }
+      if cluster != nil, status.total > Self.largeBatchThreshold { ProcessSetup.releaseFreedPages() }
       return .ended
     } catch let cause as Failure where cause.status == .interrupted || cause.code == ProgressFollower.stopped {
       if !isRemembered, cluster == nil { await discard(id, at: client.group.text) }
@@ -334,7 +336,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       if isRemembered, cluster == nil, cause.status != .interrupted {
         // The coordinator reports a stop before the preceding results are durable, and counts their tasks as running
         // until then.
-        try? await wait(for: id, within: Self.readDrainTime) { $0.running == 0 }
+        try? await wait(for: id, within: Self.readDrainTimeout) { $0.running == 0 }
       }
       return .suspended(cause: cause, isDrained: isDrained)
     } catch let cause as Failure where cause.code == "no_batch" && isRemembered {
@@ -359,22 +361,22 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     do throws(Failure) {
       if tasks.hasTimedFlows {
         view.inform("cancelling the batch, because a pause would not stop the flows that wait for their time")
-        try await client.order("/batches/\(id)", method: "DELETE")
+        try await client.sendIgnoringResponse("/batches/\(id)", method: "DELETE")
       } else {
         running = try await client.setPaused(true, id)["running"]?.int
       }
     } catch { if error.code != "batch_ended" { view.alert("\(error)") } }
     guard waits, tasks.hasSideEffects else {
       let areWanted = plan.resumeDirectory != nil || plan.job.emitsResults && view.failure == nil
-      if areWanted { await cluster?.settle(within: Self.readDrainTime) }
+      if areWanted { await cluster?.settle(within: Self.readDrainTimeout) }
       return running == 0
     }
     if running ?? 0 > 0 {
       view.inform("waiting for the requests in flight; killing the command would leave their outcome unknown")
     }
     if let cluster {
-      await cluster.settle(within: drainTime)
-    } else if (try? await poll(id, within: drainTime) { $0.running == 0 }) == nil {
+      await cluster.settle(within: drainTimeout)
+    } else if (try? await poll(id, within: drainTimeout) { $0.running == 0 }) == nil {
       view.alert("some responses have not arrived; `ignareo results \(id)` shows what became of their requests")
     }
     return (try? await status(of: id)).map { $0.hasEnded || $0.isPaused && $0.running == 0 } ?? false

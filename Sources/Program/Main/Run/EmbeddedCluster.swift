@@ -58,9 +58,9 @@ final class EmbeddedCluster: @unchecked Sendable {
   }
 
   /// Waits until no task is in flight, or until the timeout expires. The caller pauses the batch first.
-  func settle(within patience: Duration) async {
+  func settle(within timeout: Duration) async {
     await coordinator.loop.spawn { [coordinator] in
-      let deadline = MonotonicClock.now + patience
+      let deadline = MonotonicClock.now + timeout
       while coordinator.hasTasksInFlight, MonotonicClock.now < deadline {
         try? await coordinator.loop.sleep(for: .milliseconds(10))
       }

@@ -10,7 +10,7 @@ struct FailureStreak {
   }
 
   /// If there is no limit, the user is warned when this many results have failed and none has succeeded.
-  static let advisedAfter = 20
+  static let adviceThreshold = 20
 
   private let limit: Int?
   private var count = 0
@@ -29,7 +29,7 @@ struct FailureStreak {
       return nil
     }
     count += 1
-    guard count == limit ?? Self.advisedAfter else { return nil }
+    guard count == limit ?? Self.adviceThreshold else { return nil }
     isWatching = false
     let last = Table.printable(result["error"]?["message"]?.string ?? status.string ?? "")
     guard limit != nil else {

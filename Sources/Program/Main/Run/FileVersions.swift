@@ -5,7 +5,7 @@ import Loop
 /// Computes the version (content hash) of each file that a job uploads from a node embedded in this process, so that a
 /// rerun can detect changed files. Hashing runs off the event loop. A store is a named location for files.
 struct FileVersions {
-  private static let cachedFiles = 1_024
+  private static let maxCachedFiles = 1_024
 
   private let stores: [String: ReadableStore]
   private let loop: EventLoop
@@ -21,7 +21,7 @@ struct FileVersions {
     if let known = cache[[file.store, file.path]] { return known }
     let read: @Sendable () -> String? = { [stores] in try? stores[file.store]?.version(of: file.path) }
     let version = if let thread { await thread.run(on: loop, read) } else { read() }
-    if cache.count >= Self.cachedFiles { cache.removeAll() }
+    if cache.count >= Self.maxCachedFiles { cache.removeAll() }
     cache[[file.store, file.path]] = version
     return version
   }

@@ -25,7 +25,7 @@ struct JobMessages: Sendable {
   /// The text of a `--fail-if` condition on durations, if the job has one.
   let latencyCondition: String?
 
-  private var state: String { Table.printable(job.stateDirectory ?? "") }
+  private var stateDirectory: String { Table.printable(job.stateDirectory ?? "") }
 
   private func rows(_ count: Int) -> String { Quantity.counted(count, mayGrow ? "task" : "row") }
 
@@ -91,7 +91,7 @@ struct JobMessages: Sendable {
     switch event {
     case .planned(let summary): warnings(about: summary)
     case .outputWithoutState:
-      [("no_state", "\(output) exists, but \(state)/ does not, so this run treats every row as new")]
+      [("no_state", "\(output) exists, but \(stateDirectory)/ does not, so this run treats every row as new")]
     case .retriesUnknown(let coordinator, let count):
       [("other_coordinator", "\(rows(count)) failed at \(coordinator); this run cannot see or prevent a retry there")]
     default: []

@@ -9,7 +9,7 @@ import Tables
 /// Reads and validates the whole input of `ignareo run` (table rows, NDJSON lines or one JSON document), and collects
 /// the tasks in a `JobInput`. `Preflight` applies the checks that can refuse the job before anything is sent.
 struct JobReader {
-  private static let reportedFaults = 5
+  private static let maxReportedErrors = 5
 
   private(set) var tasks: JobInput
   /// The names of the secrets that the tasks use.
@@ -20,7 +20,7 @@ struct JobReader {
   private let preflight: Preflight
   private var splitter = LineSplitter()
   /// The number of invalid tasks and the first few messages. Only a dry run validates every task's arguments.
-  private var faults: (count: Int, first: [String]) = (0, [])
+  private var validationErrors: (count: Int, first: [String]) = (0, [])
 
   init(
     _ input: InputFile, _ job: JobDescription, _ submit: SubmitPlan, _ cache: CacheFlags?, _ preflight: Preflight,
@@ -33,7 +33,7 @@ struct JobReader {
     self.submit = submit
     self.cache = cache
     self.preflight = preflight
-    var submission = Submission(order: submit.source.order, preflight: preflight)
+    var submission = Submission(order: submit.source.conversionOptions, preflight: preflight)
     submission.order.digestsRows = job.stateDirectory != nil
     // Identify each task by its input line, before flags are applied. Otherwise a changed flag would make every task
     // look new, and `--resume`, which implies `--only-new`, would send them all again.
@@ -62,9 +62,9 @@ struct JobReader {
     if tasks.count > 1, let name = submit.request.save?.singleName {
       throw Failure("--save names one file for \(tasks.count) tasks; for a directory, write \(name)/", status: .usage)
     }
-    guard faults.count == 0 else {
-      let list = faults.first.joined(separator: "\n  ")
-      throw Failure("\(input.name) has \(Quantity.counted(faults.count, "invalid row")):\n  \(list)")
+    guard validationErrors.count == 0 else {
+      let list = validationErrors.first.joined(separator: "\n  ")
+      throw Failure("\(input.name) has \(Quantity.counted(validationErrors.count, "invalid row")):\n  \(list)")
     }
     do { try tasks.finish() } catch { throw failure(error) }
   }
@@ -124,9 +124,11 @@ struct JobReader {
     if tasks.hasWrites || tasks.hasPages, tasks.count > before { try preflight.check(task.bytes) }
     guard submit.source.isDryRun else { return }
     try submit.request.checkFiles(ofTask: task)
-    guard let fault = TaskCheck.fault(of: task.bytes) else { return }
-    faults.count += 1
-    if faults.count <= Self.reportedFaults { faults.first.append("row \(tasks.count): \(fault)") }
+    guard let validationError = TaskCheck.validationError(of: task.bytes) else { return }
+    validationErrors.count += 1
+    if validationErrors.count <= Self.maxReportedErrors {
+      validationErrors.first.append("row \(tasks.count): \(validationError)")
+    }
   }
 
   private func failure(_ error: JobError) -> Failure {

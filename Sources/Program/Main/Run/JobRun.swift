@@ -12,7 +12,7 @@ import Messages
 /// (`CrawlSetup`, such as fetches of robots.txt) are left out of the output and the counts.
 struct JobRun: Sendable {
   /// The number of tasks that a dry run prints.
-  private static let previewed = 3
+  private static let previewTaskCount = 3
 
   private let plan: RunPlan
   private let tasks: JobInput
@@ -89,7 +89,7 @@ struct JobRun: Sendable {
     for entry in inputWarnings.entries { events?.show(.warning(code: entry.code, entry.example)) }
     if let caution = plan.caution { view.show(.warning(code: "logged_in_crawl", caution)) }
     if let notice = plan.cache?.rotationNotice { view.alert(notice) }
-    for doubt in plan.submit.conditions.doubts { view.show(.doubt(code: "inverted_condition", doubt)) }
+    for doubt in plan.submit.conditions.warnings { view.show(.doubt(code: "inverted_condition", doubt)) }
   }
 
   private func show(_ event: JobEvent) {
@@ -109,10 +109,11 @@ struct JobRun: Sendable {
   }
 
   private func preview(_ runner: JobRunner?) async throws -> ExitCode {
-    let (summary, first) = try await runner?.preview(tasks: Self.previewed) ?? stateless.preview(tasks: Self.previewed)
+    let (summary, first) =
+      try await runner?.preview(tasks: Self.previewTaskCount) ?? stateless.preview(tasks: Self.previewTaskCount)
     for task in first { if let events { events.alert(task.text) } else { Terminal.write(task.line) } }
     messages.dryRun(summary, shown: first.count).forEach(view.show)
-    return .well
+    return .success
   }
 
   private func runStateless() async throws -> ExitCode {
@@ -121,7 +122,7 @@ struct JobRun: Sendable {
       let text = "without \(flag) these rows are not remembered, and a later run sends them again"
       view.show(.warning(code: "not_remembered", text))
     }
-    guard plan.job.first != 0 else { return .well }
+    guard plan.job.first != 0 else { return .success }
     let batch = try await job.submit()
     plan.coverage?.begin()
     plan.audit?.begin()
@@ -141,7 +142,7 @@ struct JobRun: Sendable {
     if let failure = view.failure { throw Failure(failure) }
     let findings = try review(isComplete: true)
     warnings.add(findings.warnings)
-    guard let status = try await conclude(totals: nil, warnings, findings.links) else { return .well }
+    guard let status = try await conclude(totals: nil, warnings, findings.links) else { return .success }
     if status.unknown > 0 {
       view.alert("tasks with the status unknown may have taken effect; check them at the server")
     }
@@ -149,8 +150,8 @@ struct JobRun: Sendable {
   }
 
   private func run(_ runner: JobRunner, planWarnings: () -> WarningCounts) async throws -> ExitCode {
-    let figures = ResultFigures(for: plan.submit.conditions)
-    let observers: [(any ResultObserver)?] = [plan.coverage, plan.audit, figures, changes]
+    let statistics = ResultStatistics(for: plan.submit.conditions)
+    let observers: [(any ResultObserver)?] = [plan.coverage, plan.audit, statistics, changes]
     let results = FinalResults(
       plan.submit.output, to: output, observers: observers.compactMap(\.self), emit: Terminal.show)
     let ending = try await outcome(of: runner, to: results)
@@ -160,7 +161,7 @@ struct JobRun: Sendable {
     case .detached(let batch): return Self.detach(from: batch)
     case .nothingToResend:
       view.alert(messages.nothingToResend)
-      return .well
+      return .success
     case .suspended(let totals, let cause):
       _ = try? review(isComplete: false)
       let fix = (cause as? Failure)?.status == .interrupted ? "Repeat" : "Fix the cause, then repeat"
@@ -191,7 +192,7 @@ struct JobRun: Sendable {
       if tasks.hasPages, tasks.hasSideEffects, totals.failed > 0 || last?.skipped.isEmpty == false {
         view.inform("to change --next, --next-while or --max-pages, add --fresh, which sends every request again")
       }
-      return try judge(status(of: totals, last, figures, results.warnings, jobWarnings: warnings), findings.links)
+      return try judge(status(of: totals, last, statistics, results.warnings, jobWarnings: warnings), findings.links)
     }
   }
 
@@ -214,7 +215,7 @@ struct JobRun: Sendable {
 
   private static func detach(from batch: String) -> ExitCode {
     Terminal.write(batch + "\n", orSay: "batch \(batch) was accepted and continues")
-    return .well
+    return .success
   }
 
   /// Runs the job, and corrects the advice in its errors. Errors such as a full disk suggest repeating the command, but
@@ -252,8 +253,8 @@ struct JobRun: Sendable {
     }
     // If the job spans several batches, `setups` also counts those of earlier batches, so use the last batch's own
     // counts.
-    let isWhole = plan.coverage == nil || (totals?.results ?? status.total) == status.total
-    let omitted = isWhole ? setups : CrawlSetup.Counts(of: document)
+    let isSingleBatch = plan.coverage == nil || (totals?.results ?? status.total) == status.total
+    let omitted = isSingleBatch ? setups : CrawlSetup.Counts(of: document)
     var shown = CrawlSetup.subtracting(omitted, from: document)
     // The JSON summary has the whole job's totals, so that it looks the same whether or not the job was resumed.
     if plan.submit.wantsJSON, !plan.job.resend.needsEarlierRun, let counted, status.cancelled == 0 {
@@ -277,11 +278,11 @@ struct JobRun: Sendable {
   /// The status of the whole job, across its batches. `JobRunner` has already rejected any `--fail-if` condition that
   /// needs statistics that are available only for the last batch.
   private func status(
-    of totals: JobTotals, _ last: BatchStatus?, _ figures: ResultFigures?, _ warnings: WarningCounts,
+    of totals: JobTotals, _ last: BatchStatus?, _ statistics: ResultStatistics?, _ warnings: WarningCounts,
     jobWarnings: WarningCounts
   ) -> BatchStatus {
     var status = last ?? BatchStatus(state: "done")
-    if last?.total != totals.results { figures?.apply(to: &status) }
+    if last?.total != totals.results { statistics?.apply(to: &status) }
     status.cancelled = totals.cancelled
     (status.total, status.ok) = (totals.results, totals.ok)
     // A resend that failed without taking effect counts as an error, although its row keeps the earlier result.
@@ -295,7 +296,7 @@ struct JobRun: Sendable {
   private func judge(_ status: BatchStatus, _ links: LinkSummary?) throws(Failure) -> ExitCode {
     let conditions = plan.submit.conditions
     let code = conditions.judge(status, view.inform)
-    guard code != .well else { return links?.hasFailed == true ? .failed : .well }
+    guard code != .success else { return links?.hasFailed == true ? .failed : .success }
     guard events != nil else { return code }
     if let condition = conditions.all.first(where: { $0.verdict(on: status).hasFailed }) {
       throw Failure("the condition '\(condition.text)' holds: \(condition.verdict(on: status).measured)")

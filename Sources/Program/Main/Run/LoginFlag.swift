@@ -28,9 +28,9 @@ struct LoginFlag: Sendable {
   /// A hash of the login flow without its passwords, which identifies the user across logins.
   private let account: String
   /// Whether the user has disabled the check that the site accepted the login form.
-  private let ignoresForm: Bool
+  private let ignoresLoginFormCheck: Bool
   /// Whether the user has disabled the check that detects a lost login during the job.
-  private let ignoresLoss: Bool
+  private let ignoresLoginPageCheck: Bool
   private let secrets: Secrets
   /// The text of `--template`. An id that appears in it, even in a header, is not treated as a secret, because jobs
   /// from earlier releases rely on that.
@@ -39,12 +39,14 @@ struct LoginFlag: Sendable {
   /// Nil without the flag.
   init?(_ flags: ScannedFlags, _ submit: SubmitPlan, isCrawl: Bool) throws(UsageError) {
     guard let path = flags.text("login") else { return nil }
-    func error(_ why: String) -> UsageError { flags.error("login", Table.printable("'\(path)' \(why)")) }
+    func error(_ reason: String) -> UsageError { flags.error("login", Table.printable("'\(path)' \(reason)")) }
     let text = try TemplateFile.read(path) { cause, _ in error("cannot be read: \(cause)") }
     let flow: JSONValue
     do throws(Failure) { flow = try Self.flow(in: text) } catch let failure { throw error(failure.text) }
     task = Self.applying(submit.request.overrides, to: flow, isCrawl: isCrawl)
-    if let fault = TaskCheck.fault(of: task.bytes) { throw error("is not a valid flow: \(fault)") }
+    if let validationError = TaskCheck.validationError(of: task.bytes) {
+      throw error("is not a valid flow: \(validationError)")
+    }
     if FlowOutline(flow["args"]).addsTasks { throw error("adds tasks, which a login cannot do") }
     if let name = Secrets.names(usedIn: task.bytes).subtracting(submit.secrets.names).min() {
       throw error("uses {{$secret.\(name)}}; export \(name) and add --secret \(name)")
@@ -52,8 +54,8 @@ struct LoginFlag: Sendable {
     // The user name may be a secret too. Fill in all secrets, and then redact passwords by their field names.
     let filled = (try? submit.secrets.fill(flow, isTemplate: true)) ?? flow
     account = String(OnceKey(RedactedTask(filled).document.bytes).hash, radix: 16)
-    (ignoresForm, secrets) = (submit.request.ignoredChecks.has(.loginForm), submit.secrets)
-    ignoresLoss = submit.request.ignoredChecks.has(.loginPage)
+    (ignoresLoginFormCheck, secrets) = (submit.request.ignoredChecks.has(.loginForm), submit.secrets)
+    ignoresLoginPageCheck = submit.request.ignoredChecks.has(.loginPage)
     template = ArraySlice((flags.text("template") ?? "").utf8)
   }
 
@@ -100,7 +102,9 @@ struct LoginFlag: Sendable {
   private var hasOwnCheck: Bool { [#""assert""#, #""ok_if""#].contains(where: task.text.contains) }
 
   /// The job's secrets with a dummy value for the cookies, so that the tasks can be validated before the login.
-  func standIns() throws(Failure) -> Secrets { try Self.adding([Self.secretName: Secrets.dummyValue], to: secrets) }
+  func placeholderSecrets() throws(Failure) -> Secrets {
+    try Self.adding([Self.secretName: Secrets.dummyValue], to: secrets)
+  }
 
   /// An empty session for a job that sends no requests. Its cache entries are selected by the account alone.
   var withoutSession: LoginCookies {
@@ -110,9 +114,11 @@ struct LoginFlag: Sendable {
 
   /// Runs the login flow and returns its cookies.
   ///
-  /// - Parameter needsWitness: true if a 404 may count as a success, so that the job needs a known page with which to
-  ///   detect a lost login.
-  func logIn(needsWitness: Bool, on loop: EventLoop, like node: NodeConfiguration?, warnings all: inout WarningCounts)
+  /// - Parameter needsSessionCheckPage: true if a 404 may count as a success, so that the job needs a known page with
+  ///   which to detect a lost login.
+  func logIn(
+    needsSessionCheckPage: Bool, on loop: EventLoop, like node: NodeConfiguration?, warnings all: inout WarningCounts
+  )
     async throws(Failure)
     -> LoginCookies
   {
@@ -124,7 +130,7 @@ struct LoginFlag: Sendable {
     let outcome: LoginRun.Outcome
     do {
       outcome = try await LoginRun(on: loop).run(
-        task, as: account, secrets: secrets, checksLanding: needsWitness && !ignoresLoss, like: node)
+        task, as: account, secrets: secrets, checksLanding: needsSessionCheckPage && !ignoresLoginPageCheck, like: node)
     } catch let error
       as TaskFailure
     {
@@ -134,7 +140,7 @@ struct LoginFlag: Sendable {
     let login = outcome.cookies
     var warnings = outcome.warnings
     switch outcome.verdict {
-    case .rejected(let rejection) where !ignoresForm: throw failure(rejection.message)
+    case .rejected(let rejection) where !ignoresLoginFormCheck: throw failure(rejection.message)
     case _ where login.cookies.isEmpty: throw failure("the site set no cookie; check the user name and the password")
     case .rejected(let rejection): warnings.add(.check(.loginForm), secrets.mask.text(rejection.cause))
     case .doubtful(let doubt) where !hasOwnCheck: warnings.add(.check(.loginForm), secrets.mask.text(doubt))
@@ -154,9 +160,9 @@ struct LoginFlag: Sendable {
   ///
   /// - Parameter used: the names of the secrets that the job's tasks use.
   func secrets(with login: LoginCookies, for tasks: JobInput, used: Set<String>) throws -> Secrets {
-    let kept = secrets.removing(Secrets.names(usedIn: task.bytes).subtracting(used))
+    let jobSecrets = secrets.removing(Secrets.names(usedIn: task.bytes).subtracting(used))
     var values = [Self.secretName: login.text]
-    for cookie in login.tokens where values.count + kept.names.count < Secrets.maximumCount {
+    for cookie in login.tokens where values.count + jobSecrets.names.count < Secrets.maximumCount {
       // A value that the user has written into a URL is not a secret.
       guard try !tasks.hasURL(containing: Array(cookie.value)) else { continue }
       let isCredential = LoginCookies.isCredential(name: cookie.name, value: cookie.value)
@@ -164,7 +170,7 @@ struct LoginFlag: Sendable {
       let key = OnceKey(Array(cookie.name) + [0] + cookie.domain + cookie.path)
       values["\(Self.secretName)_\(String(key.hash >> 32, radix: 16))"] = String(decoding: cookie.value, as: UTF8.self)
     }
-    return try Self.adding(values, to: kept)
+    return try Self.adding(values, to: jobSecrets)
   }
 
   private static func adding(_ values: [String: String], to secrets: Secrets) throws(Failure) -> Secrets {

@@ -6,7 +6,7 @@ import Loop
 /// The flags that decide which input rows `ignareo run` sends, especially when a job is run again and has stored
 /// results from an earlier run.
 enum RerunFlags {
-  private static let idFileBytes = 256 << 20
+  private static let maxIDFileBytes = 256 << 20
 
   static let flags = [
     Flag("first", .value("N"), "run only the first N rows; a later run sends the rest", readsEnvironment: false),
@@ -65,14 +65,14 @@ enum RerunFlags {
 
   private static func ids(in path: String, _ flags: ScannedFlags) throws(UsageError) -> [String] {
     let bytes: [UInt8]
-    do { bytes = try File.contents(at: path, limit: idFileBytes) } catch {
+    do { bytes = try File.contents(at: path, limit: maxIDFileBytes) } catch {
       throw flags.error("resend", "cannot read '\(Table.printable(path))': \(error.systemMessage)")
     }
     let ids = bytes.dropFirst(bytes.starts(with: ResultRows.byteOrderMark) ? 3 : 0).split(separator: 0x0a).compactMap {
       line in
       line.lastIndex { $0 > 0x20 }.map { String(decoding: line[...$0].drop { $0 <= 0x20 }, as: UTF8.self) }
     }
-    guard !ids.isEmpty, bytes.count < idFileBytes else {
+    guard !ids.isEmpty, bytes.count < maxIDFileBytes else {
       throw flags.error("resend", "'\(Table.printable(path))' must list ids, one per line, in less than 256 MiB")
     }
     return ids

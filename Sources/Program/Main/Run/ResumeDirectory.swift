@@ -7,14 +7,14 @@ import Loop
 struct ResumeDirectory: Sendable {
   /// How long to wait for the lock. A previous run whose calling program was just killed may still be storing its last
   /// results.
-  private static let patience = Duration.seconds(10)
+  private static let lockTimeout = Duration.seconds(10)
 
   /// The path without a trailing slash.
   let path: String
 
   init(_ text: String) { path = String(text.dropLast(text.reversed().prefix { $0 == "/" }.count)) }
 
-  var state: String { path + "/state.ignareo" }
+  var statePath: String { path + "/state.ignareo" }
 
   /// Creates the directory and locks it against other runs until the process exits. Continues without a lock if the
   /// file system does not support locks.
@@ -26,7 +26,7 @@ struct ResumeDirectory: Sendable {
       }
       directory = try Directory(path + "/")
     } catch { throw Failure(error, "--resume cannot use the directory \(Table.printable(path))") }
-    let deadline = MonotonicClock.now + Self.patience
+    let deadline = MonotonicClock.now + Self.lockTimeout
     while true {
       do { return _ = try directory.file.lockUntilReleased() } catch { if error.code != EWOULDBLOCK { return } }
       guard MonotonicClock.now < deadline else {

@@ -11,7 +11,7 @@ struct RetryLookup: Sendable {
   func retries(of id: String) async throws(Failure) -> [RetryBatch] {
     if let linked = try await linkedRetries(of: id) { return linked }
     do {
-      let ids = try await client.ask("/batches/\(id)")["retried_as"]?.elements?.compactMap(\.string) ?? []
+      let ids = try await client.fetchJSON("/batches/\(id)")["retried_as"]?.elements?.compactMap(\.string) ?? []
       return ids.map { RetryBatch(batch: $0, links: []) }
     } catch {
       guard error.code == "no_batch" else { throw error }
@@ -24,7 +24,7 @@ struct RetryLookup: Sendable {
     var (retries, query) = ([RetryBatch](), String?.some(""))
     while let current = query {
       let page: JSONValue
-      do throws(Failure) { page = try await client.ask("/batches/\(id)/retries\(current)") } catch {
+      do throws(Failure) { page = try await client.fetchJSON("/batches/\(id)/retries\(current)") } catch {
         guard error.code == "not_found" || error.code == "no_batch" else { throw error }
         return error.code == "no_batch" ? retries : nil
       }

@@ -70,9 +70,9 @@ struct RunPlan: Sendable {
     // With `--each`, the columns name fields of the extracted items and not of the result, even a column called
     // `value`.
     if flags.has("each") { job.columns = nil }
-    job.batchCondition = submit.conditions.all.first { !ResultFigures.covers($0.measure) }?.text
+    job.batchCondition = submit.conditions.all.first { !ResultStatistics.covers($0.measure) }?.text
     job.splitsResponses = flags.has("rows")
-    job.templates = [submit.source.order.template?.value, submit.request.overrides].compactMap { $0 }
+    job.templates = [submit.source.conversionOptions.template?.value, submit.request.overrides].compactMap { $0 }
     for task in job.templates {
       task["args"]?["headers"]?.forEachMember { name, value in
         if value.text.contains("{{") { job.cellHeaders.insert(name.string.lowercased()) }
@@ -115,7 +115,7 @@ struct RunPlan: Sendable {
         "resume", "would ignore the rows that \(Table.printable(state)) remembers; use --only-new instead")
     }
     (job.emitsResults, job.showsResponses) = (true, submit.output.path == nil)
-    job.stateDirectory = resumeDirectory?.state ?? job.stateDirectory
+    job.stateDirectory = resumeDirectory?.statePath ?? job.stateDirectory
   }
 
   /// The `--stop-after` value for a batch. It is off by default for a retry, because all its tasks have failed before,

@@ -8,7 +8,7 @@ import Tables
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class DryRun: @unchecked Sendable {
-  private static let shownTasks = 3
+  private static let maxShownTasks = 3
 
   private let client: ClusterClient
   private let submission: Submission
@@ -42,10 +42,10 @@ final class DryRun: @unchecked Sendable {
     }
     if count == 0, !submission.order.makesItems, !target.mayBeEmpty { throw Failure("\(input.name) contains no tasks") }
     let amount = Quantity.counted(count, submission.order.makesItems ? "item" : "task")
-    let more = count > Self.shownTasks ? ", the first \(Self.shownTasks) of them above" : ""
+    let more = count > Self.maxShownTasks ? ", the first \(Self.maxShownTasks) of them above" : ""
     Terminal.say("would send \(amount)\(more), to \(client.base)\(target.path); nothing was sent")
     // Check for missing task types last, because an unreachable cluster delays this check.
-    if let firstType { await MissingTypes.tell([firstType], client, hasBatch: false) }
+    if let firstType { await MissingTypes.report([firstType], client, hasBatch: false) }
   }
 
   private func checkLines(_ source: TaskSource) async throws {
@@ -55,7 +55,7 @@ final class DryRun: @unchecked Sendable {
     while let piece = try await source.nextLines() {
       try await submission.preflight?.check(lines: piece)
       if exchange(&checksFlags, with: false), let task = submission.firstTask(in: piece),
-        TaskCheck.fault(of: task.bytes) == nil
+        TaskCheck.validationError(of: task.bytes) == nil
       {
         try submission.checkFlags(against: task)
       }
@@ -83,11 +83,11 @@ final class DryRun: @unchecked Sendable {
   private func check(_ task: ArraySlice<UInt8>, at location: String, isComplete: Bool = true) {
     guard task.contains(where: { $0 > 0x20 }) else { return }
     count += 1
-    if isComplete, target.takesWholeTasks, let why = TaskCheck.fault(of: task) {
-      invalid.record("\(location): \(why)")
-    } else if invalid.count == 0, count <= Self.shownTasks {
+    if isComplete, target.takesCompleteTasks, let reason = TaskCheck.validationError(of: task) {
+      invalid.record("\(location): \(reason)")
+    } else if invalid.count == 0, count <= Self.maxShownTasks {
       if count == 1 {
-        if let doubt = TaskCheck.doubt(of: task) { Terminal.say(doubt) }
+        if let warning = TaskCheck.warning(of: task) { Terminal.say(warning) }
         if !submission.order.makesItems { firstType = JSONValue(trusted: task)["task"]?.string }
       }
       Terminal.write(Array(task) + [0x0a])

@@ -40,7 +40,7 @@ struct Submission: Sendable {
 
   /// The first task in the first chunk of NDJSON. Nil if the task is incomplete, or cannot be validated on its own.
   func firstTask(in piece: [UInt8]) -> JSONValue? {
-    guard target.takesWholeTasks, let start = piece.firstIndex(where: { $0 > 0x20 }),
+    guard target.takesCompleteTasks, let start = piece.firstIndex(where: { $0 > 0x20 }),
       let end = piece[start...].firstIndex(of: 0x0a)
     else { return nil }
     return try? JSONValue.parse(piece[start..<end])
@@ -48,8 +48,8 @@ struct Submission: Sendable {
 
   /// Rejects flags that do not apply to the first task, because they most likely apply to no other task either.
   func checkFlags(against task: JSONValue) throws(Failure) {
-    if let summaryField, FetchKind(task: task) == .http, let why = ResultField.problem(ofPage: summaryField) {
-      throw Failure("--summary-by: \(why)", status: .usage)
+    if let summaryField, FetchKind(task: task) == .http, let reason = ResultField.problem(ofPage: summaryField) {
+      throw Failure("--summary-by: \(reason)", status: .usage)
     }
     if let args = task["args"] { try SecretFlag.check(args.bytes, against: secrets) }
   }

@@ -20,18 +20,18 @@ final class Submit: @unchecked Sendable {
   }
 
   func run() async throws(Failure) -> ExitCode {
-    plan.conditions.doubts.forEach(Terminal.say)
+    plan.conditions.warnings.forEach(Terminal.say)
     if let note = plan.request.startNote { Terminal.say(note) }
     let start = MonotonicClock.now
-    let (answer, batch, isNew) = try await accepted()
+    let (response, batch, isNew) = try await uploadInput()
     output?.begin()
-    if !isNew { Terminal.say(Self.isThere(batch)) }
-    if let count = answer["duplicates"]?.int { Terminal.say(Self.note(duplicates: count)) }
+    if !isNew { Terminal.say(Self.existingBatchMessage(batch)) }
+    if let count = response["duplicates"]?.int { Terminal.say(Self.note(duplicates: count)) }
     if plan.detach {
-      await MissingTypes.tell(batch.missingTypes, client)
-      let answer = plan.wantsJSON ? answer.line : batch.id + "\n"
-      Terminal.write(answer, orSay: "batch \(batch.id) was accepted and continues")
-      return .well
+      await MissingTypes.report(batch.missingTypes, client)
+      let response = plan.wantsJSON ? response.line : batch.id + "\n"
+      Terminal.write(response, orSay: "batch \(batch.id) was accepted and continues")
+      return .success
     }
     if isNew {
       // In a log, a timestamp distinguishes one run from another.
@@ -42,40 +42,45 @@ final class Submit: @unchecked Sendable {
       let (last, ended) = try await FollowedBatch.end(client, batch.id, plan.output, output)
       return try await report(last, ended, took: isNew ? MonotonicClock.now - start : nil)
     } catch {
-      if Task.isCancelled { throw Failure(Self.goesOn(batch.id, client.sameFlags), status: .interrupted) }
+      if Task.isCancelled {
+        throw Failure(Self.stillRunningMessage(batch.id, client.connectionFlags), status: .interrupted)
+      }
       if error.status == .unreachable {
-        throw Failure("\(error)\n\(Self.goesOn(batch.id, client.sameFlags))", status: .unreachable)
+        throw Failure("\(error)\n\(Self.stillRunningMessage(batch.id, client.connectionFlags))", status: .unreachable)
       }
       guard error.code == ProgressFollower.stopped else { throw error }
       let secrets = plan.secrets.names.map { " --secret \($0)" }.joined()
       throw Failure(
-        "\(error)\nThe batch is paused. Fix the cause, then: ignareo resume \(batch.id)\(secrets)\(client.sameFlags)")
+        "\(error)\nThe batch is paused. Fix the cause, then: ignareo resume \(batch.id)\(secrets)\(client.connectionFlags)"
+      )
     }
   }
 
-  private func accepted() async throws(Failure) -> (JSONValue, BatchStatus, isNew: Bool) {
-    let (answer, isNew): Upload.Response
+  private func uploadInput() async throws(Failure) -> (JSONValue, BatchStatus, isNew: Bool) {
+    let (response, isNew): Upload.Response
     do throws(Failure) {
-      (answer, isNew) = try await Upload(client, plan.submission(preflight)).send(input)
+      (response, isNew) = try await Upload(client, plan.submission(preflight)).send(input)
     } catch {
       guard Task.isCancelled else { throw error }
       throw Failure("interrupted before the coordinator had confirmed the batch", status: .interrupted)
     }
-    guard let batch = BatchStatus(answer) else { throw .notACoordinator(client.base) }
-    return (answer, batch, isNew)
+    guard let batch = BatchStatus(response) else { throw .notACoordinator(client.base) }
+    return (response, batch, isNew)
   }
 
   /// - Parameter took: the elapsed time, or nil if the batch was created before this command started.
-  private func report(_ answer: JSONValue, _ batch: BatchStatus, took: Duration?) async throws(Failure) -> ExitCode {
+  private func report(_ response: JSONValue, _ batch: BatchStatus, took: Duration?) async throws(Failure) -> ExitCode {
     var batch = batch
     batch.outputWarnings.add(preflight.warnings)
     let report = try await BatchConclusion(
-      printing: answer, batch, took: took, plan, client, hasResultsOnStandardOutput: output?.isStandardOutput == true)
+      printing: response, batch, took: took, plan, client, hasResultsOnStandardOutput: output?.isStandardOutput == true)
     let secrets = plan.secrets.names.map { " --secret \($0)" }.joined()
     let mayRetry = report.counts.worthRetrying > 0 && report.counts.notRepeatable == 0
-    if let next = Self.nextStep(batch, client.sameFlags, retryFlags: mayRetry ? secrets : nil) { Terminal.say(next) }
+    if let next = Self.nextStep(batch, client.connectionFlags, retryFlags: mayRetry ? secrets : nil) {
+      Terminal.say(next)
+    }
     if let failure = output?.failure { throw Failure(failure) }
-    if batch.total == 0, let pools = answer["take"]?.elements?.compactMap(\.string), let first = pools.first {
+    if batch.total == 0, let pools = response["take"]?.elements?.compactMap(\.string), let first = pools.first {
       Terminal.say(
         "no task was created: \(pools.joined(separator: " or ")) is closed and has no item left. "
           + "`ignareo pool \(first)` shows its state, and `ignareo pool \(first) drop` resets it")
@@ -89,7 +94,7 @@ final class Submit: @unchecked Sendable {
   }
 
   /// The message for an idempotency key that was used before.
-  static func isThere(_ batch: BatchStatus) -> String {
+  static func existingBatchMessage(_ batch: BatchStatus) -> String {
     let time = batch.createdAt.map { " (created \($0))" } ?? ""
     return "this idempotency key was used before: batch \(batch.id) with \(Quantity.counted(batch.total, "task")) "
       + "exists\(time), and nothing was sent twice"
@@ -98,7 +103,7 @@ final class Submit: @unchecked Sendable {
   /// Suggests the command to run for failed or unknown tasks. Returns nil if there are none.
   ///
   /// - Parameters:
-  ///   - flags: the flags that select the same cluster (`ClusterClient.sameFlags`).
+  ///   - flags: the flags that select the same cluster (`ClusterClient.connectionFlags`).
   ///   - retryFlags: the additional flags that a retry needs. Nil if a retry would not help, or would repeat a side
   ///     effect.
   static func nextStep(_ batch: BatchStatus, _ flags: String, retryFlags: String? = "") -> String? {
@@ -111,7 +116,7 @@ final class Submit: @unchecked Sendable {
   }
 
   /// The message for a user who has stopped following a batch that is still running.
-  static func goesOn(_ id: String, _ flags: String) -> String {
+  static func stillRunningMessage(_ id: String, _ flags: String) -> String {
     """
     the batch continues without this command
       follow it:  ignareo results \(id) --follow\(flags)

@@ -43,7 +43,7 @@ struct SubmitPlan: Sendable {
 
   func submission(_ preflight: Preflight) -> Submission {
     Submission(
-      order: source.order,
+      order: source.conversionOptions,
       target: .batches(isOpen: isOpen, resultsTo: resultsTo, limit: limit, stopAfter: sentStopAfter),
       idempotencyKey: idempotencyKey, name: name, summaryField: summaryBy, secrets: secrets, preflight: preflight)
   }
@@ -61,7 +61,7 @@ struct SubmitPlan: Sendable {
   {
     request = try RequestFlags(flags, isEmbedded: isEmbedded)
     source = try SourcePlan(flags, request: request, isEmbedded: isEmbedded)
-    if let conflict = request.flowConflict, (source.order.template?.task).flatMap(FetchKind.init) == .flow {
+    if let conflict = request.flowConflict, (source.conversionOptions.template?.task).flatMap(FetchKind.init) == .flow {
       throw UsageError(conflict)
     }
     secrets = try SecretFlag.secrets(flags)

@@ -41,7 +41,7 @@ final class Upload: @unchecked Sendable {
       let marked = try await marker?.marking(document: document.body)
       return try await send(document: marked ?? document.body, isGzip: false)
     }
-    let pieces = RepeatablePieces { () async throws(Failure) in
+    let pieces = ReplayableBody { () async throws(Failure) in
       var piece: [UInt8]?
       do throws(JobError) { piece = try await source.nextEncodedLines() } catch { throw Failure(error) }
       guard let lines = piece, !source.isCompressed else { return piece }
@@ -54,7 +54,7 @@ final class Upload: @unchecked Sendable {
 
   /// Sends tasks that were already built.
   func send(_ lines: LineFile, from inputName: String, checksFirstTask: Bool) async throws(Failure) -> Response {
-    try await send(RepeatablePieces(lines), from: inputName, isGzip: false, checksFirstTask: checksFirstTask)
+    try await send(ReplayableBody(lines), from: inputName, isGzip: false, checksFirstTask: checksFirstTask)
   }
 
   private func send(document: [UInt8], isGzip: Bool) async throws(Failure) -> Response {
@@ -64,7 +64,7 @@ final class Upload: @unchecked Sendable {
     return try await submit(request) { await $0.fetch() }
   }
 
-  private func send(_ pieces: RepeatablePieces, from inputName: String, isGzip: Bool, checksFirstTask: Bool)
+  private func send(_ pieces: ReplayableBody, from inputName: String, isGzip: Bool, checksFirstTask: Bool)
     async throws(Failure) -> Response
   {
     let first = try await pieces.next()
@@ -84,7 +84,7 @@ final class Upload: @unchecked Sendable {
     _ attempt: (CoordinatorCall) async throws(Failure) -> CoordinatorCall.Outcome
   ) async throws(Failure) -> Response {
     // The first delay equals the coordinator's Retry-After.
-    var patience = Patience(client, first: .seconds(1))
+    var backoff = RetryBackoff(client, initialDelay: .seconds(1))
     var hasReported = false
     while true {
       var failover = Failover(request, client)
@@ -102,35 +102,35 @@ final class Upload: @unchecked Sendable {
         }
         guard error.code == "key_in_use", rewind() else { throw error }
         if !hasReported {
-          let seconds = Int(Patience.limit.inSeconds)
+          let seconds = Int(RetryBackoff.defaultTimeout.inSeconds)
           view.alert("another command is sending under this idempotency key; trying again for \(seconds) s")
         }
         hasReported = true
-        try await patience.wait(after: error)
+        try await backoff.wait(after: error)
       }
     }
   }
 
   private func sendOnce(
-    _ pieces: RepeatablePieces, _ call: CoordinatorCall
+    _ pieces: ReplayableBody, _ call: CoordinatorCall
   ) async throws(Failure) -> CoordinatorCall.Outcome {
     let upload = HTTPUpload()
     var call = call
     call.request.body = .upload(upload)
-    let asking = client.loop.spawn { [call] in await call.fetch() }
-    let feeding = client.loop.spawn { [self] in
+    let requestTask = client.loop.spawn { [call] in await call.fetch() }
+    let feedTask = client.loop.spawn { [self] in
       do throws(Failure) {
         try await feed(upload, pieces)
       } catch {
         inputFailure = error
-        asking.cancel()
+        requestTask.cancel()
       }
     }
-    let outcome = await asking.join().get()
+    let outcome = await requestTask.join().get()
     let cause = inputFailure
     // The task that feeds the body must stop reading the file before the next try starts.
-    feeding.cancel()
-    await feeding.value
+    feedTask.cancel()
+    await feedTask.value
     inputFailure = nil
     if case .failure = outcome, let cause { throw cause }
     return outcome
@@ -138,27 +138,27 @@ final class Upload: @unchecked Sendable {
 
   /// Validates the first task, because an error in it is most likely in all tasks.
   private func check(_ task: JSONValue, from inputName: String) throws(Failure) {
-    if let why = TaskCheck.fault(of: task.bytes) {
-      throw Failure("\(inputName): \(why)", status: submission.order.template == nil ? .failed : .usage)
+    if let reason = TaskCheck.validationError(of: task.bytes) {
+      throw Failure("\(inputName): \(reason)", status: submission.order.template == nil ? .failed : .usage)
     }
     try submission.checkFlags(against: task)
-    if let doubt = TaskCheck.doubt(of: task.bytes) { view.show(.doubt(code: "body_in_get", doubt)) }
+    if let warning = TaskCheck.warning(of: task.bytes) { view.show(.doubt(code: "body_in_get", warning)) }
     if case .batches(_, _, .some, _, _, _) = submission.target, task["key"]?.isString("invalid") == false {
       view.inform("the tasks have keys of their own: --limit applies per key, not per host")
     }
   }
 
   /// Streams the body with backpressure, so that only a few chunks are in memory, whatever the size of the file.
-  private func feed(_ upload: HTTPUpload, _ pieces: RepeatablePieces) async throws(Failure) {
+  private func feed(_ upload: HTTPUpload, _ pieces: ReplayableBody) async throws(Failure) {
     while let piece = try await pieces.next() {
       if Task.isCancelled { return }
       upload.write(piece)
-      if upload.isCongested { try await drained(upload) }
+      if upload.isCongested { try await waitUntilDrained(upload) }
     }
     upload.finish()
   }
 
-  private func drained(_ upload: HTTPUpload) async throws(Failure) {
+  private func waitUntilDrained(_ upload: HTTPUpload) async throws(Failure) {
     let isDrained = await CallbackWait.until(on: client.loop) { end in
       upload.onDrain = end
       return { upload.onDrain = nil }
@@ -178,7 +178,7 @@ final class Upload: @unchecked Sendable {
     // No overall timeout, because the file may be of any size. No idle timeout for a pipe, whose writer may pause
     // indefinitely.
     request.timeout = nil
-    request.idleTimeout = isStream ? nil : ClusterClient.answerTimeout
+    request.idleTimeout = isStream ? nil : ClusterClient.responseTimeout
     return request
   }
 }

@@ -53,5 +53,5 @@ enum UploadTarget: Equatable {
 
   /// Whether the uploaded lines are complete tasks that can be validated on their own. An existing batch or queue adds
   /// its own defaults, and pool items are not tasks.
-  var takesWholeTasks: Bool { if case .batches = self { true } else { false } }
+  var takesCompleteTasks: Bool { if case .batches = self { true } else { false } }
 }

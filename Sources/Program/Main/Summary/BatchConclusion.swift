@@ -22,7 +22,7 @@ struct BatchConclusion {
   ///     batches.
   ///   - findings: additional members of the summary, which the client computes.
   init(
-    printing answer: JSONValue, _ batch: BatchStatus, took: Duration?, _ plan: SubmitPlan, _ client: ClusterClient,
+    printing response: JSONValue, _ batch: BatchStatus, took: Duration?, _ plan: SubmitPlan, _ client: ClusterClient,
     hasResultsOnStandardOutput: Bool, resumption: Resumption? = nil, omitted: Int = 0, outputIndexes: [Int32] = [],
     findings: KeyValuePairs<String, JSONValue?> = [:], view: any NoticeView = NoticePrinter()
   ) async throws(Failure) {
@@ -30,7 +30,7 @@ struct BatchConclusion {
     // No timeout, because the coordinator may have to read every result, which can take more than a minute.
     var request = client.request("/batches/\(batch.id)/summary\(by)")
     request.timeout = nil
-    var summary = CrawlSetup.subtracting(omitted, fromSummary: try await client.ask(request))
+    var summary = CrawlSetup.subtracting(omitted, fromSummary: try await client.fetchJSON(request))
     if let errors = summary["errors"], !outputIndexes.isEmpty {
       summary = summary.setting("errors", to: Self.renumbered(errors, outputIndexes))
     }
@@ -44,7 +44,7 @@ struct BatchConclusion {
     (self.batch.lateMilliseconds, self.batch.warnings) = (lateness.milliseconds, WarningCounts(in: summary))
     self.batch.downloadedBytes = DownloadMeter.totals.received
     if plan.wantsJSON {
-      Terminal.write(SummaryReport.json(answer, summary, outputWarnings: batch.outputWarnings).line)
+      Terminal.write(SummaryReport.json(response, summary, outputWarnings: batch.outputWarnings).line)
     } else {
       let text = SummaryReport(self.batch, summary, field: plan.summaryBy, took: took).text(
         width: Terminal.outputColumns)
@@ -55,7 +55,7 @@ struct BatchConclusion {
       for note in await PagingAdvice.notes(for: batch, client) { view.show(.doubt(code: "listing_stopped", note)) }
     }
     if summary["errors"]?["http_status"] != nil || summary["errors"]?["timeout"] != nil {
-      let errors = try? await client.ask("/batches/\(batch.id)/errors")
+      let errors = try? await client.fetchJSON("/batches/\(batch.id)/errors")
       if let advice = TimeoutAdvice.text(errors: errors) { view.inform(advice) }
       if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { view.inform(advice) }
     }

@@ -28,13 +28,15 @@ struct SummaryCounts {
       // Split only `http_status` errors by status. Other errors, such as an oversized page, have a status that is not
       // their cause.
       let statuses = code == "http_status" ? entry["statuses"]?.members ?? [] : []
-      var rest = count
+      var remaining = count
       for (status, entry) in statuses.map({ ($0.key.string, $0.value) }) {
         let count = entry["count"]?.int ?? 0
         errors.append(Kind(code: "\(code.string) \(status)", count: count, example: Self.example(entry["example"])))
-        rest -= count
+        remaining -= count
       }
-      if rest > 0 { errors.append(Kind(code: code.string, count: rest, example: Self.example(entry["example"]))) }
+      if remaining > 0 {
+        errors.append(Kind(code: code.string, count: remaining, example: Self.example(entry["example"])))
+      }
       // Older coordinators do not send `worth_retrying`, so all their errors count.
       worthRetrying += entry["worth_retrying"]?.int ?? count
       notRepeatable += entry["not_repeatable"]?.int ?? 0
@@ -44,8 +46,8 @@ struct SummaryCounts {
 
   private static func example(_ value: JSONValue?) -> String {
     guard let value else { return "" }
-    let place = value["id"]?.string ?? value["index"]?.int.map { "task \($0)" }
+    let taskLabel = value["id"]?.string ?? value["index"]?.int.map { "task \($0)" }
     let message = value["error"]?["message"]?.string ?? value["message"]?.string ?? ""
-    return place.map { "\($0): \(message)" } ?? message
+    return taskLabel.map { "\($0): \(message)" } ?? message
   }
 }

@@ -14,10 +14,10 @@ struct SummaryReport {
   /// The elapsed time, or nil if it was not measured.
   let took: Duration?
 
-  private static let mostValues = 20
+  private static let maxValues = 20
   /// Lines wrap at this width even if the output is not a terminal.
-  private static let widest = 160
-  private static let longestExample = 300
+  private static let maxWidth = 160
+  private static let maxExampleLength = 300
 
   init(_ batch: BatchStatus, _ summary: JSONValue, field: String?, took: Duration?) {
     (self.batch, self.summary, self.field, self.took) = (batch, summary, field, took)
@@ -40,15 +40,15 @@ struct SummaryReport {
 
   /// - Parameter width: the available width in columns.
   func text(width: Int = .max) -> String {
-    let width = min(width, Self.widest)
-    return head + facts + values(width) + changes + Self.section("errors", SummaryCounts(summary).errors, width)
+    let width = min(width, Self.maxWidth)
+    return head + statistics + values(width) + changes + Self.section("errors", SummaryCounts(summary).errors, width)
       + Self.text(of: WarningCounts(in: summary).entries + batch.outputWarnings.entries, width: width)
   }
 
   /// Empty if there are no warnings.
   static func text(of warnings: [WarningCounts.Entry], width: Int = Terminal.outputColumns) -> String {
     let kinds = warnings.map { SummaryCounts.Kind(code: $0.code, count: $0.count, example: $0.example) }
-    return section("warnings", kinds, min(width, widest))
+    return section("warnings", kinds, min(width, maxWidth))
   }
 
   private var head: String {
@@ -59,7 +59,7 @@ struct SummaryReport {
     return "\(head) in \(Quantity.milliseconds(took.inMilliseconds))\(rate)\n"
   }
 
-  private var facts: String {
+  private var statistics: String {
     var table = Table([.left(""), .right(""), .left("")])
     for (label, count) in batch.counts { table.add([label, Quantity.count(count), ""]) }
     if batch.downloadedBytes > 0 { table.add(["downloaded", Quantity.bytes(batch.downloadedBytes), ""]) }
@@ -77,9 +77,9 @@ struct SummaryReport {
   private func values(_ width: Int) -> String {
     guard let field else { return "" }
     let counts = SummaryCounts(summary).values
-    var table = Table([.left("", .cut), .right("")])
-    for (value, count) in counts.prefix(Self.mostValues) { table.add([value, Quantity.count(count)]) }
-    let more = counts.count - Self.mostValues
+    var table = Table([.left("", .truncate), .right("")])
+    for (value, count) in counts.prefix(Self.maxValues) { table.add([value, Quantity.count(count)]) }
+    let more = counts.count - Self.maxValues
     return "\(Table.printable(field))\n"
       + (counts.isEmpty ? "  no result has it\n" : table.text(indent: 2, width: width))
       + (more > 0 ? "  and \(Quantity.counted(more, "more value"))\n" : "")
@@ -96,13 +96,13 @@ struct SummaryReport {
   /// Codes with their counts, and an example of each.
   private static func section(_ title: String, _ kinds: [SummaryCounts.Kind], _ width: Int) -> String {
     guard !kinds.isEmpty else { return "" }
-    let widest = kinds.map { Quantity.count($0.count).count }.max() ?? 0
-    let codes = kinds.map(\.code.count).max() ?? 0
+    let countWidth = kinds.map { Quantity.count($0.count).count }.max() ?? 0
+    let codeWidth = kinds.map(\.code.count).max() ?? 0
     var lines = HelpTable()
     for kind in kinds {
-      let count = Table.pad(Quantity.count(kind.count), widest, .right)
-      let example = CheckFailure.shortened(kind.example, to: Self.longestExample)
-      lines.add("\(Table.pad(Table.printable(kind.code), codes, .left))  \(count)", example)
+      let count = Table.pad(Quantity.count(kind.count), countWidth, .right)
+      let example = CheckFailure.shortened(kind.example, to: Self.maxExampleLength)
+      lines.add("\(Table.pad(Table.printable(kind.code), codeWidth, .left))  \(count)", example)
     }
     return "\(title)\n" + lines.text(indent: 2, width: width)
   }

@@ -32,31 +32,31 @@ struct ProgressBar: Equatable {
   /// The parts of the line, from least to most important.
   private enum Part: Comparable { case rate, percent, timeLeft, byteRate, retrying, bytes, failed, waiting, counts }
 
-  static let widestBar = 30
-  static let narrowestBar = 8
+  static let maxBarWidth = 30
+  static let minBarWidth = 8
 
   /// - Parameter width: the terminal's width. The last column stays empty, because some terminals wrap as soon as it is
   ///   filled.
   func line(width: Int) -> String {
-    let room = max(0, width - 1)
+    let availableWidth = max(0, width - 1)
     var parts = self.parts
     var text: String { parts.map(\.text).joined(separator: "  ") }
     // The reason for a wait is truncated rather than dropped.
-    while text.count > room, let least = parts.map(\.kind).min(), least < .waiting {
+    while text.count > availableWidth, let least = parts.map(\.kind).min(), least < .waiting {
       parts.removeAll { $0.kind == least }
     }
-    let bar = min(Self.widestBar, room - text.count - 2)
-    let line = bar >= Self.narrowestBar && !isGrowing ? self.bar(width: bar) + "  " + text : text
-    return String(line.prefix(room))
+    let bar = min(Self.maxBarWidth, availableWidth - text.count - 2)
+    let line = bar >= Self.minBarWidth && !isGrowing ? self.bar(width: bar) + "  " + text : text
+    return String(line.prefix(availableWidth))
   }
 
   /// The progress as text without a bar, for logs.
-  var words: String { parts.map(\.text).joined(separator: ", ") }
+  var logText: String { parts.map(\.text).joined(separator: ", ") }
 
   private var parts: [(kind: Part, text: String)] {
     let counts = "\(Quantity.count(done))/\(Quantity.count(total))"
     let size = download?.total.map { " of \(Quantity.bytes($0))" } ?? ""
-    let why = cause.map { " (\($0))" } ?? ""
+    let causeSuffix = cause.map { " (\($0))" } ?? ""
     let all: [(Part, String?)] = [
       (.counts, isGrowing ? counts + " so far (the total grows)" : counts),
       (.percent, isGrowing ? nil : "\(percent)%"),
@@ -64,7 +64,7 @@ struct ProgressBar: Equatable {
       (.bytes, download.map { "\(Quantity.bytes($0.bytes))\(size)" }),
       (.byteRate, download?.bytesPerSecond.map { "\(Quantity.bytes($0))/s" }),
       (.timeLeft, done < total ? secondsLeft.map { "\(Quantity.span(seconds: $0)) left" } : nil),
-      (.failed, failed > 0 ? "\(Quantity.count(failed)) failed\(why)" : nil),
+      (.failed, failed > 0 ? "\(Quantity.count(failed)) failed\(causeSuffix)" : nil),
       (.retrying, retrying.map { "retrying after \($0)" }),
       (.waiting, waitingFor.map { "waiting for \($0)" }),
     ]
@@ -72,9 +72,9 @@ struct ProgressBar: Equatable {
   }
 
   /// Rounded down, so that 100% appears only when the batch is done.
-  private var percent: Int { Int(part * 100) }
+  private var percent: Int { Int(fractionDone * 100) }
   /// The completed fraction, from 0 to 1. It is 0 for an empty batch that is waiting for its first task.
-  private var part: Double {
+  private var fractionDone: Double {
     guard total > 0 else { return waitingFor == nil ? 1 : 0 }
     let tasks = Double(done) / Double(total)
     guard let download, let size = download.total, size > 0 else { return tasks }
@@ -83,12 +83,12 @@ struct ProgressBar: Equatable {
 
   /// Draws the bar with block characters, at a resolution of one eighth of a column.
   func bar(width: Int) -> String {
-    let eighths = Int(part * Double(width * 8))
+    let eighths = Int(fractionDone * Double(width * 8))
     let filled = min(width, max(0, eighths / 8))
-    let part = filled < width ? Self.parts[max(0, eighths) % 8] : ""
-    let text = String(repeating: "█", count: filled) + part
+    let partialBlock = filled < width ? Self.partialBlocks[max(0, eighths) % 8] : ""
+    let text = String(repeating: "█", count: filled) + partialBlock
     return text + String(repeating: "░", count: width - text.count)
   }
 
-  private static let parts = ["", "▏", "▎", "▍", "▌", "▋", "▊", "▉"]
+  private static let partialBlocks = ["", "▏", "▎", "▍", "▌", "▋", "▊", "▉"]
 }

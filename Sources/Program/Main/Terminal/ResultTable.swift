@@ -5,7 +5,7 @@ import Job
 /// determines the column widths.
 struct ResultTable: ResultPager {
   /// Cells are truncated to this many characters before their width is measured.
-  private static let longestCell = 1000
+  private static let maxCellLength = 1000
 
   private let names: [String]?
   private let width: Int
@@ -21,7 +21,7 @@ struct ResultTable: ResultPager {
   mutating func add(_ line: ArraySlice<UInt8>) {
     let result = JSONValue(trusted: line)
     rows.append(
-      (names.map { Self.cells(result, $0) } ?? Self.usual(result)).map { String($0.prefix(Self.longestCell)) })
+      (names.map { Self.cells(result, $0) } ?? Self.defaultCells(result)).map { String($0.prefix(Self.maxCellLength)) })
   }
 
   /// Formats the rows that were added since the previous call.
@@ -36,11 +36,11 @@ struct ResultTable: ResultPager {
   }
 
   private var columns: [Table.Column] {
-    if let names { return names.enumerated().map { .left($1, $0 == 0 ? .never : .cut) } }
-    let id: [Table.Column] = hasIDs ? [.left("ID", .cut)] : []
+    if let names { return names.enumerated().map { .left($1, $0 == 0 ? .keep : .truncate) } }
+    let id: [Table.Column] = hasIDs ? [.left("ID", .truncate)] : []
     return id + [
-      .right("INDEX"), .left("STATUS"), .left("NODE", .goes(2)), .right("DURATION", .goes(1)),
-      .left("VALUE OR ERROR", .cut),
+      .right("INDEX"), .left("STATUS"), .left("NODE", .drop(2)), .right("DURATION", .drop(1)),
+      .left("VALUE OR ERROR", .truncate),
     ]
   }
 
@@ -48,7 +48,7 @@ struct ResultTable: ResultPager {
     names.map { ResultField($0).value(in: result).map { $0.string ?? $0.text } ?? "-" }
   }
 
-  private static func usual(_ result: JSONValue) -> [String] {
+  private static func defaultCells(_ result: JSONValue) -> [String] {
     let error = result["error"].map { error in
       // Put the HTTP status before the message, which a narrow terminal truncates.
       let status = error["http"]?["status"]?.int.map { " \($0)" } ?? ""

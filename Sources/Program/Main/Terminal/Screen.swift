@@ -6,14 +6,14 @@ import Loop
 /// Guarded by: the loop's thread.
 final class Screen: @unchecked Sendable {
   /// The original terminal settings, or nil if standard input is not a terminal.
-  private let settings: termios?
+  private let originalSettings: termios?
   private var keys: Watch?
 
   /// - Parameter pressed: called for each key press, if standard input is a terminal.
   init(on loop: EventLoop, pressed: @escaping (UInt8) -> Void) {
     var before = termios()
-    settings = tcgetattr(STDIN_FILENO, &before) == 0 ? before : nil
-    if settings != nil {
+    originalSettings = tcgetattr(STDIN_FILENO, &before) == 0 ? before : nil
+    if originalSettings != nil {
       // Disable line buffering and echo. Ctrl-C still raises a signal.
       var raw = before
       raw.c_lflag &= ~tcflag_t(ICANON | ECHO)
@@ -36,6 +36,6 @@ final class Screen: @unchecked Sendable {
     keys?.cancel()
     keys = nil
     Terminal.draw("\u{1b}[?25h\u{1b}[?1049l")
-    if var settings { tcsetattr(STDIN_FILENO, TCSANOW, &settings) }
+    if var originalSettings { tcsetattr(STDIN_FILENO, TCSANOW, &originalSettings) }
   }
 }

@@ -6,26 +6,26 @@ struct Table {
   enum Alignment { case left, right }
 
   /// How a column is treated when the table is wider than the terminal.
-  enum Yielding: Equatable {
+  enum OverflowPolicy: Equatable {
     /// The column keeps its full width. For example, a truncated id would be useless.
-    case never
+    case keep
     /// The column's cells are truncated.
-    case cut
+    case truncate
     /// The column is dropped. Columns with higher numbers are dropped first.
-    case goes(Int)
+    case drop(Int)
   }
 
   struct Column {
     let heading: String
     let alignment: Alignment
-    let yielding: Yielding
+    let overflow: OverflowPolicy
 
-    static func left(_ heading: String, _ yielding: Yielding = .never) -> Column {
-      Column(heading: heading, alignment: .left, yielding: yielding)
+    static func left(_ heading: String, _ overflow: OverflowPolicy = .keep) -> Column {
+      Column(heading: heading, alignment: .left, overflow: overflow)
     }
 
-    static func right(_ heading: String, _ yielding: Yielding = .never) -> Column {
-      Column(heading: heading, alignment: .right, yielding: yielding)
+    static func right(_ heading: String, _ overflow: OverflowPolicy = .keep) -> Column {
+      Column(heading: heading, alignment: .right, overflow: overflow)
     }
   }
 
@@ -48,8 +48,8 @@ struct Table {
   }
 
   static func pad(_ text: String, _ width: Int, _ alignment: Alignment) -> String {
-    let blanks = String(repeating: " ", count: max(0, width - TextWidth.of(text)))
-    return alignment == .left ? text + blanks : blanks + text
+    let padding = String(repeating: " ", count: max(0, width - TextWidth.of(text)))
+    return alignment == .left ? text + padding : padding + text
   }
 
   /// Makes text safe to print on a terminal. A cell may hold untrusted text, such as a server's error message.
@@ -62,7 +62,7 @@ extension Table {
   /// The number of spaces between columns.
   private static let gap = 2
   /// The minimum width of a truncated column. A narrower cell would be unreadable.
-  private static let narrowest = 8
+  private static let minTruncatedWidth = 8
 
   /// The width of each visible column, keyed by column index.
   struct Layout: Equatable { fileprivate(set) var widths: [Int: Int] = [:] }
@@ -71,27 +71,27 @@ extension Table {
 
   func layout(width: Int) -> Layout {
     var layout = Layout()
-    for (place, column) in columns.enumerated() {
-      layout.widths[place] = rows.reduce(TextWidth.of(column.heading)) { max($0, TextWidth.of($1[place])) }
+    for (index, column) in columns.enumerated() {
+      layout.widths[index] = rows.reduce(TextWidth.of(column.heading)) { max($0, TextWidth.of($1[index])) }
     }
     func excess() -> Int {
       layout.widths.values.reduce(0, +) + Self.gap * max(0, layout.widths.count - 1) - width
     }
-    while excess() > 0, let place = dispensable(in: layout) { layout.widths[place] = nil }
-    let cuttable = layout.widths.filter { columns[$0.key].yielding == .cut }.sorted {
+    while excess() > 0, let index = nextColumnToDrop(in: layout) { layout.widths[index] = nil }
+    let cuttable = layout.widths.filter { columns[$0.key].overflow == .truncate }.sorted {
       ($1.value, $0.key) < ($0.value, $1.key)
     }
-    for (place, natural) in cuttable where excess() > 0 {
-      layout.widths[place] = min(natural, max(Self.narrowest, natural - excess()))
+    for (index, natural) in cuttable where excess() > 0 {
+      layout.widths[index] = min(natural, max(Self.minTruncatedWidth, natural - excess()))
     }
     return layout
   }
 
   /// The index of the next column to drop, or nil if no remaining column may be dropped.
-  private func dispensable(in layout: Layout) -> Int? {
-    let ranks = layout.widths.keys.compactMap { place -> (rank: Int, place: Int)? in
-      guard case .goes(let rank) = columns[place].yielding else { return nil }
-      return (rank, place)
+  private func nextColumnToDrop(in layout: Layout) -> Int? {
+    let ranks = layout.widths.keys.compactMap { index -> (rank: Int, place: Int)? in
+      guard case .drop(let rank) = columns[index].overflow else { return nil }
+      return (rank, index)
     }
     return ranks.max { $0 < $1 }?.place
   }
@@ -101,9 +101,9 @@ extension Table {
   func text(_ layout: Layout, indent: Int = 0, width: Int = .max, withHeadings: Bool = true) -> String {
     let lines = (withHeadings && hasHeadings ? [columns.map(\.heading)] : []) + rows
     return lines.map { cells in
-      let padded = layout.widths.sorted { $0.key < $1.key }.map { place, width in
-        let cell = columns[place].yielding == .cut ? TextWidth.truncate(cells[place], to: width) : cells[place]
-        return Self.pad(cell, width, columns[place].alignment)
+      let padded = layout.widths.sorted { $0.key < $1.key }.map { index, width in
+        let cell = columns[index].overflow == .truncate ? TextWidth.truncate(cells[index], to: width) : cells[index]
+        return Self.pad(cell, width, columns[index].alignment)
       }
       var line =
         String(repeating: " ", count: indent) + padded.joined(separator: String(repeating: " ", count: Self.gap))

@@ -3,20 +3,20 @@ import JSON
 
 /// Renders one screen of `ignareo top`: the cluster's problems, task totals, nodes and batches.
 struct TopPage {
-  private static let nodesShown = 5
+  private static let maxNodesShown = 5
 
-  let picture: ClusterPicture
+  let snapshot: ClusterSnapshot
   /// A warning that the data may be stale. Nil while updates are arriving.
-  var doubt: String?
+  var staleWarning: String?
 
   /// - Parameters:
   /// - width: the available width in columns.
   ///   - height: the available lines. If the page is too long, the last batches are dropped first.
   func lines(width: Int = .max, height: Int = .max) -> [String] {
-    let head = verdict(width: width, height: height) + [""] + sums + nodeLines(width: width, height: height) + [""]
+    let head = verdict(width: width, height: height) + [""] + totals + nodeLines(width: width, height: height) + [""]
     let table = batches.text(width: width).split(separator: "\n").map(String.init)
-    let room = max(0, height - head.count)
-    let shown = head + (batches.rows.isEmpty ? ["no batches"] : Array(table.prefix(room)))
+    let remainingLines = max(0, height - head.count)
+    let shown = head + (batches.rows.isEmpty ? ["no batches"] : Array(table.prefix(remainingLines)))
     return shown.prefix(height).map { TextWidth.truncate(Table.printable($0), to: width) }
   }
 
@@ -25,19 +25,20 @@ struct TopPage {
   /// The health line and the list of problems. At two lines each, the problems take up to about a third of the
   /// terminal.
   private func verdict(width: Int, height: Int) -> [String] {
-    let problems = picture["problems"]?.elements ?? []
-    let count = problems.count + (picture["problems_omitted"]?.int ?? 0)
+    let problems = snapshot["problems"]?.elements ?? []
+    let count = problems.count + (snapshot["problems_omitted"]?.int ?? 0)
     let tasks = problems.reduce(0) { $0 + ($1["tasks"]?.int ?? 0) }
-    let coordinator = picture["cluster"]?["name"]?.string.map { "  (\($0))" } ?? ""
+    let coordinator = snapshot["cluster"]?["name"]?.string.map { "  (\($0))" } ?? ""
     let words =
       count == 0
       ? "● all is well"
       : "● \(Quantity.counted(count, "thing")) to look at"
         + (tasks > 0 ? ", with \(Quantity.counted(tasks, "task"))" : "")
     let shown = problems.prefix(max(3, height / 6))
-    let rest = count > shown.count ? ["  and \(Quantity.count(count - shown.count)) more; see `ignareo doctor`"] : []
-    return ["\(words)\(coordinator)\(doubt.map { "  \($0)" } ?? "")"]
-      + shown.flatMap { Self.lines(of: $0, width: width) } + rest
+    let moreLine =
+      count > shown.count ? ["  and \(Quantity.count(count - shown.count)) more; see `ignareo doctor`"] : []
+    return ["\(words)\(coordinator)\(staleWarning.map { "  \($0)" } ?? "")"]
+      + shown.flatMap { Self.lines(of: $0, width: width) } + moreLine
   }
 
   /// Formats a problem. If one line would be truncated, the suggested fix (after the first sentence) moves to a second
@@ -64,24 +65,24 @@ struct TopPage {
 
   // MARK: Sums
 
-  private var sums: [String] {
-    let tasks = picture["tasks"]
+  private var totals: [String] {
+    let tasks = snapshot["tasks"]
     let states = ["ok", "error", "cancelled", "unknown", "running", "queued"].compactMap { state in
       tasks?[state]?.int.flatMap { $0 > 0 ? "\(Quantity.count($0)) \(state)" : nil }
     }
     // The reasons for waiting are printed right after the count of queued tasks, which is the last state.
-    let reasons = (picture["waiting"]?.members ?? []).map { "\($0.key.string) \(Quantity.count($0.value.int ?? 0))" }
+    let reasons = (snapshot["waiting"]?.members ?? []).map { "\($0.key.string) \(Quantity.count($0.value.int ?? 0))" }
     let total = Quantity.counted(tasks?["total"]?.int ?? 0, "task")
     return [
       total + (states.isEmpty ? "" : ": \(states.joined(separator: ", "))")
         + (reasons.isEmpty ? "" : " (\(reasons.joined(separator: ", ")))"),
-      "\(Quantity.rate(picture["rate_per_s"]?.double ?? 0))  \(Self.curve(picture.rates))  in 5 minutes", nodes,
+      "\(Quantity.rate(snapshot["rate_per_s"]?.double ?? 0))  \(Self.sparkline(snapshot.rates))  in 5 minutes", nodes,
     ]
   }
 
   /// The number of nodes in each state, with the names of the first few for every state except alive.
   private var nodes: String {
-    let states = zip(ClusterPicture.stateNames, picture.nodesByState).filter { !$0.1.isEmpty }.map { state, names in
+    let states = zip(ClusterSnapshot.stateNames, snapshot.nodesByState).filter { !$0.1.isEmpty }.map { state, names in
       let count = Quantity.count(names.count)
       return state == "alive"
         ? "\(count) alive"
@@ -91,30 +92,30 @@ struct TopPage {
   }
 
   /// A sparkline of the throughput. Each character averages two five-second samples.
-  static func curve(_ rates: [Double]) -> String {
+  static func sparkline(_ rates: [Double]) -> String {
     let signs = Array("▁▂▃▄▅▆▇█")
     let pairs = stride(from: rates.count % 2, to: rates.count, by: 2).map { (rates[$0] + rates[$0 + 1]) / 2 }
-    let most = pairs.max() ?? 0
-    return String(pairs.map { most > 0 ? signs[min(7, Int($0 / most * 7.99))] : signs[0] })
+    let peak = pairs.max() ?? 0
+    return String(pairs.map { peak > 0 ? signs[min(7, Int($0 / peak * 7.99))] : signs[0] })
   }
 
   // MARK: Nodes
 
   /// A table of the busiest nodes. It has fewer rows on a short terminal, to leave most lines for the batches.
   private func nodeLines(width: Int, height: Int) -> [String] {
-    let all = picture.busiestNodes
-    let shown = all.prefix(min(Self.nodesShown, height / 6))
+    let all = snapshot.busiestNodes
+    let shown = all.prefix(min(Self.maxNodesShown, height / 6))
     guard !shown.isEmpty else { return [] }
     var table = Table([
       .left(shown.count < all.count ? "NODE (\(shown.count) of \(Quantity.count(all.count)))" : "NODE"),
-      .right("RATE"), .right("CPU"), .right("MEMORY"), .right("DISK FREE", .goes(1)), .left("PROBLEM", .goes(0)),
+      .right("RATE"), .right("CPU"), .right("MEMORY"), .right("DISK FREE", .drop(1)), .left("PROBLEM", .drop(0)),
     ])
     for (name, usage) in shown {
-      let figures = [
+      let cells = [
         usage.rate.map(Quantity.rate), usage.cores.map(Quantity.cores), usage.memoryBytes.map(Quantity.bytes),
         usage.freeBytes.map(Quantity.bytes), [1: "warning", 2: "error"][usage.severity],
       ]
-      table.add([name] + figures.map { $0 ?? "-" })
+      table.add([name] + cells.map { $0 ?? "-" })
     }
     return [""] + table.text(width: width).split(separator: "\n").map(String.init)
   }
@@ -123,11 +124,11 @@ struct TopPage {
 
   private var batches: Table {
     var table = Table([
-      .left("BATCH"), .left("NAME", .cut), .left("STATE"), .right("DONE"), .right("TOTAL", .goes(1)),
-      .right("NOT OK"), .right("RATE", .goes(2)), .right("LEFT"), .left("WAITS FOR", .goes(3)),
-      .left("FAILS MOST BY", .goes(4)),
+      .left("BATCH"), .left("NAME", .truncate), .left("STATE"), .right("DONE"), .right("TOTAL", .drop(1)),
+      .right("NOT OK"), .right("RATE", .drop(2)), .right("LEFT"), .left("WAITS FOR", .drop(3)),
+      .left("FAILS MOST BY", .drop(4)),
     ])
-    for row in picture.batches {
+    for row in snapshot.batches {
       func count(_ name: String) -> Int { row[name]?.int ?? 0 }
       let (total, left) = (count("total"), count("running") + count("queued"))
       let isPaused = row["paused"]?.bool == true

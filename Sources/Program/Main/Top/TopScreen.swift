@@ -8,29 +8,29 @@ import Loop
 /// Guarded by: the loop's thread, on which the command runs.
 final class TopScreen: @unchecked Sendable {
   /// The page is marked as stale after this long without an update. The coordinator sends one every second.
-  private static let patience: Duration = .seconds(3)
+  private static let staleThreshold: Duration = .seconds(3)
 
   private let client: ClusterClient
-  private var picture = ClusterPicture()
-  private var heardAt: Instant
+  private var snapshot = ClusterSnapshot()
+  private var lastUpdateAt: Instant
   private var timer: LoopTimer?
   private var screen: Screen?
 
   init(_ client: ClusterClient, _ first: JSONValue) {
     self.client = client
-    heardAt = client.loop.now
-    picture.take(first)
+    lastUpdateAt = client.loop.now
+    snapshot.apply(first)
   }
 
   /// Runs until the user presses `q` or a signal cancels the command.
   func run() async {
-    let story = client.loop.spawn { [self] in await follow() }
-    let screen = Screen(on: client.loop) { key in if key == UInt8(ascii: "q") { story.cancel() } }
+    let followTask = client.loop.spawn { [self] in await follow() }
+    let screen = Screen(on: client.loop) { key in if key == UInt8(ascii: "q") { followTask.cancel() } }
     self.screen = screen
     // Suppress the client's connection messages, because the page itself shows an outage.
     client.group.notify = { _ in }
     draw()
-    await story.join().get()
+    await followTask.join().get()
     timer?.cancel()
     screen.close()
   }
@@ -39,8 +39,8 @@ final class TopScreen: @unchecked Sendable {
   private func follow() async {
     while !Task.isCancelled {
       try? await client.followCluster { [self] frame in
-        heardAt = client.loop.now
-        picture.take(frame)
+        lastUpdateAt = client.loop.now
+        snapshot.apply(frame)
         draw()
         return true
       }
@@ -49,11 +49,14 @@ final class TopScreen: @unchecked Sendable {
   }
 
   private func draw() {
-    let silence = client.loop.now - heardAt
-    let doubt = silence < Self.patience ? nil : "no update for \(Quantity.span(seconds: silence.inSeconds))"
-    let page = TopPage(picture: picture, doubt: doubt)
+    let silence = client.loop.now - lastUpdateAt
+    let staleWarning =
+      silence < Self.staleThreshold ? nil : "no update for \(Quantity.span(seconds: silence.inSeconds))"
+    let page = TopPage(snapshot: snapshot, staleWarning: staleWarning)
     screen?.draw(page.lines(width: Terminal.columns, height: Terminal.rows))
     timer?.cancel()
-    timer = client.loop.schedule(after: doubt == nil ? Self.patience : .seconds(1)) { [weak self] in self?.draw() }
+    timer = client.loop.schedule(after: staleWarning == nil ? Self.staleThreshold : .seconds(1)) { [weak self] in
+      self?.draw()
+    }
   }
 }

@@ -25,7 +25,7 @@ final class LocalCluster: @unchecked Sendable {
   /// killed.
   private static let graceAfterDrain = Duration.seconds(12)
   /// How long to wait for the coordinator to discover all nodes.
-  private static let meetingLimit = Duration.seconds(10)
+  private static let discoveryTimeout = Duration.seconds(10)
 
   private let plan: Plan
   private let loop: EventLoop
@@ -52,7 +52,7 @@ final class LocalCluster: @unchecked Sendable {
   }
 
   private func runWatched() async throws -> ExitCode {
-    var status = ExitCode.well
+    var status = ExitCode.success
     do {
       try await start()
       try await watch()
@@ -69,7 +69,7 @@ final class LocalCluster: @unchecked Sendable {
 
   /// Fails early if the HTTP port is in use. A running cluster would occupy both the port and the data directory, and
   /// separate errors would make the user fix one only to hit the other.
-  private func refuseSecond() async throws(Failure) {
+  private func checkPortIsFree() async throws(Failure) {
     guard plan.httpPort != 0 else { return }
     let http = HTTPClient(loop: loop)
     defer { http.close() }
@@ -82,19 +82,19 @@ final class LocalCluster: @unchecked Sendable {
   }
 
   private func start() async throws {
-    try await refuseSecond()
-    Terminal.say(ClusterWords.announcement(nodes: plan.nodes, data: plan.data))
+    try await checkPortIsFree()
+    Terminal.say(UpMessages.announcement(nodes: plan.nodes, data: plan.data))
     let coordinator = try child("coordinator", ["--http", "127.0.0.1:\(plan.httpPort)", "--data", plan.data])
     self.coordinator = coordinator
-    guard let contact = try await ready([coordinator]).first else { return }
+    guard let contact = try await waitUntilReady([coordinator]).first else { return }
     for number in 1...plan.nodes {
       nodes.append(try child("node", number: number, ["--http", "127.0.0.1:0", "--join", contact.gossip]))
     }
-    let members = try await ready(nodes)
-    await met(at: contact)
+    let members = try await waitUntilReady(nodes)
+    await waitForNodeDiscovery(at: contact)
     guard !mustStop else { return }
-    StandardOutput.write(Array(ClusterWords.readyLine(coordinator: contact, nodes: members).utf8)) {}
-    Terminal.say(ClusterWords.greeting(coordinator: contact, nodes: members.count))
+    StandardOutput.write(Array(UpMessages.readyLine(coordinator: contact, nodes: members).utf8)) {}
+    Terminal.say(UpMessages.greeting(coordinator: contact, nodes: members.count))
   }
 
   private func child(_ role: String, number: Int? = nil, _ arguments: [String]) throws(Failure) -> MemberProcess {
@@ -105,14 +105,14 @@ final class LocalCluster: @unchecked Sendable {
       "--profile", "local",
     ]
     return try MemberProcess(name, arguments: [role] + own + arguments + plan.shared, on: loop) { [unowned self] in
-      changed()
+      notifyChange()
     }
   }
 
   /// Waits until all children have reported that they are ready. Returns an empty array if a stop is requested first.
   ///
   /// - Throws: `Failure` if a child exits before it is ready.
-  private func ready(_ children: [MemberProcess]) async throws(Failure) -> [ReadyMember] {
+  private func waitUntilReady(_ children: [MemberProcess]) async throws(Failure) -> [ReadyMember] {
     while !mustStop {
       var members: [ReadyMember] = []
       for child in children {
@@ -123,20 +123,20 @@ final class LocalCluster: @unchecked Sendable {
         }
       }
       if members.count == children.count { return members }
-      await change()
+      await waitForChange()
     }
     return []
   }
 
   /// Waits until the coordinator knows each node's capacity, so that the first batch is spread over all nodes. Local
   /// gossip takes milliseconds. If the wait times out, the cluster is reported as ready anyway.
-  private func met(at coordinator: ReadyMember) async {
+  private func waitForNodeDiscovery(at coordinator: ReadyMember) async {
     let http = HTTPClient(loop: loop)
     defer { http.close() }
-    let client = ClusterClient(loop: loop, http: http, base: "http://\(coordinator.http)", patience: .zero)
-    let deadline = MonotonicClock.now + Self.meetingLimit
+    let client = ClusterClient(loop: loop, http: http, base: "http://\(coordinator.http)", failoverTimeout: .zero)
+    let deadline = MonotonicClock.now + Self.discoveryTimeout
     while !mustStop, MonotonicClock.now < deadline, !nodes.contains(where: \.hasEnded) {
-      if let answer = try? await client.ask("/nodes"), ClusterWords.countReady(answer) >= nodes.count { return }
+      if let response = try? await client.fetchJSON("/nodes"), UpMessages.countReady(response) >= nodes.count { return }
       try? await loop.sleep(for: .milliseconds(20))
     }
   }
@@ -159,7 +159,7 @@ final class LocalCluster: @unchecked Sendable {
         if left == 0 { throw Failure("\(node.name) (pid \(node.pid)) \(how), and no node is left: stopping") }
         Terminal.say("ignareo up: \(node.name) (pid \(node.pid)) \(how); \(Quantity.counted(left, "node")) left")
       }
-      await change()
+      await waitForChange()
     }
   }
 
@@ -171,7 +171,7 @@ final class LocalCluster: @unchecked Sendable {
     defer { timer.cancel() }
     while children.contains(where: { !$0.hasEnded }) {
       if mustStopAtOnce { for child in children { child.send(SIGKILL) } }
-      await change()
+      await waitForChange()
     }
   }
 
@@ -185,10 +185,10 @@ final class LocalCluster: @unchecked Sendable {
     case .ignore: break
     case .exitImmediately: mustStopAtOnce = true
     }
-    changed()
+    notifyChange()
   }
 
-  private func changed() {
+  private func notifyChange() {
     hasChanged = true
     guard let waiter else { return }
     self.waiter = nil
@@ -197,7 +197,7 @@ final class LocalCluster: @unchecked Sendable {
 
   /// Suspends until a child changes state or a signal arrives. Returns immediately if that has happened since the last
   /// call, so that no event is lost when the loop runs between the caller's check of the children and this wait.
-  private func change() async {
+  private func waitForChange() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       if hasChanged { continuation.resume() } else { waiter = continuation }
     }

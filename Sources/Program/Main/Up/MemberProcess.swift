@@ -20,10 +20,10 @@ final class MemberProcess: ChildProcessDelegate, @unchecked Sendable {
   private(set) var state = State.starting
   private let child: ChildProcess
   private let changed: () -> Void
-  private var lines = Net.LineSplitter(limit: MemberProcess.readyLineBytes)
+  private var lines = Net.LineSplitter(limit: MemberProcess.maxReadyLineBytes)
 
   /// A generous limit for the ready line, the JSON line that a member prints to standard output once it has started.
-  private static let readyLineBytes = 65_536
+  private static let maxReadyLineBytes = 65_536
 
   /// - Parameter changed: called on the loop when the process reports that it is ready, and when it exits.
   /// - Throws: `Failure` if the process cannot be started.

@@ -73,7 +73,7 @@ final class EventWriter: JobView, @unchecked Sendable {
     case .warning(let code, let text): if reportedCodes.insert(code).inserted { warn(code, text) }
     case .doubt(let code, let text): warn(code, text)
     case .progress(let bar, let isLogged, let isHostDown):
-      if isLogged { log(bar.words, level: isHostDown ? "warning" : "info") }
+      if isLogged { log(bar.logText, level: isHostDown ? "warning" : "info") }
     case .progressEnded: break
     }
   }

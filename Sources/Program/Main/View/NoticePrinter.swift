@@ -25,7 +25,7 @@ final class NoticePrinter: NoticeView, @unchecked Sendable {
       let width = Terminal.columns
       Terminal.draw(line.redraw(bar.line(width: width), width: width))
       hasBar = true
-    case .progress(let bar, let isLogged, _): if isLogged { say("\(WallClock.now.rfc3339) \(bar.words)") }
+    case .progress(let bar, let isLogged, _): if isLogged { say("\(WallClock.now.rfc3339) \(bar.logText)") }
     case .progressEnded: eraseBar()
     }
   }

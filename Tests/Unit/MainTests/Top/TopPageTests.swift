@@ -21,15 +21,15 @@ import Testing
      "nodes":[[0,0,50,0],[1,4,0,0],[2,0,1,0]],"names":["n1","n2","n3"]}
     """#
 
-  private static func picture(_ frames: String...) throws -> ClusterPicture {
-    var picture = ClusterPicture()
-    for frame in frames { picture.take(try JSONValue.parse(frame)) }
+  private static func picture(_ frames: String...) throws -> ClusterSnapshot {
+    var picture = ClusterSnapshot()
+    for frame in frames { picture.apply(try JSONValue.parse(frame)) }
     return picture
   }
 
   @Test("the page shows problems first, then task counts, nodes and batches")
   func page() throws {
-    let lines = TopPage(picture: try Self.picture(Self.frame)).lines()
+    let lines = TopPage(snapshot: try Self.picture(Self.frame)).lines()
     #expect(
       Array(lines.prefix(7)) == [
         "● 1 thing to look at, with 390 tasks  (c1)",
@@ -47,7 +47,7 @@ import Testing
     let list = ([old] + Array(repeating: new, count: 9)).joined(separator: ",")
     let picture = try Self.picture(Self.frame, #"{"problems":[\#(list)],"problems_omitted":90}"#)
     #expect(
-      Array(TopPage(picture: picture).lines(height: 24).prefix(7)) == [
+      Array(TopPage(snapshot: picture).lines(height: 24).prefix(7)) == [
         "● 100 things to look at, with 11 tasks  (c1)", "  2 tasks: task_type, type=render", "  queue orders is paused",
         "  queue orders is paused", "  queue orders is paused", "  and 96 more; see `ignareo doctor`", "",
       ])
@@ -56,7 +56,7 @@ import Testing
   @Test("in a narrow terminal, a problem keeps its batch, and its fix gets the next line")
   func narrow() throws {
     let frame = #"{"problems":[{"name":"nightly","message":"no node has render. Start one that has it"}]}"#
-    let page = TopPage(picture: try Self.picture(frame))
+    let page = TopPage(snapshot: try Self.picture(frame))
     #expect(page.lines(width: 40)[1...2] == ["  no node has render  (batch nightly)", "    Start one that has it"])
     #expect(page.lines()[1] == "  no node has render. Start one that has it  (batch nightly)")
   }
@@ -67,7 +67,7 @@ import Testing
       {"full":true,"names":["idle","busy","dead","old","full","mute"],
        "usage":[[0,0,0,1,30],[1,0,120.5,150,2048,5000],[2,0],[3,0,7],[4,1,0,2,31,0.0819],[5,2]]}
       """#
-    let page = TopPage(picture: try Self.picture(frame))
+    let page = TopPage(snapshot: try Self.picture(frame))
     let rows = page.lines().drop { !$0.hasPrefix("NODE") }.prefix(6).map { $0.split(separator: " ") }
     #expect(
       rows.map { $0.joined(separator: " ") } == [
@@ -80,7 +80,7 @@ import Testing
   @Test("a growing batch has counts instead of a percentage and an estimate")
   func growing() throws {
     let row = #"{"id":"b","state":"running","total":9,"added":8,"queued":2,"eta_s":40}"#
-    let lines = TopPage(picture: try Self.picture(#"{"full":true,"batches":{"rows":[\#(row)]}}"#)).lines()
+    let lines = TopPage(snapshot: try Self.picture(#"{"full":true,"batches":{"rows":[\#(row)]}}"#)).lines()
     let cells = try #require(lines.last).split(separator: " ")
     #expect(cells[3...4] == ["7", "9+"] && cells[7] == "grows")
   }
@@ -93,17 +93,17 @@ import Testing
       #"{"at":"…","nodes":[[1,0,0,0],[3,1,0,0]],"names":{"3":"n4","0":null}}"#)
     #expect(picture.batches.compactMap { $0["id"]?.string } == ["b3", "b1"])
     #expect(picture.nodesByState.prefix(2) == [["n2", "n3"], ["n4"]])
-    #expect(TopPage(picture: picture).lines().first == "● all is well  (c1)")
+    #expect(TopPage(snapshot: picture).lines().first == "● all is well  (c1)")
   }
 
   @Test("the page fits the terminal and contains no escape sequences from the data")
   func fits() throws {
-    var page = TopPage(picture: try Self.picture(Self.frame))
-    page.doubt = "no news for 3 s"
+    var page = TopPage(snapshot: try Self.picture(Self.frame))
+    page.staleWarning = "no news for 3 s"
     let lines = page.lines(width: 50, height: 9)
     #expect(lines.count == 9 && lines.allSatisfy { TextWidth.of($0) <= 50 })
     let odd = #"{"full":true,"problems":[{"kind":"node","tasks":1,"node":"\u001b[2Jn","state":"slow"}]}"#
-    #expect(TopPage(picture: try Self.picture(odd)).lines().allSatisfy { !$0.contains("\u{1b}") })
+    #expect(TopPage(snapshot: try Self.picture(odd)).lines().allSatisfy { !$0.contains("\u{1b}") })
   }
 
   @Test("a single frame is shown if the output is not a terminal")

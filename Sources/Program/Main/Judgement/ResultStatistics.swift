@@ -4,7 +4,7 @@ import Job
 
 /// Computes duration percentiles and the retry count for `--fail-if` from a job's results. A resumed job can span
 /// several runs and batches, so the statistics of one batch are not enough.
-final class ResultFigures: ResultObserver {
+final class ResultStatistics: ResultObserver {
   @exclusivity(unchecked) private var microseconds = Histogram()
   private var retried = 0
 

@@ -2,7 +2,7 @@ import Flags
 import Loop
 
 /// Adds hints to usage errors when the user passes a curl option that `ignareo` lacks or interprets differently.
-enum CurlHabit {
+enum CurlHints {
   private static let jsonHint =
     "prints the summary as JSON; to send a JSON body, pass -H 'Content-Type: application/json' -d BODY"
 

@@ -2,7 +2,7 @@ import Glibc
 import JSON
 
 /// The messages that `ignareo up` prints about its local cluster, and its check of the nodes' readiness.
-enum ClusterWords {
+enum UpMessages {
   /// The JSON line that signals on standard output that the whole cluster is ready.
   static func readyLine(coordinator: ReadyMember, nodes: [ReadyMember]) -> String {
     var writer = JSONWriter()
@@ -47,8 +47,8 @@ enum ClusterWords {
   }
 
   /// Counts the nodes in a `GET /nodes` response that are alive and whose capacity is known.
-  static func countReady(_ answer: JSONValue) -> Int {
-    (answer["nodes"]?.elements ?? []).count { node in
+  static func countReady(_ response: JSONValue) -> Int {
+    (response["nodes"]?.elements ?? []).count { node in
       node["role"]?.string == "node" && node["state"]?.string == "alive" && node["capacity"]?.int != nil
     }
   }

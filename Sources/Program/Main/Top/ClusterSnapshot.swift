@@ -2,9 +2,9 @@ import JSON
 
 /// The cluster state that `ignareo top` displays, built from the coordinator's event stream. The first frame (JSON
 /// event) has the full state, and later frames have only the changes. Frames identify each node by a number, its slot.
-struct ClusterPicture {
+struct ClusterSnapshot {
   /// The length of the throughput history, as in the coordinator's first frame. There is one sample per five seconds.
-  private static let mostRates = 60
+  private static let maxRateSamples = 60
 
   /// The latest value of each top-level JSON member that has no dedicated property.
   private var members: [String: JSONValue] = [:]
@@ -20,44 +20,44 @@ struct ClusterPicture {
 
   subscript(name: String) -> JSONValue? { members[name] }
 
-  mutating func take(_ frame: JSONValue) {
-    if frame["full"]?.bool == true { self = ClusterPicture() }
+  mutating func apply(_ frame: JSONValue) {
+    if frame["full"]?.bool == true { self = ClusterSnapshot() }
     frame.forEachMember { name, value in
       switch name.string {
-      case "batches": takeBatches(value)
-      case "nodes": value.forEachElement { takeNode($0.elements?.compactMap(\.int) ?? []) }
+      case "batches": applyBatches(value)
+      case "nodes": value.forEachElement { applyNode($0.elements?.compactMap(\.int) ?? []) }
       case "usage": value.forEachElement { row in if let row = NodeUsage(row) { usage[row.slot] = row } }
-      case "names": takeNames(value)
+      case "names": applyNames(value)
       case "rates": rates = value.elements?.compactMap(\.double) ?? []
       default: members[name.string] = value
       }
     }
-    noteRate()
+    sampleRate()
   }
 
   /// Samples the rate on every fifth frame. The coordinator sends one frame per second.
-  private mutating func noteRate() {
+  private mutating func sampleRate() {
     framesSinceRate += 1
     guard framesSinceRate >= 5 else { return }
     framesSinceRate = 0
-    rates = (rates + [self["rate_per_s"]?.double ?? 0]).suffix(Self.mostRates)
+    rates = (rates + [self["rate_per_s"]?.double ?? 0]).suffix(Self.maxRateSamples)
   }
 
-  private mutating func takeBatches(_ value: JSONValue) {
+  private mutating func applyBatches(_ value: JSONValue) {
     batchCount = value["count"]?.int ?? batchCount
     value["gone"]?.forEachElement { rows[$0.string ?? ""] = nil }
     value["rows"]?.forEachElement { row in if let id = row["id"]?.string { rows[id] = row } }
   }
 
-  private mutating func takeNode(_ cell: [Int]) {
+  private mutating func applyNode(_ cell: [Int]) {
     if cell.count == 4 { nodes[cell[0]] = Array(cell.dropFirst()) }
   }
 
-  private mutating func takeNames(_ value: JSONValue) {
+  private mutating func applyNames(_ value: JSONValue) {
     if let all = value.elements {
-      for (place, name) in all.enumerated() { names[place] = name.string }
+      for (slot, name) in all.enumerated() { names[slot] = name.string }
     } else {
-      value.forEachMember { place, name in if let place = Int(place.string) { names[place] = name.string } }
+      value.forEachMember { slot, name in if let slot = Int(slot.string) { names[slot] = name.string } }
     }
   }
 
@@ -72,8 +72,8 @@ struct ClusterPicture {
   /// Node names grouped by state, in the order of `stateNames`, which is how the stream numbers the states.
   var nodesByState: [[String]] {
     var states = Array(repeating: [String](), count: Self.stateNames.count)
-    for (place, name) in names.sorted(by: { $0.value < $1.value }) {
-      if let state = nodes[place]?.first, states.indices.contains(state) { states[state].append(name) }
+    for (slot, name) in names.sorted(by: { $0.value < $1.value }) {
+      if let state = nodes[slot]?.first, states.indices.contains(state) { states[state].append(name) }
     }
     return states
   }

@@ -5,16 +5,16 @@ import Net
 /// Streams the body of one HTTP response to a callback. The body of a non-2xx response is buffered instead.
 ///
 /// Guarded by: the loop's thread, on which both the HTTP client's callbacks and the commands run.
-final class AnswerStream: @unchecked Sendable {
+final class ResponseStream: @unchecked Sendable {
   /// Buffering of an error body stops at this size. Real error bodies are short.
-  private static let refusedLimit = 64 << 10
+  private static let maxErrorBodyBytes = 64 << 10
 
   private(set) var status = 0
   private(set) var headers = HTTPHeaders()
   /// The body of a non-2xx response.
-  private(set) var refused: [UInt8] = []
+  private(set) var errorBody: [UInt8] = []
   /// Whether the callback has returned false to stop the stream.
-  private(set) var isOver = false
+  private(set) var isStopped = false
   private let chunk: ([UInt8]) -> Bool
   private var transfer: HTTPTransfer?
 
@@ -46,11 +46,11 @@ final class AnswerStream: @unchecked Sendable {
 
   private func take(_ bytes: [UInt8]) {
     if (200..<300).contains(status) {
-      guard !isOver, !chunk(bytes) else { return }
-      isOver = true
+      guard !isStopped, !chunk(bytes) else { return }
+      isStopped = true
       transfer?.cancel()
-    } else if refused.count < Self.refusedLimit {
-      refused += bytes
+    } else if errorBody.count < Self.maxErrorBodyBytes {
+      errorBody += bytes
     }
   }
 }

@@ -3,18 +3,19 @@ import Loop
 
 /// Exponential backoff with a deadline. Used to retry a request while the coordinator is unavailable or is still
 /// processing an earlier attempt of the same submission.
-struct Patience: Sendable {
+struct RetryBackoff: Sendable {
   /// The default time for which a command keeps retrying.
-  static let limit = Duration.seconds(60)
-  private static let longestPause = Duration.seconds(1)
+  static let defaultTimeout = Duration.seconds(60)
+  private static let maxDelay = Duration.seconds(1)
 
   private let loop: EventLoop
   private let deadline: Instant
-  private var next: Duration
+  private var nextDelay: Duration
 
-  /// - Parameter first: the delay before the first retry.
-  init(_ client: ClusterClient, first: Duration = .milliseconds(100), since start: Instant = MonotonicClock.now) {
-    (loop, next, deadline) = (client.loop, first, start + client.group.patience)
+  /// - Parameter initialDelay: the delay before the first retry.
+  init(_ client: ClusterClient, initialDelay: Duration = .milliseconds(100), since start: Instant = MonotonicClock.now)
+  {
+    (loop, nextDelay, deadline) = (client.loop, initialDelay, start + client.group.failoverTimeout)
   }
 
   /// Sleeps before the next attempt.
@@ -24,13 +25,13 @@ struct Patience: Sendable {
     try await pause()
   }
 
-  /// Sleeps without checking the deadline, and doubles the next delay up to `longestPause`.
+  /// Sleeps without checking the deadline, and doubles the next delay up to `maxDelay`.
   mutating func pause() async throws(Failure) {
     do {
-      try await loop.sleep(for: next)
+      try await loop.sleep(for: nextDelay)
     } catch {
       throw Failure("interrupted", status: .interrupted)
     }
-    next = min(next * 2, Self.longestPause)
+    nextDelay = min(nextDelay * 2, Self.maxDelay)
   }
 }
