@@ -12,7 +12,7 @@ struct CalendarChain: Equatable, Sendable {
   /// The number of pages in the chain so far, capped at `CrawlLimits.calendarPages`.
   var length = 0
   /// The year of the last page whose other links differed from those of the pages before it.
-  var lastNews = 0
+  var lastChangeYear = 0
   /// A one-byte digest for each of the last four sets of other links. Several are kept because a calendar's views, such
   /// as day and month, alternate.
   var digests: UInt32 = 0
@@ -27,14 +27,14 @@ struct CalendarChain: Equatable, Sendable {
     let counts = (CrawlLimits.firstArchiveYear...present + CrawlLimits.plannedYears).contains(page.year)
     return CalendarChain(
       length: min(length + 1, CrawlLimits.calendarPages),
-      lastNews: length == 0 || !isKnown && counts ? page.year : lastNews,
+      lastChangeYear: length == 0 || !isKnown && counts ? page.year : lastChangeYear,
       digests: isKnown ? digests : digests << 8 | digest)
   }
 
   /// Whether a link of the chain's last page only continues a calendar.
   func ends(before link: URLDate, from page: URLDate, in present: Int) -> Bool {
-    length >= CrawlLimits.calendarPages && abs(link.year - lastNews) > CrawlLimits.emptyYears
-      && abs(page.year - lastNews) >= CrawlLimits.emptyYears && Self.isRunaway(from: page, to: link, in: present)
+    length >= CrawlLimits.calendarPages && abs(link.year - lastChangeYear) > CrawlLimits.emptyYears
+      && abs(page.year - lastChangeYear) >= CrawlLimits.emptyYears && Self.isRunaway(from: page, to: link, in: present)
   }
 
   /// Whether a link leads to a year that is out of bounds, and further from the present.

@@ -60,7 +60,7 @@ struct ChainRules {
     guard let link = step.withheldLink, let date else { return nil }
     var next = CrawlStep(.page, crawl: plan.id, depth: step.depth)
     next.calendar = calendar(at: date, links).chain
-    return next.calendar.lastNews == step.calendar.lastNews ? nil : (link, next)
+    return next.calendar.lastChangeYear == step.calendar.lastChangeYear ? nil : (link, next)
   }
 
   /// Returns the chain with this page added, and the page's first link to a page of the same kind at which the chain

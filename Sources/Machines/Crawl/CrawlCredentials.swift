@@ -5,7 +5,7 @@ import Messages
 /// Decides whether a crawl acts as a logged-in user. The command, the coordinator and the node must agree on that.
 package enum CrawlCredentials {
   /// - Parameter arguments: the arguments of an `http` task with `crawl`.
-  package static func are(in arguments: JSONValue) -> Bool {
+  package static func arePresent(in arguments: JSONValue) -> Bool {
     var found = false
     arguments.forEachMember { key, value in
       switch key {
@@ -22,7 +22,7 @@ package enum CrawlCredentials {
   /// Whether the crawl relies on its nodes to skip action links (links that may log out or change data).
   package static func forbidActions(in arguments: JSONValue) -> Bool {
     guard let crawl = arguments["crawl"], crawl.kind == .object else { return false }
-    return crawl["follow_actions"]?.bool.map(!) ?? (are(in: arguments) || Secrets.areUsed(in: arguments.bytes))
+    return crawl["follow_actions"]?.bool.map(!) ?? (arePresent(in: arguments) || Secrets.areUsed(in: arguments.bytes))
   }
 
   private static func hasKey(_ url: String?) -> Bool {

@@ -81,7 +81,7 @@ package struct CrawlStep: Equatable, Sendable {
     self.init(kind, crawl: Int(numbers[0]), depth: Int(numbers[1]))
     (redirects, run, digest) = (Int(numbers[2]), Int(numbers[3]), Int(numbers[4]))
     (firstKey, firstURL, previousURL) = (Int(numbers[5]), Int(numbers[6]), Int(numbers[7]))
-    calendar = CalendarChain(length: Int(numbers[8]), lastNews: Int(numbers[9]), digests: numbers[10])
+    calendar = CalendarChain(length: Int(numbers[8]), lastChangeYear: Int(numbers[9]), digests: numbers[10])
     (isOfPublicSite, withheldLink) = (numbers[11] != 0, withheld)
     exhaustedQuota = Int(numbers[12])
     self.site = site
@@ -106,15 +106,15 @@ package struct CrawlStep: Equatable, Sendable {
   /// The step for following the redirect of `url` within its own task.
   package func redirected(from url: CrawlURL) -> CrawlStep {
     var next = self
-    (next.redirects, next.previousURL) = (redirects + 1, Self.short(url.exactKey))
+    (next.redirects, next.previousURL) = (redirects + 1, Self.shortHash(url.exactKey))
     return next
   }
 
-  static func short(_ key: OnceKey) -> Int { Int(key.hash >> 32) }
+  static func shortHash(_ key: OnceKey) -> Int { Int(key.hash >> 32) }
 
   func write(_ revision: CrawlRevision, into writer: inout JSONWriter) {
     let numbers = SIMD16<Int>(
-      crawl, depth, redirects, run, digest, firstKey, firstURL, previousURL, calendar.length, calendar.lastNews,
+      crawl, depth, redirects, run, digest, firstKey, firstURL, previousURL, calendar.length, calendar.lastChangeYear,
       Int(calendar.digests), isOfPublicSite ? 1 : 0, exhaustedQuota, 0, 0, 0)
     var count = revision == .first ? Self.firstRevisionCount : Self.numberCount
     while count > 2, numbers[count - 1] == 0 { count -= 1 }

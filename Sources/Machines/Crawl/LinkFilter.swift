@@ -171,7 +171,7 @@ package struct LinkFilter: Sendable {
   /// - Returns: why the target is not crawled, if it is not.
   @discardableResult
   package mutating func redirect(to target: CrawlURL) -> SkipReason? {
-    let short = CrawlStep.short
+    let short = CrawlStep.shortHash
     var (next, link, own) = (step.redirected(from: url), resolver.link(to: target), resolver.link(to: url))
     if step.redirects == 0 { (next.firstKey, next.firstURL) = (short(own.key), short(own.exactKey)) }
     let isLoop = target == url || [next.firstURL, step.previousURL].contains(short(link.exactKey))
@@ -184,7 +184,7 @@ package struct LinkFilter: Sendable {
       if step.kind == .start {
         // The target's own task reads the robots.txt of the alias, and adds it to the batch's plan.
         plan = plan.adding(alias)
-      } else if step.kind == .page, step.depth == 0, plan.row == nil, objection == nil, link.url.excess == nil {
+      } else if step.kind == .page, step.depth == 0, plan.row == nil, objection == nil, link.url.exceededLimit == nil {
         // A sitemap's pages run at the same time as the start URLs, unless the sites are separate.
         (next.kind, link.key) = (.moved, OnceKey(Array("moved ".utf8) + target.bytes))
         children.add(link, next, meta: nil, waits: true)
@@ -202,7 +202,7 @@ package struct LinkFilter: Sendable {
   }
 
   /// Evaluates the task's own URL again, as an ordinary page. Used by tasks of the kind `moved` or `probe`.
-  package mutating func judgeAgain() {
+  package mutating func reevaluate() {
     var next = step
     next.kind = .page
     add(page: resolver.link(to: url), next, meta: nil, objection: nil)
@@ -307,7 +307,9 @@ package struct LinkFilter: Sendable {
 
   private mutating func verdict(on link: FoundLink, isPage: Bool, obeysRobots: Bool) -> SkipReason? {
     let url = link.url
-    if let excess = url.excess, !link.isIncluded || url.bytes.count > CrawlLimits.includedURLBytes { return excess }
+    if let excess = url.exceededLimit, !link.isIncluded || url.bytes.count > CrawlLimits.includedURLBytes {
+      return excess
+    }
     guard !isOutOfSteps else { return .tooManyLinks }
     if !masks.isEmpty, plan.site(of: url)?.isStart != true, masks.contains(where: { $0.matches(url.text) }) {
       return .secret

@@ -61,7 +61,7 @@ struct FeatureRules {
       try plan.extraction?.fields?.check(against: CrawlArgument.fieldNames + reports)
     }
     applyPageDefaults(to: &plan)
-    plan.follower = .links(crawl, followed, hasCredentials: CrawlCredentials.are(in: given.json))
+    plan.follower = .links(crawl, followed, hasCredentials: CrawlCredentials.arePresent(in: given.json))
     plan.request.followsRedirects = false
     if given[.expectStatus] == nil { plan.request.expected = .crawled }
     if !plan.request.headers.contains("user-agent") { plan.request.headers.add("User-Agent", CrawlArgument.userAgent) }
@@ -75,7 +75,7 @@ struct FeatureRules {
     guard plan.request.fileBody == nil else { throw next.invalid("would upload the file again for each page") }
     var request = plan.request
     var first = PageRequest(url: request.url, body: request.body ?? [], headers: request.headers)
-    first.hasCredentials = CrawlCredentials.are(in: given.json)
+    first.hasCredentials = CrawlCredentials.arePresent(in: given.json)
     let paginator: Paginator
     do { paginator = try Paginator(NextArgument(next.value), first: first, ignoring: request.ignoredChecks) } catch {
       throw ArgumentError("/next: \(error.message)", pointer: next.pointer)

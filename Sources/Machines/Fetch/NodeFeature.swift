@@ -56,7 +56,7 @@ enum NodeFeature: Sendable {
     if (crawl["include"] ?? crawl["list_links"]) != nil { return MessageVersion.crawlRevision }
     // An older node would follow action links, such as "delete" or "log out", with the user's credentials.
     let isGuarded =
-      crawl["follow_actions"] != nil || CrawlCredentials.are(in: request) || Secrets.areUsed(in: request.bytes)
+      crawl["follow_actions"] != nil || CrawlCredentials.arePresent(in: request) || Secrets.areUsed(in: request.bytes)
     return isGuarded && !crawl.isNull ? MessageVersion.pipeline : MessageVersion.scraping
   }
 }

@@ -15,7 +15,7 @@ package struct LinkJudge {
   }
 
   /// Each task follows at most `CrawlLimits.redirects` redirects, but the chains of several tasks may connect.
-  private static let longestChain = 20
+  private static let maxRedirectChain = 20
 
   /// Whether the crawl has ended. Until then, a link without a result has no finding.
   package var isComplete = false
@@ -85,7 +85,7 @@ package struct LinkJudge {
     _ chain: inout [LinkTargets.Redirect]
   ) -> LinkProblem? {
     var visited: [OnceKey] = []
-    while chain.count <= Self.longestChain {
+    while chain.count <= Self.maxRedirectChain {
       let address = chain.last?.target ?? LinkTargets.Address(url)
       let skipReason = chain.isEmpty ? firstReason : chain.last?.skipReason
       if skipReason == .excluded, isExcluded(chain.isEmpty ? url : chain.last?.location.flatMap { CrawlURL($0) }) {

@@ -2,9 +2,9 @@ import HTTP
 
 /// The cookie with which a site remembers that a visitor has followed a link such as `?lang=fr` or `/currency/EUR`.
 package struct LocaleChoice: Equatable, Sendable {
-  private static let longestName = 64
-  private static let longestPath = 256
-  private static let longestCode = "zh-hans-cn".utf8.count
+  private static let maxNameLength = 64
+  private static let maxPathLength = 256
+  private static let maxCodeLength = "zh-hans-cn".utf8.count
   /// ISO 639-1 and ISO 3166-1.
   private static let languagesAndCountries = words(
     """
@@ -31,7 +31,7 @@ package struct LocaleChoice: Equatable, Sendable {
     """)
   private static let scripts = words("arab cyrl hans hant latn")
   /// Valid codes that may also be the reply in a consent link, such as `no` or `si`.
-  private static let answers = words("all da ja ne no si")
+  private static let consentReplies = words("all da ja ne no si")
   private static let switches = words("off ok on yes")
   private static let labelParts = ["lang", "lng", "locale", "i18n", "culture", "country", "region", "curr"]
 
@@ -41,9 +41,9 @@ package struct LocaleChoice: Equatable, Sendable {
 
   /// Nil unless the value has the form of a code, and the cookie is safe to write into a header.
   package init?(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>, path: ArraySlice<UInt8>) {
-    guard (1...Self.longestName).contains(name.count), value.count <= Self.longestCode + 2,
+    guard (1...Self.maxNameLength).contains(name.count), value.count <= Self.maxCodeLength + 2,
       name.first != UInt8(ascii: "$"), name.allSatisfy({ (0x21...0x7e).contains($0) && !";=".utf8.contains($0) }),
-      Self.isCode(Self.code(in: value), isLabeled: true), path.first == .slash, path.count <= Self.longestPath,
+      Self.isCode(Self.code(in: value), isLabeled: true), path.first == .slash, path.count <= Self.maxPathLength,
       path.allSatisfy({ (0x21...0x7e).contains($0) && $0 != UInt8(ascii: ";") })
     else { return nil }
     self.name = name
@@ -68,7 +68,7 @@ package struct LocaleChoice: Equatable, Sendable {
   /// Whether the cookie's value is a language, country or currency code that the URL has as a query value or a path
   /// segment.
   package static func isMade(by url: CrawlURL, name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) -> Bool {
-    guard value.count <= longestCode + 2 else { return false }
+    guard value.count <= maxCodeLength + 2 else { return false }
     let code = code(in: value)
     return labels(of: code, in: url).contains { isCode(code, isLabeled: isLabel($0) || isLabel(name)) }
   }
@@ -93,7 +93,7 @@ package struct LocaleChoice: Equatable, Sendable {
       return false
     }
     guard !isLabeled, subtags.isEmpty else { return !switches.contains(first) }
-    return (languagesAndCountries.contains(first) || currencies.contains(first)) && !answers.contains(first)
+    return (languagesAndCountries.contains(first) || currencies.contains(first)) && !consentReplies.contains(first)
   }
 
   /// As in `pt-BR`, `zh-Hans` and `es-419`.

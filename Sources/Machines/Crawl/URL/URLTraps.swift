@@ -3,7 +3,7 @@ import Messages
 /// Detects crawler traps (sites that generate endless links) from the form of a URL.
 extension CrawlURL {
   /// The limit on length, path depth or repeated segments that this URL exceeds, if any.
-  var excess: SkipReason? {
+  var exceededLimit: SkipReason? {
     guard bytes.count <= CrawlLimits.urlBytes else { return .longURL }
     guard path.count(where: { $0 == .slash }) > CrawlLimits.segmentRepeats else { return nil }
     // Empty segments count, because `//` grows as well.

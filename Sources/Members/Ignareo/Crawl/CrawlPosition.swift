@@ -116,7 +116,7 @@ struct CrawlPosition: Sendable {
   /// is filtered again after the start URLs have shown whether that origin is in scope.
   func reevaluate(_ context: TaskContext) throws -> JSONValue {
     var filter = LinkFilter(crawl, at: url, step: step, masks: context.run.shared.masks, steps: .max)
-    filter.judgeAgain()
+    filter.reevaluate()
     context.run.shared.begin()
     var output = PageOutput()
     output.add(filter.children)

@@ -28,7 +28,7 @@ struct ProbeStep: PageStep {
       }
     }
     var filter = position.filter(for: page, steps: .max)
-    filter.judgeAgain()
+    filter.reevaluate()
     // The task is exempt from the crawl's page quota, so that it does not displace a page that exists.
     output.children = filter.children.tasks.map { ChildTask($0.source, once: $0.once) }
   }

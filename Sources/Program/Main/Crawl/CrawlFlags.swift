@@ -84,7 +84,7 @@ enum CrawlFlags {
   /// Returns the warning to show before a crawl with credentials starts; nil if the crawl has none.
   static func caution(for plan: RunPlan, _ flags: ScannedFlags) -> String? {
     let layers = [plan.submit.source.conversionOptions.template?.task, plan.submit.request.overrides]
-    guard layers.contains(where: { $0?["args"].map(CrawlCredentials.are) == true }) else { return nil }
+    guard layers.contains(where: { $0?["args"].map(CrawlCredentials.arePresent) == true }) else { return nil }
     let sites =
       plan.submit.output.hasSites ? "credentials and headers go to every site of the file, also over http; " : ""
     let actions =
