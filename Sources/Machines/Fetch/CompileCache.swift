@@ -5,7 +5,7 @@ import Messages
 /// texts.
 struct CompileCache<Value> {
   private static var capacity: Int { 8 }
-  private static var longestText: Int { 512 << 10 }
+  private static var maxTextBytes: Int { 512 << 10 }
 
   private var entries: [(text: ArraySlice<UInt8>, value: Value)] = []
 
@@ -15,7 +15,7 @@ struct CompileCache<Value> {
     let text = argument.value.bytes
     if let index = entries.lastIndex(where: { $0.text == text }) { return entries[index].value }
     let value = try compile(argument)
-    guard text.count <= Self.longestText else { return value }
+    guard text.count <= Self.maxTextBytes else { return value }
     if entries.count == Self.capacity { entries.removeFirst() }
     entries.append((argument.value.detached.bytes, value))
     return value

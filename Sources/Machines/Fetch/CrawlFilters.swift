@@ -13,7 +13,7 @@ package struct CrawlFilters {
   /// The filters, as members to replace in the batch's context (data that all of its tasks share).
   package let context: JSONValue
   /// The options that define the crawl. They include the origins, because only the first task reads their robots.txt.
-  package let rest: JSONValue
+  package let definingOptions: JSONValue
 
   /// Nil unless these `http` arguments start a crawl.
   package init?(_ args: JSONValue) {
@@ -27,7 +27,7 @@ package struct CrawlFilters {
       context.member(Self.siteQuota, ifPresent: plan[Self.siteQuota])
       context.member("amended", true)
     }
-    rest = .object { rest in
+    definingOptions = .object { rest in
       crawl.forEachMember { key, value in
         // `list_links` affects only the output.
         guard !Self.names.contains(key.string), key.string != "list_links" else { return }

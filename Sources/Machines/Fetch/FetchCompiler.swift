@@ -79,7 +79,8 @@ package final class FetchCompiler {
     case .maxRedirects: plan.request.maxRedirects = try argument.integer(in: 0...100)
     case .proxy: plan.request.proxy = try proxies.value(of: argument, compile: urls.proxy)
     case .verifyTLS: plan.request.verifiesTLS = try argument.bool()
-    case .authorities: plan.request.authorities = try authorities.value(of: argument, compile: PEMText.authorities)
+    case .authorities:
+      plan.request.caCertificates = try authorities.value(of: argument, compile: PEMText.caCertificates)
     case .clientCertificate:
       plan.request.clientCertificate = try certificates.value(of: argument, compile: PEMText.clientCertificate)
     case .cookies where argument.value.bool == false: plan.request.keepsCookies = false

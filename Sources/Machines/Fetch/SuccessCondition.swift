@@ -27,17 +27,17 @@ package struct SuccessCondition: Sendable {
   /// The prefix of each failure message. The rerun of a job looks for it in stored results, so it must not change.
   package static let marker = "the response does not meet --ok-if"
   static let schema =
-    #"{"type":["string","array","null"],"pattern":"^!?/","minItems":1,"maxItems":\#(mostClauses),"#
+    #"{"type":["string","array","null"],"pattern":"^!?/","minItems":1,"maxItems":\#(maxClauses),"#
     + #""items":{"type":"string","pattern":"^!?/"}}"#
-  private static let mostClauses = 16
+  private static let maxClauses = 16
 
   private let clauses: [Clause]
 
   /// - Parameter argument: `POINTER` or `POINTER=VALUE`, negated by a leading `!`, or a list of which all must hold.
   package init(_ argument: Argument) throws(ArgumentError) {
     let elements = argument.value.kind == .array ? try argument.elements() : [argument]
-    guard (1...Self.mostClauses).contains(elements.count) else {
-      throw argument.invalid("must have 1 to \(Self.mostClauses) conditions")
+    guard (1...Self.maxClauses).contains(elements.count) else {
+      throw argument.invalid("must have 1 to \(Self.maxClauses) conditions")
     }
     clauses = try elements.map { element throws(ArgumentError) in
       let text = try element.string()

@@ -23,9 +23,9 @@ struct PEMTextTests {
       Self.certificate.replacing("\n", with: " "), Self.certificate.replacing("\n", with: "\\n"),
       "Bag Attributes\n  friendlyName: x\n" + Self.certificate + Self.key,
     ]
-    for text in given { #expect(try PEMText.authorities(argument(text)) == Self.certificate) }
+    for text in given { #expect(try PEMText.caCertificates(argument(text)) == Self.certificate) }
     let long = Self.block("CERTIFICATE", "MII" + String(repeating: "A", count: 97))
-    let lines = try PEMText.authorities(argument(long)).split(separator: "\n")
+    let lines = try PEMText.caCertificates(argument(long)).split(separator: "\n")
     #expect(lines.map(\.utf8.count) == [27, 64, 36, 25])
   }
 
@@ -50,7 +50,7 @@ struct PEMTextTests {
       (block("CERTIFICATE", "AAAA"), "corrupt"), (certificate + block("CERTIFICATE", ""), "block 2"),
     ])
   func refused(text: String, why: String) {
-    let failure = #expect(throws: ArgumentError.self) { try PEMText.authorities(argument(text)) }
+    let failure = #expect(throws: ArgumentError.self) { try PEMText.caCertificates(argument(text)) }
     #expect(failure?.message.contains(why) == true, "\(failure?.message ?? "")")
   }
 

@@ -8,7 +8,7 @@ package import Messages
 /// data, such as a workspace's name, are not redacted.
 package struct CacheRedactor: Sendable {
   /// Shorter values are not masked, because they would match ordinary paths.
-  private static let shortestCredential = 8
+  private static let minCredentialLength = 8
   /// Words that mark a header as pagination data rather than a credential, as in `X-Next-Page-Token`.
   private static let pagingWords = ["page", "next", "continuation", "cursor"].map { Array($0.utf8) }
 
@@ -16,21 +16,21 @@ package struct CacheRedactor: Sendable {
 
   /// - Parameter masks: the masks that redact the secrets and tokens that the attempt has used.
   package init(_ request: FetchRequest, masks: [SecretMask]) {
-    let literals = Self.credentials(of: request).filter { $0.utf8.count >= Self.shortestCredential }
+    let literals = Self.credentials(of: request).filter { $0.utf8.count >= Self.minCredentialLength }
     self.masks = literals.isEmpty ? masks : masks + [SecretMask(literals)]
   }
 
   package func headers(_ received: HTTPHeaders) -> HTTPHeaders {
-    var kept = HTTPHeaders()
+    var redacted = HTTPHeaders()
     received.forEach { name, value in
       guard
         CredentialName(name) == .unrelated || CredentialName.words(of: name).contains(where: Self.pagingWords.contains)
       else { return }
       let text = String(decoding: value, as: UTF8.self)
       let masked = masked(text)
-      kept.add(String(decoding: name, as: UTF8.self), bytes: masked == text ? value : ArraySlice(masked.utf8))
+      redacted.add(String(decoding: name, as: UTF8.self), bytes: masked == text ? value : ArraySlice(masked.utf8))
     }
-    return kept
+    return redacted
   }
 
   package func url(_ text: String) -> String { masked(ParsedURL(text)?.withoutCredentials.text ?? text) }

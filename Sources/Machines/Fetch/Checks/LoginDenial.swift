@@ -47,7 +47,7 @@ package struct LoginDenial: Equatable, Sendable {
     let redirect = LoginRedirect(request, endedAt: target.text, status: status)
     // A link to another site's login page says nothing about this one's.
     let isOwn = target.host == source.host || forms.contains { $0.host == target.host }
-    let page = URLTarget.forPeople(target.text)
+    let page = URLTarget.forDisplay(target.text)
     if let redirect, redirect.isRefusal || isOwn && LoginRedirect.isLoginPage(target) {
       self.init(.conventional, "was redirected to the login page \(page)")
     } else if isOwn && redirect != nil || forms.contains(where: { Self.leads(source, to: target, page: $0) }) {

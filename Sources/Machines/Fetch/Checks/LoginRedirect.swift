@@ -53,7 +53,7 @@ package struct LoginRedirect: Sendable {
     hasCredentials = Self.hasCredentials(request, source, masks)
     isRefusal = leadsBack || isNamed && !isRead && request.headers["content-type"]?.contains("json") == true
     guard isRefusal || !isRead || hasCredentials else { return nil }
-    cause = "\(request.summary) was redirected to the login page \(URLTarget.forPeople(url))"
+    cause = "\(request.summary) was redirected to the login page \(URLTarget.forDisplay(url))"
     (self.url, self.status, isIgnored) = (url, status, request.ignoredChecks.has(.loginPage))
   }
 

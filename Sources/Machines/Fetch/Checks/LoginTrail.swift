@@ -22,7 +22,7 @@ package struct LoginTrail: Sendable {
       (self.hasPasswordField, self.changedCookies) = (hasPasswordField, changedCookies)
     }
 
-    fileprivate var summary: String { "\(method) \(URLTarget.forPeople(url.text))" }
+    fileprivate var summary: String { "\(method) \(URLTarget.forDisplay(url.text))" }
   }
 
   package enum Verdict: Equatable, Sendable {
@@ -72,7 +72,7 @@ package struct LoginTrail: Sendable {
     guard let decisive = submission ?? latest else { return .accepted }
     let steps = [decisive] + [latest].compactMap(\.self).filter(\.wasRedirected)
     if let step = steps.first(where: isRejection) {
-      let page = URLTarget.forPeople(step.end.text)
+      let page = URLTarget.forDisplay(step.end.text)
       let cause = "\(step.summary) ended on the login form again (\(page)); check the user name and the password"
       return .rejected(CheckFailure([.loginForm], cause))
     }

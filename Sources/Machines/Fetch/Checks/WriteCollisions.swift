@@ -14,8 +14,8 @@ package struct WriteCollisions {
 
   private enum Role { case key, credential, other }
 
-  private static let cachedHeaders = 256
-  private static let mostWrites = 1_000_000
+  private static let maxCachedHeaders = 256
+  private static let maxWrites = 1_000_000
   private static let keyHeaders = ["paypal-request-id", "repeatability-request-id"]
   /// Headers that describe a file, and do not affect where it is stored.
   private static let contentHeaders = ["content-type", "content-md5", "content-digest", "content-length"]
@@ -86,7 +86,7 @@ package struct WriteCollisions {
   private mutating func role(of name: String) -> Role {
     if let role = roles[name] { return role }
     let role: Role = isKey(name.lowercased()) ? .key : Sensitivity(header: name) == .credential ? .credential : .other
-    if roles.count < Self.cachedHeaders { roles[name] = role }
+    if roles.count < Self.maxCachedHeaders { roles[name] = role }
     return role
   }
 
@@ -98,7 +98,7 @@ package struct WriteCollisions {
   private static func collides(_ write: [JSONValue?], at slot: [JSONValue?], in table: inout [UInt64: UInt64]) -> Bool {
     func hash(_ parts: [JSONValue?]) -> UInt64 { parts.reduce(0) { TaskKey.mix($0) ^ TaskKey($1?.bytes ?? []).hash } }
     if let known = table[hash(slot)] { return known != hash(write) }
-    if table.count < mostWrites { table[hash(slot)] = hash(write) }
+    if table.count < maxWrites { table[hash(slot)] = hash(write) }
     return false
   }
 }

@@ -6,31 +6,35 @@ package struct BashWords {
     "a": 7, "b": 8, "e": 27, "f": 12, "n": 10, "r": 13, "t": 9, "v": 11, "\\": 92, "'": 39, "\"": 34, "?": 63,
   ]
 
-  private var rest: ArraySlice<UInt8>
+  private var remaining: ArraySlice<UInt8>
   private var word: [UInt8] = []
 
   package static func split(_ command: [UInt8]) throws(CurlError) -> [[UInt8]] {
-    var (reader, words) = (BashWords(rest: command[...]), [[UInt8]]())
+    var (reader, words) = (BashWords(remaining: command[...]), [[UInt8]]())
     _ = reader.skip("\u{feff}")
     while reader.skipToWord() { words.append(try reader.readWord()) }
     return words
   }
 
-  private mutating func next() -> Unicode.Scalar? { rest.popFirst().map { Unicode.Scalar($0) } }
+  private mutating func next() -> Unicode.Scalar? { remaining.popFirst().map { Unicode.Scalar($0) } }
   private mutating func append(_ byte: Unicode.Scalar) { word.append(UInt8(truncatingIfNeeded: byte.value)) }
   private mutating func skipContinuation() -> Bool { skip("\\\n") || skip("\\\r\n") }
 
   private mutating func skip(_ text: String) -> Bool {
-    guard rest.starts(with: text.utf8) else { return false }
-    rest.removeFirst(text.utf8.count)
+    guard remaining.starts(with: text.utf8) else { return false }
+    remaining.removeFirst(text.utf8.count)
     return true
   }
 
   /// Skips whitespace, comments and line continuations. Returns false at the end of the command.
   private mutating func skipToWord() -> Bool {
     while true {
-      rest = rest.drop { $0 <= 0x20 }
-      if skip("#") { rest = rest.drop { $0 != 0x0a } } else if !skipContinuation() { return !rest.isEmpty }
+      remaining = remaining.drop { $0 <= 0x20 }
+      if skip("#") {
+        remaining = remaining.drop { $0 != 0x0a }
+      } else if !skipContinuation() {
+        return !remaining.isEmpty
+      }
     }
   }
 
@@ -63,8 +67,8 @@ package struct BashWords {
     while true {
       if skipContinuation() { continue }
       guard let byte = try next(before: "\"") else { return }
-      if byte == "\\", let escaped = rest.first, "$`\"\\".utf8.contains(escaped) {
-        word.append(rest.removeFirst())
+      if byte == "\\", let escaped = remaining.first, "$`\"\\".utf8.contains(escaped) {
+        word.append(remaining.removeFirst())
       } else {
         try appendUnexpanded(byte)
       }
@@ -72,7 +76,7 @@ package struct BashWords {
   }
 
   private mutating func appendUnexpanded(_ byte: Unicode.Scalar) throws(CurlError) {
-    let beginsName = rest.first.map { ($0 | 0x20) &- 0x61 < 26 || "_{(".utf8.contains($0) } ?? false
+    let beginsName = remaining.first.map { ($0 | 0x20) &- 0x61 < 26 || "_{(".utf8.contains($0) } ?? false
     guard byte != "`", byte != "$" || !beginsName || word.suffix(2).elementsEqual("{{".utf8) else {
       throw CurlError(
         "has a \(byte) expansion, but no shell runs; write {{$secret.NAME}} with --secret NAME, or use single quotes")
@@ -82,8 +86,8 @@ package struct BashWords {
 
   /// Reads the escape sequence that follows a backslash in `$'…'`.
   private mutating func readEscape() {
-    if let first = rest.first, let byte = Self.escapes[Unicode.Scalar(first)] {
-      rest.removeFirst()
+    if let first = remaining.first, let byte = Self.escapes[Unicode.Scalar(first)] {
+      remaining.removeFirst()
       word.append(byte)
     } else if let byte = number(after: "x", digits: 2) ?? number(after: "", digits: 3, radix: 8) {
       word.append(UInt8(truncatingIfNeeded: byte))
@@ -99,12 +103,12 @@ package struct BashWords {
   }
 
   private mutating func number(after prefix: String, digits: Int, radix: Int = 16) -> UInt32? {
-    guard rest.starts(with: prefix.utf8) else { return nil }
-    let text = rest.dropFirst(prefix.utf8.count).prefix(digits).prefix {
+    guard remaining.starts(with: prefix.utf8) else { return nil }
+    let text = remaining.dropFirst(prefix.utf8.count).prefix(digits).prefix {
       Character(Unicode.Scalar($0)).hexDigitValue ?? radix < radix
     }
     guard let number = UInt32(String(decoding: text, as: UTF8.self), radix: radix) else { return nil }
-    rest = rest[text.endIndex...]
+    remaining = remaining[text.endIndex...]
     return number
   }
 }

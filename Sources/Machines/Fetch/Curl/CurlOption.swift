@@ -1,6 +1,6 @@
 /// One option of curl, by its long name. An operand is the option `url`.
 package struct CurlOption {
-  private static let letters: [Unicode.Scalar: String] = [
+  private static let shortOptions: [Unicode.Scalar: String] = [
     "A": "user-agent", "b": "cookie", "d": "data", "e": "referer", "F": "form", "f": "fail", "G": "get", "g": "globoff",
     "H": "header", "I": "head", "i": "include", "k": "insecure", "L": "location", "m": "max-time", "N": "no-buffer",
     "O": "remote-name", "o": "output", "r": "range", "S": "show-error", "s": "silent", "T": "upload-file", "u": "user",
@@ -41,7 +41,9 @@ package struct CurlOption {
       } else if word.starts(with: "-".utf8) {
         var rest = word[1...]
         while let letter = rest.popFirst().map({ Unicode.Scalar($0) }) {
-          guard let name = letters[letter] else { throw CurlError("curl's -\(letter) is not supported; remove it") }
+          guard let name = shortOptions[letter] else {
+            throw CurlError("curl's -\(letter) is not supported; remove it")
+          }
           options += try read(name, &rest, &words)
         }
       } else {

@@ -29,7 +29,7 @@ package struct OptionText {
     }
   }
 
-  private static let longestPlaceholder = 1_000
+  private static let maxPlaceholderLength = 1_000
 
   let tokens: ArraySlice<Token>
 
@@ -42,7 +42,7 @@ package struct OptionText {
         tokens.append(.braces)
         rest.removeFirst(2)
       } else if scalar == "{", rest.first == "{", rest.dropFirst().first != "{",
-        let end = rest.prefix(Self.longestPlaceholder).firstRange(of: ["}", "}"])
+        let end = rest.prefix(Self.maxPlaceholderLength).firstRange(of: ["}", "}"])
       {
         tokens.append(.placeholder(String(String.UnicodeScalarView(rest[..<end.lowerBound].dropFirst()))))
         rest = rest[end.upperBound...]

@@ -32,7 +32,7 @@ package struct FetchRequest: Sendable {
   package var proxy: String?
   package var verifiesTLS = true
   /// CA certificates as PEM text.
-  package var authorities: String?
+  package var caCertificates: String?
   package var clientCertificate: String?
   package var version: Version?
   /// Whether redirects use the strict `CredentialScope` (the policy for which origins may receive the request's
@@ -54,7 +54,7 @@ package struct FetchRequest: Sendable {
   package var url: String { target.url }
   package var host: String { target.host }
   /// The method and the URL without credentials, for messages.
-  package var summary: String { "\(method) \(URLTarget.forPeople(url))" }
+  package var summary: String { "\(method) \(URLTarget.forDisplay(url))" }
 
   /// Call this when the URL came from a response and is outside the `CredentialScope`.
   package mutating func removeCredentials() {

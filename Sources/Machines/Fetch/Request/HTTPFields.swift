@@ -7,13 +7,13 @@ import Messages
 package enum HTTPFields {
   /// How the HTTP client treats a header that the user sets: it sends the header, drops it as redundant, or rejects it,
   /// because the client itself controls message framing and connection reuse.
-  package enum Role { case sent, implied, theClients }
+  package enum Role { case sent, implied, managedByClient }
 
   package static func role(of name: String, _ value: String) -> Role {
     switch name.lowercased() {
     // `Connection: keep-alive` is accepted because users copy it from browsers.
-    case "connection": value.lowercased() == "keep-alive" ? .implied : .theClients
-    case "content-length", "transfer-encoding": .theClients
+    case "connection": value.lowercased() == "keep-alive" ? .implied : .managedByClient
+    case "content-length", "transfer-encoding": .managedByClient
     default: .sent
     }
   }
@@ -34,7 +34,7 @@ package enum HTTPFields {
     var headers = HTTPHeaders()
     for (name, argument) in try argument.members() where !argument.value.isNull {
       guard HTTPHeaders.isValidName(name) else {
-        throw argument.invalid("is not a valid header name" + (name.hasPrefix(":") ? pseudo : ""))
+        throw argument.invalid("is not a valid header name" + (name.hasPrefix(":") ? pseudoHeaderHint : ""))
       }
       let values = argument.value.kind == .array ? try argument.elements() : [argument]
       headers.remove(name)
@@ -43,14 +43,14 @@ package enum HTTPFields {
         switch role(of: name, text) {
         case .sent: headers.add(name, text)
         case .implied: break
-        case .theClients: throw argument.invalid("is managed by the HTTP client and cannot be set")
+        case .managedByClient: throw argument.invalid("is managed by the HTTP client and cannot be set")
         }
       }
     }
     return headers
   }
 
-  private static let pseudo = ": it is an HTTP/2 pseudo-header; remove it"
+  private static let pseudoHeaderHint = ": it is an HTTP/2 pseudo-header; remove it"
 
   private static func text(_ argument: Argument) throws(ArgumentError) -> String {
     if argument.value.kind == .number { return argument.value.text }

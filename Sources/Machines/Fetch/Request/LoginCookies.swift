@@ -8,7 +8,7 @@ package import Messages
 /// Expiry is left to the server, which may prolong a session with each request.
 package final class LoginCookies: Sendable {
   private static let httpOnly = "#HttpOnly_"
-  private static let shortestNamedToken = 6
+  private static let minNamedTokenLength = 6
   private static let form = "must be the text of a cookie file, as curl -c writes it"
   private static let advice = "For name=value, use a Cookie header"
 
@@ -112,7 +112,7 @@ package final class LoginCookies: Sendable {
   /// Whether the cookie's name, such as `sessionid` or `csrftoken`, indicates a credential.
   package static func isCredential(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) -> Bool {
     // `cookie_consent` and `cookietest` name no credential.
-    value.count >= shortestNamedToken && CredentialName(name) != .unrelated
+    value.count >= minNamedTokenLength && CredentialName(name) != .unrelated
       && CredentialName.words(of: name).first?.starts(with: "cookie".utf8) != true
   }
 }

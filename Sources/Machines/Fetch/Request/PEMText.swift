@@ -22,7 +22,7 @@ enum PEMText {
     }
   }
 
-  static func authorities(_ argument: Argument) throws(ArgumentError) -> String {
+  static func caCertificates(_ argument: Argument) throws(ArgumentError) -> String {
     let blocks = try blocks(argument).filter(\.isCertificate)
     guard !blocks.isEmpty else { throw argument.invalid("contains no certificate") }
     return blocks.map(\.text).joined()

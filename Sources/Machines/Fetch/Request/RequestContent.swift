@@ -7,7 +7,7 @@ import Messages
 struct RequestContent {
   static let names: [FetchArgument] = [.body, .bodyBase64, .bodyFile, .json, .form, .files]
 
-  static func exclude(_ first: FetchArgument, _ second: FetchArgument) -> Bool {
+  static func areMutuallyExclusive(_ first: FetchArgument, _ second: FetchArgument) -> Bool {
     first != second && !(first == .form && second == .files) && !(first == .files && second == .form)
   }
 
@@ -20,7 +20,7 @@ struct RequestContent {
   private var appendsName = false
 
   mutating func take(_ name: FetchArgument, _ argument: Argument) throws(ArgumentError) {
-    if let other = given.first(where: { Self.exclude($0, name) }) {
+    if let other = given.first(where: { Self.areMutuallyExclusive($0, name) }) {
       throw argument.invalid("cannot be combined with /\(other.text)")
     }
     given.append(name)

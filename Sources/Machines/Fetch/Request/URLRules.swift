@@ -3,16 +3,16 @@ package import Messages
 
 /// Reads URL arguments with the HTTP client's parsers. The node supplies those, because they call libcurl for IDNA.
 package struct URLRules: Sendable {
-  package typealias Flaw = URLParseError
+  package typealias ParseError = URLParseError
 
   private static let form = "must be a URL such as http://host:port/path or https://host/path"
 
-  private let parseTarget: @Sendable (String) throws(Flaw) -> URLTarget
-  private let parseProxy: @Sendable (String) throws(Flaw) -> String
+  private let parseTarget: @Sendable (String) throws(ParseError) -> URLTarget
+  private let parseProxy: @Sendable (String) throws(ParseError) -> String
 
   package init(
-    target: @escaping @Sendable (String) throws(Flaw) -> URLTarget,
-    proxy: @escaping @Sendable (String) throws(Flaw) -> String
+    target: @escaping @Sendable (String) throws(ParseError) -> URLTarget,
+    proxy: @escaping @Sendable (String) throws(ParseError) -> String
   ) {
     parseTarget = target
     parseProxy = proxy

@@ -27,7 +27,7 @@ package struct URLTarget: Sendable {
 
   /// Returns the URL for use in messages, without the user info, query and fragment, which may contain a password or a
   /// token.
-  package static func forPeople(_ url: String) -> String {
+  package static func forDisplay(_ url: String) -> String {
     let bare = url.prefix { $0 != "?" && $0 != "#" }
     guard let slashes = bare.firstRange(of: "://") else { return String(bare) }
     let rest = bare[slashes.upperBound...]

@@ -16,8 +16,8 @@ package enum FetchSchema {
     schema.array("allOf") { rules in
       rules.raw(bodyLimit.utf8)
       let bodies = RequestContent.names
-      for (place, first) in bodies.enumerated() {
-        for second in bodies[(place + 1)...] where RequestContent.exclude(first, second) {
+      for (index, first) in bodies.enumerated() {
+        for second in bodies[(index + 1)...] where RequestContent.areMutuallyExclusive(first, second) {
           rules.object { rule in rule.object("not") { write(together: [first, second], into: &$0) } }
         }
       }

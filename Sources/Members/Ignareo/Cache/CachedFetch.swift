@@ -152,7 +152,7 @@ final class CachedFetch {
     received = stored.map { CacheEntry.Version($0, body: body[...]) }
     isReplayed = true
     if mayReplayOtherSource {
-      let cause = "\(URLTarget.forPeople(request.url)) is stored in different versions for other secrets or proxies"
+      let cause = "\(URLTarget.forDisplay(request.url)) is stored in different versions for other secrets or proxies"
       let fix = "pass the same --secret values and --proxy as the job that is replayed"
       context.run.shared.warn(.otherSource, "\(cause), and the latest was read; \(fix)")
     }

@@ -55,7 +55,7 @@ struct ChangeStep: PageStep {
     guard try ScriptShell.matches(page.text() ?? [], links: page.links()),
       try page.document(for: nil).jsonScripts != former.document(for: nil).jsonScripts
     else { return }
-    let cause = "\(URLTarget.forPeople(page.response.url)) has the same text, but the JSON in its scripts has changed"
+    let cause = "\(URLTarget.forDisplay(page.response.url)) has the same text, but the JSON in its scripts has changed"
     let fix = "to watch a value there, name it as in --extract 'price=script::json(/props/price)'"
     // Inserted first, to take priority over a crawl's general warning with the same code.
     output.warnings.insert((.scriptPage, "\(cause); \(fix)"), at: 0)
@@ -110,7 +110,7 @@ struct ChangeStep: PageStep {
       try $0.once.map(marked.contains) == true && hasExisted($0, like: page)
     }
     guard let url = child?.json["args"]?["url"]?.string else { return }
-    let cause = "the link to \(URLTarget.forPeople(url)) has become nofollow, as a wiki marks a deleted page"
+    let cause = "the link to \(URLTarget.forDisplay(url)) has become nofollow, as a wiki marks a deleted page"
     output.warnings.append((.nofollowLink, "\(cause), and was not followed; for your own site, use --ignore-robots"))
   }
 

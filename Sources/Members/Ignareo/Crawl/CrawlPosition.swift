@@ -218,7 +218,7 @@ struct CrawlPosition: Sendable {
     let isUnchecked = (reason == .redirects || parsed == nil) && !page.request.expected.contains(404)
     if isLoop, step.kind == .external, head.headers.contains("set-cookie") {
       // A browser would send the cookie with its next request, and so might get the page.
-      let link = URLTarget.forPeople(url.text)
+      let link = URLTarget.forDisplay(url.text)
       output.warnings.append((.redirectLoop, "\(link) needs cookies, so it was not checked; open it in a browser"))
     } else if let reason, step.kind == .start || step.kind == .sitemap || isLoop || isUnchecked {
       var failure = TaskFailure(.httpStatus, "\(url.text) redirects to \(text), \(explanation(reason, target))")

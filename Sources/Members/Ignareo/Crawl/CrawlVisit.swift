@@ -84,7 +84,7 @@ final class CrawlVisit {
   @inline(never)
   private func skipPrivateLink() -> JSONValue {
     context.run.shared.begin()
-    let link = "a public site links to \(URLTarget.forPeople(position.url.text))"
+    let link = "a public site links to \(URLTarget.forDisplay(position.url.text))"
     let fix = "to check such links, list them for ignareo run"
     context.run.shared.warn(.privateAddress, "\(link), which was not requested because its address is private; \(fix)")
     return .object {

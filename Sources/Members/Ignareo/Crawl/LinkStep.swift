@@ -27,7 +27,7 @@ struct LinkStep: PageStep {
     }
     if location == nil { position.addSitemaps(after: page, to: &output) }
     if response.head.isPage, let missing = position.cookies?.missingChoice {
-      let cause = "\(URLTarget.forPeople(response.url)) was read without the cookie \(missing.header)"
+      let cause = "\(URLTarget.forDisplay(response.url)) was read without the cookie \(missing.header)"
       let reason = "although only the link that sets it leads there, because other links set other values"
       let fix = "if the page depends on that choice, start the crawl at one of these links"
       output.warnings.append((.missingCookies, "\(cause), \(reason); \(fix)"))
@@ -35,7 +35,7 @@ struct LinkStep: PageStep {
     let isTruncated = !response.body.isEmpty && response.bodyBytes > response.body.count
     if let references { try recordIDs(references, of: page, &output) }
     if isTruncated, position.followsLinks {
-      let part = "the first \(response.body.count) bytes of \(URLTarget.forPeople(response.url))"
+      let part = "the first \(response.body.count) bytes of \(URLTarget.forDisplay(response.url))"
       output.warnings.append((.truncated, "only \(part) were searched for links and fields; raise max_body_bytes"))
     }
     let matches = try selected.map { try selectorsLeadElsewhere($0, from: page) }
@@ -106,7 +106,7 @@ struct LinkStep: PageStep {
       output.evidence?.setLinks(links.links.map(\.href) + references.assets, base: base.text)
     }
     guard links.hasScript, ScriptShell.matches(try page.text() ?? [], links: links) else { return }
-    let url = URLTarget.forPeople(page.response.url)
+    let url = URLTarget.forDisplay(page.response.url)
     let cause = "\(url) seems to be built by scripts, which do not run, so its text and links may be missing"
     let advice = "try --sitemap, the API that it calls, or Playwright in a Python task (manual: guides/browser.md)"
     output.warnings.append((.scriptPage, "\(cause); \(advice)"))

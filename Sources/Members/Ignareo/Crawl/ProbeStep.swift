@@ -51,7 +51,7 @@ struct ProbeStep: PageStep {
   }
 
   private static func otherSourceWarning(about page: Page) -> String {
-    "\(URLTarget.forPeople(page.request.url)) is no longer linked, and redirects or has another heading. "
+    "\(URLTarget.forDisplay(page.request.url)) is no longer linked, and redirects or has another heading. "
       + "It has no row, because other secrets or another proxy received its baseline; "
       + "give each account its own --cache directory, and keep one --output when they rotate"
   }

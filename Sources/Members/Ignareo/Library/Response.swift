@@ -99,5 +99,5 @@ public struct Response: Sendable {
   }
 
   /// The URL for error messages, without the user info, query and fragment, which may contain secrets.
-  private var redactedURL: String { URLTarget.forPeople(url) }
+  private var redactedURL: String { URLTarget.forDisplay(url) }
 }

@@ -131,7 +131,7 @@ extension Session.Options {
     switch HTTPFields.role(of: name, value) {
     case .sent: fields.add(name, value)
     case .implied: break
-    case .theClients:
+    case .managedByClient:
       throw TaskFailure(.badArguments, "the header '\(name)' is managed by the HTTP client and cannot be set")
     }
   }

@@ -38,7 +38,7 @@ final class LandingCheck {
       if response.status / 100 == 2, !PasswordField.isIn(response) { renewedCookies = jar.cookies }
       return
     }
-    let page = URLTarget.forPeople(landing.text)
+    let page = URLTarget.forDisplay(landing.text)
     context.run.shared.warn(
       .check(.loginPage), "\(page) did not respond a second time, so a 404 after a lost login may count as a success")
   }

@@ -72,7 +72,7 @@ struct OAuthClient: Hashable, Sendable {
     let isRetryable = advice.isRetryable || fields["error"] == "temporarily_unavailable"
     var failure = TaskFailure(
       .httpStatus,
-      "the OAuth 2 token endpoint \(URLTarget.forPeople(url)) responded \(response.status) without a token\(reason)",
+      "the OAuth 2 token endpoint \(URLTarget.forDisplay(url)) responded \(response.status) without a token\(reason)",
       isRetryable: isRetryable, mayHaveTakenEffect: false)
     failure.answer = TaskFailure.Answer(url: url, status: response.status)
     (failure.retryAfter, failure.isAccessDenied) = (advice.delay, !isRetryable)

@@ -20,7 +20,7 @@ struct ExtractStep: PageStep {
     }
     output.fields = fields
     if trees.hasLostField {
-      let problem = "a field matches only if \(URLTarget.forPeople(page.response.url)) is parsed as HTML"
+      let problem = "a field matches only if \(URLTarget.forDisplay(page.response.url)) is parsed as HTML"
       let fix = "which gives other items, so it is empty; select the element around it, as in description::markdown"
       output.warnings.append((.notExtracted, "\(problem), \(fix)"))
     }
@@ -39,7 +39,7 @@ struct ExtractStep: PageStep {
     if text.count > Limits.maxBytesOnLoop / 4 { try page.leaveLoop() }
     do { return try HTMLDocument(xml: text).map { PageTrees(xml: $0, source: text) } } catch {
       guard PageTrees.needsXMLParser(text) else { return nil }
-      let url = URLTarget.forPeople(page.response.url)
+      let url = URLTarget.forDisplay(page.response.url)
       let effect = "so its link elements and CDATA sections may lack their text"
       output.warnings.append((.notExtracted, "\(url) was parsed as HTML, \(effect); \(error.message)"))
       return nil

@@ -27,7 +27,7 @@ enum FetchFailure {
   }
 
   static func unexpected(_ response: HTTPClientResponse, _ request: FetchRequest) -> TaskFailure {
-    let (requested, final) = (URLTarget.forPeople(request.url), URLTarget.forPeople(response.url))
+    let (requested, final) = (URLTarget.forDisplay(request.url), URLTarget.forDisplay(response.url))
     let redirect = requested == final ? "" : ", redirected to \(final)"
     let isProxy = response.status == 407 && request.proxy != nil
     let host = isProxy ? "the proxy" : (try? WebURL(response.url))?.authority ?? request.host

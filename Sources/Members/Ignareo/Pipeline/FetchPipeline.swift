@@ -181,7 +181,7 @@ final class FetchPipeline {
   }
 
   private func warnOfUnreadBody(_ response: HTTPClientResponse) {
-    let url = URLTarget.forPeople(response.url)
+    let url = URLTarget.forDisplay(response.url)
     guard response.body.isEmpty else {
       let part = "the first \(response.body.count) bytes of \(url)"
       return context.run.shared.warn(.truncated, "only \(part) were searched for fields; raise max_body_bytes")

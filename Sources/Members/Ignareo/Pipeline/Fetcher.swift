@@ -127,7 +127,7 @@ extension HTTPClientRequest {
     (proxy, verifiesTLS, hasStrictCredentialScope) = (request.proxy, request.verifiesTLS, request.hasStrictScope)
     forbidsPrivateAddresses = request.forbidsPrivateAddresses
     staysPublic = request.staysPublic
-    (caBundle, clientCertificate) = (request.authorities, request.clientCertificate)
+    (caBundle, clientCertificate) = (request.caCertificates, request.clientCertificate)
     if let wanted = request.version { version = wanted == .http1 ? .http1 : .http2 }
     let scheme = request.authorization
     if case .digest(let user, let password) = scheme {

@@ -15,7 +15,7 @@ struct MarkdownStep: PageStep {
   func apply(to page: Page, _ output: inout PageOutput) throws {
     let response = page.response
     guard response.status / 100 == 2 else { return }
-    var url: String { URLTarget.forPeople(response.url) }
+    var url: String { URLTarget.forDisplay(response.url) }
     let text = expectsPage || response.head.isPage ? try page.text() ?? [] : []
     guard response.head.isHTML || FileKind(Array(text.prefix(StoreLimits.sniffedBytes))) == .html else {
       return try applyToFile(page, text: text, &output)
@@ -49,7 +49,7 @@ struct MarkdownStep: PageStep {
     guard expectsPage else { return }
     let (response, type) = (page.response, page.response.head.mediaType)
     guard !text.isEmpty else {
-      let file = "\(URLTarget.forPeople(response.url)) (\(type ?? "no type"))"
+      let file = "\(URLTarget.forDisplay(response.url)) (\(type ?? "no type"))"
       return output.warnings.append((.notExtracted, "\(file) is not a page, so it has no Markdown"))
     }
     try page.refuseTruncated(losing: "text")

@@ -170,7 +170,7 @@ final class Page: @unchecked Sendable {
   func refuseTruncated(losing lost: String) throws(TaskFailure) {
     guard !response.body.isEmpty, response.bodyBytes > response.body.count else { return }
     let size = "has more than \(response.body.count) bytes, so \(lost) would be missing"
-    throw TaskFailure(.tooLarge, "\(URLTarget.forPeople(response.url)) \(size); raise max_body_bytes")
+    throw TaskFailure(.tooLarge, "\(URLTarget.forDisplay(response.url)) \(size); raise max_body_bytes")
   }
 
   func links() throws -> PageLinks { try cachedDocument?.links ?? PageLinks(text() ?? [], isXHTML: isXHTML) }

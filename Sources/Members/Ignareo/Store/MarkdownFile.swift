@@ -21,7 +21,7 @@ struct MarkdownFile {
     var target = target
     if let earlier { target.cachedContents = [earlier] }
     if markdown.isEmpty, try await store.start(ofFileAt: target, context)?.isEmpty == false {
-      context.run.shared.warn(.nothingSaved, "\(URLTarget.forPeople(url)) has no text; the earlier file was kept")
+      context.run.shared.warn(.nothingSaved, "\(URLTarget.forDisplay(url)) has no text; the earlier file was kept")
       return nil
     }
     if reusesFile {

@@ -353,7 +353,7 @@ final class StoreSink: ReplaySink {
   private func warnOfCompression(_ head: HTTPClientResponse.Head) {
     context.run.shared.warn(
       .savedCompressed,
-      "\(URLTarget.forPeople(head.url)) was saved as it arrived, with Content-Encoding "
+      "\(URLTarget.forDisplay(head.url)) was saved as it arrived, with Content-Encoding "
         + "\(head.headers["content-encoding"] ?? ""); decompress the file, or give it an archive's name such as .gz")
   }
 

@@ -36,7 +36,7 @@ struct SubstituteCheck {
     try await checkForPage(head, start)
     // An empty file is valid, so an error while reading the earlier file must not fail the download.
     if start.isEmpty, let earlier = try? await store.start(ofFileAt: target, context), !earlier.isEmpty {
-      let cause = "\(URLTarget.forPeople(head.url)) sent an empty body"
+      let cause = "\(URLTarget.forDisplay(head.url)) sent an empty body"
       // The remote file may really have become empty, but an HTML content type suggests an error page instead.
       guard head.mediaType != "text/html" else {
         context.run.shared.warn(.nothingSaved, "\(cause); the earlier file was kept")
@@ -82,7 +82,7 @@ struct SubstituteCheck {
           && Self.fileExtension(of: head.url) != targetExtension
       }
     let cause =
-      "\(URLTarget.forPeople(head.url)) sent an HTML page, perhaps a login page, for '\(target.path.candidates[0])'"
+      "\(URLTarget.forDisplay(head.url)) sent an HTML page, perhaps a login page, for '\(target.path.candidates[0])'"
     guard isWrong else {
       if isMisnamed, !isMirror {
         context.run.shared.warn(.savedSubstitute, "\(cause); check the URL and the credentials")
@@ -102,6 +102,6 @@ struct SubstituteCheck {
   }
 
   private static func cause(_ head: HTTPClientResponse.Head) -> String {
-    "\(URLTarget.forPeople(head.url)) responded \(head.status) instead of sending a file"
+    "\(URLTarget.forDisplay(head.url)) responded \(head.status) instead of sending a file"
   }
 }

@@ -81,7 +81,7 @@ struct TaskParts {
         if let total = value["total"] { Self.remedy(Self.name(TaskAmendment.totalName), total, visit) }
       case .crawl:
         let crawl = CrawlFilters(args)
-        visit(.request, key.raw, crawl?.rest ?? value)
+        visit(.request, key.raw, crawl?.definingOptions ?? value)
         if let crawl { visit(.filters, Self.name("context"), crawl.context) }
       default: Self.whole(key.raw, value, as: argument.role, of: task, visit)
       }

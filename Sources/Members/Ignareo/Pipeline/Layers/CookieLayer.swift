@@ -109,7 +109,7 @@ struct CookieLayer: FetchLayer {
       return nil
     }
     let cause = response.map { "status \($0.status)" } ?? failure ?? "no response"
-    let fillError = "this node could not get the cookies of \(URLTarget.forPeople(url)): \(cause)"
+    let fillError = "this node could not get the cookies of \(URLTarget.forDisplay(url)): \(cause)"
     // Back off for four times the request's duration, so that tasks spend at most a fifth of their time on a broken
     // start URL.
     let now = MonotonicClock.now

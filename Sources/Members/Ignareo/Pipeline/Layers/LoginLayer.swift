@@ -43,7 +43,7 @@ struct LoginLayer: FetchLayer {
       login: login, originalRequest: originalRequest, earlierPage: hasForm ? nil : earlierPage(for: denial),
       openedPages: openedPages,
       context: context, next: next, suspectedAt: MonotonicClock.now)
-    let event = "\(request.method) \(URLTarget.forPeople(request.url)) \(denial.cause)"
+    let event = "\(request.method) \(URLTarget.forDisplay(request.url)) \(denial.cause)"
     switch (try await verifier.verdict(on: denial, to: request), denial.kind) {
     case (.alive, _), (.unknown, .missing), (.unknown, .ordinary), (.unavailable, .ordinary): break
     case (.unavailable, .missing):
@@ -93,7 +93,7 @@ struct LoginLayer: FetchLayer {
   /// factor redirects every request back to that step.
   private func warnIfSentBack(_ response: HTTPClientResponse, _ request: HTTPClientRequest) {
     guard response.wasRedirected, request.method == "GET", response.url == login.landingURL else { return }
-    let (url, landing) = (URLTarget.forPeople(request.url), URLTarget.forPeople(response.url))
+    let (url, landing) = (URLTarget.forDisplay(request.url), URLTarget.forDisplay(response.url))
     context.run.shared.warn(
       .check(.loginPage), "GET \(url) was redirected to \(landing), where the login ended; it may lack a step")
   }
