@@ -74,7 +74,7 @@ package final class FlowOverrides: Sendable {
   /// Returns the request's arguments with the overrides applied. If `save` names a file, only the last request is
   /// saved. If it names a directory, every GET outside a `poll` step is saved too.
   package func arguments(of request: FlowRequest, masks: [SecretMask], withheld: inout Withheld) -> JSONValue {
-    let isLast = lastRequests.contains(request.place) && request.verb != "head"
+    let isLast = lastRequests.contains(request.pointer) && request.verb != "head"
     let isDownload = !lastRequests.isEmpty && request.verb == "get" && !request.isPoll
     let save = isLast ? literal["save"] : isDownload ? directory : nil
     return applied(to: request.arguments, save: save, masks, &withheld)

@@ -64,8 +64,8 @@ struct AddStep: Sendable {
     case .variables(let template):
       let values = try variables.render(template)
       // The added flow would reject such a value, and escaping recurses once per nesting level.
-      guard !values.isNested(deeperThan: FlowLimits.nesting) else {
-        throw FlowFailure(.tooLarge, "the vars of the added flow are nested deeper than \(FlowLimits.nesting)")
+      guard !values.isNested(deeperThan: FlowLimits.maxNesting) else {
+        throw FlowFailure(.tooLarge, "the vars of the added flow are nested deeper than \(FlowLimits.maxNesting)")
       }
       try variables.spend(values.bytes.count)
       writer.value(FlowText.escaped(values))

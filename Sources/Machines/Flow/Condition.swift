@@ -23,7 +23,7 @@ indirect enum Condition: Sendable {
 
 extension Condition {
   /// The fixed cost of a comparison, charged to the work budget regardless of the size of the values.
-  private static let work = 16
+  private static let comparisonCost = 16
 
   /// - Throws: if the work budget is exhausted or an operand is missing.
   func holds(_ variables: inout Variables) throws(FlowFailure) -> Bool {
@@ -36,7 +36,7 @@ extension Condition {
       return false
     case .not(let part): return try !part.holds(&variables)
     case .holds(let reference, let tests):
-      try variables.spend(Self.work)
+      try variables.spend(Self.comparisonCost)
       let found = try variables.find(reference)
       for test in tests where try !test.holds(found, &variables) { return false }
       return true
@@ -54,7 +54,7 @@ extension Condition {
       for part in parts.prefix(3) { unmet.append(part.unmet(&variables)) }
       return unmet.joined(separator: ", ")
     case .not(let part): return "it was true that \(part.text)"
-    case .holds(let reference, _): return "\(reference.text) was \(variables.glimpse(of: reference))"
+    case .holds(let reference, _): return "\(reference.text) was \(variables.summary(of: reference))"
     }
   }
 
@@ -71,7 +71,7 @@ extension Condition {
 }
 
 extension Condition.Test {
-  fileprivate func holds(_ found: Found?, _ variables: inout Variables) throws(FlowFailure) -> Bool {
+  fileprivate func holds(_ found: FoundValue?, _ variables: inout Variables) throws(FlowFailure) -> Bool {
     switch self {
     case .exists(let wanted): return (found != nil) == wanted
     case .equals(let operand): return try variables.equal(found, operand)

@@ -10,7 +10,7 @@ internal import Substitution
 /// `variables.spend` charges the flow's work budget, which limits how much the flow computes without yielding.
 struct Extractor {
   /// The fixed cost of each match, in addition to the cost of copying its bytes.
-  private static let matchWork = 20
+  private static let matchCost = 20
 
   /// The most recently parsed page.
   private var parsed: (text: [UInt8], isXML: Bool, trees: PageTrees)?
@@ -25,7 +25,7 @@ struct Extractor {
     guard let search = extraction.search else {
       return try variables.set(name, to: try variables.copy(of: found), from: source)
     }
-    let (text, limit) = (try variables.text(of: found), extraction.takesAll ? FlowLimits.elements + 1 : 1)
+    let (text, limit) = (try variables.text(of: found), extraction.takesAll ? FlowLimits.maxElements + 1 : 1)
     let matches: [String]
     var areJSON = false
     let description: (kind: String, text: String)
@@ -38,8 +38,8 @@ struct Extractor {
       matches = try self.matches(of: selector, in: text, isXML: isXML, at: url, limit, &variables)
       (description, areJSON) = (("selector", written), selector.yieldsJSON)
     }
-    guard matches.count <= FlowLimits.elements else {
-      throw FlowFailure(.tooLarge, "'\(name)' has more than \(FlowLimits.elements) matches")
+    guard matches.count <= FlowLimits.maxElements else {
+      throw FlowFailure(.tooLarge, "'\(name)' has more than \(FlowLimits.maxElements) matches")
     }
     if extraction.takesAll {
       let list =
@@ -67,7 +67,7 @@ struct Extractor {
         matches.append(String(decoding: text[range], as: UTF8.self))
       }
       guard limit > 1 else { break }
-      try variables.spend(matchWork)
+      try variables.spend(matchCost)
       start = whole.upperBound
       guard whole.isEmpty else { continue }
       // Advance by one character, or the same empty match would be found forever.

@@ -9,7 +9,7 @@ package struct FlowRequest: Sendable {
   /// When to stop waiting for the response. Timeouts in `arguments` also apply.
   package let deadline: Instant?
   /// The JSON pointer of the request within the flow's arguments, such as `/steps/2/poll`.
-  package let place: String
+  package let pointer: String
   /// The HTTP method in lower case, as the step spells it.
   package let verb: String
   /// Whether the flow needs the response body as text (`needsText`) and as JSON (`needsJSON`).
@@ -31,7 +31,7 @@ package struct FlowResponse: Sendable {
   /// The body decoded for JSON parsing, if that differs from `body`.
   let jsonText: [UInt8]?
   /// The status and media type for error messages, available regardless of `want`.
-  let kind: AnswerKind
+  let kind: ResponseSummary
 
   /// - Parameters:
   ///   - json: the body decoded by JSON's charset rules, which differ from HTML's; nil if it equals `body`.
@@ -40,7 +40,7 @@ package struct FlowResponse: Sendable {
     members: JSONValue, body: [UInt8], json: [UInt8]? = nil, status: Int = 200, contentType: String? = nil
   ) {
     (self.members, self.body, jsonText) = (members, body, json)
-    kind = AnswerKind(status: status, contentType: contentType)
+    kind = ResponseSummary(status: status, contentType: contentType)
   }
 
   /// The body parsed as JSON, ignoring a leading byte order mark.

@@ -23,9 +23,9 @@ package struct FlowFailure: Error, Equatable, Sendable {
   /// The delay from the server's `Retry-After` header.
   package var retryAfter: Duration?
   /// The response with the unexpected status, if the server sent one.
-  package var answer: Answer?
+  package var response: Response?
 
-  package struct Answer: Equatable, Sendable {
+  package struct Response: Equatable, Sendable {
     package let url: String
     package let status: Int
 

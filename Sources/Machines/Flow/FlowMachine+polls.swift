@@ -13,16 +13,16 @@ extension FlowMachine {
     var roundBegan: Instant
     var rounds = 0
     /// Whether the server has sent any response, even an error.
-    var isReached = false
+    var hasServerResponded = false
     /// The error message of the last completed round. Nil if the condition was merely false.
-    var trouble: String?
+    var lastError: String?
     /// The end of the delay that the server's last `Retry-After` header requested.
     var pausedUntil: Instant?
 
     func pauseLeft(at now: Instant) -> Duration? { pausedUntil.flatMap { $0 > now ? $0 - now : nil } }
   }
 
-  mutating func round(of poll: Poll, _ now: Instant) throws(FlowFailure) -> Effect {
+  mutating func startRound(of poll: Poll, _ now: Instant) throws(FlowFailure) -> Effect {
     var poll = poll
     poll.roundBegan = now
     poll.rounds += 1
@@ -31,53 +31,53 @@ extension FlowMachine {
 
   mutating func roundEnded(_ poll: Poll, _ response: FlowResponse, _ now: Instant) throws(FlowFailure) -> Effect {
     var poll = poll
-    (poll.isReached, poll.trouble) = (true, nil)
+    (poll.hasServerResponded, poll.lastError) = (true, nil)
     var holds = false
     do throws(FlowFailure) {
-      try keep(response, of: poll.request)
+      try store(response, of: poll.request)
       holds = try poll.until.holds(&variables)
     } catch {
       // The error may be temporary. For example, the server may briefly serve another page, or a dash instead of a
       // price.
       guard error.code == .assertion else { throw error }
-      poll.trouble = error.message
+      poll.lastError = error.message
     }
-    return holds ? try advance(past: place, now) : try rest(poll, now)
+    return holds ? try advance(past: stepIndex, now) : try scheduleNextRound(poll, now)
   }
 
   /// Schedules another round after a transient failure, and rethrows any other failure.
   mutating func roundFailed(_ poll: Poll, _ failure: FlowFailure, _ now: Instant) throws(FlowFailure) -> Effect {
-    guard failure.isHiccup(ofKnownServer: poll.isReached) else { throw failure }
+    guard failure.isTransient(ofKnownServer: poll.hasServerResponded) else { throw failure }
     var poll = poll
-    if failure.code == .httpStatus { poll.isReached = true }
+    if failure.code == .httpStatus { poll.hasServerResponded = true }
     // If the poll's own deadline interrupted the request, the previous round's outcome is more informative.
-    let isCutOff = failure.code == .timeout && poll.deadline.map { now + FlowLimits.shortestPause >= $0.at } ?? false
-    if !isCutOff || poll.rounds == 1 { poll.trouble = failure.message }
+    let isCutOff = failure.code == .timeout && poll.deadline.map { now + FlowLimits.minPollInterval >= $0.at } ?? false
+    if !isCutOff || poll.rounds == 1 { poll.lastError = failure.message }
     poll.pausedUntil = failure.retryAfter.map { now + $0 }
-    return try rest(poll, now)
+    return try scheduleNextRound(poll, now)
   }
 
   /// Schedules the next round, or throws if it would start after the deadline. Rounds start `every` apart, but never
   /// before the previous response has arrived and its `Retry-After` delay has passed.
-  private mutating func rest(_ poll: Poll, _ now: Instant) throws(FlowFailure) -> Effect {
+  private mutating func scheduleNextRound(_ poll: Poll, _ now: Instant) throws(FlowFailure) -> Effect {
     let retryAfter = poll.pauseLeft(at: now)
     let next = max(now + (retryAfter ?? .zero), poll.roundBegan + poll.every)
     if let deadline = poll.deadline, next >= deadline.at {
       let length = "\(deadline.after.secondsText) s and \(poll.rounds) \(poll.rounds == 1 ? "round" : "rounds")"
-      let end = poll.trouble == nil ? "the condition was not met within \(length)" : "still failing after \(length)"
+      let end = poll.lastError == nil ? "the condition was not met within \(length)" : "still failing after \(length)"
       let pause = retryAfter.map { "; its Retry-After of \($0.secondsText) s leaves no time for another round" } ?? ""
-      var failure = FlowFailure(.timeout, "\(end)\(seen(by: poll))\(pause)")
+      var failure = FlowFailure(.timeout, "\(end)\(lastOutcome(of: poll))\(pause)")
       failure.retryAfter = retryAfter
       throw failure
     }
-    state = .resting(poll)
+    state = .betweenPolls(poll)
     return .sleep(until: next)
   }
 
   /// Describes the outcome of the last round, as a suffix for an error message.
-  mutating func seen(by poll: Poll) -> String {
-    if let trouble = poll.trouble { return ": \(trouble)" }
-    guard poll.isReached else { return "" }
+  mutating func lastOutcome(of poll: Poll) -> String {
+    if let lastError = poll.lastError { return ": \(lastError)" }
+    guard poll.hasServerResponded else { return "" }
     return ": \(poll.until.unmet(&variables)); it waited until \(poll.until.text)"
   }
 }
@@ -85,7 +85,7 @@ extension FlowMachine {
 extension FlowFailure {
   /// Whether the same request may succeed soon. DNS and TLS errors are transient only if the server has responded
   /// before.
-  fileprivate func isHiccup(ofKnownServer isKnown: Bool) -> Bool {
+  fileprivate func isTransient(ofKnownServer isKnown: Bool) -> Bool {
     switch code {
     case .connect, .lost, .timeout: true
     case .httpStatus: isRetryable == true

@@ -23,7 +23,7 @@ extension FlowMachine {
     state = .requesting(request, poll)
     return .request(
       FlowRequest(
-        arguments: arguments, deadline: poll?.deadline?.at, place: request.place, verb: request.verb.rawValue,
+        arguments: arguments, deadline: poll?.deadline?.at, pointer: request.pointer, verb: request.verb.rawValue,
         needsText: needs.contains(.body), needsJSON: needs.contains(.json) || request.mustBeJSON,
         isPoll: poll != nil, isRepetition: poll?.rounds ?? 0 > 1))
   }
@@ -34,20 +34,20 @@ extension FlowMachine {
   }
 
   /// Stores the parts of the response that the flow refers to, under the request's variable name.
-  mutating func keep(_ response: FlowResponse, of request: RequestStep) throws(FlowFailure) {
+  mutating func store(_ response: FlowResponse, of request: RequestStep) throws(FlowFailure) {
     let needed = needed(request)
-    var answer = KeptAnswer(
-      kind: response.kind, members: response.members, hasJSONApart: response.jsonText != nil)
+    var stored = StoredResponse(
+      kind: response.kind, members: response.members, hasSeparateJSON: response.jsonText != nil)
     if needed.contains(.json) || request.mustBeJSON {
       // Charge the parsing to the work budget, which limits how much the flow computes without yielding.
       try variables.spend(response.body.count / 16)
-      do throws(JSONError) { answer.json = try response.json } catch {
-        let instead = answer.kind.insteadOfJSON(response.body, error)
+      do throws(JSONError) { stored.json = try response.json } catch {
+        let instead = stored.kind.insteadOfJSON(response.body, error)
         if request.mustBeJSON { throw FlowFailure(.assertion, instead) }
-        answer.insteadOfJSON = instead
+        stored.notJSONMessage = instead
       }
     }
-    if needed.contains(.body) { answer.body = response.body }
-    if let name = request.name { try variables.set(name, to: answer) }
+    if needed.contains(.body) { stored.body = response.body }
+    if let name = request.name { try variables.set(name, to: stored) }
   }
 }

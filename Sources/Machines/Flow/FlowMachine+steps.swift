@@ -8,7 +8,7 @@ extension FlowMachine {
   static let timeRequirement = "must be an RFC 3339 time with its offset, such as 2027-01-31T12:00:00+01:00"
 
   mutating func advance(past step: Int, _ now: Instant) throws(FlowFailure) -> Effect {
-    place = step + 1
+    stepIndex = step + 1
     return try advance(now)
   }
 
@@ -16,18 +16,18 @@ extension FlowMachine {
   mutating func advance(_ now: Instant) throws(FlowFailure) -> Effect {
     state = .before
     var extractor = Extractor()
-    while place < branch?.step.end ?? plan.steps.count {
+    while stepIndex < branch?.step.end ?? plan.steps.count {
       // Yield to other tasks on the event loop once half the budget is spent, because the next step may be as
       // expensive.
-      if variables.workLeft < FlowLimits.work / 2 { return .sleep(until: now) }
-      switch plan.steps[place].action {
+      if variables.workLeft < FlowLimits.workBudget / 2 { return .sleep(until: now) }
+      switch plan.steps[stepIndex].action {
       case .request(let request): return try send(request, nil)
       case .poll(let request, let until, let every, let within):
         let window = try within.map { time throws(FlowFailure) in try duration(time) }
         let poll = Poll(
           request: request, until: until, every: try duration(every),
           deadline: window.map { (now + $0, $0) }, roundBegan: now)
-        return try round(of: poll, now)
+        return try startRound(of: poll, now)
       case .sleep(let time):
         let duration = try duration(time)
         state = .waiting
@@ -56,11 +56,11 @@ extension FlowMachine {
       case .rounds(let step): return try fork(step)
       case .control(let control):
         if let target = try loops.follow(control, &variables) {
-          place = target
+          stepIndex = target
           continue
         }
       }
-      place += 1
+      stepIndex += 1
     }
     let value: JSONValue = if branch == nil, let value = plan.value { try variables.render(value) } else { .null }
     state = .over
@@ -72,15 +72,15 @@ extension FlowMachine {
   private mutating func assigned(_ template: Template) throws(FlowFailure) -> JSONValue {
     let value = try variables.render(template)
     try variables.spend(20 + (template.isConstant ? value.bytes.count / 16 : 0))
-    guard !value.isNested(deeperThan: FlowLimits.valueDepth) else {
-      throw FlowFailure(.tooLarge, "the value is nested deeper than \(FlowLimits.valueDepth)")
+    guard !value.isNested(deeperThan: FlowLimits.maxValueDepth) else {
+      throw FlowFailure(.tooLarge, "the value is nested deeper than \(FlowLimits.maxValueDepth)")
     }
     return value
   }
 
   private mutating func duration(_ time: WaitTime) throws(FlowFailure) -> Duration {
     guard let duration = time.duration(try variables.render(time.template)) else {
-      throw FlowFailure(.badArguments, "\(time.field) \(time.complaint)")
+      throw FlowFailure(.badArguments, "\(time.field) \(time.errorMessage)")
     }
     return duration
   }
@@ -91,7 +91,7 @@ extension FlowMachine {
   private mutating func fork(_ step: RoundsStep) throws(FlowFailure) -> Effect {
     let elements = try Loops.elements(of: try variables.render(step.list))
     var template = self
-    (template.place, template.branch, template.loops) = (place + 1, Branch(step: step), Loops())
+    (template.stepIndex, template.branch, template.loops) = (stepIndex + 1, Branch(step: step), Loops())
     state = .joining(end: step.end)
     return .rounds(FlowRounds(step, over: elements, template: template, seed: variables.generator.next()))
   }
@@ -112,7 +112,7 @@ extension FlowMachine {
       return try variables.append(value.bytes, to: name, from: source)
     }
     branch?.collected.append(value.bytes, to: name, from: source)
-    guard branch?.collected.byteCount ?? 0 <= FlowLimits.variableBytes else { throw CollectedLists.tooLarge }
+    guard branch?.collected.byteCount ?? 0 <= FlowLimits.maxVariableBytes else { throw CollectedLists.tooLarge }
   }
 
   // MARK: Assertions
@@ -120,7 +120,7 @@ extension FlowMachine {
   private mutating func check(_ condition: Condition, _ message: [Template.Piece]?) throws(FlowFailure) {
     guard try !condition.holds(&variables) else { return }
     var text = "does not hold: \(condition.text)"
-    if case .holds(let reference, _) = condition { text += "; it is \(variables.glimpse(of: reference))" }
+    if case .holds(let reference, _) = condition { text += "; it is \(variables.summary(of: reference))" }
     if let message {
       // The message may refer to the very value that is missing. In that case, use the message with its placeholders
       // unfilled.

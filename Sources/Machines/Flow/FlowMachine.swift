@@ -5,7 +5,7 @@ package import JSON
 /// no clock. Its shell performs each returned effect and passes the outcome back as the next input.
 ///
 /// The first input is `start`. The effects `done` and `failed` end the flow. Every other effect expects one input:
-/// - `request` expects `answered` or `failed`.
+/// - `request` expects `responded` or `failed`.
 /// - `add` expects `woke` or `failed`.
 /// - `sleep` and `waitUntil` expect `woke`.
 /// - `rounds` expects `joined`.
@@ -14,7 +14,7 @@ package import JSON
 package struct FlowMachine: Sendable {
   package enum Input: Sendable {
     case start
-    case answered(FlowResponse)
+    case responded(FlowResponse)
     /// The request failed or got an unsuccessful response, or the task could not be added.
     case failed(FlowFailure)
     /// The wait has ended, or the task was added.
@@ -40,12 +40,12 @@ package struct FlowMachine: Sendable {
   }
 
   enum State: Sendable {
-    /// The step at `place` has not started.
+    /// The step at `stepIndex` has not started.
     case before
     /// A request is in flight. The poll is set if the request belongs to a `poll` step.
     case requesting(RequestStep, Poll?)
     /// A `poll` step is waiting to repeat its request.
-    case resting(Poll)
+    case betweenPolls(Poll)
     /// In a `sleep_s`, `wait_until`, `add` or `again`.
     case waiting
     /// Other machines are running the rounds of a concurrent `for_each`. `end` is the index of the step after the loop.
@@ -62,7 +62,7 @@ package struct FlowMachine: Sendable {
   let plan: FlowPlan
   var state = State.before
   /// The index of the current step. After the last step, the machine evaluates the flow's `return` value.
-  var place = 0
+  var stepIndex = 0
   var variables: Variables
   var loops = Loops()
   var branch: Branch?
@@ -81,39 +81,39 @@ package struct FlowMachine: Sendable {
   package mutating func handle(
     _ input: Input, at now: Instant, date: Timestamp = Timestamp(milliseconds: 0)
   ) -> Effect {
-    variables.workLeft = FlowLimits.work
+    variables.workLeft = FlowLimits.workBudget
     variables.date = date
-    note(input)
+    recordSideEffects(input)
     do throws(FlowFailure) {
       switch (state, input) {
       case (.over, _): preconditionFailure("a flow that is over was given an input")
       case (.requesting(_, let poll?), .failed(let failure)): return try roundFailed(poll, failure, now)
       case (_, .failed(let failure)): throw failure
-      case (.requesting(_, let poll?), .outOfTime(let why)), (.resting(let poll), .outOfTime(let why)):
-        var failure = FlowFailure(.timeout, "\(why)\(seen(by: poll))")
+      case (.requesting(_, let poll?), .outOfTime(let reason)), (.betweenPolls(let poll), .outOfTime(let reason)):
+        var failure = FlowFailure(.timeout, "\(reason)\(lastOutcome(of: poll))")
         failure.retryAfter = poll.pauseLeft(at: now)
         throw failure
-      case (_, .outOfTime(let why)): throw FlowFailure(.timeout, why)
+      case (_, .outOfTime(let reason)): throw FlowFailure(.timeout, reason)
       case (.before, .start), (.before, .woke): return try advance(now)
-      case (.waiting, .woke): return try advance(past: place, now)
+      case (.waiting, .woke): return try advance(past: stepIndex, now)
       case (.joining(let end), .joined(let rounds)): return try join(rounds, end: end, now)
-      case (.resting(let poll), .woke): return try round(of: poll, now)
-      case (.requesting(let request, nil), .answered(let response)):
-        try keep(response, of: request)
-        return try advance(past: place, now)
-      case (.requesting(_, let poll?), .answered(let response)): return try roundEnded(poll, response, now)
+      case (.betweenPolls(let poll), .woke): return try startRound(of: poll, now)
+      case (.requesting(let request, nil), .responded(let response)):
+        try store(response, of: request)
+        return try advance(past: stepIndex, now)
+      case (.requesting(_, let poll?), .responded(let response)): return try roundEnded(poll, response, now)
       // The input is not printed, because a response may contain secrets.
-      default: preconditionFailure("a flow was given an input that does not fit its step \(place)")
+      default: preconditionFailure("a flow was given an input that does not fit its step \(stepIndex)")
       }
     } catch { return end(error) }
   }
 
   /// Updates `mayHaveActed`. A request that is known to have failed before it could take effect does not count.
-  private mutating func note(_ input: Input) {
+  private mutating func recordSideEffects(_ input: Input) {
     if case .joined(let rounds) = input { mayHaveActed = mayHaveActed || rounds.mayHaveActed }
     guard case .requesting(let request, _) = state, !request.verb.isSafe else { return }
     switch input {
-    case .answered, .outOfTime: mayHaveActed = true
+    case .responded, .outOfTime: mayHaveActed = true
     case .failed(let failure): mayHaveActed = mayHaveActed || failure.mayHaveTakenEffect
     case .start, .woke, .joined: break
     }
@@ -123,15 +123,15 @@ package struct FlowMachine: Sendable {
     state = .over
     var failure = failure
     failure.mayHaveTakenEffect = mayHaveActed
-    let isStep = place < plan.steps.count
+    let isStep = stepIndex < plan.steps.count
     // The failure of a concurrent round already names its step.
-    if failure.pointer.isEmpty { failure.pointer = isStep ? plan.steps[place].pointer : "/return" }
+    if failure.pointer.isEmpty { failure.pointer = isStep ? plan.steps[stepIndex].pointer : "/return" }
     if !failure.message.hasPrefix(failure.pointer) {
-      let verb = isStep ? " (\(plan.steps[place].verb))" : ""
+      let verb = isStep ? " (\(plan.steps[stepIndex].verb))" : ""
       failure.message = "\(failure.pointer)\(verb): \(failure.message)"
     }
-    if failure.message.utf8.count > FlowLimits.messageBytes {
-      failure.message = String(decoding: failure.message.utf8.prefix(FlowLimits.messageBytes), as: UTF8.self) + "…"
+    if failure.message.utf8.count > FlowLimits.maxMessageBytes {
+      failure.message = String(decoding: failure.message.utf8.prefix(FlowLimits.maxMessageBytes), as: UTF8.self) + "…"
     }
     return .failed(failure)
   }

@@ -24,7 +24,7 @@ package struct FlowPlan: Sendable {
   package init(_ arguments: JSONValue, rules: RequestRules) throws(FlowRefusal) {
     var reader = PlanReader(rules: rules)
     let fields = try reader.fields(
-      of: PlanReader.Field(value: arguments, place: ""), known: Self.fields)
+      of: PlanReader.Field(value: arguments, pointer: ""), known: Self.fields)
     let first = try fields["vars"].flatMap { field throws(FlowRefusal) in try reader.readVariables(field) }
     var variables = reader.constants.variables
     guard let field = fields["steps"] else {
@@ -34,7 +34,7 @@ package struct FlowPlan: Sendable {
     try reader.readSteps(field, into: &steps)
     do throws(FlowFailure) {
       for name in reader.lists { try variables.set(name, to: .strings([])) }
-    } catch { throw FlowRefusal(pointer: field.place, message: "\(field.place) \(error.message)") }
+    } catch { throw FlowRefusal(pointer: field.pointer, message: "\(field.pointer) \(error.message)") }
     (self.steps, self.variables) = (steps, variables)
     value = try fields["return"].map { field throws(FlowRefusal) in
       reader.step = "/return"

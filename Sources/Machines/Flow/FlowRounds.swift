@@ -57,7 +57,7 @@ package struct FlowRounds: Sendable {
     self.failure = self.failure ?? failure
     guard self.failure == nil, let lists = round.machine.branch?.collected else { return }
     collectedBytes += lists.byteCount
-    guard collectedBytes <= FlowLimits.variableBytes else {
+    guard collectedBytes <= FlowLimits.maxVariableBytes else {
       self.failure = CollectedLists.tooLarge
       return
     }
@@ -71,7 +71,7 @@ package struct FlowRounds: Sendable {
 
 /// The values that the `collect` steps of concurrent rounds append to the flow's lists.
 struct CollectedLists: Sendable {
-  static let tooLarge = FlowFailure(.tooLarge, "the rounds collect more than \(FlowLimits.variableBytes) bytes")
+  static let tooLarge = FlowFailure(.tooLarge, "the rounds collect more than \(FlowLimits.maxVariableBytes) bytes")
 
   /// The lists by variable name. `elements` holds comma-separated JSON values.
   private(set) var lists: [String: (elements: [UInt8], source: Provenance)] = [:]

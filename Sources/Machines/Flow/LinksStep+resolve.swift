@@ -7,7 +7,7 @@ internal import Substitution
 /// HTML response. `variables.spend` charges the work budget, which limits how much the flow computes without yielding.
 extension LinksStep {
   /// The fixed cost of each link, in addition to the cost of its bytes.
-  private static let linkWork = 100
+  private static let linkCost = 100
 
   /// Returns the page's distinct HTTP links in document order, as absolute URLs without credentials or fragments.
   func resolve(_ variables: inout Variables) throws(FlowFailure) -> JSONValue {
@@ -21,7 +21,7 @@ extension LinksStep {
     if let declared = found.base.flatMap({ ParsedURL($0, base: base) }) { base = declared }
     var (seen, links) = (Set<ParsedURL>(), [String]())
     for link in found.links {
-      try variables.spend(Self.linkWork + link.href.utf8.count + base.bytes.count)
+      try variables.spend(Self.linkCost + link.href.utf8.count + base.bytes.count)
       guard let target = ParsedURL(link.href, base: base)?.withoutFragment.withoutCredentials, target.isHTTP,
         target.bytes.starts(with: prefix.utf8), seen.insert(target).inserted
       else { continue }

@@ -16,7 +16,7 @@ struct Loops: Sendable {
 
   /// Charged to the flow's work budget for each control step, so that a loop without requests still yields to other
   /// tasks.
-  private static let stepWork = 500
+  private static let stepCost = 500
 
   /// The active loops, innermost last.
   private var open: [Loop] = []
@@ -25,7 +25,7 @@ struct Loops: Sendable {
   ///
   /// - Returns: the index of the step to jump to, or nil to continue with the following step.
   mutating func follow(_ control: Control, _ variables: inout Variables) throws(FlowFailure) -> Int? {
-    try variables.spend(Self.stepWork)
+    try variables.spend(Self.stepCost)
     switch control {
     case .jump(let target): return target
     case .jumpUnless(let condition, let target): return try condition.holds(&variables) ? nil : target
@@ -41,13 +41,13 @@ struct Loops: Sendable {
       try variables.set(name, to: try variables.copy(of: .value(loop.elements[loop.rounds])), from: loop.source)
       loop.rounds += 1
       open.append(loop)
-    case .repeatUnless(let condition, let most, let start):
+    case .repeatUnless(let condition, let maxRounds, let start):
       guard var loop = open.popLast(), try !condition.holds(&variables) else { return nil }
       loop.rounds += 1
-      guard loop.rounds < most else {
+      guard loop.rounds < maxRounds else {
         throw FlowFailure(
           .assertion,
-          "until does not hold after \(most) rounds: \(condition.unmet(&variables)); raise most to allow more")
+          "until does not hold after \(maxRounds) rounds: \(condition.unmet(&variables)); raise most to allow more")
       }
       open.append(loop)
       return start
@@ -59,8 +59,8 @@ struct Loops: Sendable {
     guard list.kind == .array else { throw FlowFailure(.assertion, "needs a list, and got \(list.kind.rawValue)") }
     var elements: [JSONValue] = []
     try list.forEachElement { element throws(FlowFailure) in
-      guard elements.count < FlowLimits.elements else {
-        throw FlowFailure(.tooLarge, "the list has more than \(FlowLimits.elements) elements; make them tasks")
+      guard elements.count < FlowLimits.maxElements else {
+        throw FlowFailure(.tooLarge, "the list has more than \(FlowLimits.maxElements) elements; make them tasks")
       }
       elements.append(element)
     }

@@ -9,7 +9,7 @@ extension PlanReader {
     guard let test = fields["if"], let body = fields["do"] else {
       throw refused(field, "needs a condition for if, and steps for do")
     }
-    func step(_ control: Control) -> Step { Step(pointer: field.place, verb: "if", action: .control(control)) }
+    func step(_ control: Control) -> Step { Step(pointer: field.pointer, verb: "if", action: .control(control)) }
     let (condition, branch) = (try condition(test), steps.count)
     // Append a temporary jump, and replace it below once the index of its target is known.
     steps.append(step(.jump(to: branch)))
@@ -28,16 +28,16 @@ extension PlanReader {
     guard let source = fields["for_each"], let element = fields["as"], let body = fields["do"] else {
       throw refused(field, "needs a list for for_each, a name for as, and steps for do")
     }
-    func step(_ control: Control) -> Step { Step(pointer: field.place, verb: "for_each", action: .control(control)) }
+    func step(_ control: Control) -> Step { Step(pointer: field.pointer, verb: "for_each", action: .control(control)) }
     let (list, name) = (try template(source), try newName(try string(element), at: element))
     if case .text = list { throw refused(source, "must be a list, or one {{name}} that is a list") }
-    if let value = try known(list, in: source), value.kind != .array { throw refused(source, "must be a list") }
+    if let value = try constantValue(list, in: source), value.kind != .array { throw refused(source, "must be a list") }
     let (entry, atOnce) = (steps.count, try atOnce(fields["at_once"]))
     steps.append(step(.enter(list)))
     guard atOnce == 1 else {
       let locals = try readConcurrentRound(body, element: name, into: &steps)
       let rounds = RoundsStep(list: list, name: name, atOnce: atOnce, end: steps.count, locals: locals)
-      steps[entry] = Step(pointer: field.place, verb: "for_each", action: .rounds(rounds))
+      steps[entry] = Step(pointer: field.pointer, verb: "for_each", action: .rounds(rounds))
       return
     }
     let start = steps.count
@@ -50,8 +50,8 @@ extension PlanReader {
   /// Parses `at_once`, the number of rounds that may run concurrently.
   private func atOnce(_ field: Field?) throws(FlowRefusal) -> Int {
     guard let field else { return 1 }
-    guard let count = field.value.int, (1...FlowLimits.atOnce).contains(count) else {
-      throw refused(field, "must be an integer from 1 to \(FlowLimits.atOnce)")
+    guard let count = field.value.int, (1...FlowLimits.maxConcurrency).contains(count) else {
+      throw refused(field, "must be an integer from 1 to \(FlowLimits.maxConcurrency)")
     }
     guard count == 1 || round == nil else { throw refused(field, "cannot be inside another for_each with at_once") }
     return count
@@ -81,17 +81,17 @@ extension PlanReader {
     guard let body = fields["repeat"], let until = fields["until"] else {
       throw refused(field, "needs steps for repeat, and a condition for until")
     }
-    func step(_ control: Control) -> Step { Step(pointer: field.place, verb: "repeat", action: .control(control)) }
-    var most = FlowLimits.defaultRounds
+    func step(_ control: Control) -> Step { Step(pointer: field.pointer, verb: "repeat", action: .control(control)) }
+    var maxRounds = FlowLimits.defaultRounds
     if let given = fields["most"] {
-      guard let rounds = given.value.int, (1...FlowLimits.elements).contains(rounds) else {
-        throw refused(given, "must be an integer from 1 to \(FlowLimits.elements)")
+      guard let rounds = given.value.int, (1...FlowLimits.maxElements).contains(rounds) else {
+        throw refused(given, "must be an integer from 1 to \(FlowLimits.maxElements)")
       }
-      most = rounds
+      maxRounds = rounds
     }
     steps.append(step(.enter(nil)))
     let start = steps.count
     try inBlock(body) { reader throws(FlowRefusal) in try reader.readSteps(body, into: &steps) }
-    steps.append(step(.repeatUnless(try condition(until), most: most, start: start)))
+    steps.append(step(.repeatUnless(try condition(until), maxRounds: maxRounds, start: start)))
   }
 }

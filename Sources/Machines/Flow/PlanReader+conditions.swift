@@ -8,7 +8,7 @@ extension PlanReader {
   private static let tests = ["equals", "not_equals", "matches", "exists", "less_than", "greater_than"]
 
   mutating func condition(_ field: Field, depth: Int = 0) throws(FlowRefusal) -> Condition {
-    guard depth <= FlowLimits.nesting else { throw refused(field, "is nested deeper than \(FlowLimits.nesting)") }
+    guard depth <= FlowLimits.maxNesting else { throw refused(field, "is nested deeper than \(FlowLimits.maxNesting)") }
     let fields = try fields(
       of: field, known: ["from", "pointer", "all", "any", "not"] + Self.tests, nullable: ["equals", "not_equals"])
     for join in ["all", "any", "not"] {
@@ -44,7 +44,7 @@ extension PlanReader {
 
   private mutating func number(_ field: Field) throws(FlowRefusal) -> Template {
     let template = try template(field)
-    if let value = try known(template, in: field), Found.value(value).number == nil {
+    if let value = try constantValue(template, in: field), FoundValue.value(value).number == nil {
       throw refused(field, "must be a number")
     }
     return template
@@ -85,7 +85,7 @@ extension PlanReader {
       if error.code == .programTooLarge, limit < PatternLimits.maxProgramSize {
         throw refused(
           field,
-          "makes the flow's patterns too large: with repetitions expanded, the limit is \(FlowLimits.patternSize) "
+          "makes the flow's patterns too large: with repetitions expanded, the limit is \(FlowLimits.maxPatternSize) "
             + "instructions in total; use smaller counts, * or +, or reuse a pattern")
       }
       throw refused(field, "is not a supported regular expression: \(error)")

@@ -22,7 +22,7 @@ extension PlanReader {
     let wanted = try named["want"].map { want throws(FlowRefusal) in try self.wanted(want) }
     let name = try named["as"].map { name throws(FlowRefusal) in try newName(try string(name), at: name) }
     if let name { try define(name, as: .response(wanted)) }
-    return RequestStep(verb: verb, name: name, fields: templates, wanted: wanted, place: field.place)
+    return RequestStep(verb: verb, name: name, fields: templates, wanted: wanted, pointer: field.pointer)
   }
 
   /// Parses `want`, the list of the response's parts that the flow may refer to.
@@ -55,13 +55,13 @@ extension PlanReader {
     } catch { throw refused(field, "cannot be rendered: \(error.message)") }
     guard let (pointer, message) = rules.problem(arguments) else { return }
     throw FlowRefusal(
-      pointer: step, message: FlowRequest.translated(message, pointer, place: field.place, verb: verb.rawValue))
+      pointer: step, message: FlowRequest.translated(message, pointer, stepPointer: field.pointer, verb: verb.rawValue))
   }
 
   /// Returns a value to validate the field with, using dummy data for unknown placeholders. Returns nil, which omits
   /// the field, if the value's type is not known yet.
   private mutating func sample(of template: Template, for name: String) throws(FlowFailure) -> JSONValue? {
-    if constants.know(template) { return try constants.value(of: template, isURL: name == "url") }
+    if constants.canRender(template) { return try constants.value(of: template, isURL: name == "url") }
     switch (name, template) {
     case ("url", .singlePlaceholder): return .string("http://1/")
     case ("url", .text(let pieces)):
@@ -82,9 +82,9 @@ extension PlanReader {
 extension FlowRequest {
   /// Rewrites an error message about the fields of `http` so that it points into the flow's arguments. For example,
   /// `/form/token` becomes `/steps/3/form/token`, and `/url` becomes `/steps/3/get`.
-  package static func translated(_ message: String, _ pointer: String, place: String, verb: String) -> String {
-    let there = place + (pointer.hasPrefix("/url") ? "/\(verb)\(pointer.dropFirst(4))" : pointer)
-    if !pointer.isEmpty, message.hasPrefix(pointer) { return there + message.dropFirst(pointer.count) }
-    return "\(there): \(message)"
+  package static func translated(_ message: String, _ pointer: String, stepPointer: String, verb: String) -> String {
+    let flowPointer = stepPointer + (pointer.hasPrefix("/url") ? "/\(verb)\(pointer.dropFirst(4))" : pointer)
+    if !pointer.isEmpty, message.hasPrefix(pointer) { return flowPointer + message.dropFirst(pointer.count) }
+    return "\(flowPointer): \(message)"
   }
 }

@@ -17,23 +17,24 @@ extension PlanReader {
   ///
   /// - Returns: a step that sets the variables whose values are known only at run time, or nil if there are none.
   mutating func readVariables(_ field: Field) throws(FlowRefusal) -> Step? {
-    step = field.place
+    step = field.pointer
     let assignments = try assignments(field)
     parameters = assignments.map(\.name)
-    let drawn = assignments.filter { !constants.variables.knows($0.name) }
-    return drawn.isEmpty ? nil : Step(pointer: field.place, verb: "set", action: .set(drawn))
+    let runtimeAssignments = assignments.filter { !constants.variables.knows($0.name) }
+    return runtimeAssignments.isEmpty
+      ? nil : Step(pointer: field.pointer, verb: "set", action: .set(runtimeAssignments))
   }
 
   /// Parses a list of steps and appends them to `steps`. Jump targets are indexes into `steps`.
   mutating func readSteps(_ field: Field, into steps: inout [Step]) throws(FlowRefusal) {
-    step = field.place
+    step = field.pointer
     let elements = try elements(of: field)
     guard !elements.isEmpty, elements.count <= stepsLeft else {
       throw refused(field, "must contain 1 to \(stepsLeft) steps")
     }
     stepsLeft -= elements.count
     for element in elements {
-      step = element.place
+      step = element.pointer
       switch try verb(of: element) {
       case "if": try readIf(element, into: &steps)
       case "for_each": try readForEach(element, into: &steps)
@@ -69,7 +70,7 @@ extension PlanReader {
       case "again": try again(field)
       default: .request(try request(field))
       }
-    return Step(pointer: field.place, verb: verb, action: action)
+    return Step(pointer: field.pointer, verb: verb, action: action)
   }
 
   /// Returns the field `name` of a step that may have no other field.
@@ -83,7 +84,7 @@ extension PlanReader {
   private mutating func waitUntil(_ field: Field) throws(FlowRefusal) -> Step.Action {
     guard round == nil else { throw refused(field, "cannot be in a for_each with at_once; put it before the loop") }
     let template = try template(field)
-    if let value = try known(template, in: field), value.string.flatMap(Timestamp.init(rfc3339:)) == nil {
+    if let value = try constantValue(template, in: field), value.string.flatMap(Timestamp.init(rfc3339:)) == nil {
       throw refused(field, FlowMachine.timeRequirement)
     }
     return .waitUntil(template)
@@ -99,17 +100,17 @@ extension PlanReader {
 
   private mutating func poll(_ field: Field) throws(FlowRefusal) -> Step.Action {
     let fields = try fields(of: field, known: ["poll", "until", "every_s", "for_s"])
-    guard let asked = fields["poll"] else { throw refused(field, "needs a request for poll") }
+    guard let requestField = fields["poll"] else { throw refused(field, "needs a request for poll") }
     guard let until = fields["until"] else { throw refused(field, "needs a condition for until") }
-    let request = try request(asked)
+    let request = try request(requestField)
     let condition = try condition(until)
     let every: WaitTime =
       if let field = fields["every_s"] {
-        try waitTime(field, name: "every_s", from: FlowLimits.shortestPause)
+        try waitTime(field, name: "every_s", from: FlowLimits.minPollInterval)
       } else {
         WaitTime(
-          template: .constant(.double(FlowLimits.pause.inSeconds)),
-          range: FlowLimits.shortestPause...FlowLimits.longestWait, field: "every_s")
+          template: .constant(.double(FlowLimits.defaultPollInterval.inSeconds)),
+          range: FlowLimits.minPollInterval...FlowLimits.maxWait, field: "every_s")
       }
     let within: WaitTime? = if let field = fields["for_s"] { try waitTime(field, name: "for_s") } else { nil }
     return .poll(request, until: condition, every: every, within: within)
@@ -146,7 +147,7 @@ extension PlanReader {
       let name = try newName(name, at: member)
       let value = try template(member)
       assignments.append((name, value))
-      try define(name, as: .value, value: try known(value, in: member))
+      try define(name, as: .value, value: try constantValue(value, in: member))
     }
     return assignments
   }

@@ -6,7 +6,7 @@ internal import Substitution
 /// scripted sequence of HTTP requests).
 extension PlanReader {
   mutating func template(_ field: Field, depth: Int = 0) throws(FlowRefusal) -> Template {
-    guard depth <= FlowLimits.nesting else { throw refused(field, "is nested deeper than \(FlowLimits.nesting)") }
+    guard depth <= FlowLimits.maxNesting else { throw refused(field, "is nested deeper than \(FlowLimits.maxNesting)") }
     switch field.value.kind {
     case .null, .bool, .number: return .constant(field.value)
     case .string: return try text(field)
@@ -35,9 +35,9 @@ extension PlanReader {
   mutating func pieces(_ field: Field) throws(FlowRefusal) -> [Template.Piece] {
     let text = try string(field)
     var pieces = try Template.pieces(of: text, extended: true) { refused(field, $0) }
-    for place in pieces.indices {
-      guard case .reference(let reference) = pieces[place] else { continue }
-      pieces[place] = .reference(try resolved(reference, in: field))
+    for index in pieces.indices {
+      guard case .reference(let reference) = pieces[index] else { continue }
+      pieces[index] = .reference(try resolved(reference, in: field))
     }
     return pieces
   }
@@ -51,22 +51,22 @@ extension PlanReader {
 
   /// Returns the template's value, or nil if the value is known only at run time. Throws if the template can never be
   /// rendered.
-  mutating func known(_ template: Template, in field: Field) throws(FlowRefusal) -> JSONValue? {
+  mutating func constantValue(_ template: Template, in field: Field) throws(FlowRefusal) -> JSONValue? {
     do throws(FlowFailure) { return try constants.value(of: template) } catch {
       throw refused(field, "cannot be rendered: \(error.message)")
     }
   }
 
   mutating func waitTime(
-    _ field: Field, name: String, from least: Duration = .zero
+    _ field: Field, name: String, from minimum: Duration = .zero
   ) throws(FlowRefusal) -> WaitTime {
     let template = try template(field)
-    let time = WaitTime(template: template, range: least...FlowLimits.longestWait, field: name)
-    switch (template, try known(template, in: field)) {
+    let time = WaitTime(template: template, range: minimum...FlowLimits.maxWait, field: name)
+    switch (template, try constantValue(template, in: field)) {
     case (_, let value?):
-      guard time.duration(value) != nil else { throw refused(field, time.complaint) }
+      guard time.duration(value) != nil else { throw refused(field, time.errorMessage) }
     case (.singlePlaceholder, nil): break
-    default: throw refused(field, time.complaint)
+    default: throw refused(field, time.errorMessage)
     }
     return time
   }
@@ -75,7 +75,7 @@ extension PlanReader {
 extension WaitTime {
   /// Returns nil if the value is not a number of seconds within `range`.
   func duration(_ value: JSONValue) -> Duration? {
-    guard let seconds = Found.value(value).number, seconds >= 0, seconds <= range.upperBound.inSeconds else {
+    guard let seconds = FoundValue.value(value).number, seconds >= 0, seconds <= range.upperBound.inSeconds else {
       return nil
     }
     let duration = Duration(secondsClamped: seconds)
@@ -83,7 +83,7 @@ extension WaitTime {
   }
 
   /// The error message for an invalid value.
-  var complaint: String {
+  var errorMessage: String {
     "must be a number of seconds from \(range.lowerBound.secondsText) to \(range.upperBound.secondsText)"
   }
 }

@@ -11,11 +11,11 @@ struct PlanReader {
   /// A value in the flow's arguments, with its JSON pointer.
   struct Field {
     let value: JSONValue
-    let place: String
+    let pointer: String
   }
 
   /// The kind of value that a variable holds.
-  enum Meaning {
+  enum VariableKind {
     case value
     /// A response, with the parts that the request's `want` field selects. Nil means all parts.
     case response(Set<ResponseMember>?)
@@ -25,7 +25,7 @@ struct PlanReader {
 
   /// The variable scope of a concurrent `for_each` (one with `at_once`), whose rounds cannot change outer variables.
   struct RoundScope {
-    let outerNames: [String: Meaning]
+    let outerNames: [String: VariableKind]
     var locals: Set<String> = []
   }
 
@@ -33,17 +33,17 @@ struct PlanReader {
   /// The JSON pointer of the step being read, or `/vars` or `/return`. Validation errors report it.
   var step = ""
   /// The variables that are defined at the current step.
-  var names: [String: Meaning] = [:]
+  var names: [String: VariableKind] = [:]
   /// The variables whose values are known already.
   var constants = Constants()
   /// The compiled regular expressions, keyed by their UTF-8 bytes, because strings that are canonically equivalent in
   /// Unicode may be different patterns.
   var patterns: [[UInt8]: Pattern] = [:]
-  var patternSizeLeft = FlowLimits.patternSize
+  var patternSizeLeft = FlowLimits.maxPatternSize
   /// The lists that `collect` steps create. They exist as empty lists from the start, because a loop may run zero
   /// times.
   var lists: Set<String> = []
-  var stepsLeft = FlowLimits.steps
+  var stepsLeft = FlowLimits.maxSteps
   /// The names in `vars`.
   var parameters: [String] = []
   /// Set while the body of a concurrent `for_each` is read.
@@ -81,7 +81,7 @@ struct PlanReader {
     var names: Set<String> = []
     for (key, value) in members {
       let name = key.string
-      let member = Field(value: value, place: "\(field.place)\(JSONPointer(tokens: [name]))")
+      let member = Field(value: value, pointer: "\(field.pointer)\(JSONPointer(tokens: [name]))")
       guard names.insert(name).inserted else { throw refused(member, "appears twice") }
       found.append((name, member))
     }
@@ -90,7 +90,7 @@ struct PlanReader {
 
   func elements(of field: Field) throws(FlowRefusal) -> [Field] {
     guard let elements = field.value.elements else { throw refused(field, "must be a list") }
-    return elements.enumerated().map { Field(value: $1, place: "\(field.place)/\($0)") }
+    return elements.enumerated().map { Field(value: $1, pointer: "\(field.pointer)/\($0)") }
   }
 
   func string(_ field: Field) throws(FlowRefusal) -> String {
@@ -98,8 +98,8 @@ struct PlanReader {
     return text
   }
 
-  func refused(_ field: Field, _ why: String) -> FlowRefusal {
-    FlowRefusal(pointer: step, message: "\(field.place.isEmpty ? "a flow's arguments" : field.place) \(why)")
+  func refused(_ field: Field, _ reason: String) -> FlowRefusal {
+    FlowRefusal(pointer: step, message: "\(field.pointer.isEmpty ? "a flow's arguments" : field.pointer) \(reason)")
   }
 
   // MARK: Names
@@ -112,7 +112,7 @@ struct PlanReader {
     return name
   }
 
-  mutating func define(_ name: String, as meaning: Meaning, value: JSONValue? = nil) throws(FlowRefusal) {
+  mutating func define(_ name: String, as meaning: VariableKind, value: JSONValue? = nil) throws(FlowRefusal) {
     guard round?.outerNames[name] == nil else {
       throw FlowRefusal(
         pointer: step,
@@ -127,7 +127,7 @@ struct PlanReader {
     try record(name, as: .value, value: nil)
   }
 
-  private mutating func record(_ name: String, as meaning: Meaning, value: JSONValue?) throws(FlowRefusal) {
+  private mutating func record(_ name: String, as meaning: VariableKind, value: JSONValue?) throws(FlowRefusal) {
     // Each use must know whether the variable is a response, because that determines which parts of the response are
     // stored.
     if !outerConstants.isEmpty, let before = names[name], before.isResponse != meaning.isResponse {
@@ -175,8 +175,8 @@ struct PlanReader {
   }
 
   private func checkDepth(_ field: Field) throws(FlowRefusal) {
-    guard outerDepth + outerConstants.count < FlowLimits.blockNesting else {
-      throw refused(field, "is nested deeper than \(FlowLimits.blockNesting)")
+    guard outerDepth + outerConstants.count < FlowLimits.maxBlockDepth else {
+      throw refused(field, "is nested deeper than \(FlowLimits.maxBlockDepth)")
     }
   }
 
@@ -193,8 +193,8 @@ struct PlanReader {
   /// response the reference needs.
   mutating func resolved(_ reference: Reference, in field: Field) throws(FlowRefusal) -> Reference {
     if reference.name.hasPrefix("$") {
-      guard DrawnValue(rawValue: reference.name) != nil, reference.tokens.isEmpty else {
-        let known = DrawnValue.allCases.map(\.rawValue).joined(separator: " and ")
+      guard BuiltInVariable(rawValue: reference.name) != nil, reference.tokens.isEmpty else {
+        let known = BuiltInVariable.allCases.map(\.rawValue).joined(separator: " and ")
         throw refused(field, "asks for '\(reference.text)'; the built-in variables are \(known)")
       }
       return reference
@@ -210,7 +210,7 @@ struct PlanReader {
       if let name = reference.asMemberName, isConstant(name) { return name }
       return reference
     }
-    let reference = reference.ofAnswer
+    let reference = reference.normalizedForResponse
     guard let first = reference.tokens.first else {
       needs[reference.name, default: []].formUnion(wanted ?? Set(ResponseMember.allCases))
       return reference
@@ -251,7 +251,7 @@ struct Constants {
   mutating func forget(_ name: String) { variables.forget(name) }
 
   /// Whether all variables that the template refers to are known.
-  func know(_ template: Template) -> Bool {
+  func canRender(_ template: Template) -> Bool {
     var all = true
     template.forEachReference { all = all && variables.knows($0.name) }
     return all
@@ -259,7 +259,7 @@ struct Constants {
 
   /// - Returns: nil if the value is known only at run time.
   mutating func value(of template: Template, isURL: Bool = false) throws(FlowFailure) -> JSONValue? {
-    know(template) ? try variables.render(template, isURL: isURL) : nil
+    canRender(template) ? try variables.render(template, isURL: isURL) : nil
   }
 
   /// Renders the template with `1` for every variable that is not known yet.

@@ -61,7 +61,7 @@ struct RequestStep: Sendable {
   /// The parts of the response that the step's `want` field selects. If nil, the flow may refer to any part.
   let wanted: Set<ResponseMember>?
   /// The JSON pointer of the request, such as `/steps/3` or `/steps/3/poll`.
-  let place: String
+  let pointer: String
 
   /// Whether the step fails if the response body is not valid JSON.
   var mustBeJSON: Bool { wanted?.contains(.json) ?? false }
@@ -77,7 +77,7 @@ enum Control: Sendable {
   /// Assigns the next element to the loop variable, or jumps to `exit` after the last element.
   case nextElement(as: String, exit: Int)
   /// Jumps back to `start` unless the condition holds. Fails when the maximum number of rounds is reached.
-  case repeatUnless(Condition, most: Int, start: Int)
+  case repeatUnless(Condition, maxRounds: Int, start: Int)
 }
 
 /// A `for_each` whose rounds run concurrently.

@@ -4,12 +4,12 @@ internal import Substitution
 /// Describes values, and the reason why a value is missing, for the error messages of a flow (a task that runs a
 /// scripted sequence of HTTP requests).
 extension Variables {
-  private static let namesShown = 12
-  private static let longestName = 40
+  private static let maxNamesShown = 12
+  private static let maxNameLength = 40
 
   /// Describes the referenced value. A string is described only by its length, because it may be a secret. For a
   /// missing value, describes what exists instead.
-  mutating func glimpse(of reference: Reference) -> String {
+  mutating func summary(of reference: Reference) -> String {
     do throws(FlowFailure) {
       switch try find(reference) {
       case nil: return "missing: \(absence(of: reference))"
@@ -30,10 +30,10 @@ extension Variables {
   }
 
   /// Nil unless the reference is to the body of a response.
-  func kind(ofBody reference: Reference) -> AnswerKind? {
-    guard case .answer(let answer)? = variables[reference.name], reference.tokens == [ResponseMember.body.rawValue]
+  func kind(ofBody reference: Reference) -> ResponseSummary? {
+    guard case .response(let response)? = variables[reference.name], reference.tokens == [ResponseMember.body.rawValue]
     else { return nil }
-    return answer.kind
+    return response.kind
   }
 
   /// Explains why a reference has no value, by listing the members that exist or by describing a body that is not JSON.
@@ -41,10 +41,10 @@ extension Variables {
     switch variables[reference.name] {
     case nil: return "\(reference.name) has no value"
     case .value(let value): return names(in: value, called: reference.name, reference.tokens[...])
-    case .answer(let answer):
+    case .response(let response):
       let member = reference.tokens.first ?? ""
-      guard let value = member == ResponseMember.json.rawValue ? answer.json : answer.members[member] else {
-        return answer.insteadOfJSON ?? "\(reference.name) has no \(member)"
+      guard let value = member == ResponseMember.json.rawValue ? response.json : response.members[member] else {
+        return response.notJSONMessage ?? "\(reference.name) has no \(member)"
       }
       return names(in: value, called: "\(reference.name).\(member)", reference.tokens.dropFirst())
     }
@@ -71,7 +71,7 @@ extension Variables {
       var count = 0
       value.forEachMember { key, _ in
         count += 1
-        if count <= namesShown { names.append(shortened(key.string)) }
+        if count <= maxNamesShown { names.append(shortened(key.string)) }
       }
       guard count > 0 else { return "\(path) is an empty object" }
       let more = count > names.count ? " and \(count - names.count) more" : ""
@@ -83,6 +83,6 @@ extension Variables {
   }
 
   private static func shortened(_ name: String) -> String {
-    name.count > longestName ? "\(name.prefix(longestName))…" : name
+    name.count > maxNameLength ? "\(name.prefix(maxNameLength))…" : name
   }
 }

@@ -5,16 +5,16 @@ internal import Substitution
 extension Variables {
   /// Applies the reference's functions in order. `spend` charges each one to the work budget, which limits how much a
   /// task computes without yielding.
-  mutating func changed(_ found: Found, by reference: Reference) throws(FlowFailure) -> Found {
+  mutating func applyingFunctions(_ found: FoundValue, of reference: Reference) throws(FlowFailure) -> FoundValue {
     let isNumber = if case .value(let value) = found { value.kind == .number } else { false }
-    var filling = PlaceholderValue(try text(of: found), isNumber: isNumber)
+    var result = PlaceholderValue(try text(of: found), isNumber: isNumber)
     for function in reference.functions {
-      try spend(16 + filling.text.count)
-      do throws(TextFunction.Failure) { try filling.apply(function) } catch {
+      try spend(16 + result.text.count)
+      do throws(TextFunction.Failure) { try result.apply(function) } catch {
         throw FlowFailure(.assertion, "{{\(reference.text)}}: \(error.message)")
       }
-      try checkRendered(filling.text.count)
+      try checkRendered(result.text.count)
     }
-    return .value(filling.value)
+    return .value(result.value)
   }
 }

@@ -47,7 +47,7 @@ extension Variables {
     _ pieces: [Template.Piece], isURL: Bool = false, hasSideEffects: Bool = false
   ) throws(FlowFailure) -> String {
     var text: [UInt8] = []
-    for (place, piece) in pieces.enumerated() {
+    for (index, piece) in pieces.enumerated() {
       switch piece {
       case .literal(let literal): text += literal.utf8
       case .reference(let reference):
@@ -58,7 +58,7 @@ extension Variables {
           let isNull = if case .value(let json) = found { json.isNull } else { false }
           do throws(URLSlot.AmbiguousValueError) {
             value = try URLSlot.fill(
-              place, of: pieces, after: text, with: value, isNull: isNull, name: reference.text,
+              index, of: pieces, after: text, with: value, isNull: isNull, name: reference.text,
               hasSideEffects: hasSideEffects, isFromServer: provenance(of: reference.name).isOrigin(of: text))
           } catch { throw FlowFailure(.assertion, error.message(about: reference.text)) }
         }
@@ -69,20 +69,20 @@ extension Variables {
     return String(decoding: text, as: UTF8.self)
   }
 
-  private mutating func value(of reference: Reference) throws(FlowFailure) -> Found {
+  private mutating func value(of reference: Reference) throws(FlowFailure) -> FoundValue {
     guard let found = try find(reference) else {
       throw FlowFailure(.assertion, "{{\(reference.text)}} is missing: \(absence(of: reference))")
     }
     if isSending, case .text(let bytes) = found, (try? UTF8Span(validating: bytes.span)) == nil {
-      let wayOut = #"send its bytes with "body_base64":"{{\#(reference.text)|base64}}""#
-      throw FlowFailure(.assertion, "{{\(reference.text)}} is not valid text; \(wayOut)")
+      let hint = #"send its bytes with "body_base64":"{{\#(reference.text)|base64}}""#
+      throw FlowFailure(.assertion, "{{\(reference.text)}} is not valid text; \(hint)")
     }
     return found
   }
 
   func checkRendered(_ size: Int) throws(FlowFailure) {
-    guard size <= FlowLimits.variableBytes else {
-      throw FlowFailure(.tooLarge, "the rendered value exceeds \(FlowLimits.variableBytes) bytes")
+    guard size <= FlowLimits.maxVariableBytes else {
+      throw FlowFailure(.tooLarge, "the rendered value exceeds \(FlowLimits.maxVariableBytes) bytes")
     }
   }
 }

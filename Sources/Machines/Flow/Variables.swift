@@ -4,7 +4,7 @@ internal import Pattern
 internal import Substitution
 
 /// The value that a variable reference resolves to.
-enum Found: Sendable {
+enum FoundValue: Sendable {
   case value(JSONValue)
   /// A response body, as raw bytes that are not JSON-encoded.
   case text([UInt8])
@@ -46,12 +46,12 @@ enum Found: Sendable {
 struct Variables: Sendable {
   enum Variable: Sendable {
     case value(JSONValue)
-    case answer(KeptAnswer)
+    case response(StoredResponse)
 
     var size: Int {
       switch self {
       case .value(let value): value.bytes.count
-      case .answer(let answer): answer.size
+      case .response(let response): response.size
       }
     }
   }
@@ -71,13 +71,13 @@ struct Variables: Sendable {
   var generator = SplitMix64(seed: 0)
   var date = Timestamp(milliseconds: 0)
 
-  init(workLeft: Int = FlowLimits.work) { self.workLeft = workLeft }
+  init(workLeft: Int = FlowLimits.workBudget) { self.workLeft = workLeft }
 
   func knows(_ name: String) -> Bool { variables[name] != nil }
 
   func provenance(of name: String) -> Provenance {
-    guard case .answer(let answer) = variables[name] else { return provenances[name] ?? .other }
-    return Provenance(url: (answer.members[ResponseMember.url.rawValue]?.string ?? "").utf8)
+    guard case .response(let response) = variables[name] else { return provenances[name] ?? .other }
+    return Provenance(url: (response.members[ResponseMember.url.rawValue]?.string ?? "").utf8)
   }
 
   func provenance(of template: Template) -> Provenance {
@@ -94,8 +94,8 @@ struct Variables: Sendable {
     try checkSize(name)
   }
 
-  mutating func set(_ name: String, to answer: KeptAnswer) throws(FlowFailure) {
-    put(.answer(answer), as: name)
+  mutating func set(_ name: String, to response: StoredResponse) throws(FlowFailure) {
+    put(.response(response), as: name)
     try checkSize(name)
   }
 
@@ -128,9 +128,9 @@ struct Variables: Sendable {
   }
 
   private func checkSize(_ name: String) throws(FlowFailure) {
-    guard size <= FlowLimits.variableBytes else {
+    guard size <= FlowLimits.maxVariableBytes else {
       throw FlowFailure(
-        .tooLarge, "with '\(name)' the variables hold \(size) bytes; the limit is \(FlowLimits.variableBytes)")
+        .tooLarge, "with '\(name)' the variables hold \(size) bytes; the limit is \(FlowLimits.maxVariableBytes)")
     }
   }
 
@@ -149,67 +149,68 @@ struct Variables: Sendable {
 extension Variables {
   /// Returns the referenced value with the reference's functions (such as `|trim`) applied, or nil if the value does
   /// not exist.
-  mutating func find(_ reference: Reference) throws(FlowFailure) -> Found? {
-    let found: Found? =
+  mutating func find(_ reference: Reference) throws(FlowFailure) -> FoundValue? {
+    let found: FoundValue? =
       switch variables[reference.name] {
-      case nil: sample.map { .value(.string($0)) } ?? drawn(reference.name)
+      case nil: sample.map { .value(.string($0)) } ?? builtInValue(reference.name)
       case .value(let value): try part(of: value, at: reference.tokens[...])
-      case .answer(let answer): try part(of: answer, at: reference.tokens)
+      case .response(let response): try part(of: response, at: reference.tokens)
       }
     guard let found, !reference.functions.isEmpty else { return found }
-    return try changed(found, by: reference)
+    return try applyingFunctions(found, of: reference)
   }
 
-  private mutating func part(of answer: KeptAnswer, at tokens: [String]) throws(FlowFailure) -> Found? {
-    let rest = tokens.dropFirst()
+  private mutating func part(of response: StoredResponse, at tokens: [String]) throws(FlowFailure) -> FoundValue? {
+    let path = tokens.dropFirst()
     switch tokens.first {
     case nil:
-      try spendOnCopy(of: answer.members.bytes.count + (answer.body?.count ?? 0) + (answer.json?.bytes.count ?? 0))
-      return .value(Self.whole(answer))
-    case ResponseMember.body.rawValue: return rest.isEmpty ? answer.body.map { .text($0) } : nil
+      try spendOnCopy(
+        of: response.members.bytes.count + (response.body?.count ?? 0) + (response.json?.bytes.count ?? 0))
+      return .value(Self.whole(response))
+    case ResponseMember.body.rawValue: return path.isEmpty ? response.body.map { .text($0) } : nil
     case ResponseMember.json.rawValue:
-      guard let json = answer.json else { return nil }
-      return try part(of: json, at: rest)
-    default: return try part(of: answer.members, at: tokens[...])
+      guard let json = response.json else { return nil }
+      return try part(of: json, at: path)
+    default: return try part(of: response.members, at: tokens[...])
     }
   }
 
-  private mutating func drawn(_ name: String) -> Found? {
-    switch DrawnValue(rawValue: name) {
+  private mutating func builtInValue(_ name: String) -> FoundValue? {
+    switch BuiltInVariable(rawValue: name) {
     case .uuid: .value(.string(UUIDv7(at: date, using: &generator).text))
     case .now: .value(.string(date.rfc3339))
     case nil: nil
     }
   }
 
-  private mutating func part(of value: JSONValue, at tokens: ArraySlice<String>) throws(FlowFailure) -> Found? {
+  private mutating func part(of value: JSONValue, at tokens: ArraySlice<String>) throws(FlowFailure) -> FoundValue? {
     guard !tokens.isEmpty else { return .value(value) }
     // A lookup scans only part of the value and is fast, so it is charged at a reduced rate.
     try spend(1 + tokens.count * value.bytes.count / 16)
     return value.at(JSONPointer(tokens: Array(tokens))).map { .value($0) }
   }
 
-  private static func whole(_ answer: KeptAnswer) -> JSONValue {
+  private static func whole(_ response: StoredResponse) -> JSONValue {
     .object { object in
-      answer.members.forEachMember { object.member($0.string, $1) }
-      object.member("body", ifPresent: answer.body.map { String(decoding: $0, as: UTF8.self) })
-      object.member("json", ifPresent: answer.json)
+      response.members.forEachMember { object.member($0.string, $1) }
+      object.member("body", ifPresent: response.body.map { String(decoding: $0, as: UTF8.self) })
+      object.member("json", ifPresent: response.json)
     }
   }
 
   /// Returns `found.searchable`, and charges the work budget for the conversion.
-  mutating func text(of found: Found) throws(FlowFailure) -> [UInt8] {
+  mutating func text(of found: FoundValue) throws(FlowFailure) -> [UInt8] {
     if case .value = found { try spendOnCopy(of: found.size) }
     return found.searchable
   }
 
-  mutating func json(of found: Found) throws(FlowFailure) -> JSONValue {
+  mutating func json(of found: FoundValue) throws(FlowFailure) -> JSONValue {
     if case .text(let bytes) = found { try spendOnCopy(of: bytes.count) }
     return found.json
   }
 
   /// Returns the value as JSON in its own storage, so that it does not retain a larger buffer.
-  mutating func copy(of found: Found) throws(FlowFailure) -> JSONValue {
+  mutating func copy(of found: FoundValue) throws(FlowFailure) -> JSONValue {
     try spendOnCopy(of: found.size)
     return found.json.detached
   }
@@ -224,7 +225,7 @@ extension Variables {
     }
   }
 
-  mutating func equal(_ found: Found?, _ operand: Template) throws(FlowFailure) -> Bool {
+  mutating func equal(_ found: FoundValue?, _ operand: Template) throws(FlowFailure) -> Bool {
     let wanted = try render(operand)
     guard let found else { return false }
     try spend(found.size + wanted.bytes.count)
@@ -235,8 +236,8 @@ extension Variables {
   }
 
   /// Returns both values as numbers, or nil if either is not a number.
-  mutating func numbers(_ found: Found?, _ operand: Template) throws(FlowFailure) -> (Double, Double)? {
-    let bound = Found.value(try render(operand))
+  mutating func numbers(_ found: FoundValue?, _ operand: Template) throws(FlowFailure) -> (Double, Double)? {
+    let bound = FoundValue.value(try render(operand))
     try spend((found?.size ?? 0) + bound.size)
     guard let left = found?.number, let right = bound.number else { return nil }
     return (left, right)

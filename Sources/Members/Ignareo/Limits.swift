@@ -19,7 +19,7 @@ package enum Limits {
   /// The number of canceled tasks that may accumulate in a start queue before they are removed from it.
   static let maxCancelledInQueue = 64
   /// The CPU time that flows may use in one event loop iteration. Further flows then wait for the next iteration. (A
-  /// single flow step may take longer; see `FlowLimits.work`.)
+  /// single flow step may take longer; see `FlowLimits.workBudget`.)
   static let flowTimeSlice = Duration.milliseconds(20)
   /// The maximum size of one task's JSON, including its arguments.
   package static let maxTaskBytes = TaskLimits.maxBytes

@@ -59,7 +59,7 @@ private func run(_ machine: inout FlowMachine, body: [UInt8]) -> Result<Void, Fl
       require(request.arguments["url"] != nil && request.arguments["want"]?.elements != nil, "a request of nothing")
       require(request.deadline.map { $0 >= now } ?? true, "a request that is too late")
       now += .milliseconds(1)
-      input = turn % 17 == 16 ? .failed(FlowFailure(.lost, "it broke off")) : .answered(answer(request, body))
+      input = turn % 17 == 16 ? .failed(FlowFailure(.lost, "it broke off")) : .responded(answer(request, body))
     case .sleep(let end):
       require(end >= now, "a sleep that is over")
       now = max(now, end)

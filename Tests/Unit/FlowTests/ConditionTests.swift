@@ -64,6 +64,6 @@ struct ConditionTests {
         == "/steps/1 (assert): no {{page.json/a}} (does not hold: page.json/a exists; "
         + "it is missing: a string of 2 bytes (200) where JSON was expected)")
     let long = try message(#"{"assert":{"from":"n","equals":"\#(String(repeating: "é", count: 2000))"}}"#)
-    #expect(try #require(long).utf8.count < FlowLimits.messageBytes + 40)
+    #expect(try #require(long).utf8.count < FlowLimits.maxMessageBytes + 40)
   }
 }

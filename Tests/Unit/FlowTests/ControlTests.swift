@@ -131,7 +131,7 @@ import Testing
   @Test("consecutive extract steps parse a page once, so they need no pause for other tasks")
   func sharedParse() throws {
     let step = #",{"extract":{"t":{"from":"page.body","css":"h1::text"}}}"#
-    let page = "<h1>a</h1><!--" + String(repeating: "x", count: FlowLimits.work / 20) + "-->"
+    let page = "<h1>a</h1><!--" + String(repeating: "x", count: FlowLimits.workBudget / 20) + "-->"
     let run = try run(
       #"{"get":"http://h/","as":"page"}"# + String(repeating: step, count: 12), returning: #""{{t}}""#,
       pages: ["http://h/": page])
@@ -164,8 +164,8 @@ import Testing
     func nest(_ depth: Int, _ inner: String = #"{"sleep_s":0}"#) -> String {
       (0..<depth).reduce(inner) { inner, _ in #"{"for_each":[],"as":"x","do":[\#(inner)]}"# }
     }
-    #expect(refusal(nest(FlowLimits.blockNesting)) == nil && refusal(nest(FlowLimits.blockNesting + 1)) != nil)
-    let half = nest(1, Array(repeating: #"{"sleep_s":0}"#, count: FlowLimits.steps / 2).joined(separator: ","))
+    #expect(refusal(nest(FlowLimits.maxBlockDepth)) == nil && refusal(nest(FlowLimits.maxBlockDepth + 1)) != nil)
+    let half = nest(1, Array(repeating: #"{"sleep_s":0}"#, count: FlowLimits.maxSteps / 2).joined(separator: ","))
     #expect(refusal(half) == nil && refusal("\(half),\(half)")?.pointer == "/steps/2/do")
   }
 }

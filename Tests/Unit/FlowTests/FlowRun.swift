@@ -118,7 +118,7 @@ struct FlowRun {
         if wanted.contains("headers") { object.object("headers") { $0.member("x-left", "12") } }
         if wanted.contains("bytes") { object.member("bytes", body.utf8.count) }
       }
-      return .answered(
+      return .responded(
         FlowResponse(members: members, body: Array(body.utf8), status: status, contentType: type))
     }
   }

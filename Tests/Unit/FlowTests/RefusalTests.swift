@@ -130,16 +130,16 @@ struct RefusalTests {
     #expect(refusal(#"{"steps":[]}"#)?.pointer == "/steps")
     #expect(refusal(#"{"step":[]}"#)?.message.hasPrefix("/step is not known here") == true)
     let steps = { (count: Int) in Array(repeating: #"{"set":{}}"#, count: count).joined(separator: ",") }
-    #expect(refusal(#"{"steps":[\#(steps(FlowLimits.steps))]}"#) == nil)
-    #expect(refusal(#"{"steps":[\#(steps(FlowLimits.steps + 1))]}"#)?.pointer == "/steps")
+    #expect(refusal(#"{"steps":[\#(steps(FlowLimits.maxSteps))]}"#) == nil)
+    #expect(refusal(#"{"steps":[\#(steps(FlowLimits.maxSteps + 1))]}"#)?.pointer == "/steps")
     let nots = { (depth: Int) in
       String(repeating: #"{"not":"#, count: depth) + #"{"from":"n","equals":1}"# + String(repeating: "}", count: depth)
     }
-    #expect(refusal(step: #"{"assert":\#(nots(FlowLimits.nesting))}"#) == nil)
-    #expect(refusal(step: #"{"assert":\#(nots(FlowLimits.nesting + 1))}"#)?.pointer == "/steps/1")
+    #expect(refusal(step: #"{"assert":\#(nots(FlowLimits.maxNesting))}"#) == nil)
+    #expect(refusal(step: #"{"assert":\#(nots(FlowLimits.maxNesting + 1))}"#)?.pointer == "/steps/1")
     let lists = { (depth: Int) in String(repeating: "[", count: depth) + String(repeating: "]", count: depth) }
-    #expect(refusal(step: #"{"set":{"a":\#(lists(FlowLimits.nesting + 1))}}"#) == nil)
-    #expect(refusal(step: #"{"set":{"a":\#(lists(FlowLimits.nesting + 2))}}"#)?.pointer == "/steps/1")
+    #expect(refusal(step: #"{"set":{"a":\#(lists(FlowLimits.maxNesting + 1))}}"#) == nil)
+    #expect(refusal(step: #"{"set":{"a":\#(lists(FlowLimits.maxNesting + 2))}}"#)?.pointer == "/steps/1")
   }
 
   @Test("a value that is known only at run time is not rejected in advance")

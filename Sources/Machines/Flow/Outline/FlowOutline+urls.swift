@@ -3,7 +3,7 @@ package import JSON
 /// Determines the request URLs of a flow (a task that runs a scripted sequence of HTTP requests) without running it.
 extension FlowOutline {
   /// Callers need only the host, so a longer URL may be truncated.
-  private static let longestURL = 8_192
+  private static let maxURLBytes = 8_192
 
   /// The URL of the first request, with the flow's initial variables filled in.
   package var firstURL: String? { requests.lazy.compactMap(url).first }
@@ -21,7 +21,7 @@ extension FlowOutline {
     for _ in 0..<8 {
       let before = url
       variables?.forEachMember { key, value in
-        guard url.utf8.count <= longestURL, let text = value.string else { return }
+        guard url.utf8.count <= maxURLBytes, let text = value.string else { return }
         url = replacing("{{\(key.string)}}", with: text, in: url)
       }
       if url == before { break }
@@ -32,14 +32,14 @@ extension FlowOutline {
   private static func replacing(_ pattern: String, with text: String, in url: String) -> String {
     var result: [UInt8] = []
     let (bytes, wanted) = (Array(url.utf8), Array(pattern.utf8))
-    var place = 0
-    while place < bytes.count, result.count <= longestURL {
-      if bytes[place...].starts(with: wanted) {
+    var index = 0
+    while index < bytes.count, result.count <= maxURLBytes {
+      if bytes[index...].starts(with: wanted) {
         result += text.utf8
-        place += wanted.count
+        index += wanted.count
       } else {
-        result.append(bytes[place])
-        place += 1
+        result.append(bytes[index])
+        index += 1
       }
     }
     return String(decoding: result, as: UTF8.self)

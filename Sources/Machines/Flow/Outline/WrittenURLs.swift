@@ -48,12 +48,12 @@ package struct WrittenURLs {
   }
 
   private mutating func expand(_ template: String, depth: Int) -> [String] {
-    guard let (start, reference, rest) = Self.split(template) else { return [template] }
+    guard let (start, reference, suffix) = Self.split(template) else { return [template] }
     guard depth < Self.depthLimit, start.utf8.count(where: { $0 == UInt8(ascii: "/") }) < 3 else { return [start] }
-    guard expanded.insert([start, reference, rest.hasPrefix("/") ? "/" : rest]).inserted else { return [] }
+    guard expanded.insert([start, reference, suffix.hasPrefix("/") ? "/" : suffix]).inserted else { return [] }
     let texts = values(of: reference, depth: 0).compactMap { $0.kind == .number ? $0.text : $0.string }
     guard !texts.isEmpty else { return [start] }
-    return texts.flatMap { expand(start + $0.prefix(Self.originBytes) + rest, depth: depth + 1) }
+    return texts.flatMap { expand(start + $0.prefix(Self.originBytes) + suffix, depth: depth + 1) }
   }
 
   /// - Parameter reference: such as `site/urls/0|raw`.

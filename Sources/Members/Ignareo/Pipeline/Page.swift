@@ -191,7 +191,7 @@ final class Page: @unchecked Sendable {
   private func parse(_ text: [UInt8]) -> Result<JSONValue, TaskFailure> {
     do { return .success(try JSONValue.parse(text, depthLimit: Limits.maxValueDepth - 1)) } catch {
       if error.code == .tooDeep { return .failure(.tooDeep("the response body from \(request.host)")) }
-      let kind = AnswerKind(status: response.status, contentType: response.headers["content-type"])
+      let kind = ResponseSummary(status: response.status, contentType: response.headers["content-type"])
       let message = "\(request.host) responded to \(request.summary) with \(kind.insteadOfJSON(text, error))"
       return .failure(TaskFailure(.assertion, message))
     }

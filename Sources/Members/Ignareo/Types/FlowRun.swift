@@ -93,7 +93,7 @@ struct FlowRun {
       do {
         let response = try await session.send(request, file: &fileIdentity, context)
         (hasProgress, lastFailure) = (true, nil)
-        return .answered(response)
+        return .responded(response)
       } catch let failure as TaskFailure {
         lastFailure = failure
         guard let delay = retryDelay(after: failure, of: request) else {

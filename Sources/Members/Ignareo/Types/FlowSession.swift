@@ -120,7 +120,7 @@ final class FlowSession {
       if file == nil {
         files = files ?? FlowFiles(flow: flow, masks: masks)
         let url = masks.reduce(plan.request.url) { $1.identity(of: $0) }
-        file = try files?.identify(save, step: request.place, url: url, arguments: request.arguments)
+        file = try files?.identify(save, step: request.pointer, url: url, arguments: request.arguments)
       }
       pipeline.placement.owner = file.map { FileOwner(flowFile: $0, overrides, masks: masks) }
     }

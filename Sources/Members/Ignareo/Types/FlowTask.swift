@@ -48,7 +48,7 @@ extension TaskFailure {
     self.init(
       Code(failure.code), "/args\(failure.message)", isRetryable: failure.isRetryable,
       mayHaveTakenEffect: failure.mayHaveTakenEffect, pointer: "/args\(failure.pointer)")
-    answer = failure.answer.map { Answer(url: $0.url, status: $0.status) }
+    answer = failure.response.map { Answer(url: $0.url, status: $0.status) }
     (retryAfter, isForbiddenTarget) = (failure.retryAfter, failure.isForbiddenTarget)
   }
 }
@@ -57,14 +57,14 @@ extension FlowFailure {
   init(_ failure: TaskFailure, of request: FlowRequest) {
     self.init(failure)
     guard failure.code == .badArguments, let pointer = failure.pointer else { return }
-    message = FlowRequest.translated(message, pointer, place: request.place, verb: request.verb)
+    message = FlowRequest.translated(message, pointer, stepPointer: request.pointer, verb: request.verb)
   }
 
   init(_ failure: TaskFailure) {
     self.init(
       Code(failure.code), failure.message, isRetryable: failure.isRetryable,
       mayHaveTakenEffect: failure.mayHaveTakenEffect)
-    answer = failure.answer.map { Answer(url: $0.url, status: $0.status) }
+    response = failure.answer.map { Response(url: $0.url, status: $0.status) }
     (retryAfter, isForbiddenTarget) = (failure.retryAfter, failure.isForbiddenTarget)
   }
 }

@@ -1,8 +1,8 @@
 internal import JSON
 
 /// The parts of a response that a flow (a task that runs a scripted sequence of HTTP requests) stores in a variable.
-struct KeptAnswer: Sendable {
-  let kind: AnswerKind
+struct StoredResponse: Sendable {
+  let kind: ResponseSummary
   /// A JSON object with the response's metadata, such as `status`, `url` and `headers`.
   let members: JSONValue
   /// The unparsed body. Nil if the flow does not refer to it.
@@ -10,13 +10,13 @@ struct KeptAnswer: Sendable {
   /// The parsed body. Nil if the flow does not need it, or if the body is not valid JSON.
   var json: JSONValue?
   /// Whether `json` has its own storage. If false, `json` is a slice of the body.
-  var hasJSONApart = false
+  var hasSeparateJSON = false
   /// If the body is not valid JSON, an error message that describes the body.
-  var insteadOfJSON: String?
+  var notJSONMessage: String?
 
   /// The size in bytes, which counts toward the limit on the flow's variables.
   var size: Int {
     let (text, json) = (body?.count ?? 0, json?.bytes.count ?? 0)
-    return members.bytes.count + (hasJSONApart ? text + json : max(text, json))
+    return members.bytes.count + (hasSeparateJSON ? text + json : max(text, json))
   }
 }

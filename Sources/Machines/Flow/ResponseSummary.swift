@@ -2,15 +2,15 @@ package import JSON
 
 /// Describes an HTTP response in error messages. For example, a user who expected a JSON field learns that the server
 /// sent a login page instead.
-package struct AnswerKind: Sendable {
+package struct ResponseSummary: Sendable {
   let status: Int
   /// The media type without parameters. Empty if the response has no `Content-Type`.
   let mediaType: String
 
-  private static let longestType = 60
+  private static let maxMediaTypeLength = 60
 
   package init(status: Int, contentType: String?) {
-    let type = (contentType ?? "").prefix { $0 != ";" }.prefix(Self.longestType)
+    let type = (contentType ?? "").prefix { $0 != ";" }.prefix(Self.maxMediaTypeLength)
     (self.status, mediaType) = (status, type.filter { $0 != " " }.lowercased())
   }
 
@@ -20,7 +20,7 @@ package struct AnswerKind: Sendable {
   func text(of body: [UInt8], sized: Bool = false) -> String {
     let facts = mediaType.isEmpty ? "\(status)" : "\(mediaType), \(status)"
     if body.isEmpty { return "an empty body (\(facts))" }
-    guard isPage(body) else { return "a string of \(body.count) bytes (\(facts))" }
+    guard isHTML(body) else { return "a string of \(body.count) bytes (\(facts))" }
     let words = PageText.beginning(of: body)
     return "an HTML page\(sized ? " of \(body.count) bytes" : "") (\(facts)\(words.isEmpty ? "" : ", '\(words)'"))"
   }
@@ -33,7 +33,7 @@ package struct AnswerKind: Sendable {
     return "\(text(of: body)) where JSON was expected\(isMeantAsJSON ? ": \(error)" : "")"
   }
 
-  private func isPage(_ body: [UInt8]) -> Bool {
+  private func isHTML(_ body: [UInt8]) -> Bool {
     if mediaType.contains("html") { return true }
     let start = String(decoding: body.prefix(200), as: UTF8.self).drop(while: \.isWhitespace).prefix(9).lowercased()
     return start.hasPrefix("<html") || start.hasPrefix("<!doctype")
