@@ -38,7 +38,7 @@ package enum GateLimits {
   /// How long an unused key keeps its lease.
   static let idle = Duration.seconds(2)
   /// With more keys than this, unused ones are released promptly, with their debt.
-  static let comfortableKeys = 20_000
+  static let softMaxKeys = 20_000
   /// Timers handled in one call.
   static let timersPerWake = 2_000
 }

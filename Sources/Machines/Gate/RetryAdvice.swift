@@ -27,8 +27,8 @@ package struct RetryAdvice: Equatable, Sendable {
     let isLimitable = status == 403 || status == 429
     let quotas = isLimitable ? Quota.all(in: headers, now: now, defaultRemaining: status == 429 ? 0 : nil) : []
     let exhausted = quotas.filter { $0.remaining < 1 }
-    let letters = isLimitable ? body.prefix(4_096).map { $0 | 0x20 }.filter { $0 &- 0x61 < 26 } : []
-    func says(_ words: String) -> Bool { letters.firstRange(of: Array(words.utf8)) != nil }
+    let bodyText = isLimitable ? body.prefix(4_096).map { $0 | 0x20 }.filter { $0 &- 0x61 < 26 } : []
+    func says(_ words: String) -> Bool { bodyText.firstRange(of: Array(words.utf8)) != nil }
     isRateLimit =
       status == 429
       ? !says("insufficientquota") : status == 403 && (asked != nil || !exhausted.isEmpty || says("ratelimit"))

@@ -4,7 +4,7 @@ package import Messages
 /// Finds the load that one host can take. Latency, overload errors, announced quotas and outages each impose a bound,
 /// and the lowest applies.
 ///
-/// The bounds change only in `share`, `didSend` and `observe`. `notBefore` can move in either direction.
+/// The bounds change only in `updateSharedState`, `didSend` and `observe`. `notBefore` can move in either direction.
 package struct AdaptiveLimit: Sendable {
   /// Records the conditions under which a request was sent. `didSend` returns it, and the caller passes it to
   /// `observe`.
@@ -65,7 +65,7 @@ package struct AdaptiveLimit: Sendable {
   /// the other nodes' load. Each node learns by itself, so it must not mistake that load for a weaker host.
   ///
   /// - Parameter elsewhere: requests in flight on other nodes.
-  mutating func share(hasLease: Bool, elsewhere: Int, at now: Instant) {
+  mutating func updateSharedState(hasLease: Bool, elsewhere: Int, at now: Instant) {
     traffic.elsewhere = elsewhere
     if hasLease, !self.hasLease { quotas.distrustBalances(traffic, at: now) }
     self.hasLease = hasLease

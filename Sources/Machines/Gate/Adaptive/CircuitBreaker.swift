@@ -12,8 +12,8 @@ struct CircuitBreaker: Sendable {
 
   private static let failuresToOpen = 5
   private static let urlsToOpen = 3
-  private static let shortestProbeDelay = Duration.milliseconds(250)
-  private static let longestProbeDelay = Duration.seconds(10)
+  private static let minProbeDelay = Duration.milliseconds(250)
+  private static let maxProbeDelay = Duration.seconds(10)
   /// A shorter run of failures may be overload.
   private static let shortestOutage = Duration.seconds(2)
   /// Requests that are sent within this time may arrive in any order.
@@ -111,7 +111,7 @@ struct CircuitBreaker: Sendable {
   }
 
   private mutating func open(since: Instant, timeout: Duration, at now: Instant) {
-    let delay = min(max((now - since) / 4, Self.shortestProbeDelay), Self.longestProbeDelay)
+    let delay = min(max((now - since) / 4, Self.minProbeDelay), Self.maxProbeDelay)
     state = .open(since: since, nextProbe: min(now + delay, since + timeout))
   }
 

@@ -6,7 +6,7 @@ struct IntervalSearch: Sendable {
   private static let firstInterval = 0.125
   private static let smallestStep = 0.04
   private static let largestStep = 0.5
-  private static let longestPatience = 150
+  private static let maxSuccessesPerProbe = 150
   private static let timerLateness = 0.003
 
   private(set) var interval: Double
@@ -18,7 +18,7 @@ struct IntervalSearch: Sendable {
   /// The fraction by which the next probe shortens the interval.
   private var step = 0.2
   /// The number of successes required between two probes.
-  private var patience = 1
+  private var successesPerProbe = 1
   private var successesSinceProbe = 0
   private var successesSinceRefusal = 0
 
@@ -37,7 +37,7 @@ struct IntervalSearch: Sendable {
     successesSinceProbe += 1
     if interval < accepted ?? .infinity {
       step = min(Self.largestStep, 1.5 * step)
-    } else if successesSinceProbe < patience {
+    } else if successesSinceProbe < successesPerProbe {
       return
     }
     (accepted, interval, changedAt) = (max(interval, gap), interval * (1 - step), now)
@@ -52,11 +52,11 @@ struct IntervalSearch: Sendable {
     guard let accepted else { return interval = max(1.5 * interval, gap) }
     if interval < accepted {
       (interval, step) = (accepted, max(Self.smallestStep, step / 3))
-      (patience, successesSinceProbe) = (min(Self.longestPatience, 3 * patience), 0)
+      (successesPerProbe, successesSinceProbe) = (min(Self.maxSuccessesPerProbe, 3 * successesPerProbe), 0)
     } else if (1..<20).contains(successes) {
       // Rarer refusals cost less than a longer interval, and consecutive ones may be broken pages or an outage.
       interval *= 1 + Self.smallestStep
-      (self.accepted, patience) = (interval, max(1, patience * 2 / 3))
+      (self.accepted, successesPerProbe) = (interval, max(1, successesPerProbe * 2 / 3))
     }
   }
 }

@@ -60,8 +60,8 @@ struct OverloadLimit: Sendable {
     if acceptedConcurrency == 0 { (acceptedConcurrency, hasCollapsed) = (nil, true) }
     // A rate that was measured from a few responses may be far too low, so it is probed sooner. Without a 429
     // to end it, a probe costs too many errors for that.
-    let patience = limitsRate ? min(Self.probeInterval, 20 + 4 * evidence) : Self.probeInterval
-    let interval = max(patience, 4 * Double(acceptedConcurrency ?? 0), 2 * (acceptedRate ?? 0))
+    let successesPerProbe = limitsRate ? min(Self.probeInterval, 20 + 4 * evidence) : Self.probeInterval
+    let interval = max(successesPerProbe, 4 * Double(acceptedConcurrency ?? 0), 2 * (acceptedRate ?? 0))
     progress += max(1 / interval, acceptedRate == nil ? 0 : elapsed / Self.probeSeconds)
     if progress > 3 { removeBounds() }
   }

@@ -26,9 +26,9 @@ struct Lease: Sendable {
   init() {}
 
   /// Restores a lease that was compacted.
-  init(_ rest: Remainder) {
+  init(_ compacted: Remainder) {
     debt = PaceMark.Point.allCases.map { PaceMark(point: $0, rate: nil, age: .zero) }
-    (releasedAt, settled) = (rest.lastStart, rest.settled)
+    (releasedAt, settled) = (compacted.lastStart, compacted.settled)
   }
 
   /// A compact form of an unused lease, which takes a thirtieth of the memory. It assumes that the last start counted

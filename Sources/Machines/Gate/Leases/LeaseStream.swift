@@ -14,7 +14,7 @@ package struct LeaseStream<Outgoing: Sendable>: Sendable {
 
   package var isEmpty: Bool { unacknowledged.isEmpty }
   /// Whether the next message would carry an item that no message has carried.
-  package var hasNews: Bool { sent < offset + min(unacknowledged.count, GateLimits.itemsPerMessage) }
+  package var hasUnsentItems: Bool { sent < offset + min(unacknowledged.count, GateLimits.itemsPerMessage) }
 
   package mutating func append(_ item: Outgoing) { unacknowledged.append(item) }
 

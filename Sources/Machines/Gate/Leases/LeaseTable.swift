@@ -28,10 +28,10 @@ package struct LeaseTable: Sendable {
   /// A node that keeps others from using a key, and does not respond.
   package struct SilentHolder: Equatable, Sendable {
     package let node: Int
-    package let heardAt: Instant
+    package let lastContactAt: Instant
 
     /// When the node's leases are freed, unless it responds or is found to have exited before then.
-    package var expiry: Instant { heardAt + GateLimits.expiry }
+    package var expiry: Instant { lastContactAt + GateLimits.expiry }
   }
 
   private enum Timer: Sendable {
@@ -41,7 +41,7 @@ package struct LeaseTable: Sendable {
   }
 
   private struct Peer {
-    var heardAt: Instant
+    var lastContactAt: Instant
     var keys: Set<TaskKey> = []
   }
 
@@ -66,17 +66,17 @@ package struct LeaseTable: Sendable {
   /// The silent holder whose lease expires last. A healthy node responds to a recall at once, and to a poll in time.
   package func silentHolder(of key: TaskKey, at now: Instant) -> SilentHolder? {
     let holders = leases[key]?.obstacles.compactMap { session, recalledAt -> SilentHolder? in
-      guard let heardAt = peers[session]?.heardAt else { return nil }
-      let due = min(heardAt + GateLimits.poll, recalledAt.map { max($0, heardAt) } ?? .distantFuture)
-      return now - due >= GateLimits.silence ? SilentHolder(node: session.node, heardAt: heardAt) : nil
+      guard let lastContactAt = peers[session]?.lastContactAt else { return nil }
+      let due = min(lastContactAt + GateLimits.poll, recalledAt.map { max($0, lastContactAt) } ?? .distantFuture)
+      return now - due >= GateLimits.silence ? SilentHolder(node: session.node, lastContactAt: lastContactAt) : nil
     }
-    return holders?.max { $0.heardAt < $1.heardAt }
+    return holders?.max { $0.lastContactAt < $1.lastContactAt }
   }
 
   /// A sample of the keys for which a node may be a `SilentHolder`.
   package func keysOfQuietNodes(at now: Instant, upTo count: Int) -> [TaskKey] {
-    let quiet = peers.values.filter { !$0.keys.isEmpty && now - $0.heardAt >= GateLimits.silence }
-    return Array(quiet.sorted { $0.heardAt < $1.heardAt }.lazy.flatMap(\.keys).prefix(count))
+    let quiet = peers.values.filter { !$0.keys.isEmpty && now - $0.lastContactAt >= GateLimits.silence }
+    return Array(quiet.sorted { $0.lastContactAt < $1.lastContactAt }.lazy.flatMap(\.keys).prefix(count))
   }
 
   /// The node's earlier sessions keep their leases until this one reports `.synced`.
@@ -85,7 +85,7 @@ package struct LeaseTable: Sendable {
   package mutating func open(node: Int, at now: Instant, into effects: inout [Effect]) -> Session {
     lastSerial += 1
     let session = Session(node: node, serial: lastSerial)
-    peers[session] = Peer(heardAt: now)
+    peers[session] = Peer(lastContactAt: now)
     timers.add(now + GateLimits.expiry, .silence(session))
     requestWakeup(into: &effects)
     return session
@@ -103,7 +103,7 @@ package struct LeaseTable: Sendable {
     _ reports: ArraySlice<LeaseReport>, from session: Session, at now: Instant, into effects: inout [Effect]
   ) {
     guard peers[session] != nil else { return }
-    peers[session]?.heardAt = now
+    peers[session]?.lastContactAt = now
     for report in reports {
       switch report {
       case .want(let key, let interval):
@@ -144,9 +144,9 @@ package struct LeaseTable: Sendable {
       case .remainders:
         if remaindersSettled > now { timers.add(remaindersSettled, timer) } else { (remainders, nextSweep) = ([:], 0) }
       case .silence(let session):
-        guard let heardAt = peers[session]?.heardAt else { continue }
-        if heardAt + GateLimits.expiry > now {
-          timers.add(heardAt + GateLimits.expiry, timer)
+        guard let lastContactAt = peers[session]?.lastContactAt else { continue }
+        if lastContactAt + GateLimits.expiry > now {
+          timers.add(lastContactAt + GateLimits.expiry, timer)
         } else {
           close(session, at: now, into: &effects)
           effects.append(.expired(session))
@@ -176,7 +176,7 @@ package struct LeaseTable: Sendable {
     if lease.involves(session) { peers[session]?.keys.insert(key) } else { peers[session]?.keys.remove(key) }
     if let expiry = lease.expiry {
       guard expiry > now else { return }
-      guard leases.count < GateLimits.comfortableKeys else { return compact(lease, of: key, at: now) }
+      guard leases.count < GateLimits.softMaxKeys else { return compact(lease, of: key, at: now) }
       timers.add(expiry.roundedUp(toNanoseconds: 250_000_000), .settled(key))
     }
     leases[key] = lease
@@ -187,7 +187,7 @@ package struct LeaseTable: Sendable {
     if nextSweep == 0 { timers.add(remaindersSettled, .remainders) }
     if remainders.count >= nextSweep {
       remainders = remainders.filter { $0.value.settled > now }
-      nextSweep = remainders.count * 2 + GateLimits.comfortableKeys
+      nextSweep = remainders.count * 2 + GateLimits.softMaxKeys
     }
     remainders[key] = lease.remainder
   }

@@ -45,8 +45,8 @@ struct AdaptivePacer: Sendable {
     (limit.concurrency, limit.ratePerSecond.map { max($0, 1e-6) }, limit.notBefore)
   }
 
-  mutating func share(hasLease: Bool, elsewhere: Int, at now: Instant) {
-    update { $0.share(hasLease: hasLease, elsewhere: elsewhere, at: now) }
+  mutating func updateSharedState(hasLease: Bool, elsewhere: Int, at now: Instant) {
+    update { $0.updateSharedState(hasLease: hasLease, elsewhere: elsewhere, at: now) }
   }
 
   func due(isStart: Bool) -> Instant {

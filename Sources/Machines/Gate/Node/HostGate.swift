@@ -184,7 +184,7 @@ package struct HostGate: Sendable {
   @discardableResult
   private mutating func advance(_ key: TaskKey, _ index: Int, at now: Instant, into effects: inout [Effect]) -> Bool {
     var due = gates[index].advance(isValid: now < validUntil, at: now, into: &effects)
-    if let expiry = gates[index].expiry(isCrowded: indices.count > GateLimits.comfortableKeys) {
+    if let expiry = gates[index].expiry(isCrowded: indices.count > GateLimits.softMaxKeys) {
       guard expiry > now else {
         gates[index].close(at: now, into: &effects)
         remove(key, index)

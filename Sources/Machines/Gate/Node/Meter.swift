@@ -146,7 +146,7 @@ struct Meter: Sendable {
   /// Grants every step that the limits allow now.
   mutating func serve(_ conditions: Conditions, at now: Instant, granted: (Int) -> Void) -> Outlook {
     prune(at: now)
-    adaptive.share(hasLease: conditions.hasLease, elsewhere: conditions.elsewhere, at: now)
+    adaptive.updateSharedState(hasLease: conditions.hasLease, elsewhere: conditions.elsewhere, at: now)
     while queued > 0 {
       var outlook = Outlook()
       guard

@@ -85,7 +85,7 @@ final class LeaseBroker {
   func silentLease(of key: TaskKey) -> SilentLease? {
     guard let holder = table.silentHolder(of: key, at: loop.now), let link = links[holder.node] else { return nil }
     return SilentLease(
-      key: key, node: link.name, silence: loop.now - holder.heardAt, timeRemaining: holder.expiry - loop.now)
+      key: key, node: link.name, silence: loop.now - holder.lastContactAt, timeRemaining: holder.expiry - loop.now)
   }
 
   func enforcesLimits(_ node: String) -> Bool { linkNumbers[node].flatMap { links[$0]?.isMember } ?? false }

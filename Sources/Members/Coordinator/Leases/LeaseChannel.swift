@@ -105,7 +105,7 @@ final class LeaseChannel: @unchecked Sendable {
   }
 
   private func poll() {
-    let hasDataToSend = stream.hasNews || !overrides.isEmpty || failures > 0
+    let hasDataToSend = stream.hasUnsentItems || !overrides.isEmpty || failures > 0
     guard polls.count < (hasDataToSend ? 2 : 1) else { return }
     guard var request = makeRequest() else { return }
     var message = LeaseMessage(session: session)

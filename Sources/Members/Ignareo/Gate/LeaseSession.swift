@@ -32,7 +32,7 @@ final class LeaseSession {
     gate.onReports = { [weak self] in
       guard let self else { return }
       collectReports()
-      if stream.hasNews { endPoll() }
+      if stream.hasUnsentItems { endPoll() }
     }
   }
 

@@ -123,7 +123,7 @@ struct VirtualBroker {
     guard var link = links[node] else { return }
     defer { links[node] = link }
     link.hasTimer = false
-    guard link.polls.count < (link.stream.hasNews || link.failures > 0 ? 2 : 1) else { return }
+    guard link.polls.count < (link.stream.hasUnsentItems || link.failures > 0 ? 2 : 1) else { return }
     var message = LeaseMessage(session: link.sessionID)
     (message.received, message.offset, message.nodeTimestamp) = (link.stream.received, link.stream.offset, link.stamp)
     message.orders = link.stream.nextItems()

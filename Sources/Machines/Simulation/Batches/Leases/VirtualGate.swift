@@ -129,6 +129,6 @@ struct VirtualGate {
       case .report(let report): if session != 0 { stream.append(report) }
       }
     }
-    if stream.hasNews { endPoll(at: now) }
+    if stream.hasUnsentItems { endPoll(at: now) }
   }
 }
