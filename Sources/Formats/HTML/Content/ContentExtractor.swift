@@ -160,14 +160,14 @@ struct ContentExtractor {
       outline[column].isLayout
     {
       let siblings = children.filter { $0 != column && outline[$0].stats.text > 0 }
-      guard siblings.allSatisfy({ isColumn(outline[$0], beside: outline[column]) }) else { break }
+      guard siblings.allSatisfy({ isColumn(outline[$0], nextTo: outline[column]) }) else { break }
       others += siblings.filter { outline[$0].stats.h1Count == 0 && (hasTitle || $0 > column) }
       parent = column
     }
     outline.remove(others, from: root)
   }
 
-  private func isColumn(_ element: PageOutline.Element, beside column: PageOutline.Element) -> Bool {
+  private func isColumn(_ element: PageOutline.Element, nextTo column: PageOutline.Element) -> Bool {
     guard element.stats.codeBlocks + element.stats.tables == 0, element.tag != .section, element.tag != .table
     else { return false }
     return element.tag == .h1 || element.isLayout && siblingKey(of: element) != siblingKey(of: column)
