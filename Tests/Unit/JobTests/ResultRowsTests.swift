@@ -132,7 +132,7 @@ import Testing
 
   @Test("a column that no result has is reported once, with the available fields and a suggestion")
   func misspelt() {
-    let many = Array(repeating: Self.ok, count: FieldWatch.enough + 5)
+    let many = Array(repeating: Self.ok, count: FieldWatch.warningThreshold + 5)
     for lines in [[Self.error, Self.ok], many] {
       let (text, remarks) = write(lines, .csv, ["id", "value.stauts"])
       #expect(text.contains("a,\r\n"))

@@ -15,20 +15,20 @@ package struct DownloadNames: Sendable {
     let name: String
     /// Whether marking the task can give the file another name. A flow step's own `save` cannot be marked, because that
     /// would change the request hash that identifies the owner of the flow's files.
-    let canYield: Bool
+    let isRenamable: Bool
   }
 
   /// A download's request for a path.
   private struct Claim {
     /// A part of the request's digest.
     let request: UInt32
-    let canYield: Bool
+    let isRenamable: Bool
   }
 
   /// The maximum number of tracked paths, which bounds memory at about 300 MB. Later paths are only compared with
   /// these.
-  private static let limit = 10_000_000
-  private static let storeLimit = 64
+  private static let maxPaths = 10_000_000
+  private static let maxStores = 64
   private static let marker = Array("\"save\"".utf8)
 
   /// For each path, the first download that cannot be renamed, or else the first download.
@@ -45,22 +45,26 @@ package struct DownloadNames: Sendable {
 
   package mutating func add(_ task: JSONValue) {
     for file in Self.files(of: task) {
-      if file.canYield, stores.count < Self.storeLimit { stores.insert(file.store) }
+      if file.isRenamable, stores.count < Self.maxStores { stores.insert(file.store) }
       let request = UInt32(truncatingIfNeeded: Digest(task["args"]?.bytes ?? []).bits)
-      let (key, claim) = (Digest(file.path), Claim(request: request, canYield: file.canYield))
+      let (key, claim) = (Digest(file.path), Claim(request: request, isRenamable: file.isRenamable))
       guard let earlier = claims[key] else {
-        if claims.count < Self.limit { claims[key] = claim }
+        if claims.count < Self.maxPaths { claims[key] = claim }
         continue
       }
       guard earlier.request != request else { continue }
-      if earlier.canYield || file.canYield { share(file.path) } else { conflictingPath = conflictingPath ?? file.path }
-      if earlier.canYield, !file.canYield { claims[key] = claim }
+      if earlier.isRenamable || file.isRenamable {
+        share(file.path)
+      } else {
+        conflictingPath = conflictingPath ?? file.path
+      }
+      if earlier.isRenamable, !file.isRenamable { claims[key] = claim }
     }
   }
 
   /// Registers the result of a row that is no longer in the input. Its file is still in some node's store.
   mutating func add(earlier result: JSONValue) {
-    if let path = result["value"]?["path"]?.string, claims[Digest(path)]?.canYield == true { share(path) }
+    if let path = result["value"]?["path"]?.string, claims[Digest(path)]?.isRenamable == true { share(path) }
   }
 
   private mutating func share(_ path: String) {
@@ -71,7 +75,7 @@ package struct DownloadNames: Sendable {
   /// Returns the task with `save.shared_names` set; nil if none of its file names is contested.
   package func marked(_ task: JSONValue) -> JSONValue? {
     guard !shared.isEmpty, let args = task["args"] else { return nil }
-    let names = Set(Self.files(of: task).filter { $0.canYield && shared.contains(Digest($0.path)) }.map(\.name))
+    let names = Set(Self.files(of: task).filter { $0.isRenamable && shared.contains(Digest($0.path)) }.map(\.name))
     guard !names.isEmpty else { return nil }
     var list = JSONWriter()
     list.array { for name in names.sorted() { $0.string(name) } }
@@ -119,6 +123,6 @@ package struct DownloadNames: Sendable {
       let name = target.plainName,
       case let path = target.path(of: name), !path.utf8.contains(UInt8(ascii: "{")) || !path.contains("{{")
     else { return nil }
-    return File(store: store, path: path, name: name, canYield: isMarkable && target.isDerived)
+    return File(store: store, path: path, name: name, isRenamable: isMarkable && target.isDerived)
   }
 }

@@ -27,16 +27,16 @@ struct JobDefaults {
 
   private let job: JobDescription
   /// The parts that the user's columns need; nil if the user named no columns.
-  private let named: Wants?
+  private let columnWants: Wants?
   /// The parts that the summary field needs.
-  private let summed: Wants
+  private let summaryWants: Wants
   /// The serialized `want` member for each set of parts, indexed by the set's raw value.
-  private let members: [[UInt8]]
+  private let wantMembers: [[UInt8]]
 
   init(_ job: JobDescription) {
-    (self.job, named) = (job, job.columns.map(Self.wants))
-    summed = Self.wants(of: job.summaryField.map { [$0] } ?? [])
-    members = (0..<UInt8(1) << Self.names.count).map { bits in
+    (self.job, columnWants) = (job, job.columns.map(Self.wants))
+    summaryWants = Self.wants(of: job.summaryField.map { [$0] } ?? [])
+    wantMembers = (0..<UInt8(1) << Self.names.count).map { bits in
       let names = Self.names.filter { Wants(rawValue: bits).contains($0.0) }.map { "\"\($0.1)\"" }
       return Array("\"want\":[\(names.joined(separator: ","))],".utf8)
     }
@@ -73,27 +73,28 @@ struct JobDefaults {
       return isSplit ? ([.status, .json], [.status, .json]) : ([], [])
     }
     let usual: Wants = task.parsesBody ? .status : .status.union(.body)
-    let shown = isSplit ? [.status, .json, .headers] : named?.union(summed) ?? unnamed(for: task) ?? usual
+    let shown =
+      isSplit ? [.status, .json, .headers] : columnWants?.union(summaryWants) ?? defaultWants(for: task) ?? usual
     var fetched = shown
     line += rest[...start]
     if keepsAll {
-      fetched = Self.wholeResponse.union(summed)
+      fetched = Self.wholeResponse.union(summaryWants)
       // The task's own limit must not fail a response whose body was not asked for.
       if task.hasBodyLimit, !shown.hasContent, !task.parsesBody { fetched.remove(.body) }
       if !task.hasBodyLimit, !task.mayAddTasks { line += "\"max_body_bytes\":\(Self.keptBodyBytes),".utf8 }
     }
-    if fetched != usual { line += members[Int(fetched.rawValue)] }
+    if fetched != usual { line += wantMembers[Int(fetched.rawValue)] }
     line += rest[(start + 1)...]
     return (shown, fetched)
   }
 
   /// The response parts that are shown without named columns; nil for the task's own default.
-  private func unnamed(for task: TaskOutline) -> Wants? {
-    guard job.showsResponses else { return job.isTable && task.isRead ? summed.union(.bytes) : nil }
+  private func defaultWants(for task: TaskOutline) -> Wants? {
+    guard job.showsResponses else { return job.isTable && task.isRead ? summaryWants.union(.bytes) : nil }
     let hasFields =
       task.args.map { ($0["extract"] ?? $0["each"]) != nil || MarkdownArgument.isRequested(in: $0) } == true
     let body: Wants = !task.parsesBody ? .body : hasFields ? [] : .html
-    return summed.union(body).union(.headers)
+    return summaryWants.union(body).union(.headers)
   }
 
   private func appendLimit(of task: TaskOutline, to line: inout [UInt8]) {

@@ -17,8 +17,8 @@ package struct JobInput: Sendable {
 
   /// The maximum number of read-only requests whose text is stored. The text serves only to show a difference later,
   /// which is not worth a copy of every URL of a large job. From the first write on, all requests are stored.
-  private static let describedReads = 10_000
-  private static let describedBytes = 64 << 10
+  private static let maxDescribedReads = 10_000
+  private static let maxDescribedBytes = 64 << 10
 
   let job: JobDescription
   /// The tasks, one per line, with the job's defaults applied.
@@ -70,7 +70,7 @@ package struct JobInput: Sendable {
   /// The outline of the task that `variants` compares later tasks with.
   private var model: TaskOutline?
   /// The running digest of all tasks, from which `fingerprint` derives.
-  private var everything = Digest()
+  private var tasksDigest = Digest()
   private var onceKeys: Set<OnceKey> = []
   /// The digest of each role in the first task. `digests` has those of the current task.
   private var firstDigests: [Digest] = []
@@ -106,7 +106,7 @@ package struct JobInput: Sendable {
   /// A digest that is equal for two runs that would submit the same tasks, ignoring their rate or concurrency limit.
   var fingerprint: Digest {
     let flags = "\(job.first ?? -1) \(job.sendsOnlyNew) \(job.idempotencyHeader ?? "") \(job.start?.text ?? "")"
-    let digest = everything.appending(Digest(flags)).appending(job.resend.digest)
+    let digest = tasksDigest.appending(Digest(flags)).appending(job.resend.digest)
     // Append this flag only if it is set, so that fingerprints stored by older releases still match.
     return job.resend.changedFiles ? digest.appending(Digest("changed")) : digest
   }
@@ -126,7 +126,7 @@ package struct JobInput: Sendable {
     guard task.type.kind == .string else {
       throw JobError("task \(count) has no \"task\" type; rows need --template or --format rows")
     }
-    let isKeyed = job.idempotencyHeader != nil && !task.isStandIn
+    let isKeyed = job.idempotencyHeader != nil && !task.isPlaceholder
     guard !isKeyed || task.kind == .http && !task.mayAddTasks else {
       throw .refusal("--idempotency-header needs one request for each row, but row \(count) may send several")
     }
@@ -145,7 +145,7 @@ package struct JobInput: Sendable {
     guard job.stateDirectory != nil else { return }
     var row = try identify(task, content: content)
     (row.shown, row.fetched, row.hasSideEffects) = (wants.shown, wants.fetched, task.hasSideEffects || isKeyed)
-    everything = everything.appending(Digest(bits: UInt64(wants.fetched.rawValue)))
+    tasksDigest = tasksDigest.appending(Digest(bits: UInt64(wants.fetched.rawValue)))
     if let normalized, task.isWrite || !job.emitsResults { row.normalized = normalized }
     hasUploads = hasUploads || task.mayUpload && !task.uploads.isEmpty
     rows.append(row)
@@ -184,7 +184,7 @@ package struct JobInput: Sendable {
         digest = try await version(file).flatMap { digest?.appending(Digest($0)) }
       }
       rows[position].files = digest ?? Digest()
-      everything = everything.appending(rows[position].files)
+      tasksDigest = tasksDigest.appending(rows[position].files)
     }
   }
 
@@ -192,7 +192,7 @@ package struct JobInput: Sendable {
     var digests = exchange(&self.digests, with: [])
     defer { self.digests = digests }
     for index in digests.indices { digests[index] = Digest() }
-    let isDescribed = (hasWrites || count <= Self.describedReads) && line.count <= Self.describedBytes
+    let isDescribed = (hasWrites || count <= Self.maxDescribedReads) && line.count <= Self.maxDescribedBytes
     line.removeAll(keepingCapacity: true)
     var description = JSONWriter(appendingTo: exchange(&line, with: []))
     description.object { object in
@@ -206,7 +206,7 @@ package struct JobInput: Sendable {
       for _ in exchange(&describedRows, with: count)..<count - 1 { try descriptions.append([]) }
       try descriptions.append(line[...])
     }
-    if !task.isStandIn { compareSettings(of: task, digests) }
+    if !task.isPlaceholder { compareSettings(of: task, digests) }
     let request = digests[Role.request.rawValue]
     // Two tasks that differ only in their accounts are different rows.
     let authorized = request.appending(digests[Role.credentials.rawValue])
@@ -221,7 +221,7 @@ package struct JobInput: Sendable {
       if let id = task.id, id.bytes.count > 2 {
         row.id = Digest(id.string ?? id.text)
         row.hasFractionalID = task.isWrite && NumberSpelling(id.bytes.dropFirst().dropLast())?.hasFraction == true
-      } else if !task.isStandIn {
+      } else if !task.isPlaceholder {
         throw .refusal("row \(count) has no \(column); --id-column needs a value in every row")
       }
     }
@@ -233,7 +233,7 @@ package struct JobInput: Sendable {
     }
     (isTaskFile, requests) = (content == nil, requests.appending(authorized))
     if count > 1 { laterRequests = laterRequests.appending(authorized) }
-    everything = digests[...Role.other.rawValue].reduce(everything) { $0.appending($1) }
+    tasksDigest = digests[...Role.other.rawValue].reduce(tasksDigest) { $0.appending($1) }
       .appending(row.content).appending(row.id).appending(task.echo).appending(task.scheduling)
     return row
   }

@@ -65,7 +65,7 @@ struct TaskOutline {
       + flow.addedTasks.flatMap { TaskOutline($0).locations }
   }
   /// Whether the task is a placeholder for an invalid row.
-  var isStandIn: Bool { kind == nil && type.isString("fail") }
+  var isPlaceholder: Bool { kind == nil && type.isString("fail") }
 
   init(_ task: JSONValue) {
     bytes = task.bytes

@@ -20,7 +20,7 @@ struct TaskParts {
 
   typealias Visitor = (Role, _ name: ArraySlice<UInt8>, JSONValue) -> Void
 
-  private static let cachedHeaders = 256
+  private static let maxCachedHeaders = 256
   private static let typeName = name("task")
   private static let timeoutName = name("timeout_s")
   private static let attemptsName = name("attempts")
@@ -83,12 +83,12 @@ struct TaskParts {
         let crawl = CrawlFilters(args)
         visit(.request, key.raw, crawl?.definingOptions ?? value)
         if let crawl { visit(.filters, Self.name("context"), crawl.context) }
-      default: Self.whole(key.raw, value, as: argument.role, of: task, visit)
+      default: Self.visitArgument(key.raw, value, as: argument.role, of: task, visit)
       }
     }
   }
 
-  private static func whole(
+  private static func visitArgument(
     _ name: ArraySlice<UInt8>, _ value: JSONValue, as role: FetchArgument.Role, of task: TaskOutline, _ visit: Visitor
   ) {
     switch role {
@@ -112,7 +112,7 @@ struct TaskParts {
     let name = key.string.lowercased()
     let sensitivity = Sensitivity(header: key.string, variesByRow: cellHeaders.contains(name))
     let header = (Self.name("headers.\(name)"), sensitivity == .credential)
-    if headers.count < Self.cachedHeaders { headers[Digest(key.raw)] = header }
+    if headers.count < Self.maxCachedHeaders { headers[Digest(key.raw)] = header }
     return header
   }
 

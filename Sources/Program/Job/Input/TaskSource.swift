@@ -28,7 +28,7 @@ package final class TaskSource: @unchecked Sendable {
   /// The input's name in messages.
   package let name: String
   /// Warnings about guesses that may be wrong, such as which column has the URLs. Each includes its fix.
-  package private(set) var doubts: [(code: String, text: String)] = []
+  package private(set) var warnings: [(code: String, text: String)] = []
   private let loop: EventLoop
   private let onEnd: (RowRemarks) -> Void
   private var options: Options
@@ -61,7 +61,7 @@ package final class TaskSource: @unchecked Sendable {
     if InputForm.isPlainJSON(buffer.text), self.options.order.passesThrough(buffer.text[...]) { return }
     try await buffer.read(on: loop) { $0.count >= TableLimits.headBytes }
     maker = try chooseMaker()
-    if let text = maker?.urlColumnDoubt { doubts.append(("url_column", text)) }
+    if let text = maker?.urlColumnDoubt { warnings.append(("url_column", text)) }
   }
 
   // MARK: Properties
@@ -182,15 +182,16 @@ package final class TaskSource: @unchecked Sendable {
     case .data:
       options.order.hasNoHeadings = true
       return try start(options.order)
-    case .doubtful(let path): doubtHeading("so '\(path)' is not uploaded")
+    case .doubtful(let path): warnAboutHeading("so '\(path)' is not uploaded")
     case .heading: break
-    case .unrelated: if let cell = maker.doubtfulHeading { doubtHeading("although \(cell) resembles the cells below") }
+    case .unrelated:
+      if let cell = maker.doubtfulHeading { warnAboutHeading("although \(cell) resembles the cells below") }
     }
     return maker
   }
 
-  private func doubtHeading(_ clause: String) {
-    doubts.append(("first_line", "the first line is taken for a heading, \(clause); otherwise use --no-headings"))
+  private func warnAboutHeading(_ clause: String) {
+    warnings.append(("first_line", "the first line is taken for a heading, \(clause); otherwise use --no-headings"))
   }
 
   private func failure(_ error: TableError) -> JobError {

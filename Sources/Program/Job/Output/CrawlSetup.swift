@@ -28,13 +28,13 @@ package struct CrawlSetup {
   private let value: JSONValue
 
   package init?(_ line: ArraySlice<UInt8>) {
-    guard line.firstMatch(of: Self.sign) != nil, let value = (try? JSONValue.parse(line))?["value"],
+    guard line.firstMatch(of: Self.marker) != nil, let value = (try? JSONValue.parse(line))?["value"],
       value["crawl"] != nil
     else { return nil }
     self.value = value
   }
 
-  private static let sign = Array("\"crawl\":".utf8)
+  private static let marker = Array("\"crawl\":".utf8)
 
   package var isSeed: Bool { value["crawl"]?.isString("robots") == true }
 

@@ -116,7 +116,7 @@ struct RerunPlan {
       if hasGrown, !isContinued { throw .anotherJob }
     }
     if let (number, position) = matching.ambiguity { throw .ambiguous(number: number, position: position) }
-    if let match = findings.respelledIDs.match(besides: matching) { throw .respelledID(match) }
+    if let match = findings.respelledIDs.match(excluding: matching) { throw .respelledID(match) }
     var changed: (number: Int, position: Int, count: Int)?
     for (position, row) in input.rows.enumerated() {
       guard let number = matching[position] else { continue }

@@ -13,7 +13,7 @@ struct RespelledIDs {
     let new: String
   }
 
-  private static let longestPaddedID = 24
+  private static let maxPaddedIDLength = 24
 
   /// The stored writes that the input lacks. A stored row has only its id's digest, so `text` comes from its result, if
   /// it has one.
@@ -58,7 +58,7 @@ struct RespelledIDs {
   private static func id(of json: JSONValue) -> String? { json["id"].map { $0.string ?? $0.text } }
 
   /// Returns the first match among the rows that `matching` has left unpaired.
-  func match(besides matching: RowMatching) -> Match? {
+  func match(excluding matching: RowMatching) -> Match? {
     var byForm: [Form: String] = [:]
     var withoutText: Set<Digest> = []
     for (number, digest, text) in vanished where !matching.isMatched(number) {
@@ -97,9 +97,9 @@ struct RespelledIDs {
   /// The common spellings of an integer id, to be compared with a digest when the old text is unknown.
   private static func spellings(ofInteger id: String) -> [String] {
     let whole = id.dropFirst(id.hasPrefix("+") ? 1 : 0).dropLast(id.hasSuffix(".0") ? 2 : 0)
-    guard !whole.isEmpty, whole.count < longestPaddedID, whole.utf8.allSatisfy({ $0 &- 0x30 < 10 }) else { return [] }
+    guard !whole.isEmpty, whole.count < maxPaddedIDLength, whole.utf8.allSatisfy({ $0 &- 0x30 < 10 }) else { return [] }
     let digits = String(whole.dropLast().drop { $0 == "0" } + whole.suffix(1))
-    return (0...longestPaddedID - digits.count).map { String(repeating: "0", count: $0) + digits }
+    return (0...maxPaddedIDLength - digits.count).map { String(repeating: "0", count: $0) + digits }
       + ["+" + digits, digits + ".0"]
   }
 }

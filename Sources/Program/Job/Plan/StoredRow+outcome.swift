@@ -9,8 +9,9 @@ extension StoredRow {
   ///   - offset: where the result is in the job's results file.
   ///   - changed: the digest of the request that produced the result, if it differs from the stored one.
   ///   - changedFiles: the digest of that request's uploaded files, if it differs from the stored one.
-  mutating func take(_ result: JSONValue, at offset: Int, of changed: Digest? = nil, files changedFiles: Digest? = nil)
-  {
+  mutating func record(
+    _ result: JSONValue, at offset: Int, of changed: Digest? = nil, files changedFiles: Digest? = nil
+  ) {
     let new = outcome(of: result)
     flags[.queued] = false
     if flags[.keyed] { key.record(result, new) }

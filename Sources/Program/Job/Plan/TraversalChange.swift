@@ -17,8 +17,8 @@ enum TraversalChange {
     else { return false }
     var parts = TaskParts(input.job)
     let new = parts.object(.request, of: TaskOutline(try input.task(at: 0)))
-    func rest(_ request: JSONValue) -> JSONValue { names.reduce(request) { $0.setting($1, to: nil) } }
-    guard old != new, rest(old) == rest(new) else { return false }
+    func withoutOptions(_ request: JSONValue) -> JSONValue { names.reduce(request) { $0.setting($1, to: nil) } }
+    guard old != new, withoutOptions(old) == withoutOptions(new) else { return false }
     // An omitted option must not discard a job, because the user may have forgotten to repeat it. A changed value,
     // which may be a typo, discards only a finished job.
     return names.allSatisfy { name in

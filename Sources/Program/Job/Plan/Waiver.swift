@@ -11,7 +11,7 @@ enum Waiver {
   private static let listingEnds = CheckSet(of: [.morePages, .unmetTotal, .shortPage])
   private static let writes = CheckSet(of: [.loginPage, .redirectedWrite])
   /// Identifies the check in messages stored by an older release (commit 6bb1acf2), which do not name their checks.
-  private static let releasedPhrases: [(check: Check, text: String)] = [
+  private static let legacyPhrases: [(check: Check, text: String)] = [
     (.loginPage, "; check or renew the credentials"), (.redirectedWrite, "set follow_redirects to false instead"),
     (.unmetTotal, "pass --next-total none"),
   ]
@@ -29,7 +29,7 @@ enum Waiver {
   static func failure(in result: JSONValue) -> CheckFailure? {
     guard let message = result["error"]?["message"]?.string else { return nil }
     return CheckFailure(message: message)
-      ?? releasedPhrases.first { message.contains($0.text) }.map { CheckFailure([$0.check], message) }
+      ?? legacyPhrases.first { message.contains($0.text) }.map { CheckFailure([$0.check], message) }
   }
 
   /// Rewrites the error of a row that stays failed because `--ok-if` has no response to test. The new message omits the

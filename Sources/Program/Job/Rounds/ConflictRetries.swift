@@ -7,13 +7,13 @@ import Batch
 struct ConflictRetries {
   /// The indexes of the candidate rows in the ledger, which is the job's stored state.
   private var numbers: [Int]
-  private let limit: Int
+  private let maxAttempts: Int
   private var attempts = 1
 
   /// - Parameter ledger: the ledger after planning, before this run submits its first batch.
   init(_ ledger: JobLedger, attempts limit: Int) {
     numbers = ledger.rows.indices.filter { ledger.rows[$0].key.isUnsettled && ledger.rows[$0].isUnfinished }
-    self.limit = limit
+    self.maxAttempts = limit
   }
 
   /// Queues the rows again whose key is still in progress.
@@ -21,7 +21,7 @@ struct ConflictRetries {
   /// - Returns: how long to wait before sending them; nil if no row was queued.
   mutating func requeue(in ledger: inout JobLedger) -> Duration? {
     numbers.removeAll { ledger.rows[$0].key != .inProgress || !ledger.rows[$0].flags[.keyed] }
-    guard !numbers.isEmpty, attempts < limit else { return nil }
+    guard !numbers.isEmpty, attempts < maxAttempts else { return nil }
     for number in numbers { ledger.rows[number].flags[.queued] = true }
     defer { attempts += 1 }
     return ConflictBackoff.delay(afterAttempts: attempts)

@@ -11,7 +11,7 @@ import Loop
 struct JobRounds {
   /// For this long after a submission, a coordinator that does not know its idempotency key is assumed never to have
   /// received it.
-  private static let keyTrust = Duration.seconds(86_400)
+  private static let assumedKeyRetention = Duration.seconds(86_400)
 
   let input: JobInput
   let store: JobStore
@@ -87,7 +87,7 @@ struct JobRounds {
 
   /// A coordinator deletes an idempotency key with its batch, so an old key that it lacks proves nothing.
   private static func mayBeForgotten(_ round: JobRecord.Round) -> Bool {
-    UUIDv7(round.key.suffix(36)).map { $0.time.duration(to: WallClock.now) > keyTrust } ?? false
+    UUIDv7(round.key.suffix(36)).map { $0.time.duration(to: WallClock.now) > assumedKeyRetention } ?? false
   }
 
   private func foldMissing(_ round: JobRecord.Round, into ledger: inout JobLedger, isDryRun: Bool) throws {

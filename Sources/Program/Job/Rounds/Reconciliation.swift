@@ -52,7 +52,7 @@ struct Reconciliation {
     var unvisited = [(batch: batch, tasks: tasks)]
     while let source = unvisited.popLast() {
       for retry in try await backend.retries(of: source.batch) {
-        if retry.links.isEmpty { distrust(source.tasks.values, retriedBy: retry.batch, in: &ledger) }
+        if retry.links.isEmpty { markPossiblyRetried(source.tasks.values, retriedBy: retry.batch, in: &ledger) }
         var taken: [Int: Int] = [:]
         for (index, number) in source.tasks where ledger.rows[number].outcome != .ok {
           guard let target = retry.links.compactMap({ $0.target(of: index) }).first else { continue }
@@ -103,7 +103,7 @@ struct Reconciliation {
       let result = JSONValue(trusted: line)
       guard let index = result["index"]?.int, let number = tasks[index] else { return }
       var row = ledger.rows[number]
-      row.take(result, at: StoredRow.absent)
+      row.record(result, at: StoredRow.absent)
       if row.outcome == .ok || row.isBoundToRequest && !ledger.rows[number].isBoundToRequest { settled[index] = number }
     }
     return settled
@@ -111,7 +111,7 @@ struct Reconciliation {
 
   /// Marks failed rows with side effects as possibly executed, because the coordinator has not recorded which tasks
   /// `batch` retried.
-  private func distrust(_ numbers: some Sequence<Int>, retriedBy batch: String, in ledger: inout JobLedger) {
+  private func markPossiblyRetried(_ numbers: some Sequence<Int>, retriedBy batch: String, in ledger: inout JobLedger) {
     let writes = numbers.filter { ledger.rows[$0].flags[.sideEffects] && ledger.rows[$0].outcome.isHarmlessFailure }
     guard !writes.isEmpty, !ledger.record.origins.contains(where: { $0.batch == batch }) else { return }
     for number in writes {

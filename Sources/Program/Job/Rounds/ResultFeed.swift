@@ -6,7 +6,7 @@ import JSON
 /// Guarded by: the loop's thread, on which the job runs.
 final class ResultFeed: ResultSink, @unchecked Sendable {
   /// After emitting about this many bytes of stored results, the feed yields, so that the job can be interrupted.
-  private static let bytesPerTurn = 1 << 20
+  private static let bytesPerYield = 1 << 20
 
   private struct Round {
     /// The submitted rows and their indexes in the output, in batch order.
@@ -39,12 +39,12 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
       let row = ledger.rows[number]
       // Another client may have retried a failure, which the job finds out only when no round is open.
       let mayChange = row.isDue(first: input.job.first) || row.batch != 0 && ledger.record.round != nil
-      guard row.resultOffset >= 0, !mayChange, claim(index),
+      guard row.resultOffset >= 0, !mayChange, markEmitted(index),
         let result = try export.stored(row, at: index)
       else { continue }
       emit(.result(result))
       bytes += result.count
-      guard bytes >= Self.bytesPerTurn else { continue }
+      guard bytes >= Self.bytesPerYield else { continue }
       bytes = 0
       try await backend.sleep(for: .zero)
     }
@@ -72,7 +72,7 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
     // Prefer a result that the job received earlier, because a coordinator that was restored from a backup may have
     // lost it.
     if result["status"]?.isString("ok") != true { result = (try? round.received?.result(at: task)) ?? result }
-    guard index >= 0, Self.isFinal(result, for: row, in: round), claim(index) else { return }
+    guard index >= 0, Self.isFinal(result, for: row, in: round), markEmitted(index) else { return }
     result = (try? round.export.withCells(result, of: row)) ?? result
     round.export.adapt(&result, of: row, at: index)
     emit(.result(result.bytes))
@@ -89,7 +89,7 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
   }
 
   /// Marks the index as emitted. Returns false if it already was.
-  private func claim(_ index: Int) -> Bool {
+  private func markEmitted(_ index: Int) -> Bool {
     if index >= isEmitted.count { isEmitted += repeatElement(false, count: index + 1 - isEmitted.count) }
     return !exchange(&isEmitted[index], with: true)
   }

@@ -116,7 +116,7 @@ final class RoundFold {
       let earlier = try LineFile.Reader(results).line(at: ledger.rows[number].resultOffset)
       result = result.setting("value", to: (try? JSONValue.parse(earlier, depthLimit: 2 * JSONLimits.depth))?["value"])
     }
-    ledger.rows[number].take(result, at: offset, of: round.changedRequests[number], files: round.changedFiles[number])
+    ledger.rows[number].record(result, at: offset, of: round.changedRequests[number], files: round.changedFiles[number])
     try results?.append(result.bytes)
   }
 

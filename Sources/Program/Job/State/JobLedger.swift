@@ -5,8 +5,8 @@
 /// results are stored.
 struct JobLedger: Equatable, Sendable {
   /// The maximum number of batches that are checked for retries by other clients. Each costs a request in every run.
-  private static let trackedBatches = 1_000
-  private static let trackedFormerBatches = 20
+  private static let maxTrackedBatches = 1_000
+  private static let maxTrackedFormerBatches = 20
 
   var record: JobRecord
   var rows: [StoredRow] = []
@@ -64,14 +64,14 @@ struct JobLedger: Equatable, Sendable {
       if rows[number].batch != 0, old != key { former.insert(old) }
     }
     let formerIDs = Set(record.formerBatches + former.compactMap { record.batches[$0] })
-    let needed = Set(Set(rows.lazy.map(\.batch).filter { $0 != 0 }).sorted().suffix(Self.trackedBatches))
+    let needed = Set(Set(rows.lazy.map(\.batch).filter { $0 != 0 }).sorted().suffix(Self.maxTrackedBatches))
     for number in rows.indices where rows[number].batch != 0 && !needed.contains(rows[number].batch) {
       rows[number].batch = 0
     }
     record.batches = record.batches.filter { needed.contains($0.key) }
-    record.formerBatches = needed.isEmpty ? [] : formerIDs.sorted().suffix(Self.trackedFormerBatches)
+    record.formerBatches = needed.isEmpty ? [] : formerIDs.sorted().suffix(Self.maxTrackedFormerBatches)
     // Keep missing batches even if no row waits for them, because a batch that reappears must be canceled.
-    record.missing = record.missing.filter { $0.batch != nil }.suffix(Self.trackedBatches)
+    record.missing = record.missing.filter { $0.batch != nil }.suffix(Self.maxTrackedBatches)
   }
 
   mutating func closeRound() {

@@ -10,7 +10,7 @@ enum ReleasedIdentity {
   private static let names = ["follow_redirects", "max_redirects"]
   /// The maximum number of combinations of these settings, each of which is tried on every new row. Rows with further
   /// combinations match only if their settings are unchanged.
-  private static let mostCombinations = 16
+  private static let maxCombinations = 16
 
   static func adopt(_ ledger: inout JobLedger, by input: inout JobInput, results: () throws(JobError) -> LineFile)
     throws(JobError)
@@ -51,7 +51,7 @@ enum ReleasedIdentity {
   }
 
   private static func add(_ settings: JSONValue, to combinations: inout [JSONValue]) {
-    guard combinations.count < mostCombinations, !combinations.contains(where: { $0.bytes == settings.bytes }) else {
+    guard combinations.count < maxCombinations, !combinations.contains(where: { $0.bytes == settings.bytes }) else {
       return
     }
     combinations.append(settings)

@@ -69,7 +69,7 @@ struct ReleasedState {
         ledger.rows.append(StoredRow(flags: isRepeatable ? .added : [.added, .sideEffects]))
       }
       var row = ledger.rows[number]
-      row.take(result, at: offset)
+      row.record(result, at: offset)
       // Later rounds renumbered their results.
       if resultsNumber == 0 { row.index = Int32(number) }
       if record.round != nil, row.outcome.isHarmlessFailure, !hasGrown || row.outcome != .invalid {

@@ -95,12 +95,12 @@ struct FollowedBatch: Sendable {
     guard columns.isWatching || selectors.isWatching else { return }
     try await client.loop.sleep(for: Self.sampleDelay)
     // Read up to twice the needed sample, because both checks ignore some results, such as a crawl's redirects.
-    var (lines, budget) = (LineSplitter(), FieldWatch.enough * 2)
+    var (lines, budget) = (LineSplitter(), FieldWatch.warningThreshold * 2)
     try await client.follow("/batches/\(id)/results?follow=true&status=ok", silence: nil) { chunk in
       try? lines.feed(chunk) { line, _ in
         guard !choice.isCrawl || CrawlSetup(line) == nil, let result = try? JSONValue.parse(line) else { return }
         budget -= 1
-        (columns.take(Self.withParsedBody(result)) + selectors.observe(result)).forEach(view.alert)
+        (columns.observe(Self.withParsedBody(result)) + selectors.observe(result)).forEach(view.alert)
       }
       return budget > 0 && (columns.isWatching || selectors.isWatching)
     }

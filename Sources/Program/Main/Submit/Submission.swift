@@ -34,7 +34,7 @@ struct Submission: Sendable {
     do { source = try await TaskSource(input, options, on: loop, onEnd: show) } catch { throw Failure(error) }
     try preflight?.checkBodyFiles(against: source)
     if showsFormat, let note = source.note { Terminal.say("\(Table.printable(input.name)): \(note)") }
-    for (code, text) in source.doubts { warn(code, text) }
+    for (code, text) in source.warnings { warn(code, text) }
     return source
   }
 

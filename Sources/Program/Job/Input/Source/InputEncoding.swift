@@ -7,7 +7,7 @@ package enum InputEncoding {
     "windows-1250", "windows-1251", "windows-1252", "windows-1253", "windows-1254", "cp850", "cp852", "macintosh",
     "koi8-r", "ibm866", "gb18030", "big5", "shift_jis", "euc-kr",
   ]
-  private static let suggestions = 5
+  private static let maxSuggestions = 5
 
   /// Shows the first word beyond ASCII in each plausible encoding, so that the user can recognize the right one.
   static func advice(for text: [UInt8]) -> String {
@@ -23,7 +23,7 @@ package enum InputEncoding {
       if !readings.contains(where: { $0.word == reading }) { readings.append((name, reading)) }
     }
     guard !readings.isEmpty else { return ": save it as UTF-8 (in Excel \"CSV UTF-8\"), or pass --encoding" }
-    let shown = readings.prefix(suggestions).map { "--encoding \($0.name) for '\($0.word)'" }.joined(separator: ", ")
+    let shown = readings.prefix(maxSuggestions).map { "--encoding \($0.name) for '\($0.word)'" }.joined(separator: ", ")
     return ". Pass \(shown); or save it as UTF-8 (in Excel \"CSV UTF-8\")"
   }
 
@@ -39,8 +39,8 @@ package enum InputEncoding {
         default: 4
         }
       })
-    let letters = Array(word)
-    let isBroken = zip(letters, letters.dropFirst()).contains { $0.isLowercase && $1.isUppercase }
+    let characters = Array(word)
+    let isBroken = zip(characters, characters.dropFirst()).contains { $0.isLowercase && $1.isUppercase }
     return kinds.count == 1 && !isBroken
   }
 }

@@ -5,53 +5,53 @@ import JSON
 /// lists, come last.
 struct ColumnSample {
   /// With more members than this, the whole `value` goes into one column.
-  static let mostMembers = 100
+  static let maxMembers = 100
 
   /// The column names for the members of `value`, in order of first appearance.
   private(set) var members: [String] = []
   /// The keys of those members, without the `value.` prefix.
-  private var isKnown: Set<String> = []
-  private var isLong: Set<String> = []
+  private var knownKeys: Set<String> = []
+  private var longColumns: Set<String> = []
   private var hasPlainValues = false
   /// The column of a member `a.b` also matches a member `a`, which is then only partly written.
   private var hasDottedMember = false
-  private var hasTarget = false
+  private var hasHTTPError = false
   private var hasStart = false
   private var hasLateness = false
   /// The members of `meta`, which are the input's columns, in order of first appearance.
   private(set) var input: [String] = []
-  private var isInput: Set<String> = []
+  private var inputKeys: Set<String> = []
 
-  mutating func take(_ result: JSONValue) {
+  mutating func add(_ result: JSONValue) {
     result["value"]?.forEachMember { key, value in
       let name = Self.name(key)
-      if members.count <= Self.mostMembers, isKnown.insert(key.string).inserted {
+      if members.count <= Self.maxMembers, knownKeys.insert(key.string).inserted {
         members.append(name)
         hasDottedMember = hasDottedMember || key.string.contains(".")
       }
-      if Self.isLong(value) { isLong.insert(name) }
+      if Self.isLong(value) { longColumns.insert(name) }
     }
     if let value = result["value"], value.kind != .object, !value.isNull { hasPlainValues = true }
-    if result["error"]?["http"] != nil { hasTarget = true }
+    if result["error"]?["http"] != nil { hasHTTPError = true }
     if result["started_at"] != nil { hasStart = true }
     if result["late_ms"] != nil { hasLateness = true }
-    result["meta"]?.forEachMember { key, _ in if isInput.insert(key.string).inserted { input.append(key.string) } }
+    result["meta"]?.forEachMember { key, _ in if inputKeys.insert(key.string).inserted { input.append(key.string) } }
   }
 
   /// The members of this result's `meta` that the sample did not have.
   func missingInput(in result: JSONValue) -> [String] {
-    (result["meta"]?.members ?? []).map(\.key.string).filter { !isInput.contains($0) }
+    (result["meta"]?.members ?? []).map(\.key.string).filter { !inputKeys.contains($0) }
   }
 
   /// Whether each member of the values has its own column.
-  var isSpread: Bool { !hasPlainValues && !members.isEmpty && members.count <= Self.mostMembers }
+  var isSpread: Bool { !hasPlainValues && !members.isEmpty && members.count <= Self.maxMembers }
 
   var columns: ResultColumns {
-    var names = ["id", "index", "status"] + (isSpread ? members.filter { !isLong.contains($0) } : ["value"])
-    names += ["error.code", "error.message"] + (hasTarget ? ["error.http.url", "error.http.status"] : [])
+    var names = ["id", "index", "status"] + (isSpread ? members.filter { !longColumns.contains($0) } : ["value"])
+    names += ["error.code", "error.message"] + (hasHTTPError ? ["error.http.url", "error.http.status"] : [])
     names += ["node", "attempts"] + (hasStart ? ["started_at"] : [])
     names += ["duration_ms"] + (hasLateness ? ["late_ms"] : [])
-    return ResultColumns(names + (isSpread ? members.filter(isLong.contains) : []))
+    return ResultColumns(names + (isSpread ? members.filter(longColumns.contains) : []))
   }
 
   /// The members of a later result's `value` that have no column.
@@ -61,7 +61,7 @@ struct ColumnSample {
     guard isSpread, !isCovered || hasDottedMember, let value = result["value"] else { return [] }
     if value.kind != .object { return value.isNull ? [] : ["value"] }
     var names: [String] = []
-    value.forEachMember { key, _ in if !isKnown.contains(key.string) { names.append(Self.name(key)) } }
+    value.forEachMember { key, _ in if !knownKeys.contains(key.string) { names.append(Self.name(key)) } }
     return names
   }
 

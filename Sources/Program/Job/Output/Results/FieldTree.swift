@@ -17,7 +17,7 @@ struct FieldTree: Equatable {
   private struct Column: Equatable {
     let index: Int
     /// Whether this is the field's fallback path, which applies only if the primary path has no value.
-    let isOther: Bool
+    let isFallback: Bool
   }
 
   private typealias Path = (steps: ArraySlice<String>, column: Column)
@@ -30,8 +30,8 @@ struct FieldTree: Equatable {
   init(_ fields: [ResultField]) {
     var paths: [Path] = []
     for (index, field) in fields.enumerated() {
-      paths.append((field.path.tokens[...], Column(index: index, isOther: false)))
-      if let other = field.other { paths.append((other.tokens[...], Column(index: index, isOther: true))) }
+      paths.append((field.path.tokens[...], Column(index: index, isFallback: false)))
+      if let other = field.fallback { paths.append((other.tokens[...], Column(index: index, isFallback: true))) }
     }
     add(paths, at: 0)
   }
@@ -67,7 +67,7 @@ struct FieldTree: Equatable {
 
   private func collect(_ value: Range<Int>, of result: JSONValue, at node: Int, into cells: inout [Range<Int>?]) -> Bool
   {
-    for column in nodes[node].columns where !columns[column].isOther || cells[columns[column].index] == nil {
+    for column in nodes[node].columns where !columns[column].isFallback || cells[columns[column].index] == nil {
       cells[columns[column].index] = value
     }
     guard !nodes[node].children.isEmpty else { return true }

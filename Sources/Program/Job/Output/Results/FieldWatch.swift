@@ -5,8 +5,8 @@ package import JSON
 /// column.
 package struct FieldWatch {
   /// The number of results that must lack a field before the warning is shown early.
-  package static let enough = 100
-  private static let mostNames = 20
+  package static let warningThreshold = 100
+  private static let maxNames = 20
 
   private struct Watched {
     let field: ResultField
@@ -30,19 +30,19 @@ package struct FieldWatch {
   var warnings: [String] { watched.filter { $0.lacking > 0 }.map(warning) }
 
   /// - Returns: the warnings to show now.
-  package mutating func take(_ result: JSONValue) -> [String] {
+  package mutating func observe(_ result: JSONValue) -> [String] {
     guard !watched.isEmpty else { return [] }
     watched.removeAll { $0.field.value(in: result) != nil }
-    for place in watched.indices {
-      guard let parent = watched[place].field.parent, let value = result[parent], !value.isNull else { continue }
-      watched[place].lacking += 1
-      if !watched[place].isReported { learn(along: watched[place].field, parent, value) }
+    for index in watched.indices {
+      guard let parent = watched[index].field.parent, let value = result[parent], !value.isNull else { continue }
+      watched[index].lacking += 1
+      if !watched[index].isReported { learn(along: watched[index].field, parent, value) }
     }
-    return tell { $0.lacking >= Self.enough }
+    return takeWarnings { $0.lacking >= Self.warningThreshold }
   }
 
   /// - Returns: the warnings that remain to be shown after the last result.
-  mutating func end() -> [String] { tell { $0.lacking > 0 } }
+  mutating func end() -> [String] { takeWarnings { $0.lacking > 0 } }
 
   /// Records the members of the deepest object on the field's path as suggestions.
   private mutating func learn(along field: ResultField, _ parent: String, _ value: JSONValue) {
@@ -53,11 +53,11 @@ package struct FieldWatch {
     }
     value.forEachMember { key, _ in
       let name = "\(parent).\(key.string)"
-      if names.count < Self.mostNames, !names.contains(name) { names.append(name) }
+      if names.count < Self.maxNames, !names.contains(name) { names.append(name) }
     }
   }
 
-  private mutating func tell(_ isDue: (Watched) -> Bool) -> [String] {
+  private mutating func takeWarnings(_ isDue: (Watched) -> Bool) -> [String] {
     let due = watched.indices.filter { !watched[$0].isReported && isDue(watched[$0]) }
     for index in due { watched[index].isReported = true }
     return due.map { warning(watched[$0]) }
@@ -65,9 +65,9 @@ package struct FieldWatch {
 
   private func warning(_ watched: Watched) -> String {
     let name = watched.field.name
-    let there = names.filter { $0.hasPrefix((watched.field.parent ?? "") + ".") }
-    let hint = NearestName.of(name, among: there).map { "; did you mean \($0)?" } ?? ""
-    let list = there.isEmpty ? "" : " Available: \(there.joined(separator: ", "))."
+    let available = names.filter { $0.hasPrefix((watched.field.parent ?? "") + ".") }
+    let hint = NearestName.of(name, among: available).map { "; did you mean \($0)?" } ?? ""
+    let list = available.isEmpty ? "" : " Available: \(available.joined(separator: ", "))."
     return
       ("column \(name) is empty so far: none of \(watched.lacking.counted("result")) has it"
       + (hint.isEmpty ? "." : hint) + list).printable

@@ -28,7 +28,7 @@ struct ResultColumns: Equatable {
   }
 
   /// Appends the heading row, with the names as the user gave them.
-  func appendHead(delimiter: UInt8, to bytes: inout [UInt8]) {
+  func appendHeadings(delimiter: UInt8, to bytes: inout [UInt8]) {
     SheetCell.append(headings: headings, inputCount: inputCount, delimiter: delimiter, to: &bytes)
   }
 
@@ -38,10 +38,10 @@ struct ResultColumns: Equatable {
     let (cells, isCovered) = cells(of: result)
     let start = bytes.count
     let json = result.bytes.span
-    for (place, cell) in cells.enumerated() {
-      if place > 0 { bytes.append(delimiter) }
+    for (column, cell) in cells.enumerated() {
+      if column > 0 { bytes.append(delimiter) }
       guard let cell else { continue }
-      if place < inputCount, let text = result[offsets: cell].string {
+      if column < inputCount, let text = result[offsets: cell].string {
         SheetCell.append(raw: Array(text.utf8)[...], delimiter: delimiter, to: &bytes)
       } else if !SheetCell.appendIfPlain(json.extracting(cell), delimiter: delimiter, to: &bytes) {
         SheetCell.append(result[offsets: cell], delimiter: delimiter, to: &bytes)

@@ -7,7 +7,7 @@ package struct ResultField: Equatable {
   /// The path to try if `path` has no value. `value.content.type` may also mean the member `content.type` of the value.
   /// And a request that failed because of its response has no value, so `value.status` and `value.url` fall back to
   /// `error.http`.
-  let other: JSONPointer?
+  let fallback: JSONPointer?
 
   /// The standard fields that every coordinator provides, in table order. All other fields are parts of `value`.
   package static let known = [
@@ -17,23 +17,23 @@ package struct ResultField: Equatable {
   ]
 
   /// Parts of the value of an `http` task.
-  private static let ofPages = ["status", "url", "headers", "body", "json", "bytes"]
+  private static let httpValueMembers = ["status", "url", "headers", "body", "json", "bytes"]
 
   package init(_ name: String) {
     self.name = name
     let steps = name.split(separator: ".", omittingEmptySubsequences: false).map(String.init)
     path = JSONPointer(tokens: steps)
-    other =
+    fallback =
       steps.count > 2
       ? JSONPointer(tokens: [steps[0], steps.dropFirst().joined(separator: ".")])
       : steps.count == 2 && steps[0] == "value" ? JSONPointer(tokens: ["error", "http", steps[1]]) : nil
   }
 
   init(inputColumn heading: String) {
-    (name, path, other) = ("meta.\(heading)", JSONPointer(tokens: ["meta", heading]), nil)
+    (name, path, fallback) = ("meta.\(heading)", JSONPointer(tokens: ["meta", heading]), nil)
   }
 
-  package func value(in result: JSONValue) -> JSONValue? { result.at(path) ?? other.flatMap { result.at($0) } }
+  package func value(in result: JSONValue) -> JSONValue? { result.at(path) ?? fallback.flatMap { result.at($0) } }
 
   /// The path's first component, such as `value` for `value.price`. A result that lacks the parent is no evidence that
   /// the field's name is wrong.
@@ -42,8 +42,8 @@ package struct ResultField: Equatable {
   /// Returns an error message if `name` looks like a misspelled member of an `http` task's value.
   package static func problem(ofPage name: String) -> String? {
     let steps = name.split(separator: ".").map(String.init)
-    guard steps.count == 2, steps[0] == "value", !ofPages.contains(steps[1]),
-      let near = NearestName.of(steps[1], among: ofPages)
+    guard steps.count == 2, steps[0] == "value", !httpValueMembers.contains(steps[1]),
+      let near = NearestName.of(steps[1], among: httpValueMembers)
     else { return nil }
     return "no http task returns '\(name)'; did you mean value.\(near)?"
   }
@@ -70,7 +70,7 @@ package struct ResultField: Equatable {
     }
     if let near = NearestName.of(name, among: known) { return "no result has '\(name)'; did you mean \(near)?" }
     // Recognize names that other tools use, such as `status_code` and `http_status`.
-    let part = ofPages.first { name.hasPrefix($0) || name.hasSuffix($0) } ?? name
+    let part = httpValueMembers.first { name.hasPrefix($0) || name.hasSuffix($0) } ?? name
     return "no result has '\(name)'; a task's output is in value: did you mean value.\(part)?"
   }
 }

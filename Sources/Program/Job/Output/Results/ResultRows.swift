@@ -9,7 +9,7 @@ package struct ResultRows {
   static let sampleBytes = 4 << 20
   /// Without the UTF-8 byte order mark, Excel decodes non-ASCII characters incorrectly.
   package static let byteOrderMark: [UInt8] = [0xef, 0xbb, 0xbf]
-  private static let mostMissing = 10
+  private static let maxMissing = 10
 
   private enum State {
     /// No row has been written.
@@ -29,7 +29,7 @@ package struct ResultRows {
   private var watch: FieldWatch?
   /// Fields that later results have, but that got no column.
   private var missing: [String] = []
-  private var hasHead = false
+  private var hasHeadings = false
 
   /// - Parameters:
   ///   - columns: the names of the fields, nil for all.
@@ -59,28 +59,28 @@ package struct ResultRows {
       return []
     case .sampling(var sample, var held, let heldBytes):
       state = .passing  // Avoids copy-on-write of the arrays.
-      sample.take(JSONValue(trusted: line))
+      sample.add(JSONValue(trusted: line))
       held.append(line)
       state = .sampling(sample, held: held, heldBytes: heldBytes + line.count)
-      if held.count >= Self.sampleResults || heldBytes + line.count >= Self.sampleBytes { decide(into: &bytes) }
-      return watch?.take(JSONValue(trusted: line)) ?? []
+      if held.count >= Self.sampleResults || heldBytes + line.count >= Self.sampleBytes { chooseColumns(into: &bytes) }
+      return watch?.observe(JSONValue(trusted: line)) ?? []
     case .writing(let columns, let sample):
       let result = JSONValue(trusted: line)
       let isCovered = write(result, columns, into: &bytes)
       let lacking = (named == nil ? sample?.missing(in: result, isCovered: isCovered) : nil) ?? []
       let lackingInput = keepsColumns ? inputColumns(among: sample?.missingInput(in: result) ?? []) : []
       for name in lacking + lackingInput.map({ "meta.\($0.key)" })
-      where missing.count < Self.mostMissing && !missing.contains(name) {
+      where missing.count < Self.maxMissing && !missing.contains(name) {
         missing.append(name)
       }
-      return watch?.take(result) ?? []
+      return watch?.observe(result) ?? []
     }
   }
 
   /// Writes the buffered results, and the headings of a table that has no rows.
   mutating func end(into bytes: inout [UInt8]) -> [String] {
-    if case .sampling = state { decide(into: &bytes) }
-    if case .writing(let columns, _) = state, !hasHead { writeHead(columns, into: &bytes) }
+    if case .sampling = state { chooseColumns(into: &bytes) }
+    if case .writing(let columns, _) = state, !hasHeadings { writeHeadings(columns, into: &bytes) }
     return (watch?.end() ?? []) + omittedColumns
   }
 
@@ -95,7 +95,7 @@ package struct ResultRows {
     ]
   }
 
-  private mutating func decide(into bytes: inout [UInt8]) {
+  private mutating func chooseColumns(into bytes: inout [UInt8]) {
     guard case .sampling(let sample, let held, _) = state else { return }
     let input = keepsColumns ? inputColumns(among: sample.input) : []
     let columns = ResultColumns(named ?? sample.columns.fields.map(\.name), after: input)
@@ -114,14 +114,14 @@ package struct ResultRows {
       columns.appendLine(result, to: &bytes)
       return false
     }
-    if !hasHead { writeHead(columns, into: &bytes) }
+    if !hasHeadings { writeHeadings(columns, into: &bytes) }
     return columns.appendRow(result, delimiter: delimiter, to: &bytes)
   }
 
-  private mutating func writeHead(_ columns: ResultColumns, into bytes: inout [UInt8]) {
-    hasHead = true
+  private mutating func writeHeadings(_ columns: ResultColumns, into bytes: inout [UInt8]) {
+    hasHeadings = true
     guard let delimiter = format.delimiter else { return }
     if hasMark { bytes += Self.byteOrderMark }
-    columns.appendHead(delimiter: delimiter, to: &bytes)
+    columns.appendHeadings(delimiter: delimiter, to: &bytes)
   }
 }

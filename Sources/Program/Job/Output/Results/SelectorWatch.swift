@@ -27,10 +27,10 @@ package struct SelectorWatch {
     private static func isMatch(_ field: JSONValue) -> Bool { !field.isNull && field.elements?.isEmpty != true }
 
     var warning: String {
-      let place = (isInItems ? "in the items of " : "on ") + pages.counted("page")
+      let scope = (isInItems ? "in the items of " : "on ") + pages.counted("page")
       let advice = isInItems ? ", which is relative to an item," : ""
       return
-        "\(flag.printable) matched nothing \(place); check its selector\(advice) against the page's source, "
+        "\(flag.printable) matched nothing \(scope); check its selector\(advice) against the page's source, "
         + "because scripts do not run"
     }
   }
@@ -52,7 +52,9 @@ package struct SelectorWatch {
   package var isWatching: Bool { !unmatched.isEmpty }
   package var warnings: [String] { unmatched.filter { $0.pages > 0 }.map(\.warning) }
   /// The warnings that `observe` has not returned.
-  package var unreported: [String] { unmatched.filter { (1..<FieldWatch.enough).contains($0.pages) }.map(\.warning) }
+  package var unreported: [String] {
+    unmatched.filter { (1..<FieldWatch.warningThreshold).contains($0.pages) }.map(\.warning)
+  }
 
   /// - Returns: the warnings that are due now.
   package mutating func observe(_ result: JSONValue) -> [String] {
@@ -63,7 +65,7 @@ package struct SelectorWatch {
       guard !hasMatch else { return nil }
       var watched = watched
       watched.pages += 1
-      if watched.pages == FieldWatch.enough { due.append(watched.warning) }
+      if watched.pages == FieldWatch.warningThreshold { due.append(watched.warning) }
       return watched
     }
     return due

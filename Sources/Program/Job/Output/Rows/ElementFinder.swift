@@ -5,10 +5,10 @@ import Pagination
 
 /// Finds the output rows of `--rows`, which are the array elements at a JSON pointer in each response.
 struct ElementFinder: RowFinder {
-  private static let longestMessage = 500
+  private static let maxMessageLength = 500
 
   private let pointer: PagePointer
-  private var doubts = RowDoubts()
+  private var missingRows = MissingRowDetector()
   /// The number of responses that have nothing at the pointer.
   private var lacking = 0
   /// A hint for the user about the first such response.
@@ -37,7 +37,7 @@ struct ElementFinder: RowFinder {
     let rows = JSONValue.writing { writer in
       if found.kind == .array { writer.value(found) } else { writer.array { if !found.isNull { $0.value(found) } } }
     }
-    doubts.add(rows, at: pointer, in: document ?? .null, value: fields)
+    missingRows.add(rows, at: pointer, in: document ?? .null, value: fields)
     return rows
   }
 
@@ -50,7 +50,7 @@ struct ElementFinder: RowFinder {
     let mismatch = hint.map {
       ["\(lacking.counted("response")) had nothing at \(pointer); \($0)".printable]
     }
-    return ((mismatch ?? []) + doubts.warnings).map { ("rows_mismatch", $0) }
+    return ((mismatch ?? []) + missingRows.warnings).map { ("rows_mismatch", $0) }
   }
 
   /// Describes a page that was removed. With the response cache, a 404 or 410 for a page that existed before counts as
@@ -64,9 +64,9 @@ struct ElementFinder: RowFinder {
   private static func hint(_ document: JSONValue?, wasKept: Bool) -> String {
     let arrays = (document.map(PagePointer.outline) ?? []).filter { $0.value.kind == .array }
     if let largest = arrays.max(by: { $0.value.bytes.count < $1.value.bytes.count }) {
-      return "has an array for --rows \(largest.pointer.description.prefix(longestMessage))"
+      return "has an array for --rows \(largest.pointer.description.prefix(maxMessageLength))"
     }
     guard wasKept else { return "has no body: its task did not want json" }
-    return document.map { "has \($0.text.prefix(longestMessage))" } ?? "has a body that is not JSON"
+    return document.map { "has \($0.text.prefix(maxMessageLength))" } ?? "has a body that is not JSON"
   }
 }

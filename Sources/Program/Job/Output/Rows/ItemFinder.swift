@@ -6,7 +6,7 @@ import Messages
 /// Finds the output rows of `--each`, which are the items (repeated elements) that its selector matches on each page. A
 /// page has no row of its own, so this type also collects warnings about pages, such as dead links.
 struct ItemFinder: RowFinder {
-  private static let rememberedPages = 1_000_000
+  private static let maxRememberedPages = 1_000_000
 
   /// Counts the pages with one kind of problem, and keeps the first as an example.
   private struct Tally {
@@ -60,7 +60,7 @@ struct ItemFinder: RowFinder {
       deadEnds.add(name)
     }
     // Two pages with a single item may legitimately be equal.
-    if count > 1, seen.count < Self.rememberedPages, !seen.insert(TaskKey(items.bytes).hash).inserted {
+    if count > 1, seen.count < Self.maxRememberedPages, !seen.insert(TaskKey(items.bytes).hash).inserted {
       repeated.add(name)
     }
     return items

@@ -16,8 +16,8 @@ package struct PageReader {
     let isLast: Bool
   }
 
-  private static let shownFailures = 5
-  private static let longestMessage = 500
+  private static let maxShownFailures = 5
+  private static let maxMessageLength = 500
 
   private var finder: any RowFinder
   private var failed = 0
@@ -62,9 +62,9 @@ package struct PageReader {
 
   private mutating func recordFailure(_ result: [String: JSONValue]) {
     failed += 1
-    guard failures.count < Self.shownFailures else { return }
+    guard failures.count < Self.maxShownFailures else { return }
     let message = result["error"]?["message"]?.string ?? result["status"]?.string ?? ""
-    failures.append("  \(Self.name(result)): \(CheckFailure.shortened(message, to: Self.longestMessage))")
+    failures.append("  \(Self.name(result)): \(CheckFailure.shortened(message, to: Self.maxMessageLength))")
   }
 
   private static func name(_ result: [String: JSONValue]) -> String {

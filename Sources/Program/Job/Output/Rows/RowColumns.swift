@@ -9,7 +9,7 @@ import Tables
 struct RowColumns {
   /// The maximum number of columns. With more, the member names are probably data, and each row would be mostly empty
   /// cells.
-  static let limit = 2_000
+  static let maxColumns = 2_000
 
   private struct Names {
     private(set) var inOrder: [String] = []
@@ -18,7 +18,7 @@ struct RowColumns {
     /// Returns false if the name is new and the maximum is reached.
     mutating func insert(_ name: String) -> Bool {
       guard indexes[name] == nil else { return true }
-      guard inOrder.count < RowColumns.limit else { return false }
+      guard inOrder.count < RowColumns.maxColumns else { return false }
       indexes[name] = inOrder.count
       inOrder.append(name)
       return true
@@ -51,7 +51,7 @@ struct RowColumns {
     guard let named else {
       guard exceedsLimit, isTable else { return [] }
       return [
-        "the rows have more than \(Self.limit) distinct fields, and the table omits the later ones; use .ndjson"
+        "the rows have more than \(Self.maxColumns) distinct fields, and the table omits the later ones; use .ndjson"
       ]
     }
     guard !members.inOrder.isEmpty else { return [] }

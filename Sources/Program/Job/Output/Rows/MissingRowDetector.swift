@@ -5,8 +5,8 @@ import Pagination
 
 /// Detects signs that the output of `--rows` is incomplete although all requests succeeded: further pages that were not
 /// fetched, and rows that repeat within a listing (the pages of one paginated request).
-struct RowDoubts {
-  private static let rememberedRows = 1_000_000
+struct MissingRowDetector {
+  private static let maxRememberedRows = 1_000_000
 
   private var seen: Set<UInt64> = []
   private var repeats = 0
@@ -21,7 +21,7 @@ struct RowDoubts {
     let salt = TaskKey(listing.utf8).hash
     rows.forEachElement { row in
       // Rows without an id may legitimately be equal.
-      guard seen.count < Self.rememberedRows, row["id"] != nil else { return }
+      guard seen.count < Self.maxRememberedRows, row["id"] != nil else { return }
       if !seen.insert(salt ^ TaskKey(row.bytes).hash).inserted { repeats += 1 }
     }
   }
