@@ -5,7 +5,7 @@ package struct ErrorPage {
   private static let shownCharacters = 200
   /// A first page that has no array and more members than this is probably a record with an `error` field, not an
   /// error.
-  private static let envelopeMembers = 3
+  private static let maxEnvelopeMembers = 3
   private static let errorNames = ["error", "errors", "error_message"]
   /// Phrases that show that the server rejected the request.
   private static let refusals = ["rate limit", "too many", "quota", "throttl", "unauth", "expired", "try again"]
@@ -23,14 +23,14 @@ package struct ErrorPage {
     let hadRows = argument.state.rowCount != nil
     guard let document = response.document else {
       guard hadRows, !content.isEmpty else { return nil }
-      self.init(saying: "its body is not JSON")
+      self.init(message: "its body is not JSON")
       return
     }
     let lacksRows = content.rowCount == nil
     guard
       content.isEmpty
         || lacksRows && argument.rows == nil && argument.pageNumber == 1
-          && document.fields.count <= Self.envelopeMembers
+          && document.fields.count <= Self.maxEnvelopeMembers
     else { return nil }
     // A page or offset counter may run past the last page and get a harmless message. A page that the server itself
     // linked to must exist, so a message there is an error.
@@ -38,16 +38,16 @@ package struct ErrorPage {
     let isRefusal = Self.refusals.contains { message?.lowercased().contains($0) == true }
     let isMessageError = hadRows && lacksRows && (isRefusal || !argument.rule.isCounter)
     if let text = Self.text(at: Self.errorNames, in: document) ?? (isMessageError ? message : nil) {
-      self.init(saying: text)
+      self.init(message: text)
     } else if Self.failureFlag(in: document) != nil {
       let isEnding = message.map { text in Self.endings.contains { (text.lowercased() + " ").hasPrefix($0) } } ?? true
-      self.init(saying: String(document.text.prefix(Self.shownCharacters)), isOnlyFlagged: isEnding && !isRefusal)
+      self.init(message: String(document.text.prefix(Self.shownCharacters)), isOnlyFlagged: isEnding && !isRefusal)
     } else {
       return nil
     }
   }
 
-  private init(saying text: String, isOnlyFlagged: Bool = false) {
+  private init(message text: String, isOnlyFlagged: Bool = false) {
     (cause, self.isOnlyFlagged) = ("the response has an error instead of rows: \(text)", isOnlyFlagged)
   }
 

@@ -16,16 +16,16 @@ package enum LinkHeader {
 
   /// Returns all links in the field, skipping malformed elements.
   package static func links(in field: String) -> [Link] {
-    var (links, rest) = ([Link](), Array(field.utf8)[...])
-    while !rest.isEmpty {
-      _ = read(&rest) { isSpace($0) || $0 == UInt8(ascii: ",") }
-      guard skip("<", in: &rest) else {
-        _ = value(&rest, until: ",")
+    var (links, input) = ([Link](), Array(field.utf8)[...])
+    while !input.isEmpty {
+      _ = read(&input) { isSpace($0) || $0 == UInt8(ascii: ",") }
+      guard skip("<", in: &input) else {
+        _ = value(&input, until: ",")
         continue
       }
-      let target = read(&rest) { $0 != UInt8(ascii: ">") }
-      guard skip(">", in: &rest) else { break }
-      let parameters = parameters(&rest)
+      let target = read(&input) { $0 != UInt8(ascii: ">") }
+      guard skip(">", in: &input) else { break }
+      let parameters = parameters(&input)
       let relations = parameters["rel"]?.lowercased().utf8.split(whereSeparator: isSpace) ?? []
       links.append(Link(target: text(target), relations: relations.map(text), anchor: parameters["anchor"]))
     }
@@ -33,38 +33,38 @@ package enum LinkHeader {
   }
 
   /// Parses a link's parameters. If a name repeats, the first value wins.
-  private static func parameters(_ rest: inout ArraySlice<UInt8>) -> [String: String] {
+  private static func parameters(_ input: inout ArraySlice<UInt8>) -> [String: String] {
     var parameters: [String: String] = [:]
-    while skip(";", in: &rest) {
-      _ = read(&rest, while: isSpace)
-      let name = text(read(&rest) { !isSpace($0) && !"=;,".utf8.contains($0) }).lowercased()
-      let value = skip("=", in: &rest) ? value(&rest, until: ";,") : ""
+    while skip(";", in: &input) {
+      _ = read(&input, while: isSpace)
+      let name = text(read(&input) { !isSpace($0) && !"=;,".utf8.contains($0) }).lowercased()
+      let value = skip("=", in: &input) ? value(&input, until: ";,") : ""
       if parameters[name] == nil { parameters[name] = value }
     }
     return parameters
   }
 
   /// Reads a quoted string, or the text before the next delimiter.
-  private static func value(_ rest: inout ArraySlice<UInt8>, until delimiters: String) -> String {
-    guard skip("\"", in: &rest) else { return text(read(&rest) { !delimiters.utf8.contains($0) }) }
+  private static func value(_ input: inout ArraySlice<UInt8>, until delimiters: String) -> String {
+    guard skip("\"", in: &input) else { return text(read(&input) { !delimiters.utf8.contains($0) }) }
     var value: [UInt8] = []
-    while let byte = rest.popFirst(), byte != UInt8(ascii: "\"") {
-      value.append(byte == UInt8(ascii: "\\") ? rest.popFirst() ?? byte : byte)
+    while let byte = input.popFirst(), byte != UInt8(ascii: "\"") {
+      value.append(byte == UInt8(ascii: "\\") ? input.popFirst() ?? byte : byte)
     }
     return text(value)
   }
 
   /// Skips whitespace, and then the character if it follows.
-  private static func skip(_ character: Unicode.Scalar, in rest: inout ArraySlice<UInt8>) -> Bool {
-    _ = read(&rest, while: isSpace)
-    guard rest.first == UInt8(ascii: character) else { return false }
-    rest.removeFirst()
+  private static func skip(_ character: Unicode.Scalar, in input: inout ArraySlice<UInt8>) -> Bool {
+    _ = read(&input, while: isSpace)
+    guard input.first == UInt8(ascii: character) else { return false }
+    input.removeFirst()
     return true
   }
 
-  private static func read(_ rest: inout ArraySlice<UInt8>, while matches: (UInt8) -> Bool) -> ArraySlice<UInt8> {
-    let prefix = rest.prefix(while: matches)
-    rest = rest[prefix.endIndex...]
+  private static func read(_ input: inout ArraySlice<UInt8>, while matches: (UInt8) -> Bool) -> ArraySlice<UInt8> {
+    let prefix = input.prefix(while: matches)
+    input = input[prefix.endIndex...]
     return prefix
   }
 

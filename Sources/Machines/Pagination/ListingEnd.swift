@@ -52,10 +52,10 @@ struct ListingEnd {
     if end == .maxPages, argument.maxPages != nil { return .complete }
     let shortfall = argument.total == .ignored ? nil : tally.shortfall
     let announcement = flag ?? nextPage
-    if isUsersBound { return (shortfall ?? announcement ?? claims.next) == nil ? .complete : .bounded }
+    if isStoppedByUser { return (shortfall ?? announcement ?? claims.next) == nil ? .complete : .bounded }
     var findings = shortfall.map { [finding(shortfall: $0, isAlone: announcement == nil)] } ?? []
-    if shortfall == nil, argument.total != .ignored, let doubt = tally.missingIDs {
-      let text = "\(doubt); if each row should have its own, sort by the id"
+    if shortfall == nil, argument.total != .ignored, let missingIDs = tally.missingIDs {
+      let text = "\(missingIDs); if each row should have its own, sort by the id"
       findings.append(Finding(check: .unmetTotal, text: text, isOverruled: true))
     }
     if let announcement { findings.append(Finding(check: .morePages, text: explained(announcement))) }
@@ -92,7 +92,7 @@ struct ListingEnd {
   /// user's condition, a total in a header, the server's flag, and a total in the body.
   private var endOverrulesTotal: Bool {
     guard argument.total == .detected else { return false }
-    if argument.condition?.isDenied(in: response) == true { return true }
+    if argument.condition?.isExplicitlyFalse(in: response) == true { return true }
     return !tally.hasTotalHeader && (tally.hasExplicitEnd || claims.more?.value == false && !isErrorPage)
   }
 
@@ -106,7 +106,7 @@ struct ListingEnd {
   }
 
   /// Whether the listing was stopped by a limit of the user's own choosing, as opposed to a standard end flag.
-  private var isUsersBound: Bool {
+  private var isStoppedByUser: Bool {
     guard end == .last, note == nil, let condition = argument.condition else { return false }
     return condition.holds(in: response) == false && !PageClaims.isFlag(condition.pointer)
   }

@@ -107,7 +107,7 @@ struct ListingTally: Sendable {
   }
 
   /// Returns a warning if the total has changed, because added or deleted rows shift other rows across page boundaries.
-  func change(_ content: PageContent, _ claims: PageClaims) -> String? {
+  func totalChangeWarning(_ content: PageContent, _ claims: PageClaims) -> String? {
     guard let old = total, let new = claims.total, new != old, !content.isEmpty, new > content.rowCount ?? new else {
       return nil
     }

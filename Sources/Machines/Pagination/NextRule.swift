@@ -25,12 +25,12 @@ package enum NextRule: Equatable, Sendable {
       self = .url(text == "link" ? .link : try Self.source(text[...]))
       return
     }
-    let (parameter, rest) = (try PageParameter(String(text[..<sign])), text[sign...].dropFirst())
-    if !rest.hasPrefix("+") {
-      self = .cursor(parameter, try Self.source(rest))
-    } else if rest == "+rows" {
+    let (parameter, value) = (try PageParameter(String(text[..<sign])), text[sign...].dropFirst())
+    if !value.hasPrefix("+") {
+      self = .cursor(parameter, try Self.source(value))
+    } else if value == "+rows" {
       self = .counter(parameter, step: nil)
-    } else if let step = Int(rest), step > 0 {
+    } else if let step = Int(value), step > 0 {
       self = .counter(parameter, step: step)
     } else {
       throw PagingError("a counter's step is a positive integer or rows, as in page=+1, offset=+100 or offset=+rows")

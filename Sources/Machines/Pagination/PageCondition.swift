@@ -14,7 +14,7 @@ package struct PageCondition: Sendable, CustomStringConvertible {
   package var description: String { (isNegated ? "!" : "") + pointer.description }
 
   /// Whether the response itself says that the condition is false, as opposed to lacking the value.
-  func isDenied(in response: PageResponse) -> Bool {
+  func isExplicitlyFalse(in response: PageResponse) -> Bool {
     guard let value = response.value(at: .body(pointer)), !value.isNull, !value.isString("") else { return false }
     return holds(in: response) == false
   }

@@ -31,7 +31,7 @@ package struct PageResponse: Sendable {
 
   /// Returns a message that the first page lacks `source`, with suggestions for `--next` based on the response.
   func note(lacking source: NextRule.Source) -> String {
-    let what =
+    let missing =
       switch source {
       case .link: "no Link header"
       case .header(let name): "no \(name) header"
@@ -51,6 +51,6 @@ package struct PageResponse: Sendable {
       !guesses.isEmpty
       ? "; try --next \(guesses.prefix(3).joined(separator: " or --next "))"
       : members.isEmpty ? "" : "; its body has \(members.joined(separator: ", "))"
-    return "the first page has \(what), so it was treated as the only page\(hint)"
+    return "the first page has \(missing), so it was treated as the only page\(hint)"
   }
 }

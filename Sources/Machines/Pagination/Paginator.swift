@@ -108,7 +108,7 @@ package struct Paginator: Sendable {
 
     let error = isPastEnd(status: response.status) ? nil : ErrorPage(response, content, argument)
     if let error, !followsLastPage {
-      judge(error, response, &outcome)
+      handleErrorPage(error, response, &outcome)
       guard outcome.failure == nil else { return outcome }
     }
     // An error page that does not end the listing here counts as an empty page, which may name a next page.
@@ -123,7 +123,9 @@ package struct Paginator: Sendable {
         outcome.skipped.append("offset_gap")
         state.tally.hasGap = true
       }
-      if let change = state.tally.change(content, claims) { outcome.warnings.append((.listingChanged, change)) }
+      if let change = state.tally.totalChangeWarning(content, claims) {
+        outcome.warnings.append((.listingChanged, change))
+      }
       state.tally.add(content, claims, pageNumber: argument.rule.countsPages ? count : nil)
       state.emptyPages = content.isEmpty ? state.emptyPages + 1 : 0
       outcome.end = end(response, content, position, state)
@@ -181,8 +183,8 @@ package struct Paginator: Sendable {
     }
     // If the position repeats, as in a scroll, mix in the page number so that the batch does not drop the task as a
     // duplicate.
-    let turn = hashes.position == current.map(Self.hash) ? TaskKey.mix(UInt64(state.number)) : 0
-    let once = OnceKey(hash: TaskKey.mix(state.listing) ^ hashes.position ^ turn)
+    let salt = hashes.position == current.map(Self.hash) ? TaskKey.mix(UInt64(state.number)) : 0
+    let once = OnceKey(hash: TaskKey.mix(state.listing) ^ hashes.position ^ salt)
     return ChildTask(.parentPatch(argument.changes(for: state)), once: once)
   }
 
@@ -190,10 +192,10 @@ package struct Paginator: Sendable {
 
   /// Fails the attempt for a response that has an error instead of rows. Only warns if the `while` condition or the
   /// total shows that the listing has ended, or if the user ignores this check.
-  private func judge(_ error: ErrorPage, _ response: PageResponse, _ outcome: inout PageOutcome) {
+  private func handleErrorPage(_ error: ErrorPage, _ response: PageResponse, _ outcome: inout PageOutcome) {
     let missesUsersTotal = if case .at = argument.total { argument.state.tally.shortfall != nil } else { false }
     let reason: String? =
-      if error.isOnlyFlagged, !missesUsersTotal, argument.condition?.isDenied(in: response) == true {
+      if error.isOnlyFlagged, !missesUsersTotal, argument.condition?.isExplicitlyFalse(in: response) == true {
         "--next-while ends the listing there"
       } else if followsAllRows {
         "the listing has all rows that the server announced"

@@ -5,7 +5,7 @@ import Messages
 /// Produces a warning if responses that were fetched without pagination (`--next`) have further pages. A page is not
 /// reported if the job's input lists its URL too.
 package struct UnfetchedPages {
-  private static let mostResponses = 1_000_000
+  private static let maxResponses = 1_000_000
 
   private let argument = try? NextArgument(.string("link"))
   private var count = 0
@@ -22,7 +22,7 @@ package struct UnfetchedPages {
   package mutating func add(url: String, headers: JSONValue, document: JSONValue, rows: PagePointer) {
     count += 1
     if count == 1 { firstSign = signOfMore(headers, document, rows) }
-    guard count <= Self.mostResponses, let page = ParsedURL(url) else { return }
+    guard count <= Self.maxResponses, let page = ParsedURL(url) else { return }
     fetched.insert(Self.key(page))
     let target = headers["link"]?.string.flatMap { LinkHeader.target(of: "next", in: $0) }
     if let next = target.flatMap({ ParsedURL($0, base: page) }) { linked.append(Self.key(next)) }
