@@ -10,7 +10,8 @@ struct ArrivalTests {
   func withoutScheduler() throws {
     for seed in Seeds.of(UInt64(1)...30) {
       let scenario = try #require(BatchScenario.named("limits", seed: seed))
-      let report = BatchSimulation.run(seed: seed, nodes: 1 + Int(seed) / 3 % 6, scenario: scenario, fault: .impolite)
+      let report = BatchSimulation.run(
+        seed: seed, nodes: 1 + Int(seed) / 3 % 6, scenario: scenario, fault: .ignoresLimits)
       #expect(report.passed, "\(report.text)")
     }
   }
@@ -36,7 +37,7 @@ struct ArrivalTests {
     for (seed, nodes) in [(1, 1), (5, 2), (7, 3), (10, 4)] {
       let report = BatchSimulation.run(seed: UInt64(seed), nodes: nodes, scenario: scenario)
       #expect(report.passed, "\(report.text)")
-      #expect((190...210).contains(report.figures.peakArrivals))
+      #expect((190...210).contains(report.statistics.peakArrivals))
     }
   }
 
@@ -44,7 +45,7 @@ struct ArrivalTests {
   func contention() throws {
     let text = "latency 1ms 50ms\nat 0.1s fetch 100 2/s\nat 0.1s fetch 60 1/s,1\nuntil 2s"
     let scenario = try BatchScenario(name: "contention", text: text)
-    let report = BatchSimulation.run(seed: 35, nodes: 6, scenario: scenario, fault: .impolite)
+    let report = BatchSimulation.run(seed: 35, nodes: 6, scenario: scenario, fault: .ignoresLimits)
     #expect(report.passed, "\(report.text)")
   }
 }

@@ -32,7 +32,7 @@ struct BatchCheckerTests {
   func growth(_ fault: PlantedBatchFault) throws { try expect("growth", fault, in: "crawl") }
 
   @Test("attempts: a restarted coordinator counts a failed attempt again that its journal already has")
-  func attempts() throws { try expect("attempts", .hearsTwice, in: "coordinator") }
+  func attempts() throws { try expect("attempts", .countsAttemptTwice, in: "coordinator") }
 
   @Test("retry-after: a restarted coordinator forgets the Retry-After pauses of batches that have ended")
   func retryAfters() throws {
@@ -50,7 +50,7 @@ struct BatchCheckerTests {
   @Test("limits: the scheduler does not receive the limits, and the nodes are too old to enforce them")
   func limits() throws {
     let text = "released 100%\nat 0.1s submit 60\nat 0.2s submit 60\nuntil 5s"
-    try expect("limits", .impolite) { _ in try BatchScenario(name: "released", text: text) }
+    try expect("limits", .ignoresLimits) { _ in try BatchScenario(name: "released", text: text) }
   }
 
   @Test(
@@ -65,10 +65,10 @@ struct BatchCheckerTests {
   }
 
   @Test("liveness: the scheduler is not notified when a shard's request fails")
-  func liveness() throws { try expect("liveness", .deaf, in: "network") }
+  func liveness() throws { try expect("liveness", .dropsRequestFailures, in: "network") }
 
   @Test("idleness: the scheduler is woken repeatedly for no reason")
-  func idleness() throws { try expect("idleness", .restless, in: "calm") }
+  func idleness() throws { try expect("idleness", .wakesSpuriously, in: "calm") }
 
   @Test("quarantine: the death of a node's process is reported as an ordinary request failure")
   func quarantine() throws { try expect("quarantine", .forgivesDeaths, in: "poison", nodes: 1, seeds: 1...30) }
@@ -76,7 +76,7 @@ struct BatchCheckerTests {
   @Test("fairness: nodes prefer one coordinator, and hide the other coordinators from it")
   func fairness() throws {
     let text = "coordinators 2\nat 0s slow 0\nat 0.1s submit 900\nat 0.2s submit 60\nat 0.3s submit 60\nuntil 100s"
-    try expect("fairness", .takesSides, nodes: 1) { _ in try BatchScenario(name: "crowd", text: text) }
+    try expect("fairness", .favorsFirstCoordinator, nodes: 1) { _ in try BatchScenario(name: "crowd", text: text) }
   }
 
   @Test("losses: a draining node reports that tasks it never started may have had side effects")
@@ -104,19 +104,19 @@ struct BatchCheckerTests {
   }
 
   @Test("`wishes`: the scheduler does not receive the node tags that tasks require")
-  func wishes() throws { try expect("wishes", .ignoresWishes, in: "calm", nodes: 5) }
+  func wishes() throws { try expect("wishes", .ignoresConstraints, in: "calm", nodes: 5) }
 
   @Test("takeovers: nodes identify a coordinator by a name that changes at a restart")
   func takeovers() throws {
     let text = "renamed 100%\nat 0.1s submit 200\nat 0.2s submit 200\nat 0.5s kill\nat 0.6s start\nuntil 9s"
-    try expect("takeovers", .goesByItsName) { _ in try BatchScenario(name: "new container", text: text) }
+    try expect("takeovers", .identifiesByName) { _ in try BatchScenario(name: "new container", text: text) }
   }
 
   @Test("pools: a restarted coordinator does not recover which pool items running batches took")
   func pools() throws { try expect("pools", .forgetsTakes, in: "pools") }
 
   @Test("ejection: a broken node is never ejected")
-  func ejection() throws { try expect("ejection", .ejectsNobody, in: "broken-node", nodes: 3, seeds: 1...3) }
+  func ejection() throws { try expect("ejection", .neverEjects, in: "broken-node", nodes: 3, seeds: 1...3) }
 
   @Test(
     "suspension: a failing worker keeps its share of tasks, or a host's tasks return to a node where they hang",
@@ -125,13 +125,13 @@ struct BatchCheckerTests {
       "at 3s hang a\nat 3s post 32 8/s\nat 68s post 24 8/s\nuntil 73s",
     ])
   func suspension(_ text: String) throws {
-    try expect("suspension", .suspendsNobody, nodes: 3, seeds: 1...5) { _ in try BatchScenario(name: "one", text: text)
+    try expect("suspension", .neverSuspends, nodes: 3, seeds: 1...5) { _ in try BatchScenario(name: "one", text: text)
     }
   }
 
   @Test("suspension: a broken node is never suspended in the built-in broken-node scenario")
   func suspensionInScenario() throws {
-    try expect("suspension", .suspendsNobody, in: "broken-node", nodes: 3)
+    try expect("suspension", .neverSuspends, in: "broken-node", nodes: 3)
   }
 
   @Test(

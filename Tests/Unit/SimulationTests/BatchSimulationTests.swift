@@ -79,17 +79,17 @@ struct BatchSimulationTests {
     let second = BatchSimulation.run(seed: 5, nodes: 6, scenario: scenario)
     #expect(first.digest == second.digest)
     #expect(first.trace == second.trace)
-    #expect(first.figures == second.figures)
+    #expect(first.statistics == second.statistics)
     #expect(BatchSimulation.run(seed: 6, nodes: 6, scenario: scenario).digest != first.digest)
   }
 
   @Test("the named scenarios cause the events that they are meant to test")
   func worlds() throws {
-    func figures(_ name: String) throws -> BatchRunFigures {
-      var sum = BatchRunFigures()
+    func figures(_ name: String) throws -> BatchRunStatistics {
+      var sum = BatchRunStatistics()
       for seed in UInt64(1)...24 {
         let scenario = try #require(BatchScenario.named(name, seed: seed))
-        let figures = BatchSimulation.run(seed: seed, nodes: 5, scenario: scenario).figures
+        let figures = BatchSimulation.run(seed: seed, nodes: 5, scenario: scenario).statistics
         #expect(figures.tasks == figures.results)
         sum.attempts += figures.attempts
         sum.tasks += figures.tasks

@@ -13,9 +13,9 @@ import Testing
     for report in reports { #expect(report.passed, "\(report.text)") }
     // The seeds cover every outcome of fencing: a coordinator is deposed, detects a second running copy of itself, or
     // finds that its data is stale.
-    #expect(reports.count { $0.figures.deposed > 0 } > reports.count / 10)
-    #expect(reports.count { $0.figures.twins > 0 } > reports.count / 10)
-    #expect(reports.count { $0.figures.stale > 0 } > reports.count / 10)
+    #expect(reports.count { $0.statistics.deposed > 0 } > reports.count / 10)
+    #expect(reports.count { $0.statistics.twins > 0 } > reports.count / 10)
+    #expect(reports.count { $0.statistics.stale > 0 } > reports.count / 10)
   }
 
   @Test(

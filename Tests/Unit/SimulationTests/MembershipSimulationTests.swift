@@ -33,7 +33,7 @@ struct MembershipSimulationTests {
     let deaths = try ["off", "on"].map { part in
       let scenario = try Scenario(name: "starved", text: "lifeguard \(part)\n\(text)")
       return (UInt64(1)...2).reduce(0) { sum, seed in
-        let deaths = MembershipSimulation.run(seed: seed, members: 16, scenario: scenario).figures.deaths
+        let deaths = MembershipSimulation.run(seed: seed, members: 16, scenario: scenario).statistics.deaths
         return sum + deaths.ofHealthyAtHealthy + deaths.ofHealthyAtAfflicted
       }
     }
@@ -44,7 +44,7 @@ struct MembershipSimulationTests {
   func load() throws {
     let loads = try [5, 20, 80].map { members in
       let scenario = try #require(Scenario.named("scale-load", seed: 1, members: members))
-      return MembershipSimulation.run(seed: 1, members: members, scenario: scenario).figures.load
+      return MembershipSimulation.run(seed: 1, members: members, scenario: scenario).statistics.load
     }
     // One ping and one ack a second.
     for load in loads { #expect(1.9...2.1 ~= load.datagrams && load.busiestDatagrams < 2.6, "\(load)") }
@@ -57,7 +57,7 @@ struct MembershipSimulationTests {
     let second = MembershipSimulation.run(seed: 5, members: 6, scenario: scenario)
     #expect(first.digest == second.digest)
     #expect(first.trace == second.trace)
-    #expect(first.figures == second.figures)
+    #expect(first.statistics == second.statistics)
     #expect(MembershipSimulation.run(seed: 6, members: 6, scenario: scenario).digest != first.digest)
   }
 
@@ -69,7 +69,7 @@ struct MembershipSimulationTests {
     let times = try (UInt64(1)...15).map { seed in
       let report = try MembershipSimulation.run(seed: seed, members: 5, scenario: Scenario(name: profile, text: text))
       #expect(report.passed, "\(report.text)")
-      return try #require(report.figures.detections.first).last / .seconds(1)
+      return try #require(report.statistics.detections.first).last / .seconds(1)
     }.sorted()
     #expect(times[times.count / 2] < mostSeconds)
   }

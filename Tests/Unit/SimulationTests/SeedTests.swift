@@ -20,7 +20,7 @@ struct SeedTests {
       let scenario = try #require(Scenario.named(name, seed: UInt64(seed), members: members))
       let report = MembershipSimulation.run(seed: UInt64(seed), members: members, scenario: scenario)
       #expect(report.passed, "\(report.text)")
-      looks += report.figures.crashChecks
+      looks += report.statistics.crashChecks
     }
     #expect(looks > 0, "no crash lasted until it had to be known: nothing was said about completeness")
   }
@@ -32,7 +32,7 @@ struct SeedTests {
       let scenario = Scenario.chaos(seed: seed, members: 5)
       #expect(zip(scenario.steps, scenario.steps.dropFirst()).allSatisfy { $0.time <= $1.time })
       profiles.insert(scenario.profile.suspicionMultiplier)
-      looks += MembershipSimulation.run(seed: seed, members: 5, scenario: scenario).figures.crashChecks
+      looks += MembershipSimulation.run(seed: seed, members: 5, scenario: scenario).statistics.crashChecks
     }
     #expect(profiles.count == 2)
     #expect(looks > 10, "\(looks)")

@@ -21,21 +21,21 @@ private struct BatchChaos {
   private var coordinators = 1
 
   /// The number of random events in a scenario. Most are faults, and some are further submissions.
-  private static let faults = 10
+  private static let eventCount = 10
   /// Node numbers are drawn below this bound. The simulation reduces them modulo the actual number of nodes.
-  private static let nodes = 100
+  private static let maxNodes = 100
   /// Per-host limits to draw from, in the syntax of `--limit`.
   private static let limits = ["5/s", "9/s,3", "10/s", "20/s", "20/s,2", "1", "4", "100/s", "auto,20/s,4"]
 
   init(seed: UInt64) { generator = SplitMix64(seed: seed ^ 0x6261_7463_68) }
 
   mutating func scenario() -> BatchScenario {
-    weather()
+    addBackgroundConditions()
     if Int.random(in: 0..<4, using: &generator) == 0 { coordinators = Int.random(in: 2...3, using: &generator) }
     submit()
-    for _ in 0..<Self.faults {
-      let node = Int.random(in: 0..<Self.nodes, using: &generator)
-      trouble(node, lasts: .milliseconds([30, 300, 3_000, 20_000].randomElement(using: &generator)!))
+    for _ in 0..<Self.eventCount {
+      let node = Int.random(in: 0..<Self.maxNodes, using: &generator)
+      addRandomEvent(node, duration: .milliseconds([30, 300, 3_000, 20_000].randomElement(using: &generator)!))
       time += .milliseconds(Int64.random(in: 0...1_500, using: &generator))
     }
     steps = steps.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map(\.element)
@@ -47,7 +47,7 @@ private struct BatchChaos {
 
   /// Adds the background conditions that last for the whole scenario: error rates, latencies and clock drift. About
   /// half of all scenarios have no random network errors.
-  private mutating func weather() {
+  private mutating func addBackgroundConditions() {
     if Bool.random(using: &generator) {
       for chance in BatchScenario.Chance.allCases where chance != .poison && chance != .released {
         add("\(chance) \(Int.random(in: 0...8, using: &generator))%", at: .zero)
@@ -82,29 +82,29 @@ private struct BatchChaos {
   }
 
   /// Adds one random fault, usually with the step that repairs it, or submits another batch.
-  private mutating func trouble(_ node: Int, lasts: Duration) {
-    let after = time + lasts
+  private mutating func addRandomEvent(_ node: Int, duration: Duration) {
+    let after = time + duration
     switch Int.random(in: 0..<13, using: &generator) {
     case 0: add("crash \(node)", then: "restart \(node)", at: after)
     // Some partitions end just within the grace period (how long a coordinator waits for an unreachable node), and some
     // end after it.
-    case 1: add("partition \(node)", then: "heal \(node)", at: time + lasts * [1, 2.6, 4][node % 3])
+    case 1: add("partition \(node)", then: "heal \(node)", at: time + duration * [1, 2.6, 4][node % 3])
     case 2: add("slow \(node)", then: "fast \(node)", at: after)
     case 3: add("refuse \(node)", then: "accept \(node)", at: after)
     case 4: add("suspect \(node)", at: time)
     case 5: add("drain \(node)", then: "restart \(node)", at: after + .seconds(5))
-    case 6, 7: stop("kill", lasts)
-    case 8: stop("power", lasts)
+    case 6, 7: addCoordinatorOutage("kill", duration)
+    case 8: addCoordinatorOutage("power", duration)
     case 9: add("full", then: "room", at: after)
-    case 10: add("stall \(node) \(Int(lasts.inMilliseconds))ms", at: time)
+    case 10: add("stall \(node) \(Int(duration.inMilliseconds))ms", at: time)
     default: submit()
     }
   }
 
   /// Stops a random coordinator with the step `kill` or `power`, and starts it again within 3 seconds.
-  private mutating func stop(_ how: String, _ lasts: Duration) {
+  private mutating func addCoordinatorOutage(_ command: String, _ duration: Duration) {
     let coordinator = Int.random(in: 0..<coordinators, using: &generator)
-    add("\(how) \(coordinator)", then: "start \(coordinator)", at: time + min(lasts, .seconds(3)))
+    add("\(command) \(coordinator)", then: "start \(coordinator)", at: time + min(duration, .seconds(3)))
   }
 
   private mutating func add(_ text: String, then undo: String, at end: Duration) {

@@ -1,5 +1,5 @@
 /// Statistics of one run of the batch simulation.
-package struct BatchRunFigures: Sendable, Equatable {
+package struct BatchRunStatistics: Sendable, Equatable {
   package var batches = 0
   package var tasks = 0
   package var shards = 0
@@ -38,7 +38,7 @@ package struct BatchReport: SimulationReport {
   package let firstFailure: Int?
   /// A hash of the run. Runs with the same arguments have the same digest.
   package let digest: UInt64
-  package let figures: BatchRunFigures
+  package let statistics: BatchRunStatistics
 
   package var isChecked: Bool { true }
 
@@ -47,8 +47,8 @@ package struct BatchReport: SimulationReport {
   }
 
   package var headline: String {
-    "batch: scenario \(scenario.name), seed \(seed), \(nodes) nodes: \(figures.batches) batches, "
-      + "\(figures.tasks) tasks, "
-      + "\(figures.shards) shards, \(figures.attempts) attempts, \(figures.recoveries) recoveries"
+    "batch: scenario \(scenario.name), seed \(seed), \(nodes) nodes: \(statistics.batches) batches, "
+      + "\(statistics.tasks) tasks, "
+      + "\(statistics.shards) shards, \(statistics.attempts) attempts, \(statistics.recoveries) recoveries"
   }
 }

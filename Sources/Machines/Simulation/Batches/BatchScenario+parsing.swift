@@ -32,7 +32,7 @@ extension BatchScenario {
       return true
     case ("fleet", 3):
       guard let nodes = Int(words[1]), let capacity = Int(words[2]), BatchSimulation.sizes ~= nodes,
-        1...BatchSimulation.tasksInBatch ~= capacity
+        1...BatchSimulation.maxTasksPerBatch ~= capacity
       else { return false }
       fleet = (nodes, capacity)
       return true
@@ -61,18 +61,20 @@ extension BatchScenario {
     if let action = condition(words) { return action }
     switch (words[0], words.count) {
     case ("submit", 2):
-      return Int(words[1]).flatMap { 1...BatchSimulation.tasksInBatch ~= $0 ? .submit(tasks: $0) : nil }
-    case ("join", 2): return Int(words[1]).flatMap { 1...BatchSimulation.tasksInBatch ~= $0 ? .join(items: $0) : nil }
-    case ("crawl", 2): return Int(words[1]).flatMap { 1...BatchSimulation.tasksInBatch ~= $0 ? .crawl(pages: $0) : nil }
+      return Int(words[1]).flatMap { 1...BatchSimulation.maxTasksPerBatch ~= $0 ? .submit(tasks: $0) : nil }
+    case ("join", 2):
+      return Int(words[1]).flatMap { 1...BatchSimulation.maxTasksPerBatch ~= $0 ? .join(items: $0) : nil }
+    case ("crawl", 2):
+      return Int(words[1]).flatMap { 1...BatchSimulation.maxTasksPerBatch ~= $0 ? .crawl(pages: $0) : nil }
     case ("fetch", 3), ("post", 3):
-      guard let tasks = Int(words[1]), 1...BatchSimulation.tasksInBatch ~= tasks else { return nil }
+      guard let tasks = Int(words[1]), 1...BatchSimulation.maxTasksPerBatch ~= tasks else { return nil }
       return limit(words[2]).map { words[0] == "fetch" ? .fetch(tasks: tasks, $0) : .post(tasks: tasks, $0) }
     case ("sweep", 3), ("download", 3):
-      let sizes = 1...BatchSimulation.tasksInBatch
+      let sizes = 1...BatchSimulation.maxTasksPerBatch
       guard let tasks = Int(words[1]), let hosts = Int(words[2]), sizes ~= tasks, sizes ~= hosts else { return nil }
       return words[0] == "sweep" ? .sweep(tasks: tasks, hosts: hosts) : .download(tasks: tasks, hosts: hosts)
     case ("work", 3):
-      guard let tasks = Int(words[1]), 1...BatchSimulation.tasksInBatch ~= tasks else { return nil }
+      guard let tasks = Int(words[1]), 1...BatchSimulation.maxTasksPerBatch ~= tasks else { return nil }
       return Scenario.duration(words[2]).map { .work(tasks: tasks, each: $0) }
     case ("stall", 3):
       guard let length = Scenario.duration(words[2]) else { return nil }

@@ -3,7 +3,7 @@
 package enum BatchSimulation {
   /// The supported numbers of nodes.
   package static let sizes = 1...100
-  static let tasksInBatch = 10_000
+  static let maxTasksPerBatch = 10_000
 
   /// Runs a scenario to its end, and then continues until all batches have ended. The same arguments always produce the
   /// same trace and the same bytes on the virtual disks.

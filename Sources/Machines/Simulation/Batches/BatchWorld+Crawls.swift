@@ -11,7 +11,7 @@ extension BatchWorld {
   mutating func crawl(upTo pages: Int) -> VirtualBatch {
     let drawn = Workload.batch(batches.count, upTo: pages, poison: chance(.poison), using: &generator)
     let site = VirtualSite(of: drawn, using: &generator)
-    var batch = VirtualBatch(number: drawn.number, tasks: [site.task(named: VirtualSite.start)], first: 1)
+    var batch = VirtualBatch(number: drawn.number, tasks: [site.task(named: VirtualSite.start)], initialTaskCount: 1)
     batch.site = site
     return batch
   }
@@ -27,7 +27,7 @@ extension BatchWorld {
 
   /// Reads child tasks back from the batch's result log, and passes them to the journal machine to be added.
   mutating func expand(_ expansion: Expansion) {
-    guard let site = numbers[expansion.batch].flatMap({ batches[$0].site }) else { return }
+    guard let site = batchNumbers[expansion.batch].flatMap({ batches[$0].site }) else { return }
     func resolve(_ child: ChildTask) throws(TaskSpecError) -> TaskSpec {
       let task = site.task(named: child.json.string ?? "")
       return task.spec(task.traits)
@@ -40,7 +40,7 @@ extension BatchWorld {
   /// Copies newly journaled tasks into the simulation's own list of the batch's tasks, because only the journal machine
   /// knows which index a child gets. An index that was not durable may be assigned again after a restart.
   mutating func learnChildren(in chunk: LogChunk) {
-    guard chunk.log.kind == .tasks, let number = numbers[chunk.log.owner], let site = batches[number].site else {
+    guard chunk.log.kind == .tasks, let number = batchNumbers[chunk.log.owner], let site = batches[number].site else {
       return
     }
     for case .task(let task) in JournalRecord.all(in: chunk.bytes) {

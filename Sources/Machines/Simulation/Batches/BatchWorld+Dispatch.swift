@@ -17,7 +17,7 @@ extension BatchWorld {
     coordinator?.isFeeding = true
     var next = 0
     while let input = coordinator?.inputs[next] {
-      take(input)
+      process(input)
       next += 1
       if next == coordinator?.inputs.count { break }
     }
@@ -26,7 +26,7 @@ extension BatchWorld {
     refill()
   }
 
-  private mutating func take(_ input: DispatchMachine.Input) {
+  private mutating func process(_ input: DispatchMachine.Input) {
     guard let time = coordinator?.clock.shown(at: now) else { return }
     if let coordinator, coordinator.machine.takeover.count > 0 {
       let nodes = coordinator.liveNodes.sorted().map { workers[$0].name }
@@ -34,7 +34,7 @@ extension BatchWorld {
     }
     var effects: [DispatchMachine.Effect] = []
     coordinator?.machine.handle(input, at: time, into: &effects)
-    checkers.idleness.took(input, effects, at: now)
+    checkers.idleness.observe(input, effects, at: now)
     for effect in effects {
       if case .ended(let ends) = effect, let number = ends.first.flatMap({ coordinator?.batches[$0.batch]?.number }) {
         for end in ends { checkers.grace.ended(end, of: batches[number], at: now) }
@@ -48,9 +48,9 @@ extension BatchWorld {
     switch effect {
     case .ended(let ends): if let first = ends.first { store(ends, of: first.batch) }
     case .attemptFailed(let attempt, let shard):
-      let note = AttemptNote(attempt, reportedBy: fault == .hearsTwice ? nil : shard) { _ in wallClock }
+      let note = AttemptNote(attempt, reportedBy: fault == .countsAttemptTwice ? nil : shard) { _ in wallClock }
       record(.record(attempt.batch, JournalRecord(attempt, note), commits: false))
-    case .stopped(let id, _): if let number = numbers[id] { stopped(number, id) }
+    case .stopped(let id, _): if let number = batchNumbers[id] { batchStopped(number, id) }
     case .nodeLost(let loss): record(.record(loss.batch, JournalRecord(loss, at: wallClock), commits: true))
     case .paused(let pause):
       let left = coordinator.map { pause.until - $0.clock.shown(at: now) } ?? .zero
@@ -60,10 +60,10 @@ extension BatchWorld {
       coordinator?.batches[pause.batch]?.pauses.add(key, until: until, interval: pause.interval)
       guard pause.interval == nil else { return }
       let end = coordinator?.clock.worldTime(of: pause.until) ?? now
-      checkers.retryAfters.asked(key, until: end, during: seats[present].life)
+      checkers.retryAfters.paused(key, until: end, during: seats[currentSeat].life)
     case .batchEnded(let id, let progress): end(id, progress)
     case .wake(let time): wake(at: time)
-    case .log(let story): tell(story)
+    case .log(let event): handleEvent(event)
     case .read(let shard): read(shard)
     case .recordIntent(let shard, let wireID, let indexes):
       record(.recordIntent(shard, wireID: wireID, indexes))
@@ -72,32 +72,32 @@ extension BatchWorld {
     // Nothing to do, because the simulated request is built from the shard's entries when it is sent.
     case .omitTasks: break
     case .post(let shard, let wireID, let time):
-      request(.post(shard), for: shard, wireID)
+      sendRequest(.post(shard), for: shard, wireID)
       guard let time, let node = workers.firstIndex(where: { $0.name == shard.node }) else { return }
       heap.plan(.handsBack(node, wireID), at: now + latency.upperBound + time)
     case .attach(let shard, let wireID, let count):
-      if let batch = numbers[shard.batch], let coordinator {
+      if let batch = batchNumbers[shard.batch], let coordinator {
         // A node does not let a coordinator attach to a shard that another coordinator owns.
-        let owner = workers.first { $0.name == shard.node }?.shelf[wireID]?.owner
+        let owner = workers.first { $0.name == shard.node }?.shards[wireID]?.owner
         if owner == nil || owner == identity(ofLife: coordinator.life) {
           checkers.takeovers.took(shard, of: batch, during: coordinator.life)
         }
       }
-      request(.attach(after: count), for: shard, wireID)
+      sendRequest(.attach(after: count), for: shard, wireID)
     case .abortRequest(let id):
       if let number = coordinator?.requests[id] { close(number) }
-      if coordinator?.machine.isInFlight(id) == false { excuse(id) }
-    case .cancel, .acknowledge, .forget, .listShards, .nodeForgotten: tellNode(effect)
+      if coordinator?.machine.isInFlight(id) == false { markShardLost(id) }
+    case .cancel, .acknowledge, .forget, .listShards, .nodeForgotten: sendControlRequest(effect)
     }
   }
 
   /// Records that the scheduler has paused a batch on its own initiative. The client resumes the batch once all faults
   /// have ended.
-  private mutating func stopped(_ number: Int, _ id: UUIDv7) {
+  private mutating func batchStopped(_ number: Int, _ id: UUIDv7) {
     trace.line(now, "batch \(number) stops")
     checkers.defects.stopped(number, at: now)
     record(.record(id, .suspended(true), commits: true))
-    batches[number].pausePromised = true
+    batches[number].isPauseConfirmed = true
     if isCalm { heap.plan(.pause(number), at: now) }
   }
 
@@ -108,31 +108,31 @@ extension BatchWorld {
     heap.plan(.wake(life: coordinator.life, at: due), at: due)
   }
 
-  private mutating func tell(_ story: DispatchMachine.LogEvent) {
-    if case .ejected(let node) = story { trace.line(now, "\(node.name) is ejected") }
-    if case .impaired(let node) = story {
+  private mutating func handleEvent(_ event: DispatchMachine.LogEvent) {
+    if case .ejected(let node) = event { trace.line(now, "\(node.name) is ejected") }
+    if case .impaired(let node) = event {
       trace.line(now, "\(node.name) is impaired")
-      checkers.suspension.named(node.name, at: now)
+      checkers.suspension.reportedImpaired(node.name, at: now)
     }
-    if case .restored(let node) = story { trace.line(now, "\(node) is restored") }
-    guard case .ended(let shard, let end, _) = story else { return }
+    if case .restored(let node) = event { trace.line(now, "\(node) is restored") }
+    guard case .ended(let shard, let end, _) = event else { return }
     checkers.idleness.shardEnded(at: now)
     guard end != .finished else {
       coordinator?.shards[shard.id] = nil
       return
     }
     trace.line(now, "a shard with \(shard.node) is over: \(end)")
-    if end == .garbled, let batch = numbers[shard.batch] {
+    if end == .garbled, let batch = batchNumbers[shard.batch] {
       checkers.attempts.garbled(shard, of: batch)
       checkers.grace.forget(shard, of: batch)
     }
-    if end.startedNoTasks { coordinator?.shards[shard.id] = nil } else { excuse(shard.id) }
+    if end.startedNoTasks { coordinator?.shards[shard.id] = nil } else { markShardLost(shard.id) }
   }
 
   /// Notifies the loss checker that it can no longer be known whether the shard's tasks had started, so they may end as
   /// `unknown`.
-  private mutating func excuse(_ id: ShardID) {
-    guard let shard = coordinator?.shards.removeValue(forKey: id), let batch = numbers[shard.batch] else { return }
+  private mutating func markShardLost(_ id: ShardID) {
+    guard let shard = coordinator?.shards.removeValue(forKey: id), let batch = batchNumbers[shard.batch] else { return }
     checkers.losses.lost(shard, of: batch)
   }
 
@@ -140,7 +140,7 @@ extension BatchWorld {
   /// as happens when a read fails or the tasks are too large for one request.
   private mutating func read(_ shard: Shard) {
     guard let number = coordinator?.batches[shard.batch]?.number else { return }
-    figures.shards += 1
+    statistics.shards += 1
     trace.line(
       now, "shard of batch \(number) to \(shard.node): \(shard.entries.map { "\($0.index)" }.joined(separator: " "))")
     checkers.idleness.sent("a shard goes out", at: now)
@@ -162,59 +162,65 @@ extension BatchWorld {
   // MARK: Control requests to nodes
 
   /// How long the coordinator waits for the response of an unreachable node.
-  private static let nodeAnswer = Duration.seconds(10)
+  private static let controlRequestTimeout = Duration.seconds(10)
 
-  private mutating func tellNode(_ effect: DispatchMachine.Effect) {
+  private mutating func sendControlRequest(_ effect: DispatchMachine.Effect) {
     guard let life = coordinator?.life else { return }
     func number(_ name: String) -> Int { workers.firstIndex { $0.name == name } ?? 0 }
     switch effect {
     case .listShards(let name, let inquiry):
       heap.plan(.asked(number(name), life: life, inquiry: inquiry), at: now + delay())
-    case .cancel(let cancellation, let shard, let wireID, let wish):
-      heap.plan(.cancels(number(shard.node), life: life, number: cancellation, wireID, wish), at: now + delay())
+    case .cancel(let cancellation, let shard, let wireID, let cancelRequest):
+      heap.plan(
+        .cancels(number(shard.node), life: life, number: cancellation, wireID, cancelRequest), at: now + delay())
     case .acknowledge(let shard, let wireID):
       guard let request = coordinator?.request(of: .node(number(shard.node), shard: wireID)) else { return }
       // Deferred to a later event, because the machine has not yet reported the results of the current input.
       record(.barrier(shard.batch, request), after: .zero)
-    case .forget(let wireID, let name): tellToForget(wireID, number(name))
+    case .forget(let wireID, let name): sendForget(wireID, number(name))
     default: break
     }
   }
 
   /// Notifies a node that it can discard the shard and its results.
-  mutating func tellToForget(_ shard: UUIDv7, _ node: Int) {
+  mutating func sendForget(_ shard: UUIDv7, _ node: Int) {
     if workers[node].isReachable { heap.plan(.forgets(node, life: workers[node].life, shard), at: now + delay()) }
   }
 
   /// Handles, on the node, a coordinator's request to list the shards that the node retains for it.
-  mutating func asked(_ node: Int, _ life: Int, _ inquiry: Int) {
-    guard isLife(life) else { return }
+  mutating func listRetainedShards(_ node: Int, _ life: Int, _ inquiry: Int) {
+    guard isCurrentLife(life) else { return }
     let name = workers[node].name
     guard workers[node].isReachable else {
       return heap.plan(
-        .told(life: life, .listingFailed(name, inquiry: inquiry, reason: "silence")), at: now + Self.nodeAnswer)
+        .dispatchInput(life: life, .listingFailed(name, inquiry: inquiry, reason: "silence")),
+        at: now + Self.controlRequestTimeout)
     }
     let owner = identity(ofLife: life)
-    let kept = workers[node].shelf.filter { $0.value.owner == owner }.sorted { $0.key < $1.key }.map { id, shard in
+    let retained = workers[node].shards.filter { $0.value.owner == owner }.sorted { $0.key < $1.key }.map { id, shard in
       RetainedShard(
         id: id, batch: shard.batch, epoch: shard.life, indexes: shard.indexes,
         finishedCount: shard.indexes.count - shard.open.count, isAttached: shard.reader != nil)
     }
-    heap.plan(.told(life: life, .shardsListed(by: name, inquiry: inquiry, kept)), at: now + delay())
+    heap.plan(.dispatchInput(life: life, .shardsListed(by: name, inquiry: inquiry, retained)), at: now + delay())
   }
 
   /// Handles a cancellation on the node. A node that does not know the shard rejects the cancellation, because the
   /// shard's request may not have arrived yet.
-  mutating func cancel(_ wish: ShardCancellation, of shard: UUIDv7, on node: Int, _ life: Int, _ number: Int) {
+  mutating func cancel(_ cancelRequest: ShardCancellation, of shard: UUIDv7, on node: Int, _ life: Int, _ number: Int) {
     let isReachable = workers[node].isReachable
-    let isTaken = isReachable && workers[node].shelf[shard] != nil
+    let isTaken = isReachable && workers[node].shards[shard] != nil
     heap.plan(
-      .told(life: life, .cancelCompleted(number, isAccepted: isTaken)),
-      at: now + (isReachable ? delay() : Self.nodeAnswer))
+      .dispatchInput(life: life, .cancelCompleted(number, isAccepted: isTaken)),
+      at: now + (isReachable ? delay() : Self.controlRequestTimeout))
     guard isTaken else { return }
-    func isMeant(_ run: VirtualRun) -> Bool {
-      run.shard == shard && wish.indexes?.contains(run.index) ?? true
+    func isAffected(_ run: VirtualRun) -> Bool {
+      run.shard == shard && cancelRequest.indexes?.contains(run.index) ?? true
     }
-    if wish.returnsUnstarted { handBack(on: node, where: isMeant) } else { cancelRuns(on: node, where: isMeant) }
+    if cancelRequest.returnsUnstarted {
+      handBack(on: node, where: isAffected)
+    } else {
+      cancelRuns(on: node, where: isAffected)
+    }
   }
 }

@@ -17,8 +17,8 @@ extension BatchWorld {
       if now == .zero { for node in workers.indices { workers[node].enforcesLimits = !happens(.released) } }
     case .chance(let chance, let share): chances[chance] = share
     case .latency(let range): (latency, membership.network.latency) = (range, range)
-    case .sync(let range): sync = range
-    case .drift(let most): drift(most)
+    case .sync(let range): syncLatency = range
+    case .drift(let maxDrift): drift(maxDrift)
     case .submit(let tasks):
       submit(Workload.batch(batches.count, upTo: tasks, poison: chance(.poison), using: &generator))
     case .fetch(let tasks, let limit): submit(Workload.fetch(batches.count, tasks, limit, using: &generator))
@@ -34,11 +34,11 @@ extension BatchWorld {
     case .join(let items): submitJoined(upTo: items)
     case .cancel(let batch):
       guard batches.indices.contains(batch) else { return }
-      batches[batch].cancelWanted = true
+      batches[batch].isCancelRequested = true
       heap.plan(.cancel(batch), at: now)
     case .pause(let batch, let isPaused):
       guard batches.indices.contains(batch) else { return }
-      batches[batch].pauseWanted = isPaused
+      batches[batch].isPauseRequested = isPaused
       heap.plan(.pause(batch), at: now)
     case .crash(let node): crash(number(node), isHostGone: Bool.random(using: &generator))
     case .restart(let node): restart(number(node))
@@ -53,13 +53,13 @@ extension BatchWorld {
     case .suspect(let node): suspect(number(node))
     case .drain(let node): drain(number(node))
     case .kill(let seat):
-      sit(seat % seats.count)
+      selectSeat(seat % seats.count)
       stopCoordinator(losesPower: false)
     case .power(let seat):
-      sit(seat % seats.count)
+      selectSeat(seat % seats.count)
       stopCoordinator(losesPower: true)
     case .start(let seat):
-      sit(seat % seats.count)
+      selectSeat(seat % seats.count)
       startCoordinator()
     case .full(let isFull): for seat in seats.indices { seats[seat].disk.isFull = isFull }
     }
@@ -94,11 +94,11 @@ extension BatchWorld {
     heap.plan(.submit(number), at: now)
   }
 
-  private mutating func drift(_ most: Double) {
-    let millionths = Int64(most * 1e6)
+  private mutating func drift(_ maxDrift: Double) {
+    let millionths = Int64(maxDrift * 1e6)
     for seat in seats.indices {
       let gain = millionths == 0 ? 0 : Int64.random(in: -millionths...millionths, using: &generator)
-      seats[seat].gain = gain
+      seats[seat].clockDriftPPM = gain
       seats[seat].coordinator?.clock.setGain(millionths: gain, at: now)
     }
   }
@@ -112,7 +112,7 @@ extension BatchWorld {
     if !isHostGone { breakPolls(to: node) }
     die(node)
     workers[node].isHostGone = isHostGone
-    breakAll(requestsTo: node, after: isHostGone ? Self.silenceAllowed : nil)
+    breakAll(requestsTo: node, after: isHostGone ? Self.idleTimeout : nil)
     endMembership(of: node)
   }
 
@@ -184,16 +184,16 @@ extension BatchWorld {
     workers[node].isCut = false
     workers[node].cutRound += 1
     unstall(requestsTo: node)
-    mend(node)
+    reconnect(node)
   }
 
   // MARK: The end of all faults
 
   /// Ends all faults, restarts everything that is down, and resumes paused batches. A second call follows after the
   /// liveness timeout, and fails the run if any batch is still unfinished.
-  mutating func calm() {
+  mutating func endFaults() {
     guard !isCalm else {
-      if !endsWatched { giveUp() }
+      if !haveBatchesEnded { giveUp() }
       return
     }
     isCalm = true
@@ -211,15 +211,15 @@ extension BatchWorld {
       (workers[node].isRefusing, workers[node].isDraining) = (false, false)
     }
     for seat in seats.indices {
-      sit(seat)
+      selectSeat(seat)
       startCoordinator()
     }
-    for batch in batches.indices where batches[batch].pauseWanted || batches[batch].pausePromised {
-      batches[batch].pauseWanted = false
+    for batch in batches.indices where batches[batch].isPauseRequested || batches[batch].isPauseConfirmed {
+      batches[batch].isPauseRequested = false
       heap.plan(.pause(batch), at: now)
     }
     observeOutages()
-    heap.plan(.calm, at: now + LivenessChecker.patience)
-    watchTheEnd()
+    heap.plan(.calm, at: now + LivenessChecker.timeout)
+    finishIfDone()
   }
 }

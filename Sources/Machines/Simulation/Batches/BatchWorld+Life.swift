@@ -10,8 +10,8 @@ import Messages
 extension BatchWorld {
   mutating func stopCoordinator(losesPower: Bool) {
     guard let old = coordinator else { return }
-    seats[present].disk.breakOff(old.store.group, using: &generator)
-    if losesPower { seats[present].disk.losePower(using: &generator) }
+    seats[currentSeat].disk.writePartially(old.store.group, using: &generator)
+    if losesPower { seats[currentSeat].disk.losePower(using: &generator) }
     coordinator = nil
     endOwnMembership()
     for number in requests.keys.sorted() where requests[number]?.life == old.life { close(number) }
@@ -19,21 +19,21 @@ extension BatchWorld {
 
   mutating func startCoordinator() {
     guard coordinator == nil else { return }
-    seatOfLife.append(present)
-    let isFirst = seats[present].life == 0
-    seats[present].life = seatOfLife.count
+    seatOfLife.append(currentSeat)
+    let isFirst = seats[currentSeat].life == 0
+    seats[currentSeat].life = seatOfLife.count
     var clock = VirtualClock()
-    clock.setGain(millionths: seats[present].gain, at: now)
+    clock.setGain(millionths: seats[currentSeat].clockDriftPPM, at: now)
     coordinator = VirtualCoordinator(
       life: seatOfLife.count, at: now, clock: clock, seed: generator.next(), fault: fault)
-    identify(isFirst: isFirst)
+    assignIdentity(isFirst: isFirst)
     checkers.limits.restarted()
     let ids = disk.batches
     let running = ids.compactMap { id in restore(id).map { (id: id, recovery: $0) } }
     let cancelled = Set(running.filter(\.recovery.isCancelled).map(\.id))
     restorePools(running)
     if !isFirst {
-      figures.recoveries += 1
+      statistics.recoveries += 1
       trace.line(now, "coordinator \(seatOfLife.count) begins with \(coordinator?.order.count ?? 0) batches")
     }
     if let coordinator {
@@ -56,17 +56,17 @@ extension BatchWorld {
     for case .paused(let index, let until) in JournalRecord.all(in: log) {
       guard let key = batches[batch.number].tasks[Int(index)].traits.key else { continue }
       let end = coordinator.clock.shown(at: now) + .milliseconds(until - wallClock.milliseconds)
-      checkers.retryAfters.asked(key, until: coordinator.clock.worldTime(of: end), during: coordinator.life)
+      checkers.retryAfters.paused(key, until: coordinator.clock.worldTime(of: end), during: coordinator.life)
     }
   }
 
   /// Assigns the coordinator's name and identity. The name may change at each start, as it does in a container. The
   /// identity is stored on the disk, so it stays the same.
-  private mutating func identify(isFirst: Bool) {
-    if isFirst || happens(.renamed) { seats[present].name = 1 + (seats.map(\.name).max() ?? 0) }
-    let name = seats[present].name
-    let identity = fault == .goesByItsName ? name : seats[present].disk.identity ?? name
-    seats[present].disk.identity = identity
+  private mutating func assignIdentity(isFirst: Bool) {
+    if isFirst || happens(.renamed) { seats[currentSeat].name = 1 + (seats.map(\.name).max() ?? 0) }
+    let name = seats[currentSeat].name
+    let identity = fault == .identifiesByName ? name : seats[currentSeat].disk.identity ?? name
+    seats[currentSeat].disk.identity = identity
     identityOfLife.append(identity)
   }
 
@@ -87,10 +87,10 @@ extension BatchWorld {
       disk.remove(id)
       return nil
     }
-    take(log(.tasks), tasksEnd)
+    reopenLog(log(.tasks), tasksEnd)
     let results = disk.bytes(of: log(.results)) ?? []
     for piece in halves(of: results) { scan.takeResults(piece) }
-    take(log(.results), scan.endResults())
+    reopenLog(log(.results), scan.endResults())
     let recovery = scan.recovery
     if !recovery.corruptionReports.isEmpty {
       trace.line(now, "batch \(number(of: manifest)): \(recovery.corruptionReports.joined(separator: "; "))")
@@ -116,8 +116,8 @@ extension BatchWorld {
     let made = batches[batch.number].tasks.count
     if manifest.poolJoin != nil { batches[batch.number].tasks.removeLast(made - batch.total) }
     checkers.pauses.set(batch.number, recovery.isPaused)
-    batches[batch.number].pausePromised = recovery.isPaused
-    if batches[batch.number].pauseWanted != recovery.isPaused { heap.plan(.pause(batch.number), at: now) }
+    batches[batch.number].isPauseConfirmed = recovery.isPaused
+    if batches[batch.number].isPauseRequested != recovery.isPaused { heap.plan(.pause(batch.number), at: now) }
     record(.batchRestored(restored(id, manifest, recovery)))
     return recovery
   }
@@ -163,8 +163,8 @@ extension BatchWorld {
 
   /// Truncates a log's torn tail, syncs the log, and opens it for appending. The sync is needed because a killed
   /// process may have left the bytes only in the page cache, and clients are about to see them.
-  mutating func take(_ log: LogID, _ end: Int) {
-    disk.cut(log, at: end)
+  mutating func reopenLog(_ log: LogID, _ end: Int) {
+    disk.truncate(log, at: end)
     if fault != .trustsTheCache { disk.sync(log) }
     coordinator?.store.open(log, bytes: end)
   }

@@ -5,10 +5,11 @@ import Swim
 /// `MembershipWorld`, which advances in step with this one. A coordinator receives membership events only from its own
 /// machine.
 ///
-/// `workers` are the nodes. A seat holds one coordinator across restarts, and `present` is the seat being simulated.
+/// `workers` are the nodes. A seat holds one coordinator across restarts, and `currentSeat` is the seat being
+/// simulated.
 extension BatchWorld {
   /// The current coordinator's member number. Coordinators are numbered after the nodes.
-  private var ownMember: Int { workers.count + present }
+  private var ownMember: Int { workers.count + currentSeat }
   private var members: Range<Int> { 0..<workers.count + seats.count }
 
   static func membership(of nodes: Int, coordinators: Int, seed: UInt64) -> MembershipWorld {
@@ -21,68 +22,68 @@ extension BatchWorld {
   }
 
   /// The time of the next membership event. Nil once all batches have ended, when gossip is no longer simulated.
-  var nextGossip: Instant? { endsWatched ? nil : membership.heap.nextTime }
+  var nextGossip: Instant? { haveBatchesEnded ? nil : membership.heap.nextTime }
 
   mutating func gossip() {
     membership.advance()
     now = membership.now
-    hearNews()
+    deliverMemberEvents()
   }
 
-  private mutating func atMembership(_ act: (inout MembershipWorld) -> Void) {
+  private mutating func withMembership(_ body: (inout MembershipWorld) -> Void) {
     membership.now = now
-    act(&membership)
-    hearNews()
+    body(&membership)
+    deliverMemberEvents()
   }
 
   /// Delivers each pending membership event to the coordinator that observed it.
-  private mutating func hearNews() {
-    let seat = present
-    defer { sit(seat) }
-    while !membership.news.isEmpty {
-      let news = membership.news
-      membership.news = []
+  private mutating func deliverMemberEvents() {
+    let seat = currentSeat
+    defer { selectSeat(seat) }
+    while !membership.listenerEvents.isEmpty {
+      let news = membership.listenerEvents
+      membership.listenerEvents = []
       for (listener, event) in news {
-        sit(listener - workers.count)
-        hear(event)
+        selectSeat(listener - workers.count)
+        handleMemberEvent(event)
       }
     }
   }
 
-  private mutating func hear(_ event: MemberEvent) {
-    let (member, rumour): (Member, Rumour)
+  private mutating func handleMemberEvent(_ event: MemberEvent) {
+    let (member, change): (Member, MembershipChange)
     switch event {
-    case .joined(let subject), .refuted(let subject): (member, rumour) = (subject, .joined)
-    case .suspected(let subject): (member, rumour) = (subject, .suspected)
-    case .died(let subject, _): (member, rumour) = (subject, .died)
-    case .left(let subject): (member, rumour) = (subject, .left)
+    case .joined(let subject), .refuted(let subject): (member, change) = (subject, .joined)
+    case .suspected(let subject): (member, change) = (subject, .suspected)
+    case .died(let subject, _): (member, change) = (subject, .died)
+    case .left(let subject): (member, change) = (subject, .left)
     case .updated, .reaped, .nameConflict, .unreachableByDatagram, .versionMismatch, .joinFailing, .joinSucceeded:
       return
     }
     guard coordinator != nil, let node = VirtualNode.number(of: member.name), node < workers.count else { return }
-    hear(rumour, of: node)
+    handleMembershipChange(change, of: node)
   }
 
   /// Sends a node the gossip that declares it suspect or dead, so that the node can refute it.
   mutating func challenge(_ node: Int, overStream: Bool) {
-    guard !endsWatched else { return }
+    guard !haveBatchesEnded else { return }
     let member = ownMember
-    atMembership { $0.deliver(.challenge(VirtualNode.name(node), overStream: overStream), to: member) }
+    withMembership { $0.deliver(.challenge(VirtualNode.name(node), overStream: overStream), to: member) }
   }
 
   // MARK: Membership faults
 
   mutating func beginMembership(of node: Int) {
-    atMembership {
+    withMembership {
       // Stop the old process first, because it may still be in the middle of leaving.
       $0.crash(node)
       $0.restart(node)
     }
   }
 
-  mutating func endMembership(of node: Int) { atMembership { $0.crash(node) } }
+  mutating func endMembership(of node: Int) { withMembership { $0.crash(node) } }
 
-  mutating func leaveMembership(of node: Int) { atMembership { $0.leave(node) } }
+  mutating func leaveMembership(of node: Int) { withMembership { $0.leave(node) } }
 
   mutating func beginOwnMembership() { beginMembership(of: ownMember) }
 
@@ -90,16 +91,16 @@ extension BatchWorld {
 
   /// Freezes the node's gossip for 2 to 4 seconds, which is long enough that other members may suspect it.
   mutating func pauseMembership(of node: Int) {
-    atMembership { $0.pause(node) }
+    withMembership { $0.pause(node) }
     heap.plan(.wakesUp(node), at: now + .seconds(2) + generator.jitter(upTo: .seconds(2)))
   }
 
-  mutating func resumeMembership(of node: Int) { atMembership { $0.resume(node) } }
+  mutating func resumeMembership(of node: Int) { withMembership { $0.resume(node) } }
 
   /// Partitions a node from the coordinators, or from all members. In the latter case, indirect probes fail too.
   mutating func cut(_ node: Int, fromAll: Bool) {
     let others = fromAll ? members : workers.count..<members.upperBound
-    atMembership { world in
+    withMembership { world in
       for other in others where other != node {
         world.cut(node, other)
         world.cut(other, node)
@@ -121,13 +122,13 @@ extension BatchWorld {
   }
 
   /// Heals the node's partition.
-  mutating func mend(_ node: Int) {
+  mutating func reconnect(_ node: Int) {
     // Links to other nodes that are still partitioned stay down.
     let others = members.filter { $0 != node && ($0 >= workers.count || !workers[$0].isCut) }
-    atMembership { world in
+    withMembership { world in
       for other in others {
-        world.mend(node, other)
-        world.mend(other, node)
+        world.restoreLink(node, other)
+        world.restoreLink(other, node)
       }
     }
   }

@@ -8,14 +8,14 @@ import Clockwork
 /// nodes. `released` lists nodes of an older release. `fault` is a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
   /// Polling slows down after the last batch, during the uneventful minute before the idleness check begins.
-  private var pollInterval: Duration { endsWatched && !checkers.idleness.isWatching ? .seconds(10) : .seconds(1) }
+  private var pollInterval: Duration { haveBatchesEnded && !checkers.idleness.isWatching ? .seconds(10) : .seconds(1) }
   /// A live node that misses this many consecutive polls gets no new work until it responds again.
-  private static let silencesAllowed = 2
+  private static let maxMissedPolls = 2
 
-  mutating func hear(_ rumour: Rumour, of node: Int) {
+  mutating func handleMembershipChange(_ change: MembershipChange, of node: Int) {
     let name = workers[node].name
-    trace.line(now, "\(name) has \(rumour)")
-    switch rumour {
+    trace.line(now, "\(name) has \(change)")
+    switch change {
     case .joined:
       coordinator?.liveNodes.insert(node)
       review(.gossip(name, .alive))
@@ -27,7 +27,7 @@ extension BatchWorld {
       coordinator?.polled.remove(node)
       coordinator?.liveNodes.remove(node)
       withBroker { broker, _ in broker.nodeGone(node) }
-      if let known = coordinator?.known.removeValue(forKey: node) { feed(.nodeLeft(known.report)) }
+      if let known = coordinator?.knownNodes.removeValue(forKey: node) { feed(.nodeLeft(known.report)) }
     }
   }
 
@@ -41,7 +41,7 @@ extension BatchWorld {
       case .challenge(let name, let overStream):
         guard let node = VirtualNode.number(of: name), fault != .obeysAccusations else { continue }
         heap.plan(.challenge(node, life: coordinator.life, overStream: overStream), at: now)
-      case .wake(let time): if !endsWatched { heap.plan(.review(life: coordinator.life), at: time) }
+      case .wake(let time): if !haveBatchesEnded { heap.plan(.review(life: coordinator.life), at: time) }
       }
     }
   }
@@ -54,38 +54,38 @@ extension BatchWorld {
     case .suspect: set(.suspect, of: node)
     case .dead:
       coordinator?.liveNodes.remove(node)
-      coordinator?.known[node] = nil
+      coordinator?.knownNodes[node] = nil
       withBroker { broker, _ in broker.nodeGone(node) }
       feed(fault == .trustsGossip ? .nodeGone(workers[node].name) : .nodeUnreachable(workers[node].name))
     }
   }
 
   private mutating func set(_ availability: NodeReport.Availability, of node: Int) {
-    guard var report = coordinator?.known[node]?.report, report.availability != availability else { return }
+    guard var report = coordinator?.knownNodes[node]?.report, report.availability != availability else { return }
     report.availability = availability
-    coordinator?.known[node]?.report = report
+    coordinator?.knownNodes[node]?.report = report
     feed(.node(report))
   }
 
   mutating func poll(_ node: Int) {
     guard let life = coordinator?.life, coordinator?.keepsPolling(node, at: now) == true else { return }
     heap.plan(.poll(node, life: life), at: now + pollInterval)
-    if fault == .restless { feed(.wake) }
+    if fault == .wakesSpuriously { feed(.wake) }
     guard workers[node].isReachable else {
-      let silences = (coordinator?.known[node]?.silences ?? 0) + 1
-      coordinator?.known[node]?.silences = silences
-      if silences == Self.silencesAllowed, coordinator?.known[node]?.report.availability == .open {
+      let missedPolls = (coordinator?.knownNodes[node]?.missedPolls ?? 0) + 1
+      coordinator?.knownNodes[node]?.missedPolls = missedPolls
+      if missedPolls == Self.maxMissedPolls, coordinator?.knownNodes[node]?.report.availability == .open {
         set(.slow, of: node)
       }
       return
     }
     let isSlow = workers[node].slowness > 1 && generator.happens(0.5)
-    let report = workers[node].report(isSlow ? .slow : .open, to: present, fault)
+    let report = workers[node].report(isSlow ? .slow : .open, to: currentSeat, fault)
     heap.plan(.report(node, life: life, report, enforcesLimits: workers[node].enforcesLimits), at: now + delay())
   }
 
   /// Handles a node's response to a poll.
-  mutating func take(_ report: NodeReport, of node: Int, enforcesLimits: Bool) {
+  mutating func handleReport(_ report: NodeReport, of node: Int, enforcesLimits: Bool) {
     guard coordinator?.polled.contains(node) == true else { return }
     if fault != .obeysAccusations { review(.responded(report.name, process: report.process)) }
     let state = coordinator?.review.state(of: report.name)
@@ -95,9 +95,9 @@ extension BatchWorld {
     var report = report
     report.enforcesLimits = enforcesLimits
     if state == .suspect { report.availability = .suspect }
-    coordinator?.known[node] = VirtualCoordinator.Known(report: report)
-    coordinator?.known[node]?.report.process = nil
+    coordinator?.knownNodes[node] = VirtualCoordinator.KnownNode(report: report)
+    coordinator?.knownNodes[node]?.report.process = nil
     feed(.node(report))
-    lookForHunger()
+    checkStarvation()
   }
 }

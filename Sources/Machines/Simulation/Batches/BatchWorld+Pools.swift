@@ -8,9 +8,9 @@ import Clockwork
 /// task. A seat holds one coordinator across restarts. `record` passes an input to the journal machine.
 extension BatchWorld {
   /// The maximum delay between two requests of a client that fills a pool.
-  private static let patience = Duration.seconds(2)
+  private static let maxAddInterval = Duration.seconds(2)
   /// How many tasks of a batch are created ahead of time, before nodes have capacity for them.
-  private static let tasksWaiting = 24
+  private static let maxWaitingTasks = 24
 
   /// Submits a batch that creates each task from the items of one or two pools. Sometimes it shares a pool with other
   /// batches.
@@ -22,7 +22,7 @@ extension BatchWorld {
       let use = Bool.random(using: &generator) ? Pool.Use.once : .lent(Int.random(in: 1...3, using: &generator))
       sources.append(pool(at: seat, upTo: items, use: use))
     }
-    var batch = VirtualBatch(number: number, tasks: [], first: 0)
+    var batch = VirtualBatch(number: number, tasks: [], initialTaskCount: 0)
     (batch.seat, batch.sources) = (seat, Array(Set(sources)).sorted())
     batches.append(batch)
     heap.plan(.submit(number), at: now)
@@ -44,10 +44,10 @@ extension BatchWorld {
 
   /// Sends the client's next request for a pool. The client continues from the number of items that the coordinator
   /// has, and closes the pool after the last item.
-  mutating func bring(to number: Int) {
+  mutating func addItems(to number: Int) {
     guard !pools[number].isDone else { return }
-    heap.plan(.bring(number), at: now + generator.jitter(upTo: Self.patience))
-    guard let coordinator, !coordinator.store.isInTrouble else { return }
+    heap.plan(.bring(number), at: now + generator.jitter(upTo: Self.maxAddInterval))
+    guard let coordinator, !coordinator.store.isFailing else { return }
     let id = open(number)
     let (first, total) = (coordinator.journal.offered(to: id), pools[number].total)
     guard first < total else { return record(.close(id, coordinator.request(of: .poolCloser(number)))) }
@@ -74,7 +74,7 @@ extension BatchWorld {
     var next = 0
     while let input = coordinator?.poolInputs[next] {
       var effects: [PoolMachine.Effect] = []
-      coordinator?.joiner.handle(input, into: &effects)
+      coordinator?.poolMachine.handle(input, into: &effects)
       for effect in effects { perform(effect) }
       next += 1
       if next == coordinator?.poolInputs.count { break }
@@ -97,12 +97,12 @@ extension BatchWorld {
 
   /// Creates more tasks from pool items, to replace those that the scheduler has dispatched.
   mutating func refill() {
-    guard let order = coordinator?.order, coordinator?.store.isInTrouble == false else { return }
+    guard let order = coordinator?.order, coordinator?.store.isFailing == false else { return }
     for id in order {
       guard let coordinator, let batch = coordinator.batches[id], batch.manifest.poolJoin != nil, batch.outcome == nil
       else { continue }
-      if coordinator.joiner.isTaking(id), let waiting = coordinator.machine.scheduler.waitingTasks(of: id) {
-        feedPools(.credit(id, max(0, Self.tasksWaiting - waiting - batch.takes.count - batch.underWay)))
+      if coordinator.poolMachine.isTaking(id), let waiting = coordinator.machine.scheduler.waitingTasks(of: id) {
+        feedPools(.credit(id, max(0, Self.maxWaitingTasks - waiting - batch.takes.count - batch.pendingTaskCount)))
       }
       makeTasks(of: id)
     }
@@ -112,8 +112,8 @@ extension BatchWorld {
 
   /// Creates tasks from some of the items reserved for the batch. Closes the batch when its pools are exhausted.
   mutating func makeTasks(of id: UUIDv7) {
-    guard let coordinator, !coordinator.store.isInTrouble, coordinator.journal.intakeState(of: id) == .open,
-      let batch = coordinator.batches[id], batch.underWay == 0
+    guard let coordinator, !coordinator.store.isFailing, coordinator.journal.intakeState(of: id) == .open,
+      let batch = coordinator.batches[id], batch.pendingTaskCount == 0
     else { return }
     guard !batch.takes.isEmpty else {
       if batch.isExhausted { record(.close(id, coordinator.request(of: .closer(id)))) }
@@ -121,16 +121,16 @@ extension BatchWorld {
     }
     let count = Int.random(in: 1...batch.takes.count, using: &generator)
     coordinator.batches[id]?.takes.removeFirst(count)
-    coordinator.batches[id]?.underWay = count
+    coordinator.batches[id]?.pendingTaskCount = count
     batches[batch.number].tasks += (0..<count).map { _ in Workload.joinedTask(using: &generator) }
     offer(batch.total..<batch.total + count, to: id, taken: Array(batch.takes[..<count]))
   }
 
   /// Handles the journal's response to newly created tasks. Rejected tasks are created again from the same items.
-  mutating func made(_ taken: [[ItemUse]], for id: UUIDv7, isKept: Bool) {
+  mutating func tasksOffered(_ taken: [[ItemUse]], for id: UUIDv7, isAccepted: Bool) {
     guard let coordinator, let number = coordinator.batches[id]?.number else { return }
-    coordinator.batches[id]?.underWay = 0
-    if !isKept {
+    coordinator.batches[id]?.pendingTaskCount = 0
+    if !isAccepted {
       batches[number].tasks.removeLast(taken.count)
       coordinator.batches[id]?.takes.insert(contentsOf: taken, at: 0)
       if coordinator.journal.intakeState(of: id) != .open { stopTaking(for: id) }
@@ -192,8 +192,8 @@ extension BatchWorld {
       disk.remove(id)
       return nil
     }
-    take(items, recovery.committedEnd)
-    take(uses, scan(disk.bytes(of: uses) ?? [], { recovery.applyUseRecord($1) }, { recovery.endUses($0) }))
+    reopenLog(items, recovery.committedEnd)
+    reopenLog(uses, scan(disk.bytes(of: uses) ?? [], { recovery.applyUseRecord($1) }, { recovery.endUses($0) }))
     return recovery
   }
 

@@ -15,15 +15,15 @@ extension BatchWorld {
       checkers.defects.ended(end, of: batches[number], at: now)
       checkers.throughput.ended(end, of: number, at: now)
       checkers.losses.ended(end, of: number, at: now)
-      checkers.takeovers.ended(end, of: number, during: life, runs: runs(end, of: number), at: now)
-      if end.status == .unknown, case .failure(.deadline, _) = end.detail { figures.overdue += 1 }
+      checkers.takeovers.ended(end, of: number, during: life, isStillRunning: isStillRunning(end, of: number), at: now)
+      if end.status == .unknown, case .failure(.deadline, _) = end.detail { statistics.overdue += 1 }
     }
     record(.results(id, ResultGroup(fault == .storesTwice ? ends + ends.filter { $0.index % 10 == 9 } : ends)))
   }
 
   /// Whether the task ended as `unknown` although the node of its last attempt is reachable, and is still running an
   /// attempt that arrived before this coordinator process started.
-  private func runs(_ end: TaskEnd, of batch: Int) -> Bool {
+  private func isStillRunning(_ end: TaskEnd, of batch: Int) -> Bool {
     guard end.status == .unknown, let began = coordinator?.beganAt,
       let node = workers.first(where: { $0.name == end.node }), node.isReachable
     else { return false }
@@ -59,7 +59,7 @@ extension BatchWorld {
   /// Reads the batch's newly published results. Simulated clients read them without delay.
   mutating func read(_ batch: VirtualCoordinator.Batch) {
     let lines = checkers.readers.read(batch, at: now)
-    figures.results += lines.count
+    statistics.results += lines.count
     for line in lines { trace.fold(line) }
   }
 
@@ -91,6 +91,6 @@ extension BatchWorld {
       now,
       "batch \(batch.number) has ended: \(counts.ok) ok, \(counts.error) error, \(counts.cancelled) cancelled, "
         + "\(counts.unknown) unknown")
-    watchTheEnd()
+    finishIfDone()
   }
 }

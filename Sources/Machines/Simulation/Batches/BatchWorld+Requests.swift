@@ -4,15 +4,15 @@ import Messages
 
 /// Simulates the HTTP requests that carry shards to nodes, and the responses that stream results back.
 ///
-/// A request either posts a new shard or attaches to one that the node retains (in its `shelf`). `workers` are the
+/// A request either posts a new shard or attaches to one that the node retains (in its `shards`). `workers` are the
 /// nodes, and `heap` is the queue of future events. A `life` identifies one process of a node or coordinator, and a
 /// seat holds one coordinator across restarts. `fault` is a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
   /// The coordinator aborts a request after this long without data. A healthy node sends a heartbeat every second.
-  static let silenceAllowed = Duration.seconds(15)
+  static let idleTimeout = Duration.seconds(15)
   private static let connectTimeout = Duration.seconds(10)
 
-  mutating func request(_ kind: VirtualRequest.Kind, for shard: Shard, _ wireID: UUIDv7) {
+  mutating func sendRequest(_ kind: VirtualRequest.Kind, for shard: Shard, _ wireID: UUIDv7) {
     guard let life = coordinator?.life, let node = workers.firstIndex(where: { $0.name == shard.node }) else { return }
     lastRequest += 1
     let number = lastRequest
@@ -37,7 +37,7 @@ extension BatchWorld {
     let node = request.node
     guard !workers[node].isCut else {
       requests[number]?.isStalled = true
-      return planSilence(number)
+      return scheduleIdleTimeout(number)
     }
     requests[number]?.hasArrived = true
     defer { if !request.isOpen { requests[number] = nil } }
@@ -50,7 +50,7 @@ extension BatchWorld {
     guard request.life >= workers[node].epochs[owner] ?? 0 else { return refuse(number, 409) }
     workers[node].epochs[owner] = request.life
     switch request.kind {
-    case .post(let shard): take(shard, number, request)
+    case .post(let shard): handlePost(shard, number, request)
     case .attach(let count): resume(number, request, after: count)
     }
   }
@@ -60,15 +60,15 @@ extension BatchWorld {
   private mutating func refuse(
     _ number: Int, _ status: Int, retryAfter: Duration? = nil, knowledge: Duration? = nil, proof: UInt64? = nil
   ) {
-    let answer = ShardRequestOutcome.refused(
+    let outcome = ShardRequestOutcome.refused(
       status: status, reason: "it answered \(status)", retryAfter: retryAfter, historySpan: knowledge,
       neverAcceptedBy: proof)
-    say(.ended(answer), on: number)
+    sendToCoordinator(.ended(outcome), on: number)
   }
 
-  private mutating func take(_ shard: Shard, _ number: Int, _ request: VirtualRequest) {
+  private mutating func handlePost(_ shard: Shard, _ number: Int, _ request: VirtualRequest) {
     let node = request.node
-    let isFull = workers[node].load + shard.entries.count > workers[node].mostHeld
+    let isFull = workers[node].load + shard.entries.count > workers[node].maxLoad
     guard !workers[node].isRefusing, !workers[node].isDraining, !isFull, !happens(.refuses) else {
       return refuse(number, 503, retryAfter: .seconds(1))
     }
@@ -79,18 +79,18 @@ extension BatchWorld {
       guard workers[node].enforcesLimits else { return refuse(number, 400) }
       guard history == workers[node].history.id else { return refuse(number, 409) }
     }
-    let tasks = numbers[shard.batch].map { batches[$0].tasks } ?? []
-    var kept = VirtualShard(
+    let tasks = batchNumbers[shard.batch].map { batches[$0].tasks } ?? []
+    var retained = VirtualShard(
       shard, seat: seat(ofLife: request.life), owner: identity(ofLife: request.life), life: request.life,
       isRepeatable: shard.entries.allSatisfy { tasks[Int($0.index)].isRepeatable }, at: now)
-    kept.setReader(request.isOpen ? number : nil)
-    workers[node].shelf[request.wireID] = kept
+    retained.setReader(request.isOpen ? number : nil)
+    workers[node].shards[request.wireID] = retained
     workers[node].history.record(request.wireID)
     workers[node].taken.insert(request.wireID)
-    say(.accepted(after: nil), on: number)
+    sendToCoordinator(.accepted(after: nil), on: number)
     take(shard, request.wireID, on: node)
     withStartReporter(of: request.wireID, on: node) { $0.begin(at: $1) }
-    if !request.isOpen { planLettingGo(of: request.wireID, on: node) }
+    if !request.isOpen { startGracePeriod(of: request.wireID, on: node) }
     let moment = now + generator.jitter(upTo: .milliseconds(500))
     if happens(.breaks) { heap.plan(.fails(number, .broken(reason: "reset", isRefused: false)), at: moment) }
     if happens(.garbles) { heap.plan(.garbles(number), at: moment) }
@@ -99,105 +99,109 @@ extension BatchWorld {
   /// Attaches a request to a retained shard, and streams the shard's results, skipping the first `count`.
   private mutating func resume(_ number: Int, _ request: VirtualRequest, after count: Int) {
     let (node, id) = (request.node, request.wireID)
-    guard let kept = workers[node].shelf[id], kept.owner == identity(ofLife: request.life) else {
+    guard let retained = workers[node].shards[id], retained.owner == identity(ofLife: request.life) else {
       workers[node].denied.insert(id)
       if fault == .forgivesDeaths { return refuse(number, 400) }
       let proves = workers[node].enforcesLimits && fault != .provesNothing
       let proof = proves ? workers[node].history.proof(ofMissing: id) : nil
       return refuse(number, 404, knowledge: now - workers[node].knowsSince, proof: proof)
     }
-    guard count <= kept.told.count else { return refuse(number, 400) }
-    if let former = kept.reader { fail(former, .broken(reason: "another request took its place", isRefused: false)) }
-    workers[node].shelf[id]?.take(up: request)
-    workers[node].shelf[id]?.setReader(request.isOpen ? number : nil)
-    say(.accepted(after: count), on: number)
-    say(.alive, on: number)
-    for end in kept.told[count...] { say(.results([end]), on: number) }
-    if kept.open.isEmpty { say(.ended(.complete), on: number) }
+    guard count <= retained.results.count else { return refuse(number, 400) }
+    if let former = retained.reader {
+      fail(former, .broken(reason: "another request took its place", isRefused: false))
+    }
+    workers[node].shards[id]?.take(up: request)
+    workers[node].shards[id]?.setReader(request.isOpen ? number : nil)
+    sendToCoordinator(.accepted(after: count), on: number)
+    sendToCoordinator(.alive, on: number)
+    for end in retained.results[count...] { sendToCoordinator(.results([end]), on: number) }
+    if retained.open.isEmpty { sendToCoordinator(.ended(.complete), on: number) }
     withStartReporter(of: id, on: node) { $0.begin(at: $1) }
-    if !request.isOpen { planLettingGo(of: id, on: node) }
+    if !request.isOpen { startGracePeriod(of: id, on: node) }
   }
 
   /// Stores an attempt's result and streams it to the coordinator. Ends the response after the shard's last result.
-  mutating func tell(_ end: AttemptResult, of shard: UUIDv7, on node: Int) {
-    guard var kept = workers[node].shelf[shard] else { return }
+  mutating func sendResult(_ end: AttemptResult, of shard: UUIDv7, on node: Int) {
+    guard var retained = workers[node].shards[shard] else { return }
     let times = happens(.doubles) ? 2 : 1
-    kept.open.remove(end.index)
-    kept.starts.taskEnded(end.index)
-    kept.told += Array(repeating: end, count: times)
-    workers[node].shelf[shard] = kept
-    guard let reader = kept.reader else { return tellLate(end, kept) }
+    retained.open.remove(end.index)
+    retained.starts.taskEnded(end.index)
+    retained.results += Array(repeating: end, count: times)
+    workers[node].shards[shard] = retained
+    guard let reader = retained.reader else { return sendLateResult(end, retained) }
     if !workers[node].enforcesLimits, generator.happens(0.2) {
-      say(.held(workers[node].held(of: shard, at: now)), on: reader)
+      sendToCoordinator(.held(workers[node].held(of: shard, at: now)), on: reader)
     }
-    for _ in 0..<times { say(.results([end]), on: reader) }
-    if kept.open.isEmpty { say(.ended(.complete), on: reader) }
+    for _ in 0..<times { sendToCoordinator(.results([end]), on: reader) }
+    if retained.open.isEmpty { sendToCoordinator(.ended(.complete), on: reader) }
   }
 
   /// Sometimes delivers a result for a shard that has already ended. In production such a result is never received, but
   /// the machine must tolerate it.
-  private mutating func tellLate(_ end: AttemptResult, _ kept: VirtualShard) {
-    guard happens(.late), seats[kept.seat].coordinator?.machine.isInFlight(kept.name) == false else { return }
-    heap.plan(.told(life: kept.life, .shardEvent(kept.name, .results([end]))), at: now + delay())
+  private mutating func sendLateResult(_ end: AttemptResult, _ retained: VirtualShard) {
+    guard happens(.late), seats[retained.seat].coordinator?.machine.isInFlight(retained.name) == false else { return }
+    heap.plan(.dispatchInput(life: retained.life, .shardEvent(retained.name, .results([end]))), at: now + delay())
   }
 
   /// Sends a message on a request's response stream. Messages arrive in order, after a network delay.
-  mutating func say(_ news: ShardEvent, on number: Int) {
+  mutating func sendToCoordinator(_ message: ShardEvent, on number: Int) {
     guard let request = requests[number] else { return }
     let time = max(request.latestArrival, now + delay())
     requests[number]?.latestArrival = time
-    requests[number]?.words.append(news)
-    heap.plan(.heard(number, word: request.words.count), at: time)
+    requests[number]?.messages.append(message)
+    heap.plan(.gossiped(number, word: request.messages.count), at: time)
   }
 
   // MARK: At the coordinator
 
   /// Delivers the response stream's message with the given index, if it is the next one due.
-  mutating func hear(_ word: Int, on number: Int) {
+  mutating func deliverMessage(_ messageIndex: Int, on number: Int) {
     // Messages that are in flight during a partition are delivered when the partition heals.
-    guard let request = requests[number], request.isOpen, word == request.heard, !workers[request.node].isCut else {
+    guard let request = requests[number], request.isOpen, messageIndex == request.receivedCount,
+      !workers[request.node].isCut
+    else {
       return
     }
-    requests[number]?.heard += 1
-    hear(request.words[word], on: number)
+    requests[number]?.receivedCount += 1
+    receive(request.messages[messageIndex], on: number)
   }
 
-  mutating func hear(_ news: ShardEvent, on number: Int) {
-    guard let request = requests[number], request.isOpen, isLife(request.life) else { return }
-    if case .results(let ends) = news {
+  mutating func receive(_ message: ShardEvent, on number: Int) {
+    guard let request = requests[number], request.isOpen, isCurrentLife(request.life) else { return }
+    if case .results(let ends) = message {
       for end in ends { trace.fold(UInt64(number) << 32 | UInt64(end.index)) }
     }
-    if case .ended(let answer) = news {
+    if case .ended(let outcome) = message {
       close(number)
-      if fault == .deaf {
-        guard case .complete = answer else { return }
+      if fault == .dropsRequestFailures {
+        guard case .complete = outcome else { return }
       }
     }
-    feed(.shardEvent(request.shard, news))
+    feed(.shardEvent(request.shard, message))
   }
 
   /// Ends a request because its connection has failed.
-  mutating func fail(_ number: Int, _ answer: ShardRequestOutcome) {
+  mutating func fail(_ number: Int, _ outcome: ShardRequestOutcome) {
     guard let request = requests[number], request.isOpen else { return }
-    if case .broken = answer, workers[request.node].isCut {
+    if case .broken = outcome, workers[request.node].isCut {
       // The coordinator cannot notice the reset until the node is reachable again.
-      return heap.plan(.fails(number, answer), at: now + .seconds(1))
+      return heap.plan(.fails(number, outcome), at: now + .seconds(1))
     }
-    let seat = present
-    sit(self.seat(ofLife: request.life))
-    hear(.ended(answer), on: number)
-    sit(seat)
+    let seat = currentSeat
+    selectSeat(self.seat(ofLife: request.life))
+    receive(.ended(outcome), on: number)
+    selectSeat(seat)
   }
 
-  private mutating func planSilence(_ number: Int) {
+  private mutating func scheduleIdleTimeout(_ number: Int) {
     guard let request = requests[number] else { return }
-    heap.plan(.silence(number, cutRound: workers[request.node].cutRound), at: now + Self.silenceAllowed)
+    heap.plan(.silence(number, cutRound: workers[request.node].cutRound), at: now + Self.idleTimeout)
   }
 
   /// Times a request out if the partition that `round` identifies still lasts.
-  mutating func silence(_ number: Int, _ round: Int) {
+  mutating func timeOut(_ number: Int, _ round: Int) {
     guard let request = requests[number], workers[request.node].cutRound == round else { return }
-    hear(.ended(.broken(reason: "silence", isRefused: false)), on: number)
+    receive(.ended(.broken(reason: "silence", isRefused: false)), on: number)
   }
 
   /// Closes a request because the coordinator has finished with it or has stopped. The node notices that the shard has
@@ -205,20 +209,20 @@ extension BatchWorld {
   mutating func close(_ number: Int) {
     guard let request = requests[number], request.isOpen else { return }
     requests[number]?.isOpen = false
-    if isLife(request.life), coordinator?.requests[request.shard] == number {
+    if isCurrentLife(request.life), coordinator?.requests[request.shard] == number {
       coordinator?.requests[request.shard] = nil
     }
     if request.hasArrived { requests[number] = nil }
     let node = request.node
-    guard workers[node].life == request.nodeLife, workers[node].shelf[request.wireID]?.reader == number else { return }
-    workers[node].shelf[request.wireID]?.setReader(nil)
-    planLettingGo(of: request.wireID, on: node)
+    guard workers[node].life == request.nodeLife, workers[node].shards[request.wireID]?.reader == number else { return }
+    workers[node].shards[request.wireID]?.setReader(nil)
+    startGracePeriod(of: request.wireID, on: node)
   }
 
   // MARK: Partitions
 
   mutating func stall(requestsTo node: Int) {
-    for number in requests.keys.sorted() where requests[number]?.node == node { planSilence(number) }
+    for number in requests.keys.sorted() where requests[number]?.node == node { scheduleIdleTimeout(number) }
   }
 
   /// Resumes the requests and responses that were in flight, once the node is reachable again.
@@ -231,12 +235,13 @@ extension BatchWorld {
         if request.isOpen || generator.happens(0.5) { heap.plan(.arrives(number), at: now + delay()) }
       }
       var time = now
-      for word in request.heard..<max(request.heard, request.words.count) where request.isOpen {
+      for messageIndex in request.receivedCount..<max(request.receivedCount, request.messages.count)
+      where request.isOpen {
         time = max(time, now + delay())
-        heap.plan(.heard(number, word: word), at: time)
+        heap.plan(.gossiped(number, word: messageIndex), at: time)
       }
       requests[number]?.latestArrival = max(request.latestArrival, time)
-      if workers[node].shelf[request.wireID]?.reader == number { say(.alive, on: number) }
+      if workers[node].shards[request.wireID]?.reader == number { sendToCoordinator(.alive, on: number) }
     }
   }
 

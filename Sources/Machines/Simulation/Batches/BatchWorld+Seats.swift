@@ -3,7 +3,7 @@ import Clockwork
 
 /// Support for several independent coordinators, which share the nodes but have their own disks and batches.
 ///
-/// Each coordinator occupies a seat. The simulation works on one seat at a time, `present`, and `coordinator` and
+/// Each coordinator occupies a seat. The simulation works on one seat at a time, `currentSeat`, and `coordinator` and
 /// `disk` refer to that seat. A life is the number of one coordinator process, counted from 1 across all seats.
 extension BatchWorld {
   /// The state of one coordinator, including the parts that survive a restart of its process.
@@ -12,7 +12,7 @@ extension BatchWorld {
     var coordinator: VirtualCoordinator?
     var disk = VirtualDisk()
     /// The drift of the coordinator's clock, in parts per million.
-    var gain: Int64 = 0
+    var clockDriftPPM: Int64 = 0
     /// The number of this seat's latest process, or 0 before the first start.
     var life = 0
     /// The latest process's name, represented as a number.
@@ -20,19 +20,19 @@ extension BatchWorld {
   }
 
   var coordinator: VirtualCoordinator? {
-    _read { yield seats[present].coordinator }
-    _modify { yield &seats[present].coordinator }
+    _read { yield seats[currentSeat].coordinator }
+    _modify { yield &seats[currentSeat].coordinator }
   }
 
   var disk: VirtualDisk {
-    _read { yield seats[present].disk }
-    _modify { yield &seats[present].disk }
+    _read { yield seats[currentSeat].disk }
+    _modify { yield &seats[currentSeat].disk }
   }
 
   /// Selects the seat that `coordinator`, `disk` and the per-coordinator checkers refer to.
-  mutating func sit(_ seat: Int) {
-    present = seat
-    checkers.present = seat
+  mutating func selectSeat(_ seat: Int) {
+    currentSeat = seat
+    checkers.currentSeat = seat
   }
 
   func seat(ofLife life: Int) -> Int { seatOfLife[life - 1] }
@@ -43,16 +43,16 @@ extension BatchWorld {
   /// The seat that an event concerns, or nil if it concerns no particular coordinator.
   func seat(of event: Event) -> Int? {
     switch event {
-    case .submit(let batch), .answered(let batch, _), .add(let batch), .cancel(let batch), .pause(let batch):
+    case .submit(let batch), .responded(let batch, _), .add(let batch), .cancel(let batch), .pause(let batch):
       batches[batch].seat
     case .lease(let event): seat(ofLife: event.life)
     case .bring(let pool): pools[pool].seat
-    case .cancelAnswered(_, let life), .wake(let life, _), .journal(let life, _), .committed(let life),
+    case .cancelResponded(_, let life), .wake(let life, _), .journal(let life, _), .committed(let life),
       .retryDisk(let life), .review(let life), .challenge(_, let life, _),
-      .told(let life, _), .asked(_, let life, _), .cancels(_, let life, _, _, _), .poll(_, let life),
+      .dispatchInput(let life, _), .asked(_, let life, _), .cancels(_, let life, _, _, _), .poll(_, let life),
       .report(_, let life, _, _):
       seat(ofLife: life)
-    case .arrives(let number), .heard(let number, _), .fails(let number, _), .garbles(let number),
+    case .arrives(let number), .gossiped(let number, _), .fails(let number, _), .garbles(let number),
       .silence(let number, _):
       requests[number].map { seat(ofLife: $0.life) }
     case .step, .forgets, .letsGo, .handsBack, .loop, .reachesHost, .leavesHost, .wakesUp, .leave, .comesBack,
@@ -62,11 +62,11 @@ extension BatchWorld {
   }
 
   /// Reports to the fairness checker whether the current coordinator is waiting for node capacity.
-  mutating func lookForHunger() {
+  mutating func checkStarvation() {
     guard seats.count > 1, let coordinator else { return }
-    let isHungry = coordinator.batches.contains {
+    let isWaiting = coordinator.batches.contains {
       coordinator.machine.scheduler.progress(of: $0.key)?.waitingFor == .capacity
     }
-    checkers.fairness.look(present, isHungry: isHungry, at: now)
+    checkers.fairness.observe(currentSeat, isWaiting: isWaiting, at: now)
   }
 }

@@ -39,7 +39,7 @@ extension BatchWorld {
     case .commit(let commit): if coordinator.store.commit(commit) { record(.committed(commit)) }
     case .truncate(let log, let bytes, _, let erasure):
       trace.line(now, "refused offers are cut off a log of \(log.kind)")
-      disk.cut(log, at: coordinator.store.truncate(log, bytes: bytes))
+      disk.truncate(log, at: coordinator.store.truncate(log, bytes: bytes))
       record(.erased(erasure), after: delay())
     case .drop(let id, let erasure):
       coordinator.store.drop(id)
@@ -69,22 +69,22 @@ extension BatchWorld {
 
   /// Starts a group commit if one was requested. Called after each event, so that all of the event's writes go into one
   /// group.
-  mutating func commitIfAsked() {
-    guard let store = coordinator?.store, store.isAsked, !store.isInTrouble else { return }
+  mutating func commitIfRequested() {
+    guard let store = coordinator?.store, store.needsCommit, !store.isFailing else { return }
     commit()
   }
 
   private mutating func commit() {
     guard let coordinator, !coordinator.store.isCommitting, coordinator.store.beginGroup() else { return }
     checkers.idleness.sent("the journal writes", at: now)
-    heap.plan(.committed(life: coordinator.life), at: now + generator.duration(in: sync))
+    heap.plan(.committed(life: coordinator.life), at: now + generator.duration(in: syncLatency))
   }
 
   /// Retries a failed write. If the unwritten records have been rejected and removed in the meantime, nothing is left
   /// to test the disk with, so the failure is cleared.
   mutating func retryDisk() {
     commit()
-    guard let coordinator, !coordinator.store.isCommitting, coordinator.store.isInTrouble else { return }
+    guard let coordinator, !coordinator.store.isCommitting, coordinator.store.isFailing else { return }
     _ = coordinator.store.endGroup(failed: false)
     trace.line(now, "the journal has nothing to write and takes more")
     feed(.full(false))
@@ -93,9 +93,9 @@ extension BatchWorld {
   /// Completes the group commit in progress. It fails, possibly with torn writes, if the disk is full.
   mutating func committed() {
     guard let coordinator else { return }
-    let (wasInTrouble, isFull) = (coordinator.store.isInTrouble, disk.isFull)
+    let (wasFailing, isFull) = (coordinator.store.isFailing, disk.isFull)
     if isFull {
-      seats[present].disk.breakOff(coordinator.store.group, using: &generator)
+      seats[currentSeat].disk.writePartially(coordinator.store.group, using: &generator)
       heap.plan(.retryDisk(life: coordinator.life), at: now + VirtualStore.retryInterval)
     } else {
       for write in coordinator.store.group {
@@ -105,7 +105,7 @@ extension BatchWorld {
       }
     }
     for commit in coordinator.store.endGroup(failed: isFull) { record(.committed(commit)) }
-    guard isFull != wasInTrouble else { return }
+    guard isFull != wasFailing else { return }
     trace.line(now, isFull ? "the journal is in trouble" : "the journal is well")
     feed(.full(isFull))
     if isFull { record(.storeFailed) }

@@ -7,14 +7,14 @@ import Clockwork
 /// create tasks. `record` passes an input to the journal machine, and `heap` is the queue of future events. `fault` is
 /// a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
-  private static let patience = Duration.seconds(2)
+  private static let retryInterval = Duration.seconds(2)
 
   mutating func submit(_ number: Int) {
-    guard !batches[number].isAnswered else { return }
-    heap.plan(.submit(number), at: now + Self.patience)
-    guard let coordinator, !coordinator.store.isInTrouble else { return }
+    guard !batches[number].isAcknowledged else { return }
+    heap.plan(.submit(number), at: now + Self.retryInterval)
+    guard let coordinator, !coordinator.store.isFailing else { return }
     let key = batches[number].key
-    if let known = coordinator.keys[key] { return answer(number, known) }
+    if let known = coordinator.keys[key] { return sendAcceptance(number, known) }
     guard coordinator.drafts.insert(number).inserted else { return }
     var manifest = BatchManifest(id: nextID(), createdAt: wallClock, idempotencyKey: key)
     manifest.isOpen = batches[number].isOpen
@@ -22,10 +22,10 @@ extension BatchWorld {
       let named = sources.map { BatchManifest.NamedPool(name: pools[$0].name, pool: open($0)) }
       manifest.poolJoin = BatchManifest.PoolJoin(template: Array("{}".utf8), sources: named)
     }
-    numbers[manifest.id] = number
+    batchNumbers[manifest.id] = number
     for kind in [LogID.Kind.tasks, .results] { coordinator.store.open(LogID(manifest.id, kind)) }
     var table = TaskTable()
-    let tasks = specs(0..<batches[number].first, of: number, into: &table)
+    let tasks = specs(0..<batches[number].initialTaskCount, of: number, into: &table)
     table.isOpen = manifest.isOpen
     var log = TaskLog(manifest.id)
     for task in tasks { if let chunk = log.append(task) { coordinator.store.append(chunk) } }
@@ -51,8 +51,8 @@ extension BatchWorld {
     let tasks = batches[number].tasks
     for index in part where fault != .losesTask || index < tasks.count - 1 {
       var traits = tasks[index].traits
-      if fault == .impolite { traits.limit = nil }
-      if fault == .ignoresWishes { traits.constraint.tags = [] }
+      if fault == .ignoresLimits { traits.limit = nil }
+      if fault == .ignoresConstraints { traits.constraint.tags = [] }
       table.append(tasks[index].spec(traits))
     }
     return tasks[part].map { $0.spec($0.traits) }
@@ -73,34 +73,34 @@ extension BatchWorld {
     case .submitter(let number, let id):
       coordinator.drafts.remove(number)
       guard refusal == nil else { return }
-      answer(number, id)
+      sendAcceptance(number, id)
       beginTaking(for: id)
       refill()
     case .closer(let id): if refusal == nil { coordinator.batches[id]?.isClosed = true }
-    case .canceller(let number): heap.plan(.cancelAnswered(number, life: coordinator.life), at: now + delay())
-    case .pauser(let number, let isPaused): batches[number].pausePromised = isPaused
-    case .feeder(let id, let taken): made(taken, for: id, isKept: refusal == nil)
+    case .canceller(let number): heap.plan(.cancelResponded(number, life: coordinator.life), at: now + delay())
+    case .pauser(let number, let isPaused): batches[number].isPauseConfirmed = isPaused
+    case .feeder(let id, let taken): tasksOffered(taken, for: id, isAccepted: refusal == nil)
     case .poolCloser(let number):
       guard refusal == nil else { return }
       pools[number].isDone = true
-      watchTheEnd()
-    case .node(let node, let shard): tellToForget(shard, node)
+      finishIfDone()
+    case .node(let node, let shard): sendForget(shard, node)
     case .source: break
     }
   }
 
   /// Sends the response to a submission. The response may get lost.
-  private mutating func answer(_ number: Int, _ id: UUIDv7) {
+  private mutating func sendAcceptance(_ number: Int, _ id: UUIDv7) {
     guard !happens(.unanswered) else { return }
-    heap.plan(.answered(number, id), at: now + delay())
+    heap.plan(.responded(number, id), at: now + delay())
   }
 
-  mutating func answered(_ number: Int, _ id: UUIDv7) {
-    batches[number].isAnswered = true
+  mutating func receiveAcceptance(_ number: Int, _ id: UUIDv7) {
+    batches[number].isAcknowledged = true
     batches[number].id = id
     checkers.readers.accepted(id, key: batches[number].key, at: now)
     if batches[number].isOpen, batches[number].sources.isEmpty { heap.plan(.add(number), at: now + delay()) }
-    watchTheEnd()
+    finishIfDone()
   }
 
   // MARK: More tasks for an open batch
@@ -108,9 +108,9 @@ extension BatchWorld {
   /// Sends the client's next request for an open batch. The client continues from the number of tasks that the
   /// coordinator has, and closes the batch after the last task.
   mutating func addMore(to number: Int) {
-    guard let id = batches[number].id, !batches[number].cancelWanted else { return }
-    guard let coordinator, !coordinator.store.isInTrouble, let batch = coordinator.batches[id] else {
-      return heap.plan(.add(number), at: now + Self.patience)
+    guard let id = batches[number].id, !batches[number].isCancelRequested else { return }
+    guard let coordinator, !coordinator.store.isFailing, let batch = coordinator.batches[id] else {
+      return heap.plan(.add(number), at: now + Self.retryInterval)
     }
     guard !batch.isClosed else { return }
     let (first, count) = (coordinator.journal.offered(to: id), batches[number].tasks.count)
@@ -120,17 +120,17 @@ extension BatchWorld {
       record(.close(id, coordinator.request(of: .closer(id))))
     }
     // Sometimes the next request is sent before this one is durable.
-    heap.plan(.add(number), at: now + (generator.happens(0.3) ? delay() : generator.jitter(upTo: Self.patience)))
+    heap.plan(.add(number), at: now + (generator.happens(0.3) ? delay() : generator.jitter(upTo: Self.retryInterval)))
   }
 
   // MARK: Canceling and pausing
 
   mutating func cancel(_ number: Int) {
-    guard !batches[number].cancelPromised else { return }
-    heap.plan(.cancel(number), at: now + Self.patience * 2)
+    guard !batches[number].isCancelConfirmed else { return }
+    heap.plan(.cancel(number), at: now + Self.retryInterval * 2)
     guard let coordinator, let id = batches[number].id, let batch = coordinator.batches[id] else { return }
     guard batch.outcome == nil else {
-      batches[number].cancelPromised = true
+      batches[number].isCancelConfirmed = true
       return
     }
     trace.line(now, "batch \(number) is cancelled")
@@ -140,12 +140,12 @@ extension BatchWorld {
   /// Requests a pause or resume, and retries until it is acknowledged, because a restarted coordinator may have lost
   /// the request.
   mutating func pause(_ number: Int) {
-    let isPaused = batches[number].pauseWanted
-    guard batches[number].pausePromised != isPaused else { return }
-    heap.plan(.pause(number), at: now + Self.patience * 2)
+    let isPaused = batches[number].isPauseRequested
+    guard batches[number].isPauseConfirmed != isPaused else { return }
+    heap.plan(.pause(number), at: now + Self.retryInterval * 2)
     guard let coordinator, let id = batches[number].id, let batch = coordinator.batches[id] else { return }
     guard batch.outcome == nil else {
-      batches[number].pausePromised = isPaused
+      batches[number].isPauseConfirmed = isPaused
       return
     }
     trace.line(now, "batch \(number) \(isPaused ? "is paused" : "goes on")")
@@ -154,9 +154,9 @@ extension BatchWorld {
   }
 
   /// Records that the client has received the acknowledgment of its cancellation, which must then survive restarts.
-  mutating func promiseEnd(of number: Int) {
+  mutating func cancelAcknowledged(of number: Int) {
     guard let id = batches[number].id else { return }
-    batches[number].cancelPromised = true
+    batches[number].isCancelConfirmed = true
     checkers.readers.cancelPromised(id)
   }
 }

@@ -15,14 +15,14 @@ struct BatchWorld {
     // Clients.
     case submit(Int)
     /// The response to a submission reaches the client.
-    case answered(Int, UUIDv7)
+    case responded(Int, UUIDv7)
     /// A client adds tasks to a batch that is still open.
     case add(Int)
     /// A client adds items to a pool (a named list of task inputs).
     case bring(Int)
     case cancel(Int)
     /// The response to a cancellation reaches the client.
-    case cancelAnswered(Int, life: Int)
+    case cancelResponded(Int, life: Int)
     case pause(Int)
     // The coordinator.
     case wake(life: Int, at: Instant)
@@ -34,11 +34,11 @@ struct BatchWorld {
     case challenge(Int, life: Int, overStream: Bool)
     case journal(life: Int, JournalMachine.Input)
     /// Delivers a delayed input to the dispatch machine, usually a node's response to a control request.
-    case told(life: Int, DispatchMachine.Input)
+    case dispatchInput(life: Int, DispatchMachine.Input)
     // Requests for shards.
     case arrives(Int)
     /// The response stream's message with the index `word` reaches the coordinator.
-    case heard(Int, word: Int)
+    case gossiped(Int, word: Int)
     case fails(Int, ShardRequestOutcome)
     /// The response is corrupted.
     case garbles(Int)
@@ -76,7 +76,7 @@ struct BatchWorld {
   }
 
   /// A change in a node's membership, as reported by gossip.
-  enum Rumour { case joined, suspected, died, left }
+  enum MembershipChange { case joined, suspected, died, left }
 
   let seed: UInt64
   let scenario: BatchScenario
@@ -87,25 +87,25 @@ struct BatchWorld {
   var chances: [BatchScenario.Chance: Double] = [:]
   var latency: ClosedRange<Duration> = .microseconds(100) ... .milliseconds(2)
   /// The range of disk sync latencies.
-  var sync: ClosedRange<Duration> = .milliseconds(1) ... .milliseconds(8)
+  var syncLatency: ClosedRange<Duration> = .milliseconds(1) ... .milliseconds(8)
 
   var heap = EventHeap<Event>()
   var now = Instant.zero
-  var trace = Trace(isKept: true)
+  var trace = Trace(isEnabled: true)
   var checkers = BatchCheckers()
-  var figures = BatchRunFigures()
+  var statistics = BatchRunStatistics()
 
   var membership: MembershipWorld
   var batches: [VirtualBatch] = []
   var pools: [VirtualPool] = []
   /// Maps a batch ID to its index in `batches`.
-  var numbers: [UUIDv7: Int] = [:]
+  var batchNumbers: [UUIDv7: Int] = [:]
   /// The nodes.
   var workers: [VirtualWorker] = []
   /// One seat per coordinator. The coordinators are independent of each other.
   var seats: [Seat]
   /// The index of the seat that is currently being simulated.
-  var present = 0
+  var currentSeat = 0
   /// The seat of each coordinator process, indexed by life - 1.
   var seatOfLife: [Int] = []
   /// The identity by which nodes recognize the owner of a shard, for each coordinator process, indexed by life - 1.
@@ -116,39 +116,39 @@ struct BatchWorld {
   var lastRun = 0
 
   /// The node that each letter in the scenario refers to, as in `crash a`.
-  private var letters: [Character: Int] = [:]
+  private var nodesByLetter: [Character: Int] = [:]
   /// The nodes that letters can be assigned to, in random order.
-  private let drawable: [Int]
+  private let letterCandidates: [Int]
   /// Whether all faults have ended.
   var isCalm = false
   private var isOver = false
   /// The length of the trace when a checker first failed.
   private var firstFailure: Int?
   /// Whether all batches have ended and their final state has been checked.
-  private(set) var endsWatched = false
+  private(set) var haveBatchesEnded = false
 
   init(seed: UInt64, nodes: Int, scenario: BatchScenario, fault: PlantedBatchFault?) {
     (self.seed, self.scenario, self.fault) = (seed, scenario, fault)
     let nodes = scenario.fleet?.nodes ?? nodes
     generator = SplitMix64(seed: seed)
     seats = (0..<scenario.coordinators).map { _ in Seat() }
-    checkers.take(seats.count)
+    checkers.setSeatCount(seats.count)
     checkers.ejection.watch(scenario, nodes: nodes)
     checkers.defects.watch(scenario, nodes: nodes)
     checkers.suspension.watch(scenario, nodes: nodes)
     checkers.throughput.watch(scenario)
     checkers.repeats.watch(scenario)
-    drawable = (1..<max(nodes, 2)).map { $0 % nodes }.shuffled(using: &generator)
+    letterCandidates = (1..<max(nodes, 2)).map { $0 % nodes }.shuffled(using: &generator)
     membership = Self.membership(of: nodes, coordinators: seats.count, seed: generator.next())
     for number in 0..<nodes {
       let equal = scenario.fleet.map { VirtualWorker(number: number, capacity: $0.capacity) }
-      workers.append(equal ?? .drawn(number, using: &generator))
+      workers.append(equal ?? .random(number, using: &generator))
     }
     for step in scenario.steps { heap.plan(.step(step), at: .zero + step.time) }
     heap.plan(.calm, at: .zero + scenario.end)
     for node in workers.indices { beginMembership(of: node) }
     for seat in seats.indices {
-      sit(seat)
+      selectSeat(seat)
       startCoordinator()
     }
   }
@@ -157,24 +157,26 @@ struct BatchWorld {
     while !isOver, let next = heap.nextTime {
       if let gossips = nextGossip, gossips < next { gossip() } else { advance() }
       for seat in seats.indices {
-        sit(seat)
-        commitIfAsked()
+        selectSeat(seat)
+        commitIfRequested()
       }
       if firstFailure == nil, checkers.haveFailed { firstFailure = trace.lines.count }
     }
-    figures.batches = batches.count
-    figures.peakArrivals = checkers.arrivals.peak
-    (figures.throughput, figures.nodesTakenDown) = (checkers.throughput.ratePerSecond, checkers.quarantine.greatest)
-    figures.tasks = batches.reduce(0) { $0 + $1.tasks.count }
+    statistics.batches = batches.count
+    statistics.peakArrivals = checkers.arrivals.peak
+    (statistics.throughput, statistics.nodesTakenDown) = (
+      checkers.throughput.ratePerSecond, checkers.quarantine.highestCrashCount
+    )
+    statistics.tasks = batches.reduce(0) { $0 + $1.tasks.count }
     return BatchReport(
       seed: seed, nodes: workers.count, scenario: scenario, failures: checkers.failures, trace: trace.lines,
-      firstFailure: firstFailure, digest: trace.digest, figures: figures)
+      firstFailure: firstFailure, digest: trace.digest, statistics: statistics)
   }
 
   private mutating func advance() {
     guard let (time, event) = heap.pop() else { return }
     now = time
-    if let seat = seat(of: event) { sit(seat) }
+    if let seat = seat(of: event) { selectSeat(seat) }
     happen(event)
   }
 
@@ -184,66 +186,68 @@ struct BatchWorld {
       trace.line(now, "-- \(step.text)")
       perform(step.action)
     case .submit(let batch): submit(batch)
-    case .answered(let batch, let id): answered(batch, id)
+    case .responded(let batch, let id): receiveAcceptance(batch, id)
     case .add(let batch): addMore(to: batch)
-    case .bring(let pool): bring(to: pool)
+    case .bring(let pool): addItems(to: pool)
     case .cancel(let batch): cancel(batch)
-    case .cancelAnswered(let batch, let life): if isLife(life) { promiseEnd(of: batch) }
+    case .cancelResponded(let batch, let life): if isCurrentLife(life) { cancelAcknowledged(of: batch) }
     case .pause(let batch): pause(batch)
-    case .calm: calm()
+    case .calm: endFaults()
     case .quiet: watchIdleness()
     case .over: isOver = true
     case .lease(let event): happen(event)
     case .reachesHost(let run): reachHost(run)
     case .leavesHost(let run): leaveHost(run)
-    case .wake, .committed, .retryDisk, .review, .challenge, .journal, .told: happenAtCoordinator(event)
-    case .arrives, .heard, .fails, .garbles, .silence: happenOnTheWay(event)
+    case .wake, .committed, .retryDisk, .review, .challenge, .journal, .dispatchInput: handleCoordinatorEvent(event)
+    case .arrives, .gossiped, .fails, .garbles, .silence: handleRequestEvent(event)
     case .asked, .cancels, .forgets, .letsGo, .handsBack, .loop, .poll, .report, .wakesUp, .leave, .comesBack:
-      happenAtNode(event)
+      handleNodeEvent(event)
     }
   }
 
-  private mutating func happenAtCoordinator(_ event: Event) {
+  private mutating func handleCoordinatorEvent(_ event: Event) {
     switch event {
     case .wake(let life, let time):
-      guard isLife(life), coordinator?.wakeAt == time else { return }
+      guard isCurrentLife(life), coordinator?.wakeAt == time else { return }
       coordinator?.wakeAt = nil
       feed(.wake)
-    case .committed(let life): if isLife(life) { committed() }
-    case .retryDisk(let life): if isLife(life) { retryDisk() }
-    case .review(let life): if isLife(life) { review(.wake) }
-    case .challenge(let node, let life, let overStream): if isLife(life) { challenge(node, overStream: overStream) }
-    case .journal(let life, let input): if isLife(life) { record(input) }
-    case .told(let life, let input): if isLife(life) { feed(input) }
+    case .committed(let life): if isCurrentLife(life) { committed() }
+    case .retryDisk(let life): if isCurrentLife(life) { retryDisk() }
+    case .review(let life): if isCurrentLife(life) { review(.wake) }
+    case .challenge(let node, let life, let overStream):
+      if isCurrentLife(life) { challenge(node, overStream: overStream) }
+    case .journal(let life, let input): if isCurrentLife(life) { record(input) }
+    case .dispatchInput(let life, let input): if isCurrentLife(life) { feed(input) }
     default: preconditionFailure("\(event) is not for the coordinator")
     }
   }
 
-  private mutating func happenOnTheWay(_ event: Event) {
+  private mutating func handleRequestEvent(_ event: Event) {
     switch event {
     case .arrives(let number): arrive(number)
-    case .heard(let number, let word): hear(word, on: number)
-    case .fails(let number, let answer): fail(number, answer)
-    case .garbles(let number): hear(.malformed(reason: "noise"), on: number)
-    case .silence(let number, let round): silence(number, round)
+    case .gossiped(let number, let word): deliverMessage(word, on: number)
+    case .fails(let number, let response): fail(number, response)
+    case .garbles(let number): receive(.malformed(reason: "noise"), on: number)
+    case .silence(let number, let round): timeOut(number, round)
     default: preconditionFailure("\(event) is not on the way")
     }
   }
 
-  private mutating func happenAtNode(_ event: Event) {
+  private mutating func handleNodeEvent(_ event: Event) {
     switch event {
-    case .asked(let node, let life, let inquiry): asked(node, life, inquiry)
-    case .cancels(let node, let life, let number, let shard, let wish):
-      cancel(wish, of: shard, on: node, life, number)
-    case .forgets(let node, let life, let shard): if workers[node].life == life { letGo(shard, on: node, isDone: true) }
+    case .asked(let node, let life, let inquiry): listRetainedShards(node, life, inquiry)
+    case .cancels(let node, let life, let number, let shard, let cancelRequest):
+      cancel(cancelRequest, of: shard, on: node, life, number)
+    case .forgets(let node, let life, let shard):
+      if workers[node].life == life { discardShard(shard, on: node, isDone: true) }
     case .letsGo(let node, let life, let shard, let round):
-      guard workers[node].life == life, workers[node].shelf[shard]?.isForsaken(since: round) == true else { return }
+      guard workers[node].life == life, workers[node].shards[shard]?.isUnread(since: round) == true else { return }
       expire(shard, on: node)
     case .handsBack(let node, let shard): handBack(on: node) { $0.shard == shard }
     case .loop(let node, let life, let event): if workers[node].life == life { happen(event, on: node) }
-    case .poll(let node, let life): if isLife(life) { poll(node) }
+    case .poll(let node, let life): if isCurrentLife(life) { poll(node) }
     case .report(let node, let life, let report, let enforcesLimits):
-      if isLife(life) { take(report, of: node, enforcesLimits: enforcesLimits) }
+      if isCurrentLife(life) { handleReport(report, of: node, enforcesLimits: enforcesLimits) }
     case .wakesUp(let node): resumeMembership(of: node)
     case .comesBack(let node, let life): restart(node, life: life)
     case .leave(let node, let life): if workers[node].life == life { leave(node) }
@@ -251,11 +255,11 @@ struct BatchWorld {
     }
   }
 
-  func isLife(_ life: Int) -> Bool { coordinator?.life == life }
+  func isCurrentLife(_ life: Int) -> Bool { coordinator?.life == life }
 
   func chance(_ chance: BatchScenario.Chance) -> Double { chances[chance] ?? 0 }
 
-  mutating func happens(_ what: BatchScenario.Chance) -> Bool { generator.happens(chance(what)) }
+  mutating func happens(_ kind: BatchScenario.Chance) -> Bool { generator.happens(chance(kind)) }
 
   /// A random one-way network delay.
   mutating func delay() -> Duration { generator.duration(in: latency) }
@@ -266,8 +270,8 @@ struct BatchWorld {
     switch node {
     case .number(let number): return number % workers.count
     case .letter(let letter):
-      let drawn = letters[letter] ?? drawable[letters.count % drawable.count]
-      letters[letter] = drawn
+      let drawn = nodesByLetter[letter] ?? letterCandidates[nodesByLetter.count % letterCandidates.count]
+      nodesByLetter[letter] = drawn
       return drawn
     }
   }
@@ -276,32 +280,34 @@ struct BatchWorld {
 
   /// If all faults and batches have ended, runs the final checks and schedules the check that idle coordinators do
   /// nothing.
-  mutating func watchTheEnd() {
-    guard isCalm, !endsWatched, batches.allSatisfy(\.isAnswered), seats.indices.allSatisfy(isThrough) else { return }
-    endsWatched = true
-    figures.seconds = (now - .zero).inSeconds
+  mutating func finishIfDone() {
+    guard isCalm, !haveBatchesEnded, batches.allSatisfy(\.isAcknowledged), seats.indices.allSatisfy(hasFinished) else {
+      return
+    }
+    haveBatchesEnded = true
+    statistics.seconds = (now - .zero).inSeconds
     trace.line(now, "all batches have ended")
-    for seat in seats.indices { checkTheEnd(of: seats[seat]) }
-    heap.plan(.quiet, at: now + IdleChecker.settling)
+    for seat in seats.indices { checkFinalState(of: seats[seat]) }
+    heap.plan(.quiet, at: now + IdleChecker.settlingTime)
   }
 
   private mutating func watchIdleness() {
     if let later = checkers.idleness.beginWatching(at: now) { return heap.plan(.quiet, at: later) }
-    heap.plan(.over, at: now + IdleChecker.watch)
+    heap.plan(.over, at: now + IdleChecker.watchDuration)
   }
 
   /// Whether the seat's coordinator is up, all its batches have ended, and all its pools are closed.
-  private func isThrough(_ seat: Int) -> Bool {
+  private func hasFinished(_ seat: Int) -> Bool {
     guard let coordinator = seats[seat].coordinator else { return false }
     return !coordinator.hasRunning && coordinator.drafts.isEmpty
       && coordinator.order.count >= batches.count { $0.seat == seat }
       && pools.allSatisfy { $0.seat != seat || $0.isDone }
   }
 
-  private mutating func checkTheEnd(of seat: Seat) {
+  private mutating func checkFinalState(of seat: Seat) {
     guard let coordinator = seat.coordinator else { return }
     for pool in pools where seatOfLife[coordinator.life - 1] == pool.seat {
-      checkers.pools.check(pool, coordinator.pools[pool.number].flatMap { coordinator.joiner[$0] }, at: now)
+      checkers.pools.check(pool, coordinator.pools[pool.number].flatMap { coordinator.poolMachine[$0] }, at: now)
     }
     for id in coordinator.order {
       guard let batch = coordinator.batches[id], let outcome = batch.outcome else { continue }
@@ -311,8 +317,8 @@ struct BatchWorld {
         let tasks = seat.disk.bytes(of: LogID(id, .tasks)) ?? []
         checkers.growth.check(batch.number, quota: site.quota, tasks: tasks, results: log, growth: batch.growth)
       }
-      figures.hedged += outcome.hedged
-      figures.unknown += outcome.counts.unknown
+      statistics.hedged += outcome.hedged
+      statistics.unknown += outcome.counts.unknown
       trace.fold(log)
     }
   }
@@ -322,12 +328,12 @@ struct BatchWorld {
     for batch in batches {
       let coordinator = seats[batch.seat].coordinator
       guard let id = batch.id, coordinator?.batches[id]?.outcome != nil else {
-        checkers.liveness.stillRuns(batch, batch.id.flatMap { coordinator?.progress(of: $0) }, at: now)
+        checkers.liveness.reportUnfinished(batch, batch.id.flatMap { coordinator?.progress(of: $0) }, at: now)
         continue
       }
     }
     if checkers.liveness.failures.isEmpty, let batch = batches.first {
-      checkers.liveness.stillRuns(batch, nil, at: now)
+      checkers.liveness.reportUnfinished(batch, nil, at: now)
     }
     isOver = true
   }

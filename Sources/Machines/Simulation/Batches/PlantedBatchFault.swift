@@ -12,14 +12,14 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   /// The last task of each batch does not reach the scheduler.
   case losesTask
   /// The scheduler is not notified when a shard's request fails.
-  case deaf
+  case dropsRequestFailures
   /// The scheduler is woken repeatedly for no reason.
-  case restless
+  case wakesSpuriously
   /// The scheduler does not receive the tasks' rate and concurrency limits. This affects only nodes of an older
   /// release, which do not enforce limits themselves.
-  case impolite
+  case ignoresLimits
   /// Nodes prefer the first coordinator, report double capacity to it, and hide the other coordinators from it.
-  case takesSides
+  case favorsFirstCoordinator
   /// The death of a node's process is reported to the dispatch machine as an ordinary request failure.
   case forgivesDeaths
   /// The coordinator assumes that a node's process has ended as soon as gossip declares the node dead.
@@ -37,15 +37,15 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   /// A draining node reports that tasks it never started may have had side effects.
   case drainsInDoubt
   /// The scheduler does not receive the node tags that tasks require.
-  case ignoresWishes
+  case ignoresConstraints
   /// The scheduler is not notified when a batch is paused.
   case ignoresPauses
   /// Nodes identify a coordinator by its current name, which may change at a restart.
-  case goesByItsName
+  case identifiesByName
   /// A starting coordinator does not recover which items running batches took from pools (named lists of task inputs).
   case forgetsTakes
   /// The journal does not record which shard reported a failed attempt, so the attempt can count twice after a restart.
-  case hearsTwice
+  case countsAttemptTwice
   /// Tasks that are added to a running batch do not reach the scheduler.
   case losesAddition
   /// Some results arrive without the child tasks that they add.
@@ -64,9 +64,9 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   case forgetsHandovers
   /// The scheduler reroutes individual hosts away from a node that cannot connect, but never takes the node out of
   /// service.
-  case ejectsNobody
+  case neverEjects
   /// The scheduler reroutes individual hosts away from a node whose requests hang, but never suspends the node.
-  case suspendsNobody
+  case neverSuspends
   /// A hung request ends with an internal error instead of a timeout, so the scheduler does not reroute its host.
   case hidesHangs
   /// A node does not report which download store has failed, so the batch pauses instead of using other nodes.

@@ -32,7 +32,7 @@ final class VirtualCoordinator {
     /// Whether the batch's pools have no more items for it.
     var isExhausted = false
     /// The number of tasks created from items that are not durable yet.
-    var underWay = 0
+    var pendingTaskCount = 0
 
     mutating func grow(by count: Int) {
       total += count
@@ -45,10 +45,10 @@ final class VirtualCoordinator {
   }
 
   /// A node as the cluster's gossip and the node itself describe it.
-  struct Known {
+  struct KnownNode {
     var report: NodeReport
     /// Consecutive polls without a response.
-    var silences = 0
+    var missedPolls = 0
   }
 
   /// A requester that waits for an acknowledgment from the journal machine. An `Int` is the number of a batch, pool or
@@ -89,7 +89,7 @@ final class VirtualCoordinator {
   /// The numbers of the batches whose submission is in progress.
   var drafts: Set<Int> = []
   var latestID: UUIDv7?
-  var joiner = PoolMachine()
+  var poolMachine = PoolMachine()
   var poolInputs: [PoolMachine.Input] = []
   /// Pool IDs by index in `BatchWorld.pools`.
   var pools: [Int: UUIDv7] = [:]
@@ -102,7 +102,7 @@ final class VirtualCoordinator {
   /// The number of the request in flight for each shard.
   var requests: [ShardID: Int] = [:]
 
-  var known: [Int: Known] = [:]
+  var knownNodes: [Int: KnownNode] = [:]
   /// Nodes that gossip reports as alive or suspect, and nodes that may still refute a report of their death.
   var polled: Set<Int> = []
   /// The polled nodes that the coordinator does not treat as dead.
@@ -113,7 +113,7 @@ final class VirtualCoordinator {
 
   init(life: Int, at now: Instant, clock: VirtualClock, seed: UInt64, fault: PlantedBatchFault?) {
     (self.life, beganAt, self.clock) = (life, now, clock)
-    machine = DispatchMachine(seed: seed, ejectsNodes: fault != .ejectsNobody, suspendsNodes: fault != .suspendsNobody)
+    machine = DispatchMachine(seed: seed, ejectsNodes: fault != .neverEjects, suspendsNodes: fault != .neverSuspends)
     broker = VirtualBroker(life: life)
     // The limits are small enough for simulated batches to reach them.
     var limits = JournalMachine.Limits()

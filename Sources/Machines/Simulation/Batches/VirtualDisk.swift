@@ -41,7 +41,7 @@ struct VirtualDisk {
     files[log]?.synced = end
   }
 
-  mutating func cut(_ log: LogID, at offset: Int) {
+  mutating func truncate(_ log: LogID, at offset: Int) {
     guard var file = files[log], offset < file.bytes.count else { return }
     file.bytes.removeSubrange(offset...)
     file.synced = min(file.synced, offset)
@@ -53,7 +53,7 @@ struct VirtualDisk {
   }
 
   /// Simulates an interrupted group of writes. Each write reaches its file completely, partially or not at all.
-  mutating func breakOff(_ group: [Write], using generator: inout SplitMix64) {
+  mutating func writePartially(_ group: [Write], using generator: inout SplitMix64) {
     for write in group {
       switch Int.random(in: 0..<3, using: &generator) {
       case 0: break
@@ -69,13 +69,13 @@ struct VirtualDisk {
   mutating func losePower(using generator: inout SplitMix64) {
     for log in files.keys.sorted() {
       guard var file = files[log], file.synced < file.bytes.count else { continue }
-      damage(&file.bytes, from: file.synced, using: &generator)
+      corrupt(&file.bytes, from: file.synced, using: &generator)
       file.synced = file.bytes.count
       files[log] = file.bytes.isEmpty ? nil : file
     }
   }
 
-  private func damage(_ bytes: inout [UInt8], from synced: Int, using generator: inout SplitMix64) {
+  private func corrupt(_ bytes: inout [UInt8], from synced: Int, using generator: inout SplitMix64) {
     switch Int.random(in: 0..<6, using: &generator) {
     case 0, 1: bytes.removeSubrange(synced...)
     case 2: bytes.removeSubrange(Int.random(in: synced...bytes.count, using: &generator)...)
@@ -87,7 +87,7 @@ struct VirtualDisk {
     case 4:
       // A hole of zeros: the file's length was updated, but the page was never written.
       let hole = Int.random(in: synced..<bytes.count, using: &generator)
-      for place in hole..<min(bytes.count, hole + Int.random(in: 1...400, using: &generator)) { bytes[place] = 0 }
+      for offset in hole..<min(bytes.count, hole + Int.random(in: 1...400, using: &generator)) { bytes[offset] = 0 }
     default: break
     }
   }

@@ -25,9 +25,9 @@ struct VirtualRequest {
   /// Whether the request is no longer in transit, because it has reached its node or failed to connect.
   var hasArrived = false
   /// The messages that the node has sent on the response stream, in order.
-  var words: [ShardEvent] = []
+  var messages: [ShardEvent] = []
   /// How many of those messages the coordinator has received.
-  var heard = 0
+  var receivedCount = 0
   /// When the latest message arrives. Later messages must not arrive earlier, because a stream preserves order.
   var latestArrival = Instant.zero
 

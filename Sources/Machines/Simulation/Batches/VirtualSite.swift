@@ -12,7 +12,7 @@ struct VirtualSite {
   private let links: [[Int]]
   private let leaf: VirtualTask
   /// Links to pages with this number or higher are skipped, as if robots.txt disallowed them.
-  private let forbidden: Int
+  private let firstForbiddenPage: Int
   private let isBreadthFirst: Bool
   /// The maximum number of pages that the crawl may add, or nil for no limit.
   let quota: Int?
@@ -26,7 +26,7 @@ struct VirtualSite {
       }
       return [page + 1] + others
     }
-    (self.pages, forbidden, isBreadthFirst) = (pages, pages.count, generator.happens(0.25))
+    (self.pages, firstForbiddenPage, isBreadthFirst) = (pages, pages.count, generator.happens(0.25))
     quota = generator.happens(0.25) ? Int.random(in: 1...pages.count, using: &generator) : nil
   }
 
@@ -43,8 +43,8 @@ struct VirtualSite {
   /// Returns the names of the tasks that an attempt adds, and of the links that it skips.
   func findings(of name: String, run: Int) -> (added: [String], skipped: [String]) {
     guard let page = page(named: name) else { return ([], []) }
-    let added = links[page].filter { $0 < forbidden }.map { "p\($0)" } + (run % 3 == 0 ? ["r\(run)"] : [])
-    return (added, links[page].filter { $0 >= forbidden }.map { "p\($0)" })
+    let added = links[page].filter { $0 < firstForbiddenPage }.map { "p\($0)" } + (run % 3 == 0 ? ["r\(run)"] : [])
+    return (added, links[page].filter { $0 >= firstForbiddenPage }.map { "p\($0)" })
   }
 
   func additions(_ added: [String], skipping skipped: [String]) -> TaskAdditions {

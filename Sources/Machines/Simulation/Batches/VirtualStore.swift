@@ -21,9 +21,9 @@ struct VirtualStore {
   /// The writes of the group commit in progress.
   private(set) var group: [VirtualDisk.Write] = []
   /// Whether the last group commit failed.
-  private(set) var isInTrouble = false
+  private(set) var isFailing = false
   /// Whether another group commit is needed, for bytes that are not being written yet.
-  private(set) var isAsked = false
+  private(set) var needsCommit = false
 
   var isCommitting: Bool { !group.isEmpty }
 
@@ -38,7 +38,7 @@ struct VirtualStore {
   mutating func commit(_ commit: JournalMachine.Commit) -> Bool {
     guard let tail = tails[commit.log], !tail.bytes.isEmpty else { return true }
     tails[commit.log]?.commits.append((tail.end, commit))
-    isAsked = true
+    needsCommit = true
     return false
   }
 
@@ -61,7 +61,7 @@ struct VirtualStore {
 
   /// Starts a group commit of all appended bytes. Returns false if there is nothing to write.
   mutating func beginGroup() -> Bool {
-    isAsked = false
+    needsCommit = false
     group = tails.filter { !$0.value.bytes.isEmpty }.sorted { $0.key < $1.key }.map {
       VirtualDisk.Write(log: $0.key, offset: $0.value.durable, bytes: $0.value.bytes)
     }
@@ -73,7 +73,7 @@ struct VirtualStore {
   /// - Returns: the commits that are complete.
   mutating func endGroup(failed: Bool) -> [JournalMachine.Commit] {
     defer { group = [] }
-    isInTrouble = failed
+    isFailing = failed
     guard !failed else { return [] }
     var complete: [JournalMachine.Commit] = []
     for write in group {
@@ -85,7 +85,7 @@ struct VirtualStore {
       complete += done
       tails[write.log] = tail
     }
-    isAsked = tails.values.contains { !$0.bytes.isEmpty }
+    needsCommit = tails.values.contains { !$0.bytes.isEmpty }
     return complete
   }
 }

@@ -6,7 +6,7 @@ import Messages
 /// A task of a simulated batch: the properties that the coordinator sees, and how the task behaves on a node.
 struct VirtualTask {
   /// How the task's attempts end unless an injected fault intervenes.
-  enum Temper {
+  enum Behavior {
     case good
     /// Most attempts fail with a retryable error, and may have had side effects.
     case shaky
@@ -36,7 +36,7 @@ struct VirtualTask {
   let deadline: UInt32
   /// The `site` tag that the task's node must have; nil for any node.
   let site: String?
-  let temper: Temper
+  let behavior: Behavior
   let duration: Duration
   /// The task's `id` in a crawl.
   var name: String?
@@ -78,7 +78,7 @@ struct VirtualBatch {
   let number: Int
   var tasks: [VirtualTask]
   /// The number of tasks in the initial submission. The remaining tasks are added later.
-  let first: Int
+  let initialTaskCount: Int
   /// The pools (named lists of items) from which the coordinator creates the batch's tasks. Usually empty.
   var sources: [Int] = []
   /// The website that the batch crawls, or nil if the batch is not a crawl.
@@ -87,20 +87,20 @@ struct VirtualBatch {
   var seat = 0
   /// Whether the client has received the response to its submission. Until then, it retries with the same idempotency
   /// key.
-  var isAnswered = false
+  var isAcknowledged = false
   var id: UUIDv7?
   /// Whether the client wants the batch paused.
-  var pauseWanted = false
+  var isPauseRequested = false
   /// Whether the coordinator has confirmed that the batch is paused.
-  var pausePromised = false
+  var isPauseConfirmed = false
   /// Whether the client wants the batch canceled.
-  var cancelWanted = false
+  var isCancelRequested = false
   /// Whether the coordinator has confirmed the cancellation.
-  var cancelPromised = false
+  var isCancelConfirmed = false
 
   var key: String { "k\(number)" }
   /// Whether the batch is submitted open, so that tasks can be added to it later.
-  var isOpen: Bool { site == nil && first < tasks.count || !sources.isEmpty }
+  var isOpen: Bool { site == nil && initialTaskCount < tasks.count || !sources.isEmpty }
 }
 
 /// Generates random batches from a seeded generator.
@@ -124,7 +124,7 @@ struct Workload {
     let hosts = [0, 1, 3].randomElement(using: &generator)! as UInt32
     let keysByHost = Bool.random(using: &generator)
     let hasTimes = Int.random(in: 0..<6, using: &generator) == 0
-    let wishes = [0, 0, 0, 0.3, 1].randomElement(using: &generator)!
+    let constrainedFraction = [0, 0, 0, 0.3, 1].randomElement(using: &generator)!
     let drawn = (0..<count).map { _ -> VirtualTask in
       let hasKey = Int.random(in: 0..<3, using: &generator) < keyed
       let route = hosts == 0 ? [] : route(among: hosts, redirects: 0.25, using: &generator)
@@ -137,13 +137,13 @@ struct Workload {
         route: route,
         delay: hasTimes ? [0, 0, 30, 700].randomElement(using: &generator)! : 0,
         deadline: hasTimes ? [0, 100, 900, 5_000].randomElement(using: &generator)! : 0,
-        site: generator.happens(wishes) ? site : nil,
-        temper: generator.happens(poison) ? .poison : calm ? .good : temper(using: &generator),
+        site: generator.happens(constrainedFraction) ? site : nil,
+        behavior: generator.happens(poison) ? .poison : calm ? .good : behavior(using: &generator),
         duration: .microseconds(Int64.random(in: 500...1_000, using: &generator) * Int64(milliseconds)))
     }
     let isOpen = count > 0 && Int.random(in: 0..<4, using: &generator) == 0
     return VirtualBatch(
-      number: number, tasks: drawn, first: isOpen ? Int.random(in: 0..<count, using: &generator) : count)
+      number: number, tasks: drawn, initialTaskCount: isOpen ? Int.random(in: 0..<count, using: &generator) : count)
   }
 
   /// A list of URLs with `--limit`, whose hosts respond at once.
@@ -156,10 +156,10 @@ struct Workload {
       let route = route(among: hosts, redirects: redirects, using: &generator)
       return VirtualTask(
         type: "echo", key: VirtualTask.name(ofHost: route[0]), limit: limit, attempts: 3, isRepeatable: isRepeatable,
-        priority: 0, route: route, delay: 0, deadline: 0, site: nil, temper: .good,
+        priority: 0, route: route, delay: 0, deadline: 0, site: nil, behavior: .good,
         duration: .milliseconds(Int.random(in: 2...30, using: &generator)))
     }
-    return VirtualBatch(number: number, tasks: tasks, first: count)
+    return VirtualBatch(number: number, tasks: tasks, initialTaskCount: count)
   }
 
   /// A list of GETs and POSTs with the defaults of `ignareo run`, for hosts that no other batch uses.
@@ -178,17 +178,17 @@ struct Workload {
         type: "echo", key: VirtualTask.name(ofHost: host), limit: limit, attempts: saves ? 1 : 3,
         isRepeatable: saves || Bool.random(using: &generator), priority: 0, route: [host], delay: 0, deadline: 0,
         site: nil,
-        temper: .good, duration: .milliseconds(Int.random(in: 2...30, using: &generator)), saves: saves)
+        behavior: .good, duration: .milliseconds(Int.random(in: 2...30, using: &generator)), saves: saves)
     }
-    return VirtualBatch(number: number, tasks: tasks, first: count)
+    return VirtualBatch(number: number, tasks: tasks, initialTaskCount: count)
   }
 
   /// Non-repeatable POSTs that all go to one host.
   static func post(_ number: Int, _ count: Int, _ limit: TaskLimit, to host: UInt32) -> VirtualBatch {
     let task = VirtualTask(
       type: "echo", key: VirtualTask.name(ofHost: host), limit: limit, attempts: 3, isRepeatable: false, priority: 0,
-      route: [host], delay: 0, deadline: 0, site: nil, temper: .good, duration: .milliseconds(10))
-    return VirtualBatch(number: number, tasks: Array(repeating: task, count: count), first: count)
+      route: [host], delay: 0, deadline: 0, site: nil, behavior: .good, duration: .milliseconds(10))
+    return VirtualBatch(number: number, tasks: Array(repeating: task, count: count), initialTaskCount: count)
   }
 
   /// Repeatable tasks of equal duration that make no requests and need only a slot.
@@ -198,9 +198,9 @@ struct Workload {
     let tasks = (0..<count).map { _ in
       VirtualTask(
         type: "echo", key: nil, limit: nil, attempts: 1, isRepeatable: true, priority: 0, route: [], delay: 0,
-        deadline: 0, site: nil, temper: generator.happens(poison) ? .poison : .good, duration: duration)
+        deadline: 0, site: nil, behavior: generator.happens(poison) ? .poison : .good, duration: duration)
     }
-    return VirtualBatch(number: number, tasks: tasks, first: count)
+    return VirtualBatch(number: number, tasks: tasks, initialTaskCount: count)
   }
 
   /// Draws the hosts of a task's requests. All redirects lead to host 1, so several nodes compete for the lease on that
@@ -217,7 +217,7 @@ struct Workload {
     VirtualTask(
       type: "echo", key: nil, limit: nil, attempts: Int.random(in: 1...2, using: &generator),
       isRepeatable: Bool.random(using: &generator), priority: 0, route: [], delay: 0, deadline: 0, site: nil,
-      temper: [.good, .good, .good, .unconnected, .shaky, .hopeless].randomElement(using: &generator)!,
+      behavior: [.good, .good, .good, .unconnected, .shaky, .hopeless].randomElement(using: &generator)!,
       duration: .milliseconds(Int64.random(in: 1...60, using: &generator)))
   }
 
@@ -230,7 +230,7 @@ struct Workload {
     }
   }
 
-  private static func temper(using generator: inout SplitMix64) -> VirtualTask.Temper {
+  private static func behavior(using generator: inout SplitMix64) -> VirtualTask.Behavior {
     switch Int.random(in: 0..<20, using: &generator) {
     case 0, 1: .shaky
     case 2, 3: .unconnected

@@ -13,7 +13,7 @@ final class FailoverProcess {
     case dispatch(DispatchMachine.Input)
     case journal(JournalMachine.Input)
     /// An event on the HTTP request that streams a shard's results. `exchange` is that request's number.
-    case heard(ShardID, exchange: Int, ShardEvent)
+    case shardEvent(ShardID, exchange: Int, ShardEvent)
     case synced(JournalMachine.Commit, bytes: Int)
     case termStored(JournalTerm)
     /// The periodic timer on which the process polls the nodes.
@@ -42,11 +42,11 @@ final class FailoverProcess {
   var exchanges: [ShardID: Int] = [:]
   var lastExchange = 0
   /// The number of batch pauses that the journal has yet to commit. The fence waits for them.
-  var pausing = 0
+  var pendingPauses = 0
   /// How many more of this process's requests to `/claims` the network may lose.
   var lossesLeft = 2
   /// The epoch that the process sends instead of its own. Set only with the injected bug `ignoresDeposed`.
-  var bid: Int?
+  var epochOverride: Int?
 
   var isAlive = true
   /// Events that arrived while the process was frozen. Nil unless it is frozen.
@@ -55,7 +55,7 @@ final class FailoverProcess {
   /// Whether `inbox` is being drained. Prevents reentrant event handling.
   var isRunning = false
   /// Whether another process has won the database election, so that this process's writes never complete.
-  var hasLostStore = false
+  var hasLostDatabase = false
   /// Whether no other process has worked on a copy of this process's data. If so, putting batches in doubt is a bug.
   var hasIntactData = false
   /// Whether the process is testing a backup while a healthy coordinator runs. If so, it must not change any node's
@@ -70,6 +70,6 @@ final class FailoverProcess {
   var name: String { "c\(number)" }
 
   var sender: ShardSender {
-    bid.map { ShardSender(name: fence.sender.name, epoch: $0, token: fence.sender.token) } ?? fence.sender
+    epochOverride.map { ShardSender(name: fence.sender.name, epoch: $0, token: fence.sender.token) } ?? fence.sender
   }
 }

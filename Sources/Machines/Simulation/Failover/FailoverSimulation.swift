@@ -34,7 +34,7 @@ package enum PlantedFailoverFault: Sendable, Hashable, CaseIterable {
 }
 
 /// Counts from one run of the failover simulation.
-package struct FailoverFigures: Sendable, Equatable {
+package struct FailoverStatistics: Sendable, Equatable {
   package var tasks = 0
   /// The number of requests that the simulated target host received.
   package var arrivals = 0
@@ -53,13 +53,13 @@ package struct FailoverReport: SimulationReport {
   package let trace: [String]
   package let firstFailure: Int?
   package let digest: UInt64
-  package let figures: FailoverFigures
+  package let statistics: FailoverStatistics
 
   package var isChecked: Bool { true }
   package var repeatCommand: String { "ignareo simulate failover --seed \(seed) --nodes \(nodes)" }
 
   package var headline: String {
-    "failover: seed \(seed), \(nodes) nodes: \(figures.tasks) tasks, \(figures.processes) coordinators, "
-      + "\(figures.deposed) deposed, \(figures.twins) with a twin, \(figures.stale) stale"
+    "failover: seed \(seed), \(nodes) nodes: \(statistics.tasks) tasks, \(statistics.processes) coordinators, "
+      + "\(statistics.deposed) deposed, \(statistics.twins) with a twin, \(statistics.stale) stale"
   }
 }

@@ -25,7 +25,7 @@ extension FailoverWorld {
     case restore(DataDirectory)
   }
 
-  private static let patience = Duration.seconds(300)
+  private static let settleTimeout = Duration.seconds(300)
 
   mutating func perform(_ step: Step) {
     switch step {
@@ -59,7 +59,7 @@ extension FailoverWorld {
   // MARK: Between episodes
 
   mutating func awaitSettling() {
-    heap.plan(.step(.settle(deadline: now + Self.patience)), at: now + .milliseconds(500))
+    heap.plan(.step(.settle(deadline: now + Self.settleTimeout)), at: now + .milliseconds(500))
   }
 
   private mutating func settle(by deadline: Instant) {
@@ -99,7 +99,7 @@ extension FailoverWorld {
       if !spec.isRepeatable { arrivals[TaskID(batch: id, index: index)] = 0 }
       if let chunk = log.append(spec) { process.data.logs[chunk.log, default: .init()].bytes += chunk.bytes }
       table.append(spec)
-      figures.tasks += 1
+      statistics.tasks += 1
     }
     trace.line(now, "-- \(table.count) tasks are submitted to \(process.name) as \(id.text)")
     let submission = JournalMachine.Submission(BatchManifest(id: id, createdAt: wallClock), log, table)
@@ -140,7 +140,7 @@ extension FailoverWorld {
   private mutating func freeze() {
     let (first, isElected) = (processes[primary], generator.happens(0.25))
     trace.line(now, "-- \(first.name) freezes, and a successor starts from \(isElected ? "a database" : "a snapshot")")
-    (first.backlog, first.hasLostStore) = ([], isElected)
+    (first.backlog, first.hasLostDatabase) = ([], isElected)
     let second = start(on: first.data, isElected: isElected, mayBeCopy: isElected && generator.happens(0.5))
     second.hasIntactData = isElected
     let thaw = time(upTo: [300, 2_500, 2_500, 6_000].randomElement(using: &generator)!)

@@ -33,7 +33,7 @@ extension FailoverWorld {
       latencies: nodes.indices.map { _ in generator.duration(in: .microseconds(100) ... .milliseconds(80)) },
       seed: generator.next())
     processes.append(process)
-    figures.processes += 1
+    statistics.processes += 1
     trace.line(now, "\(process.name) starts with \(found.count) batches")
     (process.fence.expectedNodes, process.dispatch.expectedNodes) = (nodes.map(\.name), nodes.map(\.name))
     for (id, recovery) in found {
@@ -66,7 +66,7 @@ extension FailoverWorld {
 
   private mutating func handle(_ event: FailoverProcess.Event, _ process: FailoverProcess) {
     switch event {
-    case .fence(.refused(_, let holder)) where fault == .ignoresDeposed: process.bid = holder.epoch + 1
+    case .fence(.refused(_, let holder)) where fault == .ignoresDeposed: process.epochOverride = holder.epoch + 1
     case .fence(let input):
       var effects: [Fence.Effect] = []
       process.fence.handle(input, at: now, into: &effects)
@@ -79,15 +79,15 @@ extension FailoverWorld {
       var effects: [JournalMachine.Effect] = []
       process.journal.handle(input, at: wallClock, into: &effects)
       for effect in effects { perform(effect, process) }
-    case .heard(let shard, let exchange, let news):
+    case .shardEvent(let shard, let exchange, let news):
       if process.exchanges[shard] == exchange { handle(.dispatch(.shardEvent(shard, news)), process) }
     case .synced(let commit, let bytes):
-      guard !process.hasLostStore else { return }
+      guard !process.hasLostDatabase else { return }
       let durable = max(bytes, process.data.logs[commit.log]?.durable ?? 0)
       process.data.logs[commit.log]?.durable = durable
       handle(.journal(.committed(commit)), process)
     case .termStored(let term):
-      guard !process.hasLostStore else { return }
+      guard !process.hasLostDatabase else { return }
       process.data.term = term
       handle(.fence(.stored(isDurable: true)), process)
     case .tick: tick(process)
@@ -124,23 +124,23 @@ extension FailoverWorld {
     case .changed:
       trace.line(now, "\(process.name) is \(process.fence.standing)")
       guard process.fence.standing.isDeposed else { return }
-      figures.deposed += 1
+      statistics.deposed += 1
       handle(.dispatch(.deposed), process)
     }
   }
 
   private mutating func pauseInherited(_ cause: BatchDoubt.Cause, _ process: FailoverProcess) {
     trace.line(now, "\(process.name) pauses its batches: \(cause)")
-    if cause == .twin { figures.twins += 1 } else if cause == .stale { figures.stale += 1 }
+    if cause == .twin { statistics.twins += 1 } else if cause == .stale { statistics.stale += 1 }
     if process.hasIntactData { fail("intact", "\(process.name) doubts its intact data: \(cause)") }
     for (id, batch) in process.batches.sorted(by: { $0.key < $1.key }) where batch.isInherited {
       var change = BatchChange()
       change.doubt = BatchDoubt(cause, tasks: batch.total, growsAutomatically: false)
       process.batches[id]?.doubt = change.doubt
-      process.pausing += 1
+      process.pendingPauses += 1
       deliver(.journal(.change(id, change, isPaused: true, Self.pause)), to: process)
     }
-    if process.pausing == 0 { deliver(.fence(.doubtRecorded), to: process) }
+    if process.pendingPauses == 0 { deliver(.fence(.doubtRecorded), to: process) }
   }
 
   // MARK: The dispatch machine
@@ -209,8 +209,8 @@ extension FailoverWorld {
     case .publish(let id, .batch(_, let total)): process.batches[id] = .init(total: total, isInherited: false)
     case .publish(let id, .end): process.batches[id] = nil
     case .acknowledge(Self.pause, _):
-      process.pausing -= 1
-      if process.pausing == 0 { deliver(.fence(.doubtRecorded), to: process) }
+      process.pendingPauses -= 1
+      if process.pendingPauses == 0 { deliver(.fence(.doubtRecorded), to: process) }
     default: break
     }
   }

@@ -26,7 +26,7 @@ struct FailoverNode {
   }
 
   /// A shard that the node has accepted, and its results so far.
-  struct Kept {
+  struct StoredShard {
     let batch: UUIDv7
     let epoch: Int
     let indexes: [Int]
@@ -41,7 +41,7 @@ struct FailoverNode {
   /// The number of restarts. Identifies the node's current process.
   var life = 0
   var claims = ClaimTable(maxIdentities: 1)
-  var shards: [UUIDv7: Kept] = [:]
+  var shards: [UUIDv7: StoredShard] = [:]
   /// The IDs of the accepted shards. The limit is small so that the simulation exercises eviction.
   var history = ShardHistory(id: 0, maxShardCount: 8)
 
@@ -62,8 +62,8 @@ extension FailoverWorld {
     plan(event, process, at: now + process.latencies[node])
   }
 
-  private mutating func say(_ news: ShardEvent, on exchange: FailoverNode.Exchange, from node: Int) {
-    respond(.heard(exchange.shard, exchange: exchange.number, news), to: processes[exchange.process], from: node)
+  private mutating func emit(_ news: ShardEvent, on exchange: FailoverNode.Exchange, from node: Int) {
+    respond(.shardEvent(exchange.shard, exchange: exchange.number, news), to: processes[exchange.process], from: node)
   }
 
   mutating func serve(_ request: FailoverNode.Request, of process: FailoverProcess, on node: Int, _ life: Int) {
@@ -80,11 +80,11 @@ extension FailoverWorld {
     case .poll(let sender):
       if obeys(sender, process, node) { respond(.dispatch(.node(nodes[node].report)), to: process, from: node) }
     case .list(let inquiry):
-      let kept = nodes[node].shards.sorted { $0.key < $1.key }.map {
+      let stored = nodes[node].shards.sorted { $0.key < $1.key }.map {
         RetainedShard(
           id: $0, batch: $1.batch, epoch: $1.epoch, indexes: $1.indexes, finishedCount: $1.ends.count, isAttached: true)
       }
-      respond(.dispatch(.shardsListed(by: name, inquiry: inquiry, kept)), to: process, from: node)
+      respond(.dispatch(.shardsListed(by: name, inquiry: inquiry, stored)), to: process, from: node)
     case .post(let shard, let id, let exchange, let durableBytes):
       guard admits(exchange, node, life) else { return }
       if fault != .forgetsProgress {
@@ -112,7 +112,7 @@ extension FailoverWorld {
     var due = now + process.latencies[node]
     let holder = processes.first { $0.sender.token == record.holder?.token }
     if probes, fault != .missesTwin, let holder, holder.isAlive, !holder.fence.standing.isDeposed {
-      record.isHolderAlive = holder.backlog == nil && !holder.hasLostStore
+      record.isHolderAlive = holder.backlog == nil && !holder.hasLostDatabase
       due =
         due + (record.isHolderAlive ? holder.latencies[node] * 2 : generator.jitter(upTo: ClaimRequest.probeTimeout))
     }
@@ -131,11 +131,11 @@ extension FailoverWorld {
 
   private mutating func admits(_ exchange: FailoverNode.Exchange, _ node: Int, _ life: Int) -> Bool {
     guard nodes[node].life == life else {
-      say(.ended(.broken(reason: "reset", isRefused: false)), on: exchange, from: node)
+      emit(.ended(.broken(reason: "reset", isRefused: false)), on: exchange, from: node)
       return false
     }
     if obeys(exchange.sender, processes[exchange.process], node) { return true }
-    say(.ended(.refused(status: 409, reason: "replaced", retryAfter: nil, historySpan: nil)), on: exchange, from: node)
+    emit(.ended(.refused(status: 409, reason: "replaced", retryAfter: nil, historySpan: nil)), on: exchange, from: node)
     return false
   }
 
@@ -145,12 +145,12 @@ extension FailoverWorld {
     if let history = shard.history, history != nodes[node].history.id {
       let refusal = ShardRequestOutcome.refused(
         status: 409, reason: "another process", retryAfter: nil, historySpan: nil)
-      return say(.ended(refusal), on: exchange, from: node)
+      return emit(.ended(refusal), on: exchange, from: node)
     }
     let indexes = shard.entries.map { Int($0.index) }
     nodes[node].shards[id] = .init(batch: shard.batch, epoch: exchange.sender.epoch, indexes: indexes, reader: exchange)
     nodes[node].history.record(id)
-    say(.accepted(after: nil), on: exchange, from: node)
+    emit(.accepted(after: nil), on: exchange, from: node)
     for index in indexes {
       heap.plan(.arrives(TaskID(batch: shard.batch, index: index)), at: time(upTo: 50))
       let end = time(upTo: 900) + .milliseconds(50)
@@ -159,32 +159,32 @@ extension FailoverWorld {
   }
 
   private mutating func attach(_ id: UUIDv7, _ exchange: FailoverNode.Exchange, after count: Int, on node: Int) {
-    guard let kept = nodes[node].shards[id] else {
+    guard let stored = nodes[node].shards[id] else {
       let proof = nodes[node].history.proof(ofMissing: id)
-      let answer = ShardRequestOutcome.refused(
+      let response = ShardRequestOutcome.refused(
         status: 404, reason: "gone", retryAfter: nil, historySpan: nil, neverAcceptedBy: proof)
-      return say(.ended(answer), on: exchange, from: node)
+      return emit(.ended(response), on: exchange, from: node)
     }
-    say(.ended(.broken(reason: "another request took its place", isRefused: false)), on: kept.reader, from: node)
+    emit(.ended(.broken(reason: "another request took its place", isRefused: false)), on: stored.reader, from: node)
     nodes[node].shards[id]?.reader = exchange
-    say(.accepted(after: nil), on: exchange, from: node)
-    if count < kept.ends.count { say(.results(Array(kept.ends[count...])), on: exchange, from: node) }
-    if kept.ends.count == kept.indexes.count { say(.ended(.complete), on: exchange, from: node) }
+    emit(.accepted(after: nil), on: exchange, from: node)
+    if count < stored.ends.count { emit(.results(Array(stored.ends[count...])), on: exchange, from: node) }
+    if stored.ends.count == stored.indexes.count { emit(.ended(.complete), on: exchange, from: node) }
   }
 
   mutating func endTask(_ index: Int, of id: UUIDv7, on node: Int) {
     let end = AttemptResult(index: index, outcome: .ok(Array("1".utf8)[...]), durationMilliseconds: 500)
     nodes[node].shards[id]?.ends.append(end)
-    guard let kept = nodes[node].shards[id] else { return }
-    say(.results([end]), on: kept.reader, from: node)
-    if kept.ends.count == kept.indexes.count { say(.ended(.complete), on: kept.reader, from: node) }
+    guard let stored = nodes[node].shards[id] else { return }
+    emit(.results([end]), on: stored.reader, from: node)
+    if stored.ends.count == stored.indexes.count { emit(.ended(.complete), on: stored.reader, from: node) }
   }
 
   /// Restarts a node at the same address. The new process has no record of any coordinator.
   mutating func restart(node: Int) {
     trace.line(now, "-- \(nodes[node].name) restarts")
-    for (_, kept) in nodes[node].shards.sorted(by: { $0.key < $1.key }) {
-      say(.ended(.broken(reason: "reset", isRefused: false)), on: kept.reader, from: node)
+    for (_, stored) in nodes[node].shards.sorted(by: { $0.key < $1.key }) {
+      emit(.ended(.broken(reason: "reset", isRefused: false)), on: stored.reader, from: node)
     }
     nodes[node] = FailoverNode(name: nodes[node].name, capacity: nodes[node].capacity, life: nodes[node].life + 1)
     nodes[node].history = ShardHistory(id: UInt64(nodes[node].life), maxShardCount: 8)

@@ -27,8 +27,8 @@ struct FailoverWorld {
   var generator: SplitMix64
   var heap = EventHeap<Event>()
   var now = Instant.zero
-  var trace = Trace(isKept: true)
-  var figures = FailoverFigures()
+  var trace = Trace(isEnabled: true)
+  var statistics = FailoverStatistics()
   var nodes: [FailoverNode]
   /// Every coordinator process that was started, including dead ones.
   var processes: [FailoverProcess] = []
@@ -65,12 +65,12 @@ struct FailoverWorld {
     }
     return FailoverReport(
       seed: seed, nodes: nodes.count, failures: failures, trace: trace.lines, firstFailure: firstFailure,
-      digest: trace.digest, figures: figures)
+      digest: trace.digest, statistics: statistics)
   }
 
   /// Counts a request at the host, regardless of which coordinator sent the task.
   private mutating func arrive(_ task: TaskID) {
-    figures.arrivals += 1
+    statistics.arrivals += 1
     guard let before = arrivals[task] else { return }
     arrivals[task] = before + 1
     if before > 0 { fail("repeats", "non-repeatable task \(task.index) of \(task.batch.text) reaches the host again") }

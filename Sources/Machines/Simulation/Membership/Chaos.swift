@@ -23,7 +23,7 @@ private struct Chaos {
 
   private static let faults = 10
   /// The maximum time between two faults, in milliseconds.
-  private static let longestGap: Int64 = 16_000
+  private static let maxGapMilliseconds: Int64 = 16_000
 
   init(seed: UInt64, members: Int) {
     generator = SplitMix64(seed: seed ^ 0x6368_616f_73)
@@ -32,18 +32,18 @@ private struct Chaos {
   }
 
   mutating func scenario() -> Scenario {
-    weather()
+    addBackgroundFaults()
     let lasting = Int.random(in: 0..<Self.faults, using: &generator)
     for number in 0..<Self.faults {
       let member = Int.random(in: 0..<members, using: &generator)
       var other = Int.random(in: 0..<members - 1, using: &generator)
       if other >= member { other += 1 }
       if number == lasting {
-        add("crash \(member)", then: "restart \(member)", after: lastingCrash())
+        add("crash \(member)", then: "restart \(member)", after: longCrashDuration())
       } else {
-        trouble(member, other, lasts: milliseconds(500...20_000))
+        addRandomFault(member, other, duration: milliseconds(500...20_000))
       }
-      time += milliseconds(0...Self.longestGap)
+      time += milliseconds(0...Self.maxGapMilliseconds)
     }
     time = max(time, calmAt)
     for calm in ["loss 0%", "reorder 0%", "duplicates 0%"] { add(calm) }
@@ -60,37 +60,37 @@ private struct Chaos {
 
   /// The duration of the one long crash in each run. It is long enough that the member must be declared dead,
   /// regardless of other faults.
-  private mutating func lastingCrash() -> Duration { milliseconds(isLocal ? 40_000...60_000 : 65_000...90_000) }
+  private mutating func longCrashDuration() -> Duration { milliseconds(isLocal ? 40_000...60_000 : 65_000...90_000) }
 
   /// Adds background packet loss, reordering and duplication, which end with the last fault, and clock drift, which
   /// never ends.
-  private mutating func weather() {
+  private mutating func addBackgroundFaults() {
     add("loss \(Int.random(in: 0...8, using: &generator))%")
     add("reorder \(Int.random(in: 0...5, using: &generator))%")
     add("duplicates \(Int.random(in: 0...3, using: &generator))%")
     add("drift \(Int.random(in: 0...2, using: &generator))%")
   }
 
-  private mutating func trouble(_ member: Int, _ other: Int, lasts: Duration) {
+  private mutating func addRandomFault(_ member: Int, _ other: Int, duration: Duration) {
     switch Int.random(in: 0..<9, using: &generator) {
-    case 0: add("crash \(member)", then: "restart \(member)", after: lasts)
-    case 1: add("leave \(member)", then: "restart \(member)", after: lasts + .seconds(6))
-    case 2: add("pause \(member)", then: "resume \(member)", after: lasts)
-    case 3: add("partition half", then: "heal", after: lasts)
-    case 4: add("cut \(member) \(other)", then: "mend \(member) \(other)", after: lasts)
-    case 5: add("mute \(member) \(other)", then: "unmute \(member) \(other)", after: lasts)
-    case 6: add("crash half", then: "restart rest", after: lasts)
+    case 0: add("crash \(member)", then: "restart \(member)", after: duration)
+    case 1: add("leave \(member)", then: "restart \(member)", after: duration + .seconds(6))
+    case 2: add("pause \(member)", then: "resume \(member)", after: duration)
+    case 3: add("partition half", then: "heal", after: duration)
+    case 4: add("cut \(member) \(other)", then: "mend \(member) \(other)", after: duration)
+    case 5: add("mute \(member) \(other)", then: "unmute \(member) \(other)", after: duration)
+    case 6: add("crash half", then: "restart rest", after: duration)
     // The seed members (0 to 2) keep their addresses. If they moved, a member that was down at the time could not
     // rejoin.
-    case 7 where member > 2: add("crash \(member)", then: "restart \(member) elsewhere", after: lasts)
+    case 7 where member > 2: add("crash \(member)", then: "restart \(member) elsewhere", after: duration)
     default: add("meta \(member) m\(steps.count)")
     }
   }
 
-  private mutating func add(_ text: String, then undo: String, after lasts: Duration) {
+  private mutating func add(_ text: String, then undo: String, after duration: Duration) {
     add(text)
-    add(undo, at: time + lasts)
-    calmAt = max(calmAt, time + lasts)
+    add(undo, at: time + duration)
+    calmAt = max(calmAt, time + duration)
   }
 
   private mutating func add(_ text: String, at moment: Duration? = nil) {

@@ -15,11 +15,11 @@ extension MembershipWorld {
     case .openStreamPing(let exchange, let address, let ping): open(exchange, from: number, to: address, .ping(ping))
     case .cancel(let exchange): abandoned.insert(key(number, nodes[number].life, exchange))
     case .reply(let incoming, .pushPull(let state)):
-      answer(incoming, from: number, .bytes(StreamMessage.pushPull(state).encoded))
-    case .reply(let incoming, .ack(let ack)): answer(incoming, from: number, .bytes(StreamMessage.ack(ack).encoded))
-    case .close(let incoming): answer(incoming, from: number, .failure("closed without an answer"))
+      respond(incoming, from: number, .bytes(StreamMessage.pushPull(state).encoded))
+    case .reply(let incoming, .ack(let ack)): respond(incoming, from: number, .bytes(StreamMessage.ack(ack).encoded))
+    case .close(let incoming): respond(incoming, from: number, .failure("closed without an answer"))
     case .wake(let time): wake(number, at: time)
-    case .event(let event): told(event, to: number)
+    case .event(let event): report(event, to: number)
     case .ignored: break
     case .left:
       nodes[number].condition = .left
@@ -45,7 +45,7 @@ extension MembershipWorld {
   private mutating func sendOnce(_ messages: [Message], from: Int, to address: Swim.Address) {
     let to = VirtualNode.number(of: address)
     let encoded = Packet.encode(messages, within: nodes[from].machine.configuration.payloadBytes)
-    gauge.sent(encoded.count, by: from)
+    recorder.sent(encoded.count, by: from)
     if scenario.isChecked {
       checkers.load.sent(from)
       checkers.packetSizes.sent(messages, as: encoded, by: nodes[from].name)
@@ -69,7 +69,7 @@ extension MembershipWorld {
       return
     }
     let encoded = message.encoded
-    gauge.streamed(encoded.count, by: from)
+    recorder.streamed(encoded.count, by: from)
     trace.stream(now, from, to, message)
     let event = Event.connected(from: from, life: nodes[from].life, exchange, to: address, encoded)
     heap.plan(event, at: now + network.connection(using: &generator))
@@ -83,7 +83,7 @@ extension MembershipWorld {
     else { return }
     let number = VirtualNode.number(of: address)
     guard nodes[number].isUp, nodes[number].address == address else {
-      let event = Event.answered(opener.node, life: opener.life, opener.exchange, .failure("connection refused"))
+      let event = Event.responded(opener.node, life: opener.life, opener.exchange, .failure("connection refused"))
       return heap.plan(event, at: now + network.delay(using: &generator))
     }
     lastIncoming += 1
@@ -96,19 +96,21 @@ extension MembershipWorld {
     }
   }
 
-  private mutating func answer(_ incoming: Swim.IncomingExchange, from number: Int, _ answer: StreamAnswer) {
+  private mutating func respond(_ incoming: Swim.IncomingExchange, from number: Int, _ response: StreamResponse) {
     guard let opener = openers.removeValue(forKey: incoming.number) else {
       preconditionFailure("\(nodes[number].name) answered stream \(incoming.number) twice")
     }
     guard network.passes(from: number, to: opener.node), network.passes(from: opener.node, to: number) else { return }
-    if case .bytes(let bytes) = answer { gauge.streamed(bytes.count, by: number) }
-    let event = Event.answered(opener.node, life: opener.life, opener.exchange, answer)
+    if case .bytes(let bytes) = response { recorder.streamed(bytes.count, by: number) }
+    let event = Event.responded(opener.node, life: opener.life, opener.exchange, response)
     heap.plan(event, at: now + network.transfer(using: &generator))
   }
 
-  mutating func answered(_ number: Int, _ life: Int, _ exchange: Swim.OutgoingExchange, _ answer: StreamAnswer) {
+  mutating func responseReceived(
+    _ number: Int, _ life: Int, _ exchange: Swim.OutgoingExchange, _ response: StreamResponse
+  ) {
     guard nodes[number].life == life, abandoned.remove(key(number, life, exchange)) == nil else { return }
-    switch answer {
+    switch response {
     case .failure(let reason): deliver(.exchangeFailed(exchange, reason: reason), to: number)
     case .bytes(let bytes):
       switch Self.decode(bytes) {
@@ -138,25 +140,26 @@ extension MembershipWorld {
 
   // MARK: - Events
 
-  private mutating func told(_ event: MemberEvent, to number: Int) {
-    if listeners.contains(number) { news.append((number, event)) }
-    if trace.isKept { trace.line(now, "\(nodes[number].name): \(event.summary)") }
+  private mutating func report(_ event: MemberEvent, to number: Int) {
+    if listeners.contains(number) { listenerEvents.append((number, event)) }
+    if trace.isEnabled { trace.line(now, "\(nodes[number].name): \(event.summary)") }
     switch event {
     case .joined(let member), .refuted(let member), .left(let member): see(member, by: number)
     case .updated(let member):
       see(member, by: number)
-      if let subject = node(named: member.name) { gauge.heard(of: subject, member.meta, at: now) }
+      if let subject = node(named: member.name) { recorder.metaObserved(of: subject, member.meta, at: now) }
     case .suspected(let member):
-      gauge.suspicions += 1
+      recorder.suspicions += 1
       see(member, by: number)
     case .died(let member, _):
       see(member, by: number)
       guard let subject = node(named: member.name) else { return }
       // Skip the check if the member has moved, because declaring its old address dead is correct.
       if scenario.isChecked, member.address == nodes[subject].address {
-        checkers.accuracy.died(nodes[subject], seenBy: nodes[number], at: now, areConnected: hears(number, of: subject))
+        checkers.accuracy.died(
+          nodes[subject], seenBy: nodes[number], at: now, areConnected: receivesGossip(number, of: subject))
       }
-      gauge.died(nodes[subject], seenBy: nodes[number], at: now)
+      recorder.died(nodes[subject], seenBy: nodes[number], at: now)
     case .reaped, .nameConflict, .unreachableByDatagram, .versionMismatch, .joinFailing, .joinSucceeded: break
     }
   }

@@ -1,7 +1,6 @@
 import Clockwork
 import Swim
 
-
 /// Decides which running members are excused, meaning that others may declare them dead without failing the accuracy
 /// check. Excuses cover as few members and as little time as possible, because they disable checking.
 ///
@@ -30,18 +29,20 @@ extension MembershipWorld {
     guard scenario.isChecked else { return }
     let running = nodes.indices.filter { nodes[$0].condition == .running }
     var helpless = Set(running.filter { isAlone($0, running) })
-    for (one, other) in network.lamePairs where !canBeHelped(one, other, running) { helpless.formUnion([one, other]) }
-    for place in nodes.indices where nodes[place].isHelpless != helpless.contains(place) {
-      nodes[place].isHelpless = helpless.contains(place)
-      nodes[place].isAfflicted = true
-      if !nodes[place].isHelpless { excuse(place, for: max(grace, nodes[place].excusedUntil - now)) }
+    for (one, other) in network.impairedLinks where !hasEnoughRelays(one, other, running) {
+      helpless.formUnion([one, other])
+    }
+    for index in nodes.indices where nodes[index].isHelpless != helpless.contains(index) {
+      nodes[index].isHelpless = helpless.contains(index)
+      nodes[index].isAfflicted = true
+      if !nodes[index].isHelpless { excuse(index, for: max(grace, nodes[index].excusedUntil - now)) }
     }
   }
 
   /// Whether gossip about `subject` can reach `observer`. It cannot cross a partition, or reach an observer that
   /// restarted at a new address while the subject still has the old one. (A production member refuses to start in that
   /// situation.)
-  func hears(_ observer: Int, of subject: Int) -> Bool {
+  func receivesGossip(_ observer: Int, of subject: Int) -> Bool {
     guard network.sameSide(observer, subject) else { return false }
     guard nodes[observer].moves > 0 else { return true }
     return nodes[subject].machine.member(named: nodes[observer].name)?.address == nodes[observer].address
@@ -55,9 +56,9 @@ extension MembershipWorld {
 
   /// Whether other members can relay pings, suspicions and refutations between these two. This takes one relay on a
   /// lossless network, and three on a lossy one.
-  private func canBeHelped(_ one: Int, _ other: Int, _ running: [Int]) -> Bool {
+  private func hasEnoughRelays(_ one: Int, _ other: Int, _ running: [Int]) -> Bool {
     let helpers = running.count {
-      $0 != one && $0 != other && network.isWhole(between: $0, one) && network.isWhole(between: $0, other)
+      $0 != one && $0 != other && network.isConnected(between: $0, one) && network.isConnected(between: $0, other)
     }
     return helpers >= (network.loss > 0 ? 3 : 1)
   }
@@ -66,10 +67,11 @@ extension MembershipWorld {
   /// Does nothing while a member is paused or has a backlog, because its unread messages may contain such suspicions.
   mutating func endExcuses() {
     guard !nodes.contains(where: { $0.condition == .paused || !$0.backlog.isEmpty }) else { return }
-    guard nodes.contains(where: { $0.condition == .running && $0.excusedUntil > now }), !network.isParted, isSettled()
+    guard nodes.contains(where: { $0.condition == .running && $0.excusedUntil > now }), !network.isPartitioned,
+      isSettled()
     else { return }
-    for place in nodes.indices where nodes[place].condition == .running {
-      nodes[place].excusedUntil = min(nodes[place].excusedUntil, now)
+    for index in nodes.indices where nodes[index].condition == .running {
+      nodes[index].excusedUntil = min(nodes[index].excusedUntil, now)
     }
   }
 

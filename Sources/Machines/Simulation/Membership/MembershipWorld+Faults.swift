@@ -1,7 +1,6 @@
 import Clockwork
 import Swim
 
-
 /// Injects faults into the simulated members' processes and into the network between them.
 ///
 /// A member is identified by `number`, and `life` counts its starts. To excuse a member is to let others declare it
@@ -27,12 +26,12 @@ extension MembershipWorld {
     nodes[number].condition = .crashed
     nodes[number].isAfflicted = true
     planCheck(number, isLeave: false, withOthers: withOthers)
-    gauge.crashed(number, nodes[number].life, at: now)
+    recorder.crashed(number, nodes[number].life, at: now)
   }
 
   mutating func restart(_ number: Int, elsewhere: Bool = false) {
     guard !nodes[number].isUp else { return }
-    if elsewhere, nodes[number].moves < VirtualNode.mostMoves { nodes[number].moves += 1 }
+    if elsewhere, nodes[number].moves < VirtualNode.maxMoves { nodes[number].moves += 1 }
     let isFirst = nodes[number].condition == .waiting
     start(number)
     if !isFirst { excuse(number, for: grace) }
@@ -47,7 +46,7 @@ extension MembershipWorld {
   }
 
   /// Which deadline applies to a check that all members have noticed a crash or leave.
-  enum Looking {
+  enum CheckDeadline {
     /// The documented detection time. It applies only if `disturbances` still has the given value, meaning that no
     /// other fault has occurred since.
     case early(Int, isLeave: Bool)
@@ -69,8 +68,8 @@ extension MembershipWorld {
       && others.allSatisfy { $0.condition == .running && $0.machine.localHealthMultiplier == 0 }
     guard isWellOtherwise else { return planLateCheck(number) }
     let bound = CompletenessChecker.bound(scenario.profile, members: nodes.count, isLeave: isLeave)
-    let looking = Looking.early(disturbances, isLeave: isLeave)
-    heap.plan(.checkGone(number, life: nodes[number].life, looking), at: now + bound)
+    let deadline = CheckDeadline.early(disturbances, isLeave: isLeave)
+    heap.plan(.checkGone(number, life: nodes[number].life, deadline), at: now + bound)
   }
 
   private mutating func planLateCheck(_ number: Int) {
@@ -78,9 +77,9 @@ extension MembershipWorld {
     heap.plan(.checkGone(number, life: nodes[number].life, .late), at: now + bound + grace)
   }
 
-  mutating func checkGone(_ number: Int, _ looking: Looking) {
-    if case .early(let count, _) = looking, count != disturbances { return planLateCheck(number) }
-    let hasLeft = if case .early(_, isLeave: true) = looking { true } else { false }
+  mutating func checkGone(_ number: Int, _ deadline: CheckDeadline) {
+    if case .early(let count, _) = deadline, count != disturbances { return planLateCheck(number) }
+    let hasLeft = if case .early(_, isLeave: true) = deadline { true } else { false }
     checkers.completeness.check(nodes[number], in: nodes, at: now, isLeave: hasLeft)
   }
 
@@ -101,7 +100,7 @@ extension MembershipWorld {
       nodes[number].wakeAt = nil
       feed(.wake, to: number)
     }
-    readOn(number)
+    readBacklog(number)
   }
 
   /// The CPU time for handling one datagram. Because of this cost, a process that runs for only a millisecond may not
@@ -109,60 +108,60 @@ extension MembershipWorld {
   private static let readingTime = Duration.microseconds(20)
 
   /// Handles one input from the member's backlog, and schedules the next.
-  mutating func readOn(_ number: Int) {
+  mutating func readBacklog(_ number: Int) {
     guard nodes[number].condition == .running, !nodes[number].backlog.isEmpty else { return }
     let input = nodes[number].backlog.removeFirst()
     arrive(input, at: number)
     guard !nodes[number].backlog.isEmpty else { return }
-    heap.plan(.readOn(number, life: nodes[number].life), at: now + Self.readingTime)
+    heap.plan(.readBacklog(number, life: nodes[number].life), at: now + Self.readingTime)
   }
 
   /// The possible durations for which a member runs between two pauses, as in the Lifeguard paper's experiment (section
   /// V.D). In the shortest, a member may send a ping without reading the ack, or suspect a member without gossiping the
   /// suspicion.
-  private static let runs: [Duration] = [1, 4, 16, 64, 256, 1024].map { .milliseconds($0) }
+  private static let runDurations: [Duration] = [1, 4, 16, 64, 256, 1024].map { .milliseconds($0) }
 
-  mutating func pauseAgainAndAgain(_ pausing: Scenario.Pausing) {
+  mutating func startRepeatedPauses(_ pausing: Scenario.Pausing) {
     pausingRound += 1
     self.pausing = pausing.share > 0 ? pausing : nil
     guard pausing.share > 0 else { return }
     let count = max(1, Int((pausing.share * Double(nodes.count)).rounded()))
     for number in (1..<nodes.count).shuffled(using: &generator).prefix(count) {
       let delay = generator.jitter(upTo: pausing.lasts.upperBound)
-      heap.plan(.standStill(number, round: pausingRound), at: now + delay)
+      heap.plan(.beginRepeatedPause(number, round: pausingRound), at: now + delay)
       nodes[number].isAfflicted = true
     }
   }
 
   /// Begins one of a member's repeated pauses, unless a later `pausing` step has replaced the one numbered `round`.
-  mutating func standStill(_ number: Int, _ round: Int) {
+  mutating func beginRepeatedPause(_ number: Int, _ round: Int) {
     guard let pausing, round == pausingRound else { return }
     pause(number)
     let (least, most) = (pausing.lasts.lowerBound, pausing.lasts.upperBound)
-    heap.plan(.goOn(number, round: round), at: now + least + generator.jitter(upTo: most - least))
+    heap.plan(.endRepeatedPause(number, round: round), at: now + least + generator.jitter(upTo: most - least))
   }
 
-  mutating func goOn(_ number: Int, _ round: Int) {
+  mutating func endRepeatedPause(_ number: Int, _ round: Int) {
     resume(number)
-    let run = Self.runs.randomElement(using: &generator)!
-    heap.plan(.standStill(number, round: round), at: now + run)
+    let run = Self.runDurations.randomElement(using: &generator)!
+    heap.plan(.beginRepeatedPause(number, round: round), at: now + run)
   }
 
   mutating func setMeta(_ number: Int, _ meta: [UInt8]) {
     nodes[number].meta = meta
     guard nodes[number].condition == .running else { return }
-    gauge.changed(number, meta, at: now)
+    recorder.changed(number, meta, at: now)
     feed(.setMeta(meta), to: number)
   }
 
-  /// Gives each member's clock a random drift, up to the fraction `most`. Pending timers are rescheduled, because the
-  /// clocks will reach their deadlines at different times.
-  mutating func drift(_ most: Double) {
-    let limit = Int64(most * 1_000_000)
-    for place in nodes.indices {
-      let asked = nodes[place].wakeAt.map { nodes[place].clock.shown(at: $0) }
-      nodes[place].clock.setGain(millionths: Int64.random(in: -limit...limit, using: &generator), at: now)
-      if let asked { wake(place, at: asked) }
+  /// Gives each member's clock a random drift, up to the fraction `maxDrift`. Pending timers are rescheduled, because
+  /// the clocks will reach their deadlines at different times.
+  mutating func drift(_ maxDrift: Double) {
+    let limit = Int64(maxDrift * 1_000_000)
+    for index in nodes.indices {
+      let asked = nodes[index].wakeAt.map { nodes[index].clock.shown(at: $0) }
+      nodes[index].clock.setGain(millionths: Int64.random(in: -limit...limit, using: &generator), at: now)
+      if let asked { wake(index, at: asked) }
     }
   }
 
@@ -170,7 +169,7 @@ extension MembershipWorld {
 
   mutating func cut(_ from: Int, _ to: Int) { network.setCut(from: from, to: to, true) }
 
-  mutating func mend(_ from: Int, _ to: Int) { network.setCut(from: from, to: to, false) }
+  mutating func restoreLink(_ from: Int, _ to: Int) { network.setCut(from: from, to: to, false) }
 
   /// Blocks or unblocks datagrams in one direction. Streams are unaffected.
   mutating func mute(_ from: Int, _ to: Int, _ isMuted: Bool) { network.setMuted(from: from, to: to, isMuted) }
@@ -183,12 +182,12 @@ extension MembershipWorld {
     case .half: network.partition(Set(nodes.indices.shuffled(using: &generator).prefix(nodes.count / 2)))
     case .members(let members): network.partition(Set(members.map { number($0) }))
     }
-    for place in nodes.indices { nodes[place].isAfflicted = true }
+    for index in nodes.indices { nodes[index].isAfflicted = true }
   }
 
   mutating func heal() {
-    guard network.isParted else { return }
+    guard network.isPartitioned else { return }
     network.heal()
-    for place in nodes.indices { excuse(place, for: recovery) }
+    for index in nodes.indices { excuse(index, for: recovery) }
   }
 }

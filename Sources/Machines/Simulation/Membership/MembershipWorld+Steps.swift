@@ -11,13 +11,13 @@ extension MembershipWorld {
     case .crashHalf:
       let running = nodes.indices.filter { nodes[$0].condition == .running }
       let half = running.shuffled(using: &generator).prefix(running.count / 2)
-      for place in half { crash(place, withOthers: half.count > 1) }
+      for index in half { crash(index, withOthers: half.count > 1) }
     case .restart(let member, let elsewhere): restart(number(member), elsewhere: elsewhere)
-    case .restartRest: for place in nodes.indices { restart(place) }
+    case .restartAllDown: for index in nodes.indices { restart(index) }
     case .leave(let member): leave(number(member))
     case .pause(let member): pause(number(member))
     case .resume(let member): resume(number(member))
-    case .pausing(let pausing): pauseAgainAndAgain(pausing)
+    case .pausing(let pausing): startRepeatedPauses(pausing)
     case .meta(let member, let text): setMeta(number(member), Array(text.utf8))
     case .loss(let share): network.loss = share
     case .duplicates(let share): network.duplicates = share
@@ -25,13 +25,13 @@ extension MembershipWorld {
     case .latency(let range): network.latency = range
     case .drift(let most): drift(most)
     case .cut(let from, let to): cut(number(from), number(to))
-    case .mend(let from, let to): mend(number(from), number(to))
+    case .restoreLink(let from, let to): restoreLink(number(from), number(to))
     case .mute(let from, let to, let isMuted): mute(number(from), number(to), isMuted)
     case .partition(let side): partition(side)
     case .heal: heal()
-    case .hear(let member, let rumour): hear(number(member), rumour)
+    case .inject(let member, let rumour): inject(number(member), rumour)
     case .expect(let observer, let subject, let state): expect(observer, number(subject), state, text)
-    case .measure: gauge.begin(at: now)
+    case .measure: recorder.begin(at: now)
     case .record(let record): trace.recorded = record
     case .show(let member): show(number(member))
     }
@@ -58,16 +58,16 @@ extension MembershipWorld {
   }
 
   /// Delivers a forged gossip message to member `number`.
-  private mutating func hear(_ number: Int, _ rumour: Scenario.Rumour) {
+  private mutating func inject(_ number: Int, _ rumor: Scenario.Rumor) {
     guard nodes[number].condition == .running else { return }
     let message: Message
-    switch rumour {
+    switch rumor {
     case .alive(let subject, let incarnation, let elsewhere):
       let name = name(subject)
-      let place = VirtualNode.number(of: name)! + (elsewhere ? VirtualNode.nowhere : 0)
+      let addressNumber = VirtualNode.number(of: name)! + (elsewhere ? VirtualNode.unusedAddressOffset : 0)
       message = .alive(
         Alive(
-          incarnation: incarnation, node: name, address: VirtualNode.address(place), meta: [],
+          incarnation: incarnation, node: name, address: VirtualNode.address(addressNumber), meta: [],
           versions: .memberlistDefault))
     case .suspect(let subject, let incarnation, let from):
       message = .suspect(SuspectOrDead(incarnation: incarnation, node: name(subject), from: name(from)))
@@ -112,9 +112,9 @@ extension Scenario.Action {
   /// Whether the action affects a process or the network. The other actions only send gossip, observe or measure.
   fileprivate var disturbs: Bool {
     switch self {
-    case .meta, .hear, .expect, .measure, .record, .show: false
-    case .crash, .crashHalf, .restart, .restartRest, .leave, .pause, .resume, .pausing, .loss, .duplicates, .reorder,
-      .latency, .drift, .cut, .mend, .mute, .partition, .heal:
+    case .meta, .inject, .expect, .measure, .record, .show: false
+    case .crash, .crashHalf, .restart, .restartAllDown, .leave, .pause, .resume, .pausing, .loss, .duplicates, .reorder,
+      .latency, .drift, .cut, .restoreLink, .mute, .partition, .heal:
       true
     }
   }

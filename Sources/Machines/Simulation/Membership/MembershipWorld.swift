@@ -15,20 +15,20 @@ struct MembershipWorld {
     /// A stream reaches its target.
     case connected(from: Int, life: Int, Swim.OutgoingExchange, to: Swim.Address, [UInt8])
     /// A response reaches the member that opened the stream.
-    case answered(Int, life: Int, Swim.OutgoingExchange, StreamAnswer)
+    case responded(Int, life: Int, Swim.OutgoingExchange, StreamResponse)
     case step(Scenario.Step)
     /// Checks that the other members have noticed a crash or leave.
-    case checkGone(Int, life: Int, Looking)
+    case checkGone(Int, life: Int, CheckDeadline)
     /// Begins one of a member's repeated pauses. Ignored unless `round` equals `pausingRound`.
-    case standStill(Int, round: Int)
-    case goOn(Int, round: Int)
+    case beginRepeatedPause(Int, round: Int)
+    case endRepeatedPause(Int, round: Int)
     /// A member handles the next input in its backlog.
-    case readOn(Int, life: Int)
+    case readBacklog(Int, life: Int)
     /// Runs the periodic checks.
     case sample
   }
 
-  enum StreamAnswer {
+  enum StreamResponse {
     case bytes([UInt8])
     case failure(String)
   }
@@ -66,17 +66,17 @@ struct MembershipWorld {
   var abandoned: Set<[UInt64]> = []
 
   var checkers: Checkers
-  var gauge: Gauge
+  var recorder: StatisticsRecorder
   /// The saved state that the injected bug `rollback` restores.
   var snapshot: Swim?
   /// The number of trace lines before the first failure.
   private var firstFailure: Int?
   private var effects: [Swim.Effect] = []
 
-  /// The members whose events are collected in `news`. Used by the batch simulation, which embeds this world and
-  /// consumes the events.
+  /// The members whose events are collected in `listenerEvents`. Used by the batch simulation, which embeds this world
+  /// and consumes the events.
   var listeners = 0..<0
-  var news: [(listener: Int, event: MemberEvent)] = []
+  var listenerEvents: [(listener: Int, event: MemberEvent)] = []
 
   private static let sampleInterval = Duration.seconds(5)
 
@@ -84,9 +84,9 @@ struct MembershipWorld {
     (self.seed, self.scenario, self.fault) = (seed, scenario, fault)
     generator = SplitMix64(seed: seed)
     network = VirtualNetwork(members: members)
-    trace = Trace(isKept: scenario.isChecked)
+    trace = Trace(isEnabled: scenario.isChecked)
     checkers = Checkers(scenario.profile, members: members)
-    gauge = Gauge(members: members)
+    recorder = StatisticsRecorder(members: members)
     drawable = (1..<members).shuffled(using: &generator) + [0]
     for number in 0..<members {
       let machine = machine(number, at: VirtualNode.address(number), meta: [])
@@ -94,9 +94,9 @@ struct MembershipWorld {
     }
     if scenario.isWarm {
       let everybody = nodes.map(\.machine.me)
-      for place in nodes.indices { nodes[place].machine.preload(everybody) }
+      for index in nodes.indices { nodes[index].machine.preload(everybody) }
     }
-    for number in punctual() {
+    for number in initialMembers() {
       heap.plan(.start(number), at: .zero + (scenario.isWarm ? .zero : generator.jitter(upTo: .seconds(1))))
     }
     for step in scenario.steps { heap.plan(.step(step), at: .zero + step.time) }
@@ -113,7 +113,7 @@ struct MembershipWorld {
       seed: seed, members: nodes.count, scenario: scenario, failures: checkers.failures, trace: trace.lines,
       firstFailure: firstFailure,
       record: trace.record, digest: trace.digest,
-      figures: gauge.figures(at: now, nodes, crashChecks: checkers.completeness.crashChecks))
+      statistics: recorder.statistics(at: now, nodes, crashChecks: checkers.completeness.crashChecks))
   }
 
   /// Advances time to the next event and handles it.
@@ -135,19 +135,20 @@ struct MembershipWorld {
       deliver(input, to: number)
     case .connected(let from, let life, let exchange, let to, let bytes):
       connected(Opener(node: from, life: life, exchange: exchange), to: to, bytes)
-    case .answered(let number, let life, let exchange, let answer): answered(number, life, exchange, answer)
+    case .responded(let number, let life, let exchange, let response):
+      responseReceived(number, life, exchange, response)
     case .step(let step):
       trace.line(now, "-- \(step.text)")
       perform(step.action, step.text)
       reviewExcuses()
-    case .checkGone(let number, let life, let looking):
+    case .checkGone(let number, let life, let deadline):
       guard nodes[number].life == life, !nodes[number].isUp, scenario.isChecked else { return }
-      checkGone(number, looking)
-    case .readOn(let number, let life):
+      checkGone(number, deadline)
+    case .readBacklog(let number, let life):
       guard nodes[number].life == life else { return }
-      readOn(number)
-    case .standStill(let number, let round): standStill(number, round)
-    case .goOn(let number, let round): goOn(number, round)
+      readBacklog(number)
+    case .beginRepeatedPause(let number, let round): beginRepeatedPause(number, round)
+    case .endRepeatedPause(let number, let round): endRepeatedPause(number, round)
     case .sample:
       plantRollback()
       checkers.sample(nodes, over: Self.sampleInterval, at: now)
@@ -166,7 +167,7 @@ struct MembershipWorld {
   }
 
   mutating func arrive(_ input: Swim.Input, at number: Int) {
-    if case .datagram(let messages, _) = input { checkers.load.heard(messages, number) }
+    if case .datagram(let messages, _) = input { checkers.load.received(messages, number) }
     feed(input, to: number)
   }
 
@@ -186,9 +187,9 @@ struct MembershipWorld {
   }
 
   /// The members that start within the first second.
-  private mutating func punctual() -> [Int] {
+  private mutating func initialMembers() -> [Int] {
     switch scenario.late {
-    case .nobody: Array(nodes.indices)
+    case .noMembers: Array(nodes.indices)
     case .half: [0] + (1..<nodes.count).shuffled(using: &generator).prefix(nodes.count / 2)
     case .allBut(let count): Array(nodes.indices.prefix(count))
     }

@@ -11,7 +11,7 @@ package struct Report: SimulationReport {
   /// The output of the scenario's `record` and `show` steps.
   package let record: [String]
   package let digest: UInt64
-  package let figures: Figures
+  package let statistics: MembershipStatistics
 
   package var repeatCommand: String {
     let (before, name) =
@@ -26,9 +26,9 @@ package struct Report: SimulationReport {
   }
 
   package var headline: String {
-    let sent = "\(figures.datagrams) datagrams, \(figures.bytes) bytes, \(figures.suspicions) suspicions"
+    let sent = "\(statistics.datagrams) datagrams, \(statistics.bytes) bytes, \(statistics.suspicions) suspicions"
     return "membership: scenario \(scenario.name), seed \(seed), \(members) members: \(sent)"
-      + (passed && scenario.isChecked ? ", \(figures.crashChecks) looks for crashed members" : "")
+      + (passed && scenario.isChecked ? ", \(statistics.crashChecks) looks for crashed members" : "")
   }
 
   package var isChecked: Bool { scenario.isChecked }

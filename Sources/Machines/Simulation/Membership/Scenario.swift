@@ -15,7 +15,7 @@ package struct Scenario: Sendable {
     case crashHalf
     case restart(MemberReference, elsewhere: Bool)
     /// Restarts all members that are down.
-    case restartRest
+    case restartAllDown
     case leave(MemberReference)
     case pause(MemberReference)
     case resume(MemberReference)
@@ -29,13 +29,13 @@ package struct Scenario: Sendable {
     /// Drops all packets from the first member to the second.
     case cut(MemberReference, MemberReference)
     /// Undoes `cut`.
-    case mend(MemberReference, MemberReference)
+    case restoreLink(MemberReference, MemberReference)
     /// Drops datagrams from the first member to the second if the flag is true, and stops dropping them if it is false.
     case mute(MemberReference, MemberReference, Bool)
     case partition(PartitionSide)
     case heal
     /// Delivers a forged gossip message to the member.
-    case hear(MemberReference, Rumour)
+    case inject(MemberReference, Rumor)
     /// Asserts the state that `observer` has for `subject`. A nil observer means all running members.
     case expect(observer: MemberReference?, subject: MemberReference, ExpectedState)
     /// Restarts the measurement of traffic.
@@ -64,7 +64,7 @@ package struct Scenario: Sendable {
   }
 
   /// A gossip message about a member, with an incarnation number.
-  package enum Rumour: Sendable {
+  package enum Rumor: Sendable {
     case alive(MemberReference, UInt32, elsewhere: Bool)
     case suspect(MemberReference, UInt32, from: MemberReference)
     case dead(MemberReference, UInt32, from: MemberReference)
@@ -84,7 +84,7 @@ package struct Scenario: Sendable {
 
   /// Which members are not running at the start.
   package enum Late: Sendable, Hashable {
-    case nobody
+    case noMembers
     case half
     case allBut(Int)
   }
@@ -106,7 +106,7 @@ package struct Scenario: Sendable {
   package var isWarm = false
   /// Whether the invariant checkers run and a trace is kept.
   package var isChecked = true
-  package var late = Late.nobody
+  package var late = Late.noMembers
   /// The default cluster size and seed. Files in `Tests/Simulation/Scenarios` set them so that their expected output is
   /// reproducible.
   package var members: Int?

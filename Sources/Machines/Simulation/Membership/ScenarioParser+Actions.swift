@@ -12,7 +12,7 @@ extension Scenario {
   static func action(_ words: [String]) -> Action? {
     switch (words[0], words.count) {
     case ("crash", 2) where words[1] == "half": return .crashHalf
-    case ("restart", 2) where words[1] == "rest": return .restartRest
+    case ("restart", 2) where words[1] == "rest": return .restartAllDown
     case ("restart", 3) where words[2] == "elsewhere":
       return reference(words[1]).map { .restart($0, elsewhere: true) }
     case ("measure", 1): return .measure
@@ -21,14 +21,14 @@ extension Scenario {
     case ("partition", 2) where words[1] == "half": return .partition(.half)
     case (_, 4) where words[1] == "see" || words[1] == "sees": return expectation(words)
     case (_, 5...) where words[1] == "hears":
-      guard let member = reference(words[0]), let rumour = rumour(Array(words.dropFirst(2))) else { return nil }
-      return .hear(member, rumour)
-    default: return condition(words) ?? deed(words)
+      guard let member = reference(words[0]), let rumor = rumor(Array(words.dropFirst(2))) else { return nil }
+      return .inject(member, rumor)
+    default: return condition(words) ?? memberAction(words)
     }
   }
 
   /// Parses an action that applies to specific members, such as `crash 3` or `cut 1 2`.
-  private static func deed(_ words: [String]) -> Action? {
+  private static func memberAction(_ words: [String]) -> Action? {
     if words[0] == "meta", words.count == 3 { return reference(words[1]).map { .meta($0, words[2]) } }
     let members = words.dropFirst().compactMap { reference($0) }
     guard members.count == words.count - 1, let first = members.first else { return nil }
@@ -40,7 +40,7 @@ extension Scenario {
     case ("resume", 1): return .resume(first)
     case ("show", 1): return .show(first)
     case ("cut", 2): return .cut(first, members[1])
-    case ("mend", 2): return .mend(first, members[1])
+    case ("mend", 2): return .restoreLink(first, members[1])
     case ("mute", 2): return .mute(first, members[1], true)
     case ("unmute", 2): return .mute(first, members[1], false)
     case ("partition", _): return .partition(.members(members))
@@ -56,7 +56,7 @@ extension Scenario {
 
   /// Parses a gossip message to inject: `alive 2 5`, `alive 2 5 elsewhere`, `suspect 2 5 from 3` or `dead 2 5 from 3`.
   /// The numbers are the member, its incarnation, and the accuser.
-  private static func rumour(_ words: [String]) -> Rumour? {
+  private static func rumor(_ words: [String]) -> Rumor? {
     guard let subject = reference(words[1]), let incarnation = UInt32(words[2]) else { return nil }
     switch (words[0], words.count) {
     case ("alive", 3): return .alive(subject, incarnation, elsewhere: false)

@@ -31,7 +31,7 @@ extension Scenario {
         return false
       }
       steps.append(Step(time: time, action: action, text: words.dropFirst(2).joined(separator: " ")))
-    case (let word, _) where Self.beginnings.contains(word): return begin(words)
+    case (let word, _) where Self.settingKeywords.contains(word): return applySetting(words)
     default:
       guard let action = Self.condition(words) else { return false }
       steps.append(Step(time: .zero, action: action, text: words.joined(separator: " ")))
@@ -39,12 +39,12 @@ extension Scenario {
     return true
   }
 
-  private static let beginnings: Set = [
+  private static let settingKeywords: Set = [
     "profile", "lifeguard", "warm", "unchecked", "late", "members", "seed",
   ]
 
   /// Applies a line that configures the simulation instead of scheduling a step. Returns false if the line is invalid.
-  private mutating func begin(_ words: [String]) -> Bool {
+  private mutating func applySetting(_ words: [String]) -> Bool {
     switch (words[0], words.count) {
     case ("profile", 2):
       guard var profile = Self.profiles[words[1]] else { return false }

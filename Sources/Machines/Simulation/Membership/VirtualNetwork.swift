@@ -12,16 +12,16 @@ struct VirtualNetwork {
   var latency: ClosedRange<Duration> = .microseconds(100) ... .milliseconds(2)
 
   /// One direction between two members.
-  private struct Way: Hashable {
+  private struct Link: Hashable {
     let from: Int
     let to: Int
   }
 
   /// Links that drop all packets. They are stored separately from the partition, because healing the partition does not
   /// restore them.
-  private var cuts: Set<Way> = []
+  private var cuts: Set<Link> = []
   /// Links that drop only datagrams.
-  private var muted: Set<Way> = []
+  private var muted: Set<Link> = []
   /// The side of the partition that each member is on.
   private var sides: [Bool]
 
@@ -31,42 +31,42 @@ struct VirtualNetwork {
   init(members: Int) { sides = Array(repeating: false, count: members) }
 
   func passes(from: Int, to: Int) -> Bool {
-    sides[from] == sides[to] && (cuts.isEmpty || !cuts.contains(Way(from: from, to: to)))
+    sides[from] == sides[to] && (cuts.isEmpty || !cuts.contains(Link(from: from, to: to)))
   }
 
   /// Whether no partition separates the two members.
   func sameSide(_ one: Int, _ other: Int) -> Bool { sides[one] == sides[other] }
 
   /// The endpoints of each cut or muted link.
-  var lamePairs: [(Int, Int)] { cuts.union(muted).map { ($0.from, $0.to) } }
+  var impairedLinks: [(Int, Int)] { cuts.union(muted).map { ($0.from, $0.to) } }
 
   /// Whether datagrams can pass between the two members in both directions, apart from random loss.
-  func isWhole(between one: Int, _ other: Int) -> Bool {
-    let ways = [Way(from: one, to: other), Way(from: other, to: one)]
-    return sameSide(one, other) && ways.allSatisfy { !cuts.contains($0) && !muted.contains($0) }
+  func isConnected(between one: Int, _ other: Int) -> Bool {
+    let links = [Link(from: one, to: other), Link(from: other, to: one)]
+    return sameSide(one, other) && links.allSatisfy { !cuts.contains($0) && !muted.contains($0) }
   }
 
   var isClean: Bool {
-    loss == 0 && reordered == 0 && cuts.isEmpty && muted.isEmpty && !isParted
+    loss == 0 && reordered == 0 && cuts.isEmpty && muted.isEmpty && !isPartitioned
   }
 
   mutating func setCut(from: Int, to: Int, _ isCut: Bool) {
-    if isCut { cuts.insert(Way(from: from, to: to)) } else { cuts.remove(Way(from: from, to: to)) }
+    if isCut { cuts.insert(Link(from: from, to: to)) } else { cuts.remove(Link(from: from, to: to)) }
   }
 
   mutating func setMuted(from: Int, to: Int, _ isMuted: Bool) {
-    if isMuted { muted.insert(Way(from: from, to: to)) } else { muted.remove(Way(from: from, to: to)) }
+    if isMuted { muted.insert(Link(from: from, to: to)) } else { muted.remove(Link(from: from, to: to)) }
   }
 
   mutating func partition(_ side: Set<Int>) { sides = sides.indices.map { side.contains($0) } }
 
-  var isParted: Bool { Set(sides).count > 1 }
+  var isPartitioned: Bool { Set(sides).count > 1 }
 
   mutating func heal() { sides = Array(repeating: false, count: sides.count) }
 
   /// Returns the delay of each delivered copy of a datagram: none if it is lost, and two if it is duplicated.
   func deliveries(from: Int, to: Int, using generator: inout SplitMix64) -> [Duration] {
-    guard passes(from: from, to: to), muted.isEmpty || !muted.contains(Way(from: from, to: to)),
+    guard passes(from: from, to: to), muted.isEmpty || !muted.contains(Link(from: from, to: to)),
       !generator.happens(loss)
     else { return [] }
     let copies = generator.happens(duplicates) ? 2 : 1
@@ -80,12 +80,12 @@ struct VirtualNetwork {
   /// SYN is retransmitted after 1, 2, 4 … s.
   func connection(using generator: inout SplitMix64) -> Duration {
     let handshake = delay(using: &generator) + delay(using: &generator)
-    return handshake + waiting(first: .seconds(1), packets: 2, &generator) + transfer(using: &generator)
+    return handshake + retransmissionDelay(first: .seconds(1), packets: 2, &generator) + transfer(using: &generator)
   }
 
   /// Returns the delay of data on an established stream. Lost data is retransmitted after 200, 400, 800 … ms.
   func transfer(using generator: inout SplitMix64) -> Duration {
-    delay(using: &generator) + waiting(first: .milliseconds(200), packets: 1, &generator)
+    delay(using: &generator) + retransmissionDelay(first: .milliseconds(200), packets: 1, &generator)
   }
 
   func delay(using generator: inout SplitMix64) -> Duration {
@@ -94,7 +94,7 @@ struct VirtualNetwork {
 
   /// Returns the total delay of retransmissions with exponential backoff. Stops when the interval reaches 60 s, because
   /// the member has timed out by then.
-  private func waiting(first: Duration, packets: Int, _ generator: inout SplitMix64) -> Duration {
+  private func retransmissionDelay(first: Duration, packets: Int, _ generator: inout SplitMix64) -> Duration {
     var (wait, step) = (Duration.zero, first)
     while step < .seconds(60), (0..<packets).contains(where: { _ in generator.happens(loss) }) {
       wait += step

@@ -54,12 +54,12 @@ struct VirtualNode {
   var address: Swim.Address { Self.address(number, moves: moves) }
 
   /// Added to a member number to get an address that no member has. Member numbers are far below a million.
-  static let nowhere = 1_000_000
+  static let unusedAddressOffset = 1_000_000
   /// The distance between a member's successive addresses.
   private static let block = 2_000_000
   /// The address of member 0, which is 10.0.0.1.
   private static let first = 0x0a00_0001
-  static let mostMoves = 1000
+  static let maxMoves = 1000
 
   static func address(_ number: Int, moves: Int = 0) -> Swim.Address {
     Swim.Address(version4: UInt32(first + number + moves * block), port: 7946)

@@ -7,22 +7,24 @@ import Messages
 extension DispatchScaling {
   mutating func feed(_ input: Scheduler.Input, at now: Instant, isReport: Bool = false) {
     var effects: [Scheduler.Effect] = []
-    let before = processorTime()
+    let before = cpuTime()
     scheduler.handle(input, at: now, into: &effects)
-    let scheduled = processorTime()
+    let scheduled = cpuTime()
     write(effects, at: now)
-    let written = processorTime()
+    let written = cpuTime()
     // Measure the overhead of reading the clock, in order to subtract it.
-    let asking = processorTime() - written
-    let (scheduling, writing) = (max(.zero, scheduled - before - asking), max(.zero, written - scheduled - asking))
+    let clockOverhead = cpuTime() - written
+    let (scheduling, writing) = (
+      max(.zero, scheduled - before - clockOverhead), max(.zero, written - scheduled - clockOverhead)
+    )
     busyUntil += scheduling
     // Under load, a separate thread writes the results. The event loop waits only if that thread lags by more than
     // `writingLag`.
     writtenUntil = max(writtenUntil, busyUntil) + writing
     busyUntil += max(.zero, writtenUntil - busyUntil - Self.writingLag)
     if isMeasuring {
-      if isReport { figures.reports += scheduling } else { figures.scheduling += scheduling }
-      figures.writing += writing
+      if isReport { statistics.reports += scheduling } else { statistics.scheduling += scheduling }
+      statistics.writing += writing
     }
     for effect in effects { perform(effect) }
   }
@@ -46,7 +48,7 @@ extension DispatchScaling {
   private mutating func perform(_ effect: Scheduler.Effect) {
     switch effect {
     case .send(let shard):
-      if isMeasuring { figures.shards += 1 }
+      if isMeasuring { statistics.shards += 1 }
       feed(.transmitted(shard.id), at: busyUntil)
       run(shard)
     case .wake(let time):
@@ -63,21 +65,21 @@ extension DispatchScaling {
   /// Simulates the node: it runs the shard's tasks after its queued tasks, and streams each result when it is ready.
   private mutating func run(_ shard: Shard) {
     guard let number = numbers[shard.node] else { preconditionFailure("a shard for \(shard.node)") }
-    let arrival = busyUntil + Self.way
+    let arrival = busyUntil + Self.latency
     nodes[number].held += shard.entries.count
     // A single-task shard skips the queue, modeling a real node's fair queuing.
-    let goesAhead = shard.entries.count == 1
+    let skipsQueue = shard.entries.count == 1
     var lines: [(time: Instant, end: AttemptResult)] = []
     for entry in shard.entries {
-      let start = goesAhead ? arrival : max(arrival, nodes[number].freeAt)
+      let start = skipsQueue ? arrival : max(arrival, nodes[number].freeAt)
       nodes[number].freeAt = max(arrival, nodes[number].freeAt) + nodes[number].work
       let end = AttemptResult(
         index: Int(entry.index), outcome: .ok(Self.value), startedMilliseconds: (start - arrival).inMilliseconds,
         durationMilliseconds: nodes[number].work.inMilliseconds)
-      lines.append((start + nodes[number].work + Self.way, end))
+      lines.append((start + nodes[number].work + Self.latency, end))
     }
     guard let first = lines.first else { return }
     exchanges[shard.id] = Exchange(shard: shard, lines: lines[...])
-    heap.plan(.heard(shard.id), at: first.time)
+    heap.plan(.resultsArrived(shard.id), at: first.time)
   }
 }

@@ -19,7 +19,7 @@ package struct DispatchScaling {
   /// The nominal duration of one task.
   static let work = Duration.milliseconds(1)
   /// The one-way latency between the coordinator and a node.
-  static let way = Duration.microseconds(250)
+  static let latency = Duration.microseconds(250)
   static let capacity = 10_000
   static let probeInterval = Duration.milliseconds(20)
   /// How far the writing of results may lag before the coordinator's event loop waits for it.
@@ -27,11 +27,11 @@ package struct DispatchScaling {
 
   enum Event {
     /// Results of a shard's tasks have arrived.
-    case heard(ShardID)
+    case resultsArrived(ShardID)
     /// The node with this index reports its load.
     case report(Int)
     /// Submits the large batch.
-    case crowd
+    case submitLargeBatch
     case probe
     case wake(Instant)
   }
@@ -52,9 +52,9 @@ package struct DispatchScaling {
     var held = 0
   }
 
-  let processorTime: () -> Duration
+  let cpuTime: () -> Duration
   /// The coordinator's additional CPU time per task, for work that is not simulated: sockets, HTTP and JSON.
-  let beside: Duration
+  let overheadPerTask: Duration
   var scheduler = Scheduler(seed: 1)
   var generator = SplitMix64(seed: 1)
   var heap = EventHeap<Event>()
@@ -71,25 +71,25 @@ package struct DispatchScaling {
   var results = RecordWriter()
   var seq = 0
   var isMeasuring = false
-  var figures: ScalingFigures
+  var statistics: ScalingStatistics
 
   /// Runs the benchmark.
   ///
   /// - Parameters:
-  ///   - processorTime: returns the CPU time that the current thread has used so far.
+  ///   - cpuTime: returns the CPU time that the current thread has used so far.
   ///   - nodes: the number of nodes, within `sizes`.
   package static func run(
-    nodes: Int, beside: Duration, processorTime: @escaping () -> Duration
-  ) -> ScalingFigures {
+    nodes: Int, overheadPerTask: Duration, cpuTime: @escaping () -> Duration
+  ) -> ScalingStatistics {
     precondition(sizes.contains(nodes), "\(nodes) nodes")
-    var scaling = DispatchScaling(nodes: nodes, beside: beside, processorTime: processorTime)
+    var scaling = DispatchScaling(nodes: nodes, overheadPerTask: overheadPerTask, cpuTime: cpuTime)
     scaling.run()
-    return scaling.figures
+    return scaling.statistics
   }
 
-  private init(nodes: Int, beside: Duration, processorTime: @escaping () -> Duration) {
-    (self.beside, self.processorTime) = (beside, processorTime)
-    figures = ScalingFigures(nodes: nodes)
+  private init(nodes: Int, overheadPerTask: Duration, cpuTime: @escaping () -> Duration) {
+    (self.overheadPerTask, self.cpuTime) = (overheadPerTask, cpuTime)
+    statistics = ScalingStatistics(nodes: nodes)
     for number in 0..<nodes {
       // Vary the nodes' speeds, so that their results do not all arrive at the same instant.
       let work = Self.work * Double.random(in: 0.8...1.25, using: &generator)
@@ -97,7 +97,7 @@ package struct DispatchScaling {
       numbers["n\(number)"] = number
       heap.plan(.report(number), at: .zero + generator.jitter(upTo: .milliseconds(1)))
     }
-    heap.plan(.crowd, at: .zero + .milliseconds(2))
+    heap.plan(.submitLargeBatch, at: .zero + .milliseconds(2))
     heap.plan(.probe, at: .zero + Self.warmUp)
   }
 
@@ -105,18 +105,18 @@ package struct DispatchScaling {
     while let (time, event) = heap.pop(), max(time, busyUntil) < .zero + Self.duration {
       let now = max(time, busyUntil)
       isMeasuring = now >= .zero + Self.warmUp
-      if isMeasuring { figures.lag.record(UInt64(max(0, (now - time).inNanoseconds / 1_000))) }
+      if isMeasuring { statistics.lag.record(UInt64(max(0, (now - time).inNanoseconds / 1_000))) }
       busyUntil = now
       happen(event, at: now)
     }
     // Count unfinished probes with their latency so far, which is a lower bound.
     for began in probes.values { noteProbe(began, endedAt: .zero + Self.duration) }
-    figures.measured = Self.duration - Self.warmUp
-    figures.offered = nodes.reduce(0) { $0 + 1 / $1.work.inSeconds }
+    statistics.measured = Self.duration - Self.warmUp
+    statistics.offered = nodes.reduce(0) { $0 + 1 / $1.work.inSeconds }
   }
 
   mutating func noteProbe(_ began: Instant, endedAt end: Instant) {
-    figures.probes.record(UInt64(max(0, (end - began).inNanoseconds / 1_000)))
+    statistics.probes.record(UInt64(max(0, (end - began).inNanoseconds / 1_000)))
   }
 
   @discardableResult
@@ -130,27 +130,27 @@ package struct DispatchScaling {
 
   private mutating func read(_ id: ShardID, at now: Instant) {
     guard let exchange = exchanges[id] else { preconditionFailure("nothing is heard of a shard that has ended") }
-    let heard = exchange.lines.prefix { $0.time <= now }
-    let rest = exchange.lines.dropFirst(heard.count)
-    exchanges[id] = rest.isEmpty ? nil : Exchange(shard: exchange.shard, lines: rest)
-    if let next = rest.first { heap.plan(.heard(id), at: next.time) }
-    if let node = numbers[exchange.shard.node] { nodes[node].held -= heard.count }
-    if isMeasuring { figures.tasks += heard.count }
-    busyUntil += beside * heard.count
-    feed(.attempts(id, heard.map(\.end)), at: now)
-    if rest.isEmpty { feed(.shardEnded(id, .finished), at: now) }
+    let arrived = exchange.lines.prefix { $0.time <= now }
+    let pending = exchange.lines.dropFirst(arrived.count)
+    exchanges[id] = pending.isEmpty ? nil : Exchange(shard: exchange.shard, lines: pending)
+    if let next = pending.first { heap.plan(.resultsArrived(id), at: next.time) }
+    if let node = numbers[exchange.shard.node] { nodes[node].held -= arrived.count }
+    if isMeasuring { statistics.tasks += arrived.count }
+    busyUntil += overheadPerTask * arrived.count
+    feed(.attempts(id, arrived.map(\.end)), at: now)
+    if pending.isEmpty { feed(.shardEnded(id, .finished), at: now) }
   }
 
   private mutating func happen(_ event: Event, at now: Instant) {
     switch event {
-    case .heard(let id): read(id, at: now)
+    case .resultsArrived(let id): read(id, at: now)
     case .report(let number):
       heap.plan(event, at: now + .seconds(1))
       let report = NodeReport(
         name: nodes[number].name, capacity: Self.capacity, load: nodes[number].held, coordinators: 1,
         taskTypes: ["echo"])
       feed(.node(report), at: now, isReport: true)
-    case .crowd: submit(count: nodes.count * Int((Self.duration / Self.work) * 1.5), at: now)
+    case .submitLargeBatch: submit(count: nodes.count * Int((Self.duration / Self.work) * 1.5), at: now)
     case .probe:
       heap.plan(event, at: now + Self.probeInterval)
       let id = submit(count: 1, at: now)

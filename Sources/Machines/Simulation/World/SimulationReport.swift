@@ -23,7 +23,7 @@ package protocol SimulationReport: Sendable {
 
 private let linesBefore = 50
 private let linesAfter = 10
-private let mostComplaints = 40
+private let maxFailuresShown = 40
 
 extension SimulationReport {
   package var passed: Bool { failures.isEmpty }
@@ -34,22 +34,22 @@ extension SimulationReport {
     guard !passed else {
       return headline + (isChecked ? ", digest \(String(digest, radix: 16))\nall checkers passed\n" : "\n")
     }
-    let complaints = failures.prefix(mostComplaints).map { "FAILED \($0.checker): \($0.text)" }
-    let more = failures.count - complaints.count
-    return "\(headline)\n\(excerpt)\n\(complaints.joined(separator: "\n"))\n" + (more > 0 ? "and \(more) more\n" : "")
+    let failureLines = failures.prefix(maxFailuresShown).map { "FAILED \($0.checker): \($0.text)" }
+    let more = failures.count - failureLines.count
+    return "\(headline)\n\(excerpt)\n\(failureLines.joined(separator: "\n"))\n" + (more > 0 ? "and \(more) more\n" : "")
       + "repeat with: \(repeatCommand)\n"
   }
 
   /// The trace around the first failure. The lines before it show the cause, and the lines after it often show
   /// consequences.
   private var excerpt: String {
-    let place = min(firstFailure ?? trace.count, trace.count)
-    let before = trace[..<place].suffix(linesBefore)
-    let after = trace[place...].prefix(linesAfter)
-    let rest = trace.count - place - after.count
+    let index = min(firstFailure ?? trace.count, trace.count)
+    let before = trace[..<index].suffix(linesBefore)
+    let after = trace[index...].prefix(linesAfter)
+    let omitted = trace.count - index - after.count
     let lines =
       before + (firstFailure == nil ? [] : ["^^ here something failed first"]) + after
-      + (rest > 0 ? ["(\(rest) more lines: --trace FILE writes all)"] : [])
+      + (omitted > 0 ? ["(\(omitted) more lines: --trace FILE writes all)"] : [])
     return lines.joined(separator: "\n")
   }
 }

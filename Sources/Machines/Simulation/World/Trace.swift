@@ -4,7 +4,7 @@ import Clockwork
 /// identical.
 struct Trace {
   /// Whether `line` has any effect. False for runs with thousands of members.
-  let isKept: Bool
+  let isEnabled: Bool
   private(set) var lines: [String] = []
   private(set) var digest: UInt64 = 0xcbf2_9ce4_8422_2325
 
@@ -13,10 +13,10 @@ struct Trace {
   /// The output that is compared verbatim with the expected output in a scenario file.
   private(set) var record: [String] = []
 
-  init(isKept: Bool) { self.isKept = isKept }
+  init(isEnabled: Bool) { self.isEnabled = isEnabled }
 
   mutating func line(_ time: Instant, _ text: String) {
-    guard isKept else { return }
+    guard isEnabled else { return }
     let line = "\(Self.text(time)) \(text)"
     lines.append(line)
     fold(line)
@@ -41,14 +41,14 @@ struct Trace {
 
   /// Mixes bytes into the digest with FNV-1a, eight bytes at a time.
   private mutating func fold(_ bytes: UnsafeRawBufferPointer) {
-    var place = 0
-    while place + 8 <= bytes.count {
-      fold(UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: place, as: UInt64.self)))
-      place += 8
+    var offset = 0
+    while offset + 8 <= bytes.count {
+      fold(UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self)))
+      offset += 8
     }
-    while place < bytes.count {
-      fold(UInt64(bytes[place]))
-      place += 1
+    while offset < bytes.count {
+      fold(UInt64(bytes[offset]))
+      offset += 1
     }
   }
 

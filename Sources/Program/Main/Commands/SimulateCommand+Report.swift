@@ -89,17 +89,17 @@ extension BatchReport: PrintableReport {
     writer.member("scenario", scenario.name)
     writer.member("seed", seed)
     writer.member("nodes", nodes)
-    writer.member("batches", figures.batches)
-    writer.member("tasks", figures.tasks)
-    writer.member("shards", figures.shards)
-    writer.member("attempts", figures.attempts)
-    writer.member("results", figures.results)
-    writer.member("unknown", figures.unknown)
-    writer.member("hedged", figures.hedged)
-    writer.member("recoveries", figures.recoveries)
-    writer.member("seconds", figures.seconds)
-    writer.member("throughput", ifPresent: figures.throughput)
-    writer.member("nodes_taken_down", figures.nodesTakenDown)
+    writer.member("batches", statistics.batches)
+    writer.member("tasks", statistics.tasks)
+    writer.member("shards", statistics.shards)
+    writer.member("attempts", statistics.attempts)
+    writer.member("results", statistics.results)
+    writer.member("unknown", statistics.unknown)
+    writer.member("hedged", statistics.hedged)
+    writer.member("recoveries", statistics.recoveries)
+    writer.member("seconds", statistics.seconds)
+    writer.member("throughput", ifPresent: statistics.throughput)
+    writer.member("nodes_taken_down", statistics.nodesTakenDown)
   }
 }
 
@@ -107,12 +107,12 @@ extension FailoverReport: PrintableReport {
   func write(into writer: inout JSONWriter) {
     writer.member("seed", seed)
     writer.member("nodes", nodes)
-    writer.member("tasks", figures.tasks)
-    writer.member("arrivals", figures.arrivals)
-    writer.member("coordinators", figures.processes)
-    writer.member("deposed", figures.deposed)
-    writer.member("twins", figures.twins)
-    writer.member("stale", figures.stale)
+    writer.member("tasks", statistics.tasks)
+    writer.member("arrivals", statistics.arrivals)
+    writer.member("coordinators", statistics.processes)
+    writer.member("deposed", statistics.deposed)
+    writer.member("twins", statistics.twins)
+    writer.member("stale", statistics.stale)
   }
 }
 
@@ -122,27 +122,27 @@ extension Report: PrintableReport {
     writer.member("scenario", scenario.name)
     writer.member("seed", seed)
     writer.member("members", members)
-    writer.member("datagrams", figures.datagrams)
-    writer.member("suspicions", figures.suspicions)
-    writer.member("crash_checks", figures.crashChecks)
+    writer.member("datagrams", statistics.datagrams)
+    writer.member("suspicions", statistics.suspicions)
+    writer.member("crash_checks", statistics.crashChecks)
     writer.object("false_deaths") {
-      $0.member("of_healthy_at_healthy", figures.deaths.ofHealthyAtHealthy)
-      $0.member("of_healthy_at_afflicted", figures.deaths.ofHealthyAtAfflicted)
-      $0.member("of_afflicted", figures.deaths.ofAfflicted)
+      $0.member("of_healthy_at_healthy", statistics.deaths.ofHealthyAtHealthy)
+      $0.member("of_healthy_at_afflicted", statistics.deaths.ofHealthyAtAfflicted)
+      $0.member("of_afflicted", statistics.deaths.ofAfflicted)
     }
     writer.object("load") {
-      $0.member("seconds", figures.load.seconds)
-      $0.member("datagrams", figures.load.datagrams)
-      $0.member("busiest_datagrams", figures.load.busiestDatagrams)
-      $0.member("datagram_bytes", figures.load.datagramBytes)
-      $0.member("stream_bytes", figures.load.streamBytes)
+      $0.member("seconds", statistics.load.seconds)
+      $0.member("datagrams", statistics.load.datagrams)
+      $0.member("busiest_datagrams", statistics.load.busiestDatagrams)
+      $0.member("datagram_bytes", statistics.load.datagramBytes)
+      $0.member("stream_bytes", statistics.load.streamBytes)
     }
-    writer.array("detections") { for spread in figures.detections { spread.write(to: &$0) } }
-    writer.array("news") { for spread in figures.news { spread.write(to: &$0) } }
+    writer.array("detections") { for spread in statistics.detections { spread.write(to: &$0) } }
+    writer.array("news") { for spread in statistics.metaUpdates { spread.write(to: &$0) } }
   }
 }
 
-extension Figures.Spread {
+extension MembershipStatistics.Spread {
   fileprivate func write(to writer: inout JSONWriter) {
     writer.object {
       $0.member("observers", observers)

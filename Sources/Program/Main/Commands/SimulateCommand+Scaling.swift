@@ -19,9 +19,9 @@ extension SimulateCommand {
     guard let overheadMicroseconds = Double(given), (0...1_000).contains(overheadMicroseconds) else {
       throw flags.error("beside", "'\(given)' is not a number from 0 to 1000, such as 1.8")
     }
-    let statistics = DispatchScaling.run(nodes: nodes, beside: .nanoseconds(Int64(overheadMicroseconds * 1_000))) {
-      threadTime()
-    }
+    let statistics = DispatchScaling.run(
+      nodes: nodes, overheadPerTask: .nanoseconds(Int64(overheadMicroseconds * 1_000))
+    ) { threadTime() }
     Terminal.write(flags.has("json") ? statistics.jsonLine : Array(statistics.text.utf8))
     return .success
   }
@@ -35,7 +35,7 @@ extension SimulateCommand {
 }
 
 /// Formats the measurements of the scaling benchmark as JSON or text.
-extension ScalingFigures {
+extension ScalingStatistics {
   private var ratePerSecond: Double { Double(tasks) / measured.inSeconds }
   private func microsecondsPerTask(_ time: Duration) -> Double { time.inSeconds * 1e6 / Double(max(1, tasks)) }
 

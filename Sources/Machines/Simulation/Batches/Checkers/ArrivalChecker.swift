@@ -155,16 +155,16 @@ struct ArrivalChecker {
         guard rate.isFinite, let times = ledger.times[series] else { continue }
         let allowed = Self.allowed(at: rate, within: seconds)
         guard times.count > allowed, now - times[times.count - 1 - allowed] < .seconds(seconds) else { continue }
-        complain("\(allowed + 1) \(target) within \(seconds) s, with a limit of \(rate)/s", batch, run, now)
+        reportViolation("\(allowed + 1) \(target) within \(seconds) s, with a limit of \(rate)/s", batch, run, now)
       }
     }
     guard isOpen else { return }
     ledger.open.append(run)
     let open = ledger.open.filter { $0.node == run.node || !hasUnknownSlot($0) && !hasUnknownSlot(run) }
     let highest = senders(since: open.map(\.arrivedAt).min() ?? now).map(\.concurrency).max() ?? 0
-    for (batch, most) in [(Optional(run.batch), own.concurrency), (nil, highest)] {
+    for (batch, limit) in [(Optional(run.batch), own.concurrency), (nil, highest)] {
       let count = open.count { $0.batch == batch ?? $0.batch }
-      if count > most { complain("\(count) \(target) at once, with a limit of \(most)", batch, run, now) }
+      if count > limit { reportViolation("\(count) \(target) at once, with a limit of \(limit)", batch, run, now) }
     }
   }
 
@@ -175,7 +175,7 @@ struct ArrivalChecker {
     return max(Int(exact.rounded(.up)) + 1, Int(exact * (seconds == 10 ? 1.05 : rate > 20 ? 1.25 : 1)))
   }
 
-  private mutating func complain(_ text: String, _ batch: Int?, _ run: VirtualRun, _ now: Instant) {
+  private mutating func reportViolation(_ text: String, _ batch: Int?, _ run: VirtualRun, _ now: Instant) {
     guard failures.count < 3 else { return }
     let whose = batch.map { "batch \($0) has" } ?? "all batches together have"
     failures.append(

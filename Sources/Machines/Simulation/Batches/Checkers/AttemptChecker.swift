@@ -5,9 +5,11 @@ import Clockwork
 /// its result reports.
 struct AttemptChecker {
   private(set) var failures: [Finding] = []
-  private var made: [BatchTask: Int] = [:]
+  private var attemptCounts: [BatchTask: Int] = [:]
 
-  mutating func began(_ index: Int, of batch: Int) { made[BatchTask(batch: batch, index: index), default: 0] += 1 }
+  mutating func began(_ index: Int, of batch: Int) {
+    attemptCounts[BatchTask(batch: batch, index: index), default: 0] += 1
+  }
 
   /// A corrupted response counts as one attempt of each task in the shard.
   mutating func garbled(_ shard: Shard, of batch: Int) {
@@ -15,7 +17,7 @@ struct AttemptChecker {
   }
 
   mutating func ended(_ end: TaskEnd, of batch: Int, at now: Instant) {
-    let made = made[BatchTask(batch: batch, index: end.index)] ?? 0
+    let made = attemptCounts[BatchTask(batch: batch, index: end.index)] ?? 0
     guard case .error = end.detail, end.attempts > made, failures.count < 3 else { return }
     let text =
       "task \(end.index) of batch \(batch) fails at \(now.text) after \(end.attempts) attempts, and had \(made)"

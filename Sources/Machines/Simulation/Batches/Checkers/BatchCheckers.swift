@@ -20,7 +20,7 @@ struct BatchCheckers {
   var quarantine = QuarantineChecker()
   var fairness = FairnessChecker()
   var losses = LossChecker()
-  var wishes = WishChecker()
+  var constraints = ConstraintChecker()
   var takeovers = TakeoverChecker()
   var pools = PoolChecker()
   var pauses = PauseChecker()
@@ -31,37 +31,37 @@ struct BatchCheckers {
   var suspension = SuspensionChecker()
   var throughput = ThroughputChecker()
   /// The checkers that exist once per seat (one coordinator across its restarts).
-  private var ofSeats: [(readers: ReaderChecker, limits: LimitChecker)] = []
+  private var perSeat: [(readers: ReaderChecker, limits: LimitChecker)] = []
   /// The seat that `readers` and `limits` refer to.
-  var present = 0
+  var currentSeat = 0
 
-  mutating func take(_ seats: Int) { ofSeats = (0..<seats).map { _ in (ReaderChecker(), LimitChecker()) } }
+  mutating func setSeatCount(_ seats: Int) { perSeat = (0..<seats).map { _ in (ReaderChecker(), LimitChecker()) } }
 
   var readers: ReaderChecker {
-    _read { yield ofSeats[present].readers }
-    _modify { yield &ofSeats[present].readers }
+    _read { yield perSeat[currentSeat].readers }
+    _modify { yield &perSeat[currentSeat].readers }
   }
 
   var limits: LimitChecker {
-    _read { yield ofSeats[present].limits }
-    _modify { yield &ofSeats[present].limits }
+    _read { yield perSeat[currentSeat].limits }
+    _modify { yield &perSeat[currentSeat].limits }
   }
 
   /// Whether any checker has found a violation. Evaluated after each event.
   var haveFailed: Bool {
     !(results.failures.isEmpty && repeats.failures.isEmpty && sums.failures.isEmpty && liveness.failures.isEmpty
       && idleness.failures.isEmpty && quarantine.failures.isEmpty && fairness.failures.isEmpty
-      && losses.failures.isEmpty && wishes.failures.isEmpty && takeovers.failures.isEmpty && pools.failures.isEmpty
+      && losses.failures.isEmpty && constraints.failures.isEmpty && takeovers.failures.isEmpty && pools.failures.isEmpty
       && pauses.failures.isEmpty && attempts.failures.isEmpty && retryAfters.failures.isEmpty
       && arrivals.failures.isEmpty && grace.failures.isEmpty && growth.failures.isEmpty && ejection.failures.isEmpty
       && defects.failures.isEmpty && suspension.failures.isEmpty && throughput.failures.isEmpty
-      && ofSeats.allSatisfy { $0.readers.failures.isEmpty && $0.limits.failures.isEmpty })
+      && perSeat.allSatisfy { $0.readers.failures.isEmpty && $0.limits.failures.isEmpty })
   }
 
   var failures: [Finding] {
-    results.failures + repeats.failures + ofSeats.flatMap(\.readers.failures) + sums.failures
-      + ofSeats.flatMap(\.limits.failures) + liveness.failures + idleness.failures + quarantine.failures
-      + fairness.failures + losses.failures + wishes.failures + takeovers.failures + pools.failures
+    results.failures + repeats.failures + perSeat.flatMap(\.readers.failures) + sums.failures
+      + perSeat.flatMap(\.limits.failures) + liveness.failures + idleness.failures + quarantine.failures
+      + fairness.failures + losses.failures + constraints.failures + takeovers.failures + pools.failures
       + pauses.failures + attempts.failures + retryAfters.failures + arrivals.failures + grace.failures
       + growth.failures + ejection.failures + defects.failures + suspension.failures + throughput.failures
   }

@@ -10,16 +10,16 @@ import Clockwork
 ///   failure.
 struct DefectChecker {
   /// The time allowed for the coordinator to learn of a failure.
-  private static let notice = Duration.seconds(1)
+  private static let detectionDelay = Duration.seconds(1)
   /// How long a node must get no downloads after its store has failed.
   private static let exclusion = Duration.seconds(59)
 
   private(set) var failures: [Finding] = []
   private var isWatching = false
   /// Tasks that may fail, because the defect ended an attempt that cannot be retried.
-  private var spoiled: Set<BatchTask> = []
+  private var allowedToFail: Set<BatchTask> = []
   /// Downloads that have already been tried on the node with the full store.
-  private var unsaved: Set<BatchTask> = []
+  private var triedDownloads: Set<BatchTask> = []
   private var storeFailedAt: Instant?
 
   /// Enables the checker if the defects of one node are the scenario's only faults. Any other fault or workload could
@@ -32,27 +32,29 @@ struct DefectChecker {
     guard isWatching else { return }
     let task = BatchTask(batch: run.batch, index: run.index)
     if run.task.route.isEmpty ? worker.defect == .failsWork : worker.defect == .hangs && !run.task.isRepeatable {
-      spoiled.insert(task)
+      allowedToFail.insert(task)
     }
     guard worker.defect == .fullStore, run.task.saves else { return }
-    if !unsaved.insert(task).inserted { complain("\(name(task)) tries \(worker.name) twice", at: now) }
+    if !triedDownloads.insert(task).inserted { reportViolation("\(name(task)) tries \(worker.name) twice", at: now) }
     guard let since = storeFailedAt, run.arrivedAt - since < Self.exclusion else { return storeFailedAt = now }
-    if run.arrivedAt - since > Self.notice { complain("\(worker.name) gets \(name(task)) for its full store", at: now) }
+    if run.arrivedAt - since > Self.detectionDelay {
+      reportViolation("\(worker.name) gets \(name(task)) for its full store", at: now)
+    }
   }
 
   mutating func ended(_ end: TaskEnd, of batch: VirtualBatch, at now: Instant) {
     let task = BatchTask(batch: batch.number, index: end.index)
-    guard isWatching, end.status != .ok, !spoiled.contains(task) else { return }
-    complain("\(name(task)) fails although other nodes work", at: now)
+    guard isWatching, end.status != .ok, !allowedToFail.contains(task) else { return }
+    reportViolation("\(name(task)) fails although other nodes work", at: now)
   }
 
   mutating func stopped(_ batch: Int, at now: Instant) {
-    if isWatching { complain("batch \(batch) stops although other nodes work", at: now) }
+    if isWatching { reportViolation("batch \(batch) stops although other nodes work", at: now) }
   }
 
   private func name(_ task: BatchTask) -> String { "task \(task.index) of batch \(task.batch)" }
 
-  private mutating func complain(_ text: String, at now: Instant) {
+  private mutating func reportViolation(_ text: String, at now: Instant) {
     if failures.count < 3 { failures.append(Finding(checker: "defects", text: "\(text), at \(now.text)")) }
   }
 }

@@ -30,7 +30,7 @@ struct EjectionChecker {
 
   mutating func began(_ run: VirtualRun, among workers: [VirtualWorker], at now: Instant) {
     guard isWatching, !run.task.route.isEmpty else { return }
-    guard workers[run.node].defect != .noRoute else { return fails(on: workers[run.node], at: now) }
+    guard workers[run.node].defect != .noRoute else { return recordFailure(on: workers[run.node], at: now) }
     guard let node = brokenNode, workers[node].defect != .noRoute else { return }
     // Stop checking if the node has a new defect, because that also keeps work away from it.
     guard workers[node].defect == nil else { return isWatching = false }
@@ -43,12 +43,12 @@ struct EjectionChecker {
     else { return }
     hostsElsewhere.insert(run.host)
     guard hostsElsewhere.count > Self.hostsPerNode * workers.count else { return }
-    complain("\(workers[node].name) is repaired, and got none of \(hostsElsewhere.count) hosts", at: now)
+    reportViolation("\(workers[node].name) is repaired, and got none of \(hostsElsewhere.count) hosts", at: now)
   }
 
-  private mutating func fails(on worker: VirtualWorker, at now: Instant) {
+  private mutating func recordFailure(on worker: VirtualWorker, at now: Instant) {
     if lastFailure >= probesOnlyFrom, now - lastFailure < Self.probeInterval.lowerBound {
-      complain("\(worker.name) gets more than probes after \(failedAttempts) failures", at: now)
+      reportViolation("\(worker.name) gets more than probes after \(failedAttempts) failures", at: now)
     }
     (brokenNode, lastFailure, failedAttempts) = (worker.number, now, failedAttempts + 1)
     // A request that started before the defect still succeeds, which resets the scheduler's failure count for the node.
@@ -57,7 +57,7 @@ struct EjectionChecker {
     if failedAttempts == Self.evidence.failures { probesOnlyFrom = now + Self.evidence.delay }
   }
 
-  private mutating func complain(_ text: String, at now: Instant) {
+  private mutating func reportViolation(_ text: String, at now: Instant) {
     if failures.count < 3 { failures.append(Finding(checker: "ejection", text: "\(text), at \(now.text)")) }
   }
 }

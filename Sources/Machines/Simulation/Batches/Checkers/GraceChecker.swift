@@ -99,20 +99,20 @@ struct GraceChecker {
 
   mutating func ended(_ end: TaskEnd, of batch: VirtualBatch, at now: Instant) {
     if case .failure(.rejected, _) = end.detail, !hasProcessEnded {
-      complain("is rejected at \(now.text), and no node has gone down", end, batch)
+      reportViolation("is rejected at \(now.text), and no node has gone down", end, batch)
     }
     // A task that is canceled, by its client or its deadline, may be interrupted after a side effect, so it may end as
     // `unknown`.
-    guard end.status == .unknown, !batch.cancelWanted, batch.tasks[end.index].traits.deadline == 0,
+    guard end.status == .unknown, !batch.isCancelRequested, batch.tasks[end.index].traits.deadline == 0,
       let delivery = deliveries[BatchTask(batch: batch.number, index: end.index)]
     else { return }
     let downtime = (delivery.isRetained ? partitions : outages)[Link(seat: batch.seat, node: delivery.node)]
     guard downtime?.wasLong(after: delivery.at, at: now) != true else { return }
-    complain(
+    reportViolation(
       "is unknown at \(now.text), though n\(delivery.node) lives and was never out of reach for long", end, batch)
   }
 
-  private mutating func complain(_ text: String, _ end: TaskEnd, _ batch: VirtualBatch) {
+  private mutating func reportViolation(_ text: String, _ end: TaskEnd, _ batch: VirtualBatch) {
     guard failures.count < 3 else { return }
     failures.append(Finding(checker: "grace", text: "task \(end.index) of batch \(batch.number) \(text)"))
   }

@@ -27,20 +27,21 @@ struct GrowthChecker {
     var names: Set<String> = []
     for case .task(let task) in JournalRecord.all(in: tasks) {
       let name = JSONValue(trusted: task.id).string ?? ""
-      if !names.insert(name).inserted { complain("has \(name) twice", batch) }
-      if !found.contains(name) { complain("has \(name), which no result added", batch) }
+      if !names.insert(name).inserted { reportViolation("has \(name) twice", batch) }
+      if !found.contains(name) { reportViolation("has \(name), which no result added", batch) }
     }
     let addedPages = names.count { $0.hasPrefix("p") } - 1
     let missing = found.subtracting(names).sorted()
-    if addedPages > quota ?? .max { complain("has added \(addedPages) pages, beyond its quota", batch) }
-    for name in missing where addedPages != quota || !name.hasPrefix("p") { complain("lacks \(name)", batch) }
+    if addedPages > quota ?? .max { reportViolation("has added \(addedPages) pages, beyond its quota", batch) }
+    for name in missing where addedPages != quota || !name.hasPrefix("p") { reportViolation("lacks \(name)", batch) }
     let counts = ["robots": skipped.count, "max_pages": missing.count].filter { $0.value > 0 }
     if growth?.added ?? 0 != names.count - 1 || growth?.skipped ?? [:] != counts {
-      complain("miscounts its \(names.count - 1) added and \(skipped.count + missing.count) skipped tasks", batch)
+      reportViolation(
+        "miscounts its \(names.count - 1) added and \(skipped.count + missing.count) skipped tasks", batch)
     }
   }
 
-  private mutating func complain(_ text: String, _ batch: Int) {
+  private mutating func reportViolation(_ text: String, _ batch: Int) {
     if failures.count < 3 { failures.append(Finding(checker: "growth", text: "batch \(batch) \(text)")) }
   }
 }

@@ -7,9 +7,9 @@ import Clockwork
 /// can outlive its batch if its tasks finished on other nodes, until its request times out.
 struct IdleChecker {
   /// The wait before the check begins. It covers the longest backoff of a node.
-  static let settling = Duration.seconds(65)
+  static let settlingTime = Duration.seconds(65)
   /// How long the check lasts.
-  static let watch = Duration.seconds(10)
+  static let watchDuration = Duration.seconds(10)
 
   private(set) var failures: [Finding] = []
   private(set) var isWatching = false
@@ -23,20 +23,20 @@ struct IdleChecker {
   ///
   /// - Returns: when to try again, if a shard has ended too recently.
   mutating func beginWatching(at now: Instant) -> Instant? {
-    let settled = lastShardEnd + Self.settling
+    let settled = lastShardEnd + Self.settlingTime
     isWatching = exchange(&wasPostponed, with: true) || settled <= now
     return isWatching ? nil : settled
   }
 
-  mutating func took(_ input: DispatchMachine.Input, _ effects: [DispatchMachine.Effect], at now: Instant) {
+  mutating func observe(_ input: DispatchMachine.Input, _ effects: [DispatchMachine.Effect], at now: Instant) {
     guard isWatching, failures.count < 3 else { return }
-    if case .wake = input { complain("a timer fired", at: now) }
-    if let first = effects.first { complain("the machine asked for \(first)", at: now) }
+    if case .wake = input { reportViolation("a timer fired", at: now) }
+    if let first = effects.first { reportViolation("the machine asked for \(first)", at: now) }
   }
 
-  mutating func sent(_ what: String, at now: Instant) { if isWatching { complain(what, at: now) } }
+  mutating func sent(_ activity: String, at now: Instant) { if isWatching { reportViolation(activity, at: now) } }
 
-  private mutating func complain(_ text: String, at now: Instant) {
+  private mutating func reportViolation(_ text: String, at now: Instant) {
     failures.append(Finding(checker: "idleness", text: "nothing is to be done, and \(text) at \(now.text)"))
   }
 }

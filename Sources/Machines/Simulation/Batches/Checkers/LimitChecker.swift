@@ -40,24 +40,24 @@ struct LimitChecker {
       bucket.at = now
       buckets[Pace(key: key, rate: rate)] = bucket
       if bucket.level > max(1, (rate * Self.burstSeconds).rounded(.down)) + Self.slack {
-        complain("\(key) may start \(rate) a second and \(shard.node) gets \(bucket.level) at once")
+        reportViolation("\(key) may start \(rate) a second and \(shard.node) gets \(bucket.level) at once")
       }
     }
   }
 
   /// Checks the concurrency when a released node receives a task.
   ///
-  /// - Parameter present: the attempts on released nodes whose results the same coordinator process awaits, including
+  /// - Parameter inFlight: the attempts on released nodes whose results the same coordinator process awaits, including
   ///   `run`.
-  mutating func received(_ run: VirtualRun, among present: [VirtualRun], at now: Instant) {
-    guard let most = run.task.limit?.concurrency else { return }
-    let count = present.count { $0.task.key == run.task.key && $0.task.limit?.concurrency ?? .max <= most }
-    if count > most {
-      complain("released nodes have \(count) of \(run.task.key ?? "") at \(now.text), and \(most) may")
+  mutating func received(_ run: VirtualRun, among inFlight: [VirtualRun], at now: Instant) {
+    guard let limit = run.task.limit?.concurrency else { return }
+    let count = inFlight.count { $0.task.key == run.task.key && $0.task.limit?.concurrency ?? .max <= limit }
+    if count > limit {
+      reportViolation("released nodes have \(count) of \(run.task.key ?? "") at \(now.text), and \(limit) may")
     }
   }
 
-  private mutating func complain(_ text: String) {
+  private mutating func reportViolation(_ text: String) {
     if failures.count < 3 { failures.append(Finding(checker: "limits", text: text)) }
   }
 }

@@ -27,7 +27,7 @@ struct PoolChecker {
       let first = users[item] ?? task
       users[item] = first
       guard first != task else { continue }
-      complain(
+      reportViolation(
         "item \(item.number) of pool \(item.pool) was used by task \(first.index) of batch \(first.batch), and by task "
           + "\(task.index) of batch \(task.batch) at \(now.text)")
     }
@@ -35,16 +35,18 @@ struct PoolChecker {
 
   /// Checks the coordinator's final state of a pool that has received all its items.
   mutating func check(_ pool: VirtualPool, _ state: Pool?, at now: Instant) {
-    guard let state else { return complain("pool \(pool.number) is gone at \(now.text)") }
-    if state.count != pool.total { complain("pool \(pool.number) got \(pool.total) items and has \(state.count)") }
-    if state.leased != 0 { complain("\(state.leased) items of pool \(pool.number) are held by nobody's task") }
+    guard let state else { return reportViolation("pool \(pool.number) is gone at \(now.text)") }
+    if state.count != pool.total {
+      reportViolation("pool \(pool.number) got \(pool.total) items and has \(state.count)")
+    }
+    if state.leased != 0 { reportViolation("\(state.leased) items of pool \(pool.number) are held by nobody's task") }
     let sum = state.free + state.leased + state.used + state.failed
     if pool.use == .once, sum != state.count {
-      complain("pool \(pool.number) has \(state.count) items, and \(sum) are free, used or given up")
+      reportViolation("pool \(pool.number) has \(state.count) items, and \(sum) are free, used or given up")
     }
   }
 
-  private mutating func complain(_ text: String) {
+  private mutating func reportViolation(_ text: String) {
     if failures.count < 10 { failures.append(Finding(checker: "pools", text: text)) }
   }
 }

@@ -13,26 +13,26 @@ struct QuarantineChecker {
 
   /// The maximum consecutive immediate crashes: the three that the scheduler allows, plus one if other suspected tasks
   /// run on the same node, plus one for a speculative copy of the task.
-  private static let mostInARow = 5
+  private static let maxConsecutiveCrashes = 5
   /// A crash within this time of the task's start counts as immediate. A later one looks more like a node being
   /// replaced.
-  private static let atOnce = Duration.seconds(2)
+  private static let immediateCrashWindow = Duration.seconds(2)
   /// The maximum total crashes: the six that the scheduler allows for later crashes, plus the same two extra ones, plus
   /// seven to bisect the 100 tasks that may share a node.
-  private static let most = 15
+  private static let maxCrashes = 15
 
   private(set) var failures: [Finding] = []
   /// Each task's total crashes, and its current streak of immediate ones.
-  private var nodes: [Attempt: (all: Int, atOnce: Int)] = [:]
-  var greatest: Int { nodes.values.map(\.all).max() ?? 0 }
+  private var crashCounts: [Attempt: (all: Int, atOnce: Int)] = [:]
+  var highestCrashCount: Int { crashCounts.values.map(\.all).max() ?? 0 }
 
   mutating func tookDown(_ run: VirtualRun, during life: Int, at now: Instant) {
     let task = Attempt(task: BatchTask(batch: run.batch, index: run.index), life: life)
-    let isAtOnce = now - (run.beganAt ?? now) < Self.atOnce
-    var count = nodes[task] ?? (0, 0)
+    let isAtOnce = now - (run.beganAt ?? now) < Self.immediateCrashWindow
+    var count = crashCounts[task] ?? (0, 0)
     count = (count.all + 1, isAtOnce ? count.atOnce + 1 : 0)
-    nodes[task] = count
-    guard count.all == Self.most + 1 || count.atOnce == Self.mostInARow + 1 else { return }
+    crashCounts[task] = count
+    guard count.all == Self.maxCrashes + 1 || count.atOnce == Self.maxConsecutiveCrashes + 1 else { return }
     failures.append(
       Finding(
         checker: "quarantine",

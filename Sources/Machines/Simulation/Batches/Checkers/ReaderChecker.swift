@@ -12,7 +12,7 @@ struct ReaderChecker {
     /// Result lines by `seq`, each as it was first seen.
     var lines: [Int: [UInt8]] = [:]
     /// The highest `seq` (result sequence number) read so far.
-    var through = 0
+    var lastSeq = 0
   }
 
   private(set) var failures: [Finding] = []
@@ -23,7 +23,7 @@ struct ReaderChecker {
     seen[id, default: Seen()].isAccepted = true
     let first = batchOfKey[key] ?? id
     batchOfKey[key] = first
-    if first != id { complain("a submission under \(key) was answered with a second batch at \(now.text)") }
+    if first != id { reportViolation("a submission under \(key) was answered with a second batch at \(now.text)") }
   }
 
   mutating func cancelPromised(_ id: UUIDv7) { seen[id, default: Seen()].isCancelled = true }
@@ -37,11 +37,11 @@ struct ReaderChecker {
     // Removed from the dictionary while it is modified, to avoid a copy-on-write of all lines.
     var view = seen.removeValue(forKey: batch.manifest.id) ?? Seen()
     var new: [[UInt8]] = []
-    while view.through < batch.published {
-      view.through += 1
+    while view.lastSeq < batch.published {
+      view.lastSeq += 1
       // A sequence number whose result was lost before any client saw it stays a permanent gap.
-      guard let line = batch.lines[view.through] else { continue }
-      view.lines[view.through] = line
+      guard let line = batch.lines[view.lastSeq] else { continue }
+      view.lines[view.lastSeq] = line
       new.append(line)
     }
     seen[batch.manifest.id] = view
@@ -52,19 +52,21 @@ struct ReaderChecker {
   mutating func restarted(_ coordinator: VirtualCoordinator, isCancelled: (UUIDv7) -> Bool, at now: Instant) {
     for (id, view) in seen.sorted(by: { $0.key < $1.key }) {
       guard let batch = coordinator.batches[id] else {
-        if view.isAccepted || view.through > 0 { complain("batch \(id.text) is gone after the start at \(now.text)") }
+        if view.isAccepted || view.lastSeq > 0 {
+          reportViolation("batch \(id.text) is gone after the start at \(now.text)")
+        }
         continue
       }
       for (seq, line) in view.lines.sorted(by: { $0.key < $1.key }) where batch.lines[seq] != line {
         let what = batch.lines[seq] == nil ? "is gone" : "is another one"
-        complain("result \(seq) of batch \(batch.number) \(what) after the start at \(now.text)")
+        reportViolation("result \(seq) of batch \(batch.number) \(what) after the start at \(now.text)")
       }
-      if view.hasEnded, batch.outcome == nil { complain("batch \(batch.number) had ended before \(now.text)") }
+      if view.hasEnded, batch.outcome == nil { reportViolation("batch \(batch.number) had ended before \(now.text)") }
       if view.isCancelled, batch.outcome == nil, !isCancelled(id) {
-        complain("the end of batch \(batch.number) was promised, and forgotten at \(now.text)")
+        reportViolation("the end of batch \(batch.number) was promised, and forgotten at \(now.text)")
       }
     }
   }
 
-  private mutating func complain(_ text: String) { failures.append(Finding(checker: "readers", text: text)) }
+  private mutating func reportViolation(_ text: String) { failures.append(Finding(checker: "readers", text: text)) }
 }

@@ -5,7 +5,7 @@ import Clockwork
 /// attempt may have had side effects. The checker uses what really happened on the nodes, not the coordinator's view.
 struct RepeatChecker {
   private struct Attempts {
-    var underWay = 0
+    var running = 0
     /// The number of attempts that had side effects.
     var acted = 0
     var hasBegun = false
@@ -20,7 +20,7 @@ struct RepeatChecker {
 
   mutating func begins(_ index: Int, of batch: Int, isRepeatable: Bool, on node: String, at now: Instant) {
     let attempts = tasks[BatchTask(batch: batch, index: index)] ?? Attempts()
-    if !isRepeatable && attempts.underWay + attempts.acted > 0 || forbidsAll && attempts.hasBegun {
+    if !isRepeatable && attempts.running + attempts.acted > 0 || forbidsAll && attempts.hasBegun {
       let before = attempts.acted > 0 ? "has acted" : "is under way"
       failures.append(
         Finding(
@@ -28,12 +28,12 @@ struct RepeatChecker {
           text: "task \(index) of batch \(batch) must not repeat, \(before), and begins again on \(node) at \(now.text)"
         ))
     }
-    tasks[BatchTask(batch: batch, index: index), default: Attempts()].underWay += 1
+    tasks[BatchTask(batch: batch, index: index), default: Attempts()].running += 1
     tasks[BatchTask(batch: batch, index: index)]?.hasBegun = true
   }
 
   mutating func ends(_ index: Int, of batch: Int, hasActed: Bool) {
-    tasks[BatchTask(batch: batch, index: index), default: Attempts()].underWay -= 1
+    tasks[BatchTask(batch: batch, index: index), default: Attempts()].running -= 1
     if hasActed { tasks[BatchTask(batch: batch, index: index), default: Attempts()].acted += 1 }
   }
 }

@@ -14,28 +14,28 @@ struct ResultChecker {
     var (statuses, latest) = ([TaskState: Int](), 0)
     for result in JournalRecord.results(in: log) {
       guard Int(result.index) < total else {
-        complain("batch \(batch) has a result for index \(result.index)")
+        reportViolation("batch \(batch) has a result for index \(result.index)")
         continue
       }
       results[Int(result.index)] += 1
       statuses[result.status, default: 0] += 1
-      if Int(result.seq) <= latest { complain("batch \(batch) has seq \(result.seq) behind \(latest)") }
+      if Int(result.seq) <= latest { reportViolation("batch \(batch) has seq \(result.seq) behind \(latest)") }
       latest = Int(result.seq)
     }
     for index in 0..<total where results[index] != 1 {
-      complain("task \(index) of batch \(batch) has \(results[index]) results")
+      reportViolation("task \(index) of batch \(batch) has \(results[index]) results")
     }
     let counts = outcome.counts
-    let told: [TaskState: Int] = [
+    let reported: [TaskState: Int] = [
       .ok: counts.ok, .error: counts.error, .cancelled: counts.cancelled, .unknown: counts.unknown,
     ]
-    for (state, count) in told.sorted(by: { $0.key.rawValue < $1.key.rawValue })
+    for (state, count) in reported.sorted(by: { $0.key.rawValue < $1.key.rawValue })
     where statuses[state] ?? 0 != count {
-      complain("batch \(batch) says \(count) are \(state.name), and its results \(statuses[state] ?? 0)")
+      reportViolation("batch \(batch) says \(count) are \(state.name), and its results \(statuses[state] ?? 0)")
     }
   }
 
-  private mutating func complain(_ text: String) { failures.append(Finding(checker: "results", text: text)) }
+  private mutating func reportViolation(_ text: String) { failures.append(Finding(checker: "results", text: text)) }
 }
 
 extension JournalRecord {

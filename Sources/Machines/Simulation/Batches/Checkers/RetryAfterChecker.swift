@@ -24,7 +24,7 @@ struct RetryAfterChecker {
   private var endsAtNodes: [Receiver: Instant] = [:]
 
   /// Records that a coordinator process has learned of a pause.
-  mutating func asked(_ key: TaskKey, until: Instant, during life: Int) {
+  mutating func paused(_ key: TaskKey, until: Instant, during life: Int) {
     ends[life, default: [:]][key] = max(until, ends[life]?[key] ?? until)
   }
 

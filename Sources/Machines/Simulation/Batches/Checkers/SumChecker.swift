@@ -22,15 +22,19 @@ struct SumChecker {
       interval = max(interval, batch.total / Self.tasksPerSkippedInput)
       let counts = progress.counts
       let sum = counts.ok + counts.error + counts.cancelled + counts.unknown + counts.running + counts.waiting
-      if sum != batch.total { complain("batch \(batch.number) has \(batch.total) tasks and shows \(sum)", at: now) }
+      if sum != batch.total {
+        reportViolation("batch \(batch.number) has \(batch.total) tasks and shows \(sum)", at: now)
+      }
     }
     inputs += 1
     guard inputs >= interval else { return }
     inputs = 0
-    if !coordinator.machine.scheduler.countersAreConsistent() { complain("the scheduler's books do not hold", at: now) }
+    if !coordinator.machine.scheduler.countersAreConsistent() {
+      reportViolation("the scheduler's books do not hold", at: now)
+    }
   }
 
-  private mutating func complain(_ text: String, at now: Instant) {
+  private mutating func reportViolation(_ text: String, at now: Instant) {
     failures.append(Finding(checker: "sums", text: "\(text) at \(now.text)"))
   }
 }

@@ -13,9 +13,9 @@ struct SuspensionChecker {
   }
 
   /// The number of consecutive failures after which the node must be suspended.
-  private static let evidence = 5
+  private static let failureThreshold = 5
   /// The time allowed for the coordinator to learn of an attempt's outcome.
-  private static let notice = Duration.seconds(1)
+  private static let detectionDelay = Duration.seconds(1)
   private static let probeInterval = Duration.milliseconds(900)
 
   private(set) var failures: [Finding] = []
@@ -40,19 +40,19 @@ struct SuspensionChecker {
   }
 
   /// Records that the scheduler has reported a node as impaired.
-  mutating func named(_ node: String, at now: Instant) {
-    if isWatching, node != defective { complain("\(node) works, and has a problem", at: now) }
+  mutating func reportedImpaired(_ node: String, at now: Instant) {
+    if isWatching, node != defective { reportViolation("\(node) works, and has a problem", at: now) }
   }
 
   private mutating func beganOnPeer(_ run: VirtualRun, at now: Instant) {
     guard now > evidenceCompleteAt, run.task.route.first.map(hungHosts.contains) == true else { return }
-    hangs.probesOnlyFrom = min(hangs.probesOnlyFrom, now + Self.notice)
+    hangs.probesOnlyFrom = min(hangs.probesOnlyFrom, now + Self.detectionDelay)
   }
 
   private mutating func beganWork(_ run: VirtualRun, on worker: VirtualWorker, at now: Instant) {
     guard worker.defect == .failsWork, !Self.hasGoodRun(worker, withRequests: false) else { return work = Streak() }
     work = extended(work, by: run, on: worker, at: now)
-    if work.failures == Self.evidence { work.probesOnlyFrom = now + Self.notice }
+    if work.failures == Self.failureThreshold { work.probesOnlyFrom = now + Self.detectionDelay }
   }
 
   /// Counts only non-repeatable requests (POSTs). The node's rate limiter may excuse the first hang of a GET, which
@@ -64,7 +64,7 @@ struct SuspensionChecker {
     guard !run.task.isRepeatable else { return }
     hangs = extended(hangs, by: run, on: worker, at: now)
     hungHosts.insert(run.host)
-    if hangs.failures == Self.evidence { evidenceCompleteAt = now + run.serviceTime + Self.notice }
+    if hangs.failures == Self.failureThreshold { evidenceCompleteAt = now + run.serviceTime + Self.detectionDelay }
   }
 
   /// Whether an attempt that started before the defect will still succeed, which resets the scheduler's failure count
@@ -77,12 +77,12 @@ struct SuspensionChecker {
     -> Streak
   {
     if streak.lastArrival >= streak.probesOnlyFrom, run.arrivedAt - streak.lastArrival < Self.probeInterval {
-      complain("\(worker.name) gets more than probes after \(streak.failures) failures", at: now)
+      reportViolation("\(worker.name) gets more than probes after \(streak.failures) failures", at: now)
     }
     return Streak(failures: streak.failures + 1, probesOnlyFrom: streak.probesOnlyFrom, lastArrival: run.arrivedAt)
   }
 
-  private mutating func complain(_ text: String, at now: Instant) {
+  private mutating func reportViolation(_ text: String, at now: Instant) {
     if failures.count < 3 { failures.append(Finding(checker: "suspension", text: "\(text), at \(now.text)")) }
   }
 }

@@ -10,20 +10,20 @@ struct TakeoverChecker {
   private(set) var failures: [Finding] = []
   /// By life, the tasks that the process has sent or taken over. They are not checked, because the process has followed
   /// their attempts itself.
-  private var heard: [Int: Set<BatchTask>] = [:]
+  private var ownTasks: [Int: Set<BatchTask>] = [:]
 
   /// Records that a coordinator process has sent a shard or taken it over.
   mutating func took(_ shard: Shard, of batch: Int, during life: Int) {
-    for entry in shard.entries { heard[life, default: []].insert(BatchTask(batch: batch, index: Int(entry.index))) }
+    for entry in shard.entries { ownTasks[life, default: []].insert(BatchTask(batch: batch, index: Int(entry.index))) }
   }
 
   /// Checks the final status of a task.
   ///
-  /// - Parameter runs: whether the node of the task's last attempt is reachable, and has been running that attempt
-  ///   since before the coordinator process started.
-  mutating func ended(_ end: TaskEnd, of batch: Int, during life: Int, runs: Bool, at now: Instant) {
-    guard runs, end.status == .unknown, failures.count < 3,
-      heard[life]?.contains(BatchTask(batch: batch, index: end.index)) != true
+  /// - Parameter isStillRunning: whether the node of the task's last attempt is reachable, and has been running that
+  ///   attempt since before the coordinator process started.
+  mutating func ended(_ end: TaskEnd, of batch: Int, during life: Int, isStillRunning: Bool, at now: Instant) {
+    guard isStillRunning, end.status == .unknown, failures.count < 3,
+      ownTasks[life]?.contains(BatchTask(batch: batch, index: end.index)) != true
     else { return }
     failures.append(
       Finding(

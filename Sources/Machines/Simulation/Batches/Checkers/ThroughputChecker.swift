@@ -8,30 +8,30 @@ struct ThroughputChecker {
   /// Nil until all tasks have ended.
   private(set) var ratePerSecond: Double?
   /// The required rate in tasks per second. Nil disables the checker.
-  private var least: Double?
+  private var minRate: Double?
   private var batches: Set<Int> = []
   private var start: Instant?
   private var tasks = 0
   private var ended: Set<BatchTask> = []
 
-  mutating func watch(_ scenario: BatchScenario) { least = scenario.throughput }
+  mutating func watch(_ scenario: BatchScenario) { minRate = scenario.throughput }
 
   mutating func submitted(_ batch: VirtualBatch, at now: Instant) {
-    guard least != nil else { return }
+    guard minRate != nil else { return }
     batches.insert(batch.number)
     (start, tasks) = (start ?? now, tasks + batch.tasks.count)
   }
 
   mutating func ended(_ end: TaskEnd, of batch: Int, at now: Instant) {
-    guard let least, let start, batches.contains(batch) else { return }
-    if end.status != .ok { complain("task \(end.index) of batch \(batch) is harmless, but ends as \(end.status)") }
+    guard let minRate, let start, batches.contains(batch) else { return }
+    if end.status != .ok { fail("task \(end.index) of batch \(batch) is harmless, but ends as \(end.status)") }
     guard ended.insert(BatchTask(batch: batch, index: end.index)).inserted, ended.count == tasks else { return }
     let rate = Double(tasks) / (now - start).inSeconds
     ratePerSecond = rate
-    if rate < least { complain("\(tasks) tasks took until \(now.text): \(rate) a second, instead of \(least)") }
+    if rate < minRate { fail("\(tasks) tasks took until \(now.text): \(rate) a second, instead of \(minRate)") }
   }
 
-  private mutating func complain(_ text: String) {
+  private mutating func fail(_ text: String) {
     if failures.count < 3 { failures.append(Finding(checker: "throughput", text: text)) }
   }
 }

@@ -31,17 +31,18 @@ extension BatchWorld {
   private static let longestTransit = Duration.seconds(25)
 
   mutating func happen(_ event: LeaseEvent) {
-    guard !endsWatched else { return }
+    guard !haveBatchesEnded else { return }
     switch event {
-    case .timer(let life, let timer): if isLife(life) { withBroker { $0.fire(timer, at: $1) } }
+    case .timer(let life, let timer): if isCurrentLife(life) { withBroker { $0.fire(timer, at: $1) } }
     case .arrives(let poll, let nodeLife, let sentAt):
       guard workers[poll.node].isCut else { return arrive(poll, nodeLife: nodeLife) }
       if now - sentAt < Self.longestTransit { heap.plan(.lease(event), at: now + Self.retransmission) }
     case .ends(let poll, let outcome):
-      guard isLife(poll.life), coordinator?.broker.awaits(poll) == true else { return }
+      guard isCurrentLife(poll.life), coordinator?.broker.awaits(poll) == true else { return }
       guard !workers[poll.node].isCut else { return heap.plan(.lease(event), at: now + Self.retransmission) }
       withBroker { $0.end(poll, outcome, at: $1) }
-    case .timesOut(let poll): if isLife(poll.life) { withBroker { $0.end(poll, .failure(isRefused: false), at: $1) } }
+    case .timesOut(let poll):
+      if isCurrentLife(poll.life) { withBroker { $0.end(poll, .failure(isRefused: false), at: $1) } }
     }
   }
 
@@ -58,15 +59,15 @@ extension BatchWorld {
       case .send(let poll): send(poll)
       case .set(let timer, let due):
         heap.plan(.lease(.timer(life: coordinator.life, timer)), at: max(now, coordinator.clock.worldTime(of: due)))
-      case .synced(let node): checkers.arrivals.adopted(node, by: present, at: now)
+      case .synced(let node): checkers.arrivals.adopted(node, by: currentSeat, at: now)
       case .expired(let node):
         trace.line(now, "the leases of \(workers[node].name) expire")
-        checkers.arrivals.expired(node, at: present)
+        checkers.arrivals.expired(node, at: currentSeat)
       case .granting(let adopted):
         let owner = identity(ofLife: coordinator.life)
         for worker in workers where !adopted.contains(worker.number) && worker.gates[owner] != nil {
           trace.line(now, "leases are granted without a report from \(worker.name)")
-          checkers.arrivals.missedAdoption(worker.number, by: present)
+          checkers.arrivals.missedAdoption(worker.number, by: currentSeat)
         }
       }
     }

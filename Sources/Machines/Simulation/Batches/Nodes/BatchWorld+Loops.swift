@@ -62,23 +62,23 @@ extension BatchWorld {
   mutating func withStartReporter(
     of shard: UUIDv7, on node: Int, _ change: (inout VirtualStartReporter, Instant) -> Instant?
   ) {
-    guard workers[node].enforcesLimits, var starts = workers[node].shelf[shard]?.starts else { return }
+    guard workers[node].enforcesLimits, var starts = workers[node].shards[shard]?.starts else { return }
     let due = change(&starts, now)
-    workers[node].shelf[shard]?.starts = starts
+    workers[node].shards[shard]?.starts = starts
     if let due { plan(.startReportIsDue(shard: shard), on: node, at: due) }
   }
 
   private mutating func reportStarts(of shard: UUIDv7, on node: Int) {
-    guard let kept = workers[node].shelf[shard], kept.starts.isDue(at: now), let reader = kept.reader,
-      !kept.open.isEmpty
+    guard let stored = workers[node].shards[shard], stored.starts.isDue(at: now), let reader = stored.reader,
+      !stored.open.isEmpty
     else { return }
     let held = workers[node].held(of: shard, at: now)
-    var isNews = false
+    var hasChanged = false
     withStartReporter(of: shard, on: node) {
       let (news, next) = $0.report(held, at: $1)
-      isNews = news
+      hasChanged = news
       return next
     }
-    if isNews { say(.held(held), on: reader) }
+    if hasChanged { sendToCoordinator(.held(held), on: reader) }
   }
 }

@@ -12,8 +12,8 @@ extension BatchWorld {
   private static let quickFailure = Duration.milliseconds(1)
 
   mutating func take(_ shard: Shard, _ id: UUIDv7, on node: Int) {
-    guard let batch = numbers[shard.batch] else { preconditionFailure("a shard of a batch that nobody submitted") }
-    let owner = workers[node].shelf[id]?.owner ?? 0
+    guard let batch = batchNumbers[shard.batch] else { preconditionFailure("a shard of a batch that nobody submitted") }
+    let owner = workers[node].shards[id]?.owner ?? 0
     for entry in shard.entries {
       lastRun += 1
       let run = VirtualRun(
@@ -30,7 +30,7 @@ extension BatchWorld {
   private mutating func checkReleasedLimit(_ run: VirtualRun) {
     guard run.task.limit?.concurrency != nil, let life = coordinator?.life else { return }
     let awaited = workers.filter { !$0.enforcesLimits }.flatMap { worker in
-      worker.runs.values.filter { worker.shelf[$0.shard].map { $0.sentBy == life && $0.reader != nil } ?? false }
+      worker.runs.values.filter { worker.shards[$0.shard].map { $0.sentBy == life && $0.reader != nil } ?? false }
     }
     checkers.limits.received(run, among: awaited, at: now)
   }
@@ -45,20 +45,20 @@ extension BatchWorld {
     let (node, task) = (run.node, run.task)
     (run.ending, run.beganAt) = (ending(of: task, on: node), now)
     if case .unbegun = run.ending { return }
-    figures.attempts += 1
+    statistics.attempts += 1
     checkers.ejection.began(run, among: workers, at: now)
     checkers.defects.began(run, on: workers[node], at: now)
     checkers.fairness.began(run.seat)
     checkers.attempts.began(run.index, of: run.batch)
     checkers.losses.began(run.index, of: run.batch)
-    checkers.wishes.begins(run.index, of: batches[run.batch], on: workers[node], at: now)
+    checkers.constraints.begins(run.index, of: batches[run.batch], on: workers[node], at: now)
     checkers.retryAfters.begins(run, life: workers[node].life, at: now)
     checkers.repeats.begins(
       run.index, of: run.batch, isRepeatable: task.isRepeatable, on: workers[node].name, at: now)
     withStartReporter(of: run.shard, on: node) { $0.taskBegan(at: $1) }
-    var lasts = task.duration * workers[node].slowness
-    if happens(.straggles) { lasts = lasts * Self.stragglerFactor }
-    run.serviceTime = min(lasts, max(task.duration, Self.longestAttempt)) / max(1, task.route.count)
+    var duration = task.duration * workers[node].slowness
+    if happens(.straggles) { duration = duration * Self.stragglerFactor }
+    run.serviceTime = min(duration, max(task.duration, Self.longestAttempt)) / max(1, task.route.count)
     if case .hang = run.ending { run.serviceTime = Self.timeout }
     if workers[node].defect == .failsWork, task.route.isEmpty { run.serviceTime = Self.quickFailure }
     checkers.suspension.began(run, on: workers[node], at: now)
@@ -69,7 +69,7 @@ extension BatchWorld {
       return .unbegun(.virtual(.internal, retryable: true, acts: false, hasBegun: false))
     }
     if let ending = workers[node].defectEnding(of: task, fault) { return ending }
-    switch task.temper {
+    switch task.behavior {
     case .good: return .ok
     case .shaky:
       var refusal = AttemptError.virtual(.httpStatus, retryable: true, acts: true)
@@ -106,17 +106,17 @@ extension BatchWorld {
 
   /// Immediately returns the matching runs that have not begun to the coordinator, because the node is draining or was
   /// asked to return them.
-  mutating func handBack(on node: Int, where isMeant: (VirtualRun) -> Bool = { _ in true }) {
+  mutating func handBack(on node: Int, where matches: (VirtualRun) -> Bool = { _ in true }) {
     let error = AttemptError(
       code: .rejected, json: Array("{\"code\":\"rejected\"}".utf8)[...], isRetryable: true, mayHaveActed: false,
       hasBegun: false)
     let outcome = fault == .drainsInDoubt ? AttemptResult.Outcome.cancelled(mayHaveActed: true) : .error(error)
-    for run in workers[node].sortedRuns where !run.hasBegun && isMeant(run) { end(run, outcome) }
+    for run in workers[node].sortedRuns where !run.hasBegun && matches(run) { end(run, outcome) }
     pickUpRuns(on: node)
   }
 
-  mutating func cancelRuns(on node: Int, where isMeant: (VirtualRun) -> Bool = { _ in true }) {
-    for run in workers[node].sortedRuns where isMeant(run) { end(run, .cancelled(mayHaveActed: run.hasActed)) }
+  mutating func cancelRuns(on node: Int, where matches: (VirtualRun) -> Bool = { _ in true }) {
+    for run in workers[node].sortedRuns where matches(run) { end(run, .cancelled(mayHaveActed: run.hasActed)) }
     pickUpRuns(on: node)
   }
 
@@ -132,6 +132,6 @@ extension BatchWorld {
       durationMilliseconds: run.beganAt.map { (now - $0).inMilliseconds } ?? 0,
       heldMilliseconds: max(.zero, began - (run.pickedUpAt ?? began)).inMilliseconds)
     if case .ok = outcome { end.additions = additions(of: run) }
-    tell(end, of: run.shard, on: run.node)
+    sendResult(end, of: run.shard, on: run.node)
   }
 }

@@ -23,7 +23,7 @@ struct VirtualShard {
   /// The task indexes of the unfinished attempts.
   var open: Set<Int>
   /// The results so far, in the order of the result stream.
-  var told: [AttemptResult] = []
+  var results: [AttemptResult] = []
   /// Whether the shard has had no reader for the entire grace period, after which its tasks are stopped.
   var isPastGrace = false
   /// Decides when to report the tasks that have not started.
@@ -31,7 +31,7 @@ struct VirtualShard {
   /// The number of the request whose response streams the results, or nil if there is none.
   private(set) var reader: Int?
   /// Incremented whenever `reader` is set, so that outdated expiry timers can be ignored.
-  private(set) var round = 0
+  private(set) var readerGeneration = 0
 
   init(_ shard: Shard, seat: Int, owner: Int, life: Int, isRepeatable: Bool, at now: Instant) {
     (self.owner, sentBy, starts) = (owner, life, VirtualStartReporter(isUrgent: !isRepeatable))
@@ -42,12 +42,12 @@ struct VirtualShard {
 
   mutating func setReader(_ request: Int?) {
     reader = request
-    round += 1
+    readerGeneration += 1
   }
 
   /// Records which coordinator process has attached to the shard.
   mutating func take(up request: VirtualRequest) { (life, name) = (request.life, request.shard) }
 
   /// Whether the shard has had no reader since `round` had the given value.
-  func isForsaken(since round: Int) -> Bool { reader == nil && self.round == round }
+  func isUnread(since round: Int) -> Bool { reader == nil && self.readerGeneration == round }
 }

@@ -14,9 +14,9 @@ struct VirtualWorker {
   let capacity: Int
   let types: [String]
   /// The number of worker processes by task type, for types whose concurrency is limited separately from `capacity`.
-  let places: [String: Int]
+  let workerSlots: [String: Int]
   /// The maximum number of connections to one host, or nil for no limit.
-  let toHost: Int?
+  let connectionsPerHost: Int?
   /// The value of the node's site tag, which tasks can require.
   let site: String?
   /// False simulates an older release, which does not enforce limits or report which tasks have started.
@@ -44,8 +44,8 @@ struct VirtualWorker {
   var epochs: [Int: Int] = [:]
 
   /// The shards that the node currently stores, by ID.
-  var shelf: [UUIDv7: VirtualShard] = [:]
-  /// Every shard accepted since this time is still in `shelf`, unless its coordinator has released it.
+  var shards: [UUIDv7: VirtualShard] = [:]
+  /// Every shard accepted since this time is still in `shards`, unless its coordinator has released it.
   var knowsSince = Instant.zero
   /// Shards that the node has reported as unknown to a coordinator. They must not start if they arrive later.
   var denied: Set<UUIDv7> = []
@@ -57,57 +57,58 @@ struct VirtualWorker {
   var slots: VirtualSlots
   private(set) var runs: [Int: VirtualRun] = [:]
   /// The numbers of the runs that wait for capacity, by seat. The queues are served round-robin.
-  private var lines: [Int: [Int]] = [:]
+  private var queues: [Int: [Int]] = [:]
   /// The seat whose queue is served next.
-  private var turn = 0
+  private var nextSeat = 0
   /// The number of runs that use capacity, including those that wait at the gate, for a worker process or for a
   /// connection.
   private var pickedUp = 0
 
   init(
-    number: Int, capacity: Int, types: [String] = Workload.types, places: [String: Int] = [:], toHost: Int? = nil,
+    number: Int, capacity: Int, types: [String] = Workload.types, workerSlots: [String: Int] = [:],
+    connectionsPerHost: Int? = nil,
     site: String? = Workload.site
   ) {
-    (self.number, self.capacity, self.types, self.places) = (number, capacity, types, places)
-    (self.toHost, self.site) = (toHost, site)
+    (self.number, self.capacity, self.types, self.workerSlots) = (number, capacity, types, workerSlots)
+    (self.connectionsPerHost, self.site) = (connectionsPerHost, site)
     name = Self.name(number)
-    slots = VirtualSlots(processes: places, connectionsPerHost: toHost)
+    slots = VirtualSlots(processes: workerSlots, connectionsPerHost: connectionsPerHost)
   }
 
   static func name(_ number: Int) -> String { "n\(number)" }
 
   /// Returns a node with a random configuration.
-  static func drawn(_ number: Int, using generator: inout SplitMix64) -> VirtualWorker {
+  static func random(_ number: Int, using generator: inout SplitMix64) -> VirtualWorker {
     let capacity = [1, 4, 16, 100].randomElement(using: &generator)!
     // Node 0 supports all types, so that every task can run somewhere.
-    let rare = number == 0 ? 3 : Int.random(in: 1...3, using: &generator)
-    let places = Bool.random(using: &generator) ? ["echo": Int.random(in: 1...4, using: &generator)] : [:]
+    let typeCount = number == 0 ? 3 : Int.random(in: 1...3, using: &generator)
+    let workerSlots = Bool.random(using: &generator) ? ["echo": Int.random(in: 1...4, using: &generator)] : [:]
     return VirtualWorker(
-      number: number, capacity: capacity, types: Array(Workload.types.prefix(rare)), places: places,
-      toHost: [nil, 1, 4].randomElement(using: &generator)!,
+      number: number, capacity: capacity, types: Array(Workload.types.prefix(typeCount)), workerSlots: workerSlots,
+      connectionsPerHost: [nil, 1, 4].randomElement(using: &generator)!,
       site: number == 0 ? Workload.site : [nil, Workload.site, "b"].randomElement(using: &generator)!)
   }
 
   var load: Int { runs.count }
   var isReachable: Bool { isUp && !isCut }
   /// The node rejects a shard that would raise `load` above this limit.
-  var mostHeld: Int { capacity * 4 + 64 }
+  var maxLoad: Int { capacity * 4 + 64 }
 
   /// The runs in order of arrival.
   var sortedRuns: [VirtualRun] { runs.values.sorted { $0.number < $1.number } }
 
   mutating func add(_ run: VirtualRun) {
     runs[run.number] = run
-    lines[run.seat, default: []].append(run.number)
+    queues[run.seat, default: []].append(run.number)
   }
 
   /// Dequeues the next run and counts it against the capacity. Returns nil if the node is full or no run is queued.
   mutating func pickUp(_ fault: PlantedBatchFault?, at now: Instant) -> VirtualRun? {
     guard pickedUp < capacity else { return nil }
-    let waiting = lines.filter { !$0.value.isEmpty }.keys.sorted()
-    let following = fault == .takesSides ? nil : waiting.first { $0 >= turn }
-    guard let seat = following ?? waiting.first, let number = lines[seat]?.removeFirst() else { return nil }
-    (turn, pickedUp) = (seat + 1, pickedUp + 1)
+    let waiting = queues.filter { !$0.value.isEmpty }.keys.sorted()
+    let following = fault == .favorsFirstCoordinator ? nil : waiting.first { $0 >= nextSeat }
+    guard let seat = following ?? waiting.first, let number = queues[seat]?.removeFirst() else { return nil }
+    (nextSeat, pickedUp) = (seat + 1, pickedUp + 1)
     runs[number]?.pickedUpAt = now
     return runs[number]
   }
@@ -141,15 +142,15 @@ struct VirtualWorker {
   /// Removes a run, whether it is queued or in progress.
   mutating func remove(_ run: VirtualRun) {
     runs[run.number] = nil
-    if run.pickedUpAt == nil { lines[run.seat]?.removeAll { $0 == run.number } } else { pickedUp -= 1 }
+    if run.pickedUpAt == nil { queues[run.seat]?.removeAll { $0 == run.number } } else { pickedUp -= 1 }
   }
 
   /// Simulates the exit of the process, which loses all in-memory state.
   mutating func die() {
     (isUp, isDraining, isRefusing) = (false, false, false)
-    (runs, lines, pickedUp, gates) = ([:], [:], 0, [:])
-    slots = VirtualSlots(processes: places, connectionsPerHost: toHost)
-    (epochs, shelf, denied) = ([:], [:], [])
+    (runs, queues, pickedUp, gates) = ([:], [:], 0, [:])
+    slots = VirtualSlots(processes: workerSlots, connectionsPerHost: connectionsPerHost)
+    (epochs, shards, denied) = ([:], [:], [])
     (stalledUntil, firstLoopStalledUntil) = (.zero, .zero)
     life += 1
     (history, taken) = (ShardHistory(id: UInt64(life)), [])
@@ -157,13 +158,14 @@ struct VirtualWorker {
 
   /// The status report that the node sends to the coordinator in `seat`.
   func report(_ availability: NodeReport.Availability, to seat: Int, _ fault: PlantedBatchFault?) -> NodeReport {
-    let prefers = fault == .takesSides && seat == 0
+    let prefers = fault == .favorsFirstCoordinator && seat == 0
     var report = NodeReport(
       name: name, availability: isDraining ? .draining : availability, capacity: prefers ? capacity * 2 : capacity,
       load: prefers ? runs.values.count { $0.seat == 0 } : load,
-      coordinators: fault == .takesSides ? 0 : Set(runs.values.map(\.seat)).count, taskTypes: types, workerSlots: places
+      coordinators: fault == .favorsFirstCoordinator ? 0 : Set(runs.values.map(\.seat)).count, taskTypes: types,
+      workerSlots: workerSlots
     )
-    report.connectionsPerHost = toHost
+    report.connectionsPerHost = connectionsPerHost
     if enforcesLimits { report.shardHistory = history.id }
     if fault != .forgivesDeaths, fault != .trustsGossip { report.process = UInt64(life) }
     report.tags = Self.storeTags

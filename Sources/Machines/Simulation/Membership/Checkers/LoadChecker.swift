@@ -8,23 +8,23 @@ struct LoadChecker {
   private struct Window {
     var sent = 0
     /// The number of datagrams that the member may send in response to the messages that it received.
-    var asked = 0
+    var allowedResponses = 0
     /// The number of leave messages that the member may send.
-    var goodByes = 0
+    var allowedLeaveMessages = 0
     /// This and the following properties are sampled at the start of the window. `life` changes when the member
     /// restarts.
     var life = 0
     /// The number of broadcasts in the gossip queue.
     var queued = 0
     /// The number of broadcasts ever queued.
-    var newsEver = 0
+    var totalBroadcasts = 0
     var transmitLimit = 0
   }
 
   /// The maximum number of members that a leaving member notifies directly.
-  private static let goodByes = 64
+  private static let maxLeaveMessages = 64
   /// A margin for clocks that run fast, and for protocol intervals that straddle two windows.
-  private static let clockShare = 1.1
+  private static let clockMargin = 1.1
 
   private let profile: Swim.Configuration
   private var windows: [Window]
@@ -37,17 +37,17 @@ struct LoadChecker {
 
   mutating func sent(_ number: Int) { windows[number].sent += 1 }
 
-  mutating func leaves(_ number: Int) { windows[number].goodByes = Self.goodByes }
+  mutating func leaves(_ number: Int) { windows[number].allowedLeaveMessages = Self.maxLeaveMessages }
 
   /// Raises a member's allowance for the messages that it received. A ping allows an ack. An indirect ping allows the
   /// relayed ping, a nack and a late ack. A suspect or dead message about the member itself allows a refutation.
-  mutating func heard(_ messages: [Message], _ number: Int) {
+  mutating func received(_ messages: [Message], _ number: Int) {
     for message in messages {
       switch message {
-      case .ping: windows[number].asked += 1
-      case .indirectPing: windows[number].asked += 3
+      case .ping: windows[number].allowedResponses += 1
+      case .indirectPing: windows[number].allowedResponses += 3
       case .suspect(let claim), .dead(let claim):
-        if claim.node == VirtualNode.name(number) { windows[number].asked += 1 }
+        if claim.node == VirtualNode.name(number) { windows[number].allowedResponses += 1 }
       case .ack, .nack, .alive, .user: break
       }
     }
@@ -56,22 +56,23 @@ struct LoadChecker {
   mutating func endWindow(of interval: Duration, _ nodes: [VirtualNode], at now: Instant) {
     for node in nodes {
       let window = windows[node.number]
-      let most = probes(interval) + gossip(window, node, interval) + window.goodByes + window.asked
-      if window.sent > most {
-        let text = "\(node.name) sent \(window.sent) datagrams in \(interval), \(most) are its share"
+      let limit =
+        probes(interval) + gossip(window, node, interval) + window.allowedLeaveMessages + window.allowedResponses
+      if window.sent > limit {
+        let text = "\(node.name) sent \(window.sent) datagrams in \(interval), \(limit) are its share"
         failures.append(Finding(checker: "load", text: "\(text), at \(now.inWholeMilliseconds) ms"))
       }
       var next = Window()
       next.life = node.life
       next.queued = node.machine.resourceCounts.broadcasts
-      next.newsEver = node.machine.totalBroadcasts
+      next.totalBroadcasts = node.machine.totalBroadcasts
       next.transmitLimit = node.machine.transmitLimit
       windows[node.number] = next
     }
   }
 
   private func probes(_ interval: Duration) -> Int {
-    let begun = Int(interval / profile.probeInterval * Self.clockShare) + 1
+    let begun = Int(interval / profile.probeInterval * Self.clockMargin) + 1
     // Each probe may send a ping, the indirect ping requests, and a suspect message to the target.
     return begun * (2 + profile.indirectChecks)
   }
@@ -79,11 +80,11 @@ struct LoadChecker {
   /// The maximum number of gossip datagrams in a window. Each carries at least one broadcast, and each broadcast is
   /// sent at most `transmitLimit` times.
   private func gossip(_ window: Window, _ node: VirtualNode, _ interval: Duration) -> Int {
-    let rounds = Int(interval / profile.gossipInterval * Self.clockShare) + 1
+    let rounds = Int(interval / profile.gossipInterval * Self.clockMargin) + 1
     let share = rounds * profile.gossipNodes
     // The member has restarted, so the broadcast count of its earlier process is lost.
     guard window.life == node.life else { return share }
-    let news = window.queued + node.machine.totalBroadcasts - window.newsEver
-    return min(share, news * max(window.transmitLimit, node.machine.transmitLimit))
+    let broadcasts = window.queued + node.machine.totalBroadcasts - window.totalBroadcasts
+    return min(share, broadcasts * max(window.transmitLimit, node.machine.transmitLimit))
   }
 }

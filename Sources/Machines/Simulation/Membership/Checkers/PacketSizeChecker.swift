@@ -6,10 +6,10 @@ struct PacketSizeChecker {
   private(set) var failures: [Finding] = []
 
   /// The size limit that peers and networks rely on. It is deliberately independent of the configuration.
-  private static let mostBytes = 1400
+  private static let maxBytes = 1400
 
   mutating func sent(_ messages: [Message], as bytes: [UInt8], by name: String) {
-    if bytes.count > Self.mostBytes { fail("\(name) sent \(bytes.count) bytes, \(Self.mostBytes) are allowed") }
+    if bytes.count > Self.maxBytes { fail("\(name) sent \(bytes.count) bytes, \(Self.maxBytes) are allowed") }
     if messages.count > Swim.Limits.maxCompoundParts { fail("\(name) sent \(messages.count) parts in one packet") }
     let contents = Packet.decode(bytes)
     if contents.messages != messages || !contents.errors.isEmpty {

@@ -1,5 +1,5 @@
 /// Statistics of one run of the membership (SWIM gossip) simulation. Byte counts exclude UDP, TCP and IP headers.
-package struct Figures: Sendable, Equatable {
+package struct MembershipStatistics: Sendable, Equatable {
   /// False positives: running members that were declared dead, counted once per observer. A member is afflicted if an
   /// injected fault has affected it, and healthy if not.
   package struct Deaths: Sendable, Equatable {
@@ -46,5 +46,5 @@ package struct Figures: Sendable, Equatable {
   /// The detection times of each crash that at least one member noticed.
   package let detections: [Spread]
   /// The propagation times of each change to a member's metadata.
-  package let news: [Spread]
+  package let metaUpdates: [Spread]
 }

@@ -4,7 +4,7 @@ import Swim
 /// Collects the statistics of a membership simulation: traffic, false positives, and how fast crashes and metadata
 /// changes become known. Members are identified by number, and `life` distinguishes a member's processes across
 /// restarts.
-struct Gauge {
+struct StatisticsRecorder {
   private struct Sent {
     var datagrams = 0
     var bytes = 0
@@ -12,7 +12,7 @@ struct Gauge {
   }
 
   /// A crash or metadata change, and how long each other member took to notice it.
-  private struct News {
+  private struct TrackedChange {
     let node: Int
     let life: Int
     let meta: [UInt8]
@@ -25,9 +25,9 @@ struct Gauge {
   private(set) var datagrams = 0
   private(set) var bytes = 0
   var suspicions = 0
-  private var deaths = Figures.Deaths()
-  private var crashes: [News] = []
-  private var changes: [News] = []
+  private var deaths = MembershipStatistics.Deaths()
+  private var crashes: [TrackedChange] = []
+  private var changes: [TrackedChange] = []
 
   init(members: Int) { sent = Array(repeating: Sent(), count: members) }
 
@@ -47,25 +47,25 @@ struct Gauge {
   mutating func streamed(_ count: Int, by number: Int) { sent[number].streamBytes += count }
 
   mutating func crashed(_ number: Int, _ life: Int, at now: Instant) {
-    crashes.append(News(node: number, life: life, meta: [], began: now))
+    crashes.append(TrackedChange(node: number, life: life, meta: [], began: now))
   }
 
   mutating func changed(_ number: Int, _ meta: [UInt8], at now: Instant) {
-    changes.append(News(node: number, life: 0, meta: meta, began: now))
+    changes.append(TrackedChange(node: number, life: 0, meta: meta, began: now))
   }
 
   /// Records that an observer has learned the new metadata of member `number`.
-  mutating func heard(of number: Int, _ meta: [UInt8], at now: Instant) {
-    for place in changes.indices where changes[place].node == number && changes[place].meta == meta {
-      changes[place].noticed.append(now - changes[place].began)
+  mutating func metaObserved(of number: Int, _ meta: [UInt8], at now: Instant) {
+    for index in changes.indices where changes[index].node == number && changes[index].meta == meta {
+      changes[index].noticed.append(now - changes[index].began)
     }
   }
 
   /// Records that `observer` has declared `subject` dead. "Afflicted" means affected by an injected fault.
   mutating func died(_ subject: VirtualNode, seenBy observer: VirtualNode, at now: Instant) {
     if !subject.isUp {
-      for place in crashes.indices where crashes[place].node == subject.number && crashes[place].life == subject.life {
-        crashes[place].noticed.append(now - crashes[place].began)
+      for index in crashes.indices where crashes[index].node == subject.number && crashes[index].life == subject.life {
+        crashes[index].noticed.append(now - crashes[index].began)
       }
     } else if subject.isAfflicted {
       deaths.ofAfflicted += 1
@@ -76,18 +76,18 @@ struct Gauge {
     }
   }
 
-  func figures(at now: Instant, _ nodes: [VirtualNode], crashChecks: Int) -> Figures {
+  func statistics(at now: Instant, _ nodes: [VirtualNode], crashChecks: Int) -> MembershipStatistics {
     let seconds = (now - begin).inSeconds
     let memberSeconds = max(seconds * Double(nodes.count { $0.isUp }), 1e-9)
     func rate(_ part: (Sent) -> Int) -> Double { Double(sent.reduce(0) { $0 + part($1) }) / memberSeconds }
     let busiest = Double(sent.map(\.datagrams).max() ?? 0) / max(seconds, 1e-9)
-    let load = Figures.Load(
+    let load = MembershipStatistics.Load(
       seconds: seconds, datagrams: rate(\.datagrams), busiestDatagrams: busiest, datagramBytes: rate(\.bytes),
       streamBytes: rate(\.streamBytes))
-    return Figures(
+    return MembershipStatistics(
       datagrams: datagrams, bytes: bytes, suspicions: suspicions, crashChecks: crashChecks, deaths: deaths,
       load: load,
-      detections: crashes.compactMap { Figures.Spread($0.noticed) },
-      news: changes.compactMap { Figures.Spread($0.noticed) })
+      detections: crashes.compactMap { MembershipStatistics.Spread($0.noticed) },
+      metaUpdates: changes.compactMap { MembershipStatistics.Spread($0.noticed) })
   }
 }

@@ -2,7 +2,7 @@ import Clockwork
 
 /// Checks placement constraints: a task may run only on a node that supports its type and, if the task requires a site
 /// tag, has that tag.
-struct WishChecker {
+struct ConstraintChecker {
   private(set) var failures: [Finding] = []
 
   mutating func begins(_ index: Int, of batch: VirtualBatch, on node: VirtualWorker, at now: Instant) {

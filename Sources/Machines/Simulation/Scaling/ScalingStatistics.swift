@@ -1,7 +1,7 @@
 import Batch
 
 /// The measurements of one run of `DispatchScaling`, which benchmarks one coordinator against `nodes` simulated nodes.
-package struct ScalingFigures: Sendable {
+package struct ScalingStatistics: Sendable {
   package let nodes: Int
   /// The length of the measured period, in virtual time.
   package internal(set) var measured = Duration.zero
@@ -24,7 +24,7 @@ package struct ScalingFigures: Sendable {
   init(nodes: Int) { self.nodes = nodes }
 
   /// The given quantile (0 to 1) of `lag`, in milliseconds.
-  package func lag(_ part: Double) -> Double { Double(lag.quantile(part) ?? 0) / 1e3 }
+  package func lag(_ quantile: Double) -> Double { Double(lag.quantile(quantile) ?? 0) / 1e3 }
   /// The given quantile (0 to 1) of `probes`, in milliseconds.
-  package func probe(_ part: Double) -> Double { Double(probes.quantile(part) ?? 0) / 1e3 }
+  package func probe(_ quantile: Double) -> Double { Double(probes.quantile(quantile) ?? 0) / 1e3 }
 }
