@@ -4,10 +4,10 @@ extension ArraySlice<UInt8> {
 
   /// Returns the index just after the first occurrence of `text`, which must not be empty.
   func offset(after text: StaticString) -> Int? {
-    var rest = self
-    while let start = rest.firstIndex(of: text.utf8Start.pointee) {
+    var remaining = self
+    while let start = remaining.firstIndex(of: text.utf8Start.pointee) {
       if has(text, at: start) { return start + text.utf8CodeUnitCount }
-      rest = rest[(start + 1)...]
+      remaining = remaining[(start + 1)...]
     }
     return nil
   }

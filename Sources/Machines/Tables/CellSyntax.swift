@@ -51,8 +51,8 @@ enum CellSyntax: Hashable, Sendable {
   /// Whether a form field looks like a JSON document, which many APIs accept without a media type. The check is strict,
   /// so that `[{{tag}}]` counts as plain text.
   static func isJSON(_ field: [UInt8]) -> Bool {
-    let text = Blank.trimmed(field[...])
-    let inside = Blank.trimmed(text.dropFirst())
+    let text = Whitespace.trimmed(field[...])
+    let inside = Whitespace.trimmed(text.dropFirst())
     if text.first == UInt8(ascii: "{") { return inside.first == quote && text.last == UInt8(ascii: "}") }
     return text.first == UInt8(ascii: "[") && text.last == UInt8(ascii: "]") && text.contains(quote)
       && inside.first.map("\"{[-0123456789".utf8.contains) == true
@@ -85,7 +85,7 @@ enum CellSyntax: Hashable, Sendable {
     case .jsonStringInForm:
       return PlaceholderPercentEncoding.encoded(Self.escaped(PercentEncoding.decoded(cell, plusIsSpace: false)))
     case .jsonElements where (try? JSONValue.parse(Array("[".utf8) + cell + "]".utf8)) != nil: return cell
-    case .jsonValue, .jsonElements: return Array(try (Blank.isAll(cell[...]) ? .null : json(cell)).bytes)
+    case .jsonValue, .jsonElements: return Array(try (Whitespace.isBlank(cell[...]) ? .null : json(cell)).bytes)
     }
   }
 }

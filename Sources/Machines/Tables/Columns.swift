@@ -1,36 +1,40 @@
 import JSON
 import Substitution
 
-/// The column headings of an input table. Resolves a template's placeholder (a `Place`), such as `{{name}}` or `{{3}}`,
-/// to a column.
+/// The column headings of an input table. Resolves a template's placeholder (a `RowPlaceholder`), such as `{{name}}` or
+/// `{{3}}`, to a column.
 struct Columns: Sendable {
   /// The headings with normalized whitespace. A column without a heading has an empty string.
   let headings: [String]
   /// Whether the table has a header row.
-  let areNamed: Bool
+  let hasHeaderRow: Bool
 
   /// - Returns: the zero-based index of the column that the placeholder refers to.
-  func index(of place: Place) throws(TableError) -> Int {
-    let named = areNamed ? headings.indices.filter { headings[$0] == place.column && !place.column.isEmpty } : []
-    let counted = place.number.flatMap { $0 <= headings.count ? $0 - 1 : nil }
+  func index(of placeholder: RowPlaceholder) throws(TableError) -> Int {
+    let named =
+      hasHeaderRow ? headings.indices.filter { headings[$0] == placeholder.column && !placeholder.column.isEmpty } : []
+    let counted = placeholder.number.flatMap { $0 <= headings.count ? $0 - 1 : nil }
     if let counted, let other = named.first(where: { $0 != counted }) {
       throw TableError(
         .usage,
-        "{{\(place.column)}} may mean column \(counted + 1), or column \(other + 1), whose heading is "
-          + "'\(place.column)': refer to the latter as {{\(other + 1)}}, or change the heading")
+        "{{\(placeholder.column)}} may mean column \(counted + 1), or column \(other + 1), whose heading is "
+          + "'\(placeholder.column)': refer to the latter as {{\(other + 1)}}, or change the heading")
     }
     if let counted { return counted }
-    guard let first = named.first ?? Heading.onlyMatch(of: place.column, in: headings) else { throw missing(place) }
+    guard let first = named.first ?? Heading.onlyMatch(of: placeholder.column, in: headings) else {
+      throw missing(placeholder)
+    }
     if named.count > 1 {
       let all = named.map { "\($0 + 1)" }.joined(separator: ", ")
       throw TableError(
-        .usage, "columns \(all) are all called '\(place.column)': select one by its position, such as {{\(first + 1)}}")
+        .usage,
+        "columns \(all) are all called '\(placeholder.column)': select one by its position, such as {{\(first + 1)}}")
     }
     return first
   }
 
-  func has(_ place: Place) -> Bool {
-    place.number.map { $0 <= headings.count } ?? false || areNamed && headings.contains(place.column)
+  func has(_ placeholder: RowPlaceholder) -> Bool {
+    placeholder.number.map { $0 <= headings.count } ?? false || hasHeaderRow && headings.contains(placeholder.column)
   }
 
   /// A distinct name for each of the first columns: its heading, or its number if it has none. A name that is taken
@@ -63,32 +67,33 @@ struct Columns: Sendable {
     }
   }
 
-  private func missing(_ place: Place) -> TableError {
-    if let number = place.number {
+  private func missing(_ placeholder: RowPlaceholder) -> TableError {
+    if let number = placeholder.number {
       return TableError(.usage, "{{\(number)}} names no column: the table has \(headings.count)")
     }
-    guard areNamed else {
+    guard hasHeaderRow else {
       return TableError(
         .usage,
-        "{{\(place.column)}} names no column: the table has no headings. Its columns are {{1}} to "
+        "{{\(placeholder.column)}} names no column: the table has no headings. Its columns are {{1}} to "
           + "{{\(headings.count)}}")
     }
-    return Self.missing(place, among: headings.filter { !$0.isEmpty }, of: "the table")
+    return Self.missing(placeholder, among: headings.filter { !$0.isEmpty }, of: "the table")
   }
 
-  static func missing(_ place: Place, among names: [String], of what: String) -> TableError {
-    let bare = place.column.split(separator: "|").first.map { Heading.normal($0.utf8) }
-    if let function = place.unknownFunction, let bare, names.contains(bare) {
+  static func missing(_ placeholder: RowPlaceholder, among names: [String], of subject: String) -> TableError {
+    let bare = placeholder.column.split(separator: "|").first.map { Heading.normalized($0.utf8) }
+    if let function = placeholder.unknownFunction, let bare, names.contains(bare) {
       return TableError(
         .usage,
-        "{{\(place.column)}}: there is no function '\(function)'; did you mean "
+        "{{\(placeholder.column)}}: there is no function '\(function)'; did you mean "
           + "\(TextFunction.nearest(to: function))?")
     }
     let nearest =
-      names.first { $0.lowercased() == place.column.lowercased() } ?? NearestName.of(place.column, among: names)
+      names.first { $0.lowercased() == placeholder.column.lowercased() }
+      ?? NearestName.of(placeholder.column, among: names)
     let hint = nearest.map { "; did you mean {{\($0)}}?" } ?? "."
     let shown = names.prefix(12).joined(separator: ", ")
     let more = names.count > 12 ? " and \(names.count - 12) more" : ""
-    return TableError(.usage, "\(what) has no column '\(place.column)'\(hint) It has \(shown)\(more)")
+    return TableError(.usage, "\(subject) has no column '\(placeholder.column)'\(hint) It has \(shown)\(more)")
   }
 }

@@ -36,13 +36,15 @@ struct DecimalMark: Sendable {
     do throws(TextFunction.Failure) {
       return try TextFunction.number.applied(to: text)
     } catch {
-      guard let clear = cleared(text), let number = try? TextFunction.number.applied(to: clear) else { throw error }
+      guard let unambiguous = disambiguated(text), let number = try? TextFunction.number.applied(to: unambiguous) else {
+        throw error
+      }
       return number
     }
   }
 
   /// Makes a number such as `1.234` unambiguous: removes a thousands separator, or adds a fourth decimal, a zero.
-  private func cleared(_ text: [UInt8]) -> [UInt8]? {
+  private func disambiguated(_ text: [UInt8]) -> [UInt8]? {
     let marks = text.indices.filter { text[$0] == Self.point || text[$0] == Self.comma }
     guard let mark, marks.count == 1, marks[0] + 3 < text.count else { return nil }
     var text = text
@@ -54,12 +56,14 @@ struct DecimalMark: Sendable {
   private static func plain(_ text: [UInt8]) -> [UInt8]? {
     let start = text.first == UInt8(ascii: "-") ? 1 : 0
     var mark: Int?
-    for place in start..<text.count where text[place] &- 0x30 >= 10 {
-      guard mark == nil, text[place] == point || text[place] == comma else { return nil }
-      mark = place
+    for index in start..<text.count where text[index] &- 0x30 >= 10 {
+      guard mark == nil, text[index] == point || text[index] == comma else { return nil }
+      mark = index
     }
-    let whole = (mark ?? text.count) - start
-    guard (1...15).contains(whole), text[start] != UInt8(ascii: "0") || whole == 1 && mark != nil else { return nil }
+    let integerDigits = (mark ?? text.count) - start
+    guard (1...15).contains(integerDigits), text[start] != UInt8(ascii: "0") || integerDigits == 1 && mark != nil else {
+      return nil
+    }
     guard let mark else { return text }
     guard (2...3).contains(text.count - mark), text[text.count - 1] != UInt8(ascii: "0") else { return nil }
     var text = text

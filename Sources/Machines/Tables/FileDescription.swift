@@ -3,7 +3,7 @@ struct FileDescription {
   let kind: FileKind
   /// The table's separator and headings; nil if the file is not a table.
   let shape: TableShape?
-  let coding: TextCoding
+  let coding: TextEncoding
   let origin: TextOrigin
 
   /// Returns the description, or nil for JSON that is sent unchanged.
@@ -28,7 +28,8 @@ struct FileDescription {
       let above =
         shape.rowsAbove == 1 ? "the row above the headings is" : "\(shape.rowsAbove) rows above the headings are"
       let guess =
-        guessesHeadings && shape.columns.areNamed ? "; these are treated as headings (otherwise use --no-headings)" : ""
+        guessesHeadings && shape.columns.hasHeaderRow
+        ? "; these are treated as headings (otherwise use --no-headings)" : ""
       return table(shape) + (shape.rowsAbove == 0 ? "" : "; \(above) skipped") + guess
     }
   }
@@ -37,11 +38,11 @@ struct FileDescription {
   func table(_ shape: TableShape) -> String {
     let headings = shape.columns.headings.map { $0.isEmpty ? "(no heading)" : $0 }
     let count = headings.count == 1 ? "1 column" : "\(headings.count) columns"
-    let parted =
+    let separatorNote =
       (origin == .file ? shape.separator : nil).map { _ in " separated by \(Self.noun(of: shape.separator))s" } ?? ""
     let more = headings.count > 8 ? ", …" : ""
-    return "a table\(codingNote) of \(count)\(parted)"
-      + (shape.columns.areNamed ? ": \(headings.prefix(8).joined(separator: ", "))\(more)" : " without headings")
+    return "a table\(codingNote) of \(count)\(separatorNote)"
+      + (shape.columns.hasHeaderRow ? ": \(headings.prefix(8).joined(separator: ", "))\(more)" : " without headings")
   }
 
   private var codingNote: String { coding.name.map { " in \($0)" } ?? "" }

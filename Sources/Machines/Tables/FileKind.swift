@@ -27,88 +27,91 @@ enum FileKind: Equatable {
   /// - Parameters:
   ///   - name: the file name, whose extension decides if the content is ambiguous.
   ///   - text: the beginning of the file, in UTF-8.
-  ///   - isWhole: whether `text` is the entire file.
+  ///   - isWholeFile: whether `text` is the entire file.
   ///   - template: the template, already merged with the default and override fields from the command line.
   init(
-    _ order: TaskMaker.Order, name: String, origin: TextOrigin, text: ArraySlice<UInt8>, isWhole: Bool,
+    _ options: TaskMaker.Options, name: String, origin: TextOrigin, text: ArraySlice<UInt8>, isWholeFile: Bool,
     template: RowTemplate?
   ) {
-    guard text.contains(where: { !Blank.isPlain($0) }) else {
+    guard text.contains(where: { !Whitespace.isSpaceOrControl($0) }) else {
       self = .json
       return
     }
-    switch (origin, order.format) {
-    case (.sitemap, _): self = Self.wantsLines(template) ? .lines : .list(separator: nil)
-    case (.sheet, _): self = Self.sheet(text, isWhole, template)
+    switch (origin, options.format) {
+    case (.sitemap, _): self = Self.usesOnlyLine(template) ? .lines : .list(separator: nil)
+    case (.sheet, _): self = Self.sheet(text, isWholeFile, template)
     case (.file, .tasks): self = .json
     case (.file, .urls): self = .list(separator: nil)
     case (.file, .csv): self = .table(separators: TableShape.separators.filter { $0 != Self.tab })
     case (.file, .tsv): self = .table(separators: [Self.tab])
     case (.file, .rows): self = .rows
-    case (.file, .auto): self = Self.detected(order, name, text, isWhole, template)
+    case (.file, .auto): self = Self.detected(options, name, text, isWholeFile, template)
     }
-    if self == .json, order.rewritesTasks, TaskFile.isLines(text, name: name) { self = .tasks }
+    if self == .json, options.rewritesTasks, TaskFile.isLines(text, name: name) { self = .tasks }
   }
 
   private static let tab = UInt8(ascii: "\t")
 
   private static func detected(
-    _ order: TaskMaker.Order, _ name: String, _ text: ArraySlice<UInt8>, _ isWhole: Bool, _ template: RowTemplate?
+    _ options: TaskMaker.Options, _ name: String, _ text: ArraySlice<UInt8>, _ isWholeFile: Bool,
+    _ template: RowTemplate?
   ) -> FileKind {
-    let first = text.first { !Blank.isPlain($0) }
-    let ending = name.lowercased().split(separator: ".").dropFirst().last ?? ""
-    if first == UInt8(ascii: "{") || first == UInt8(ascii: "[") || ["json", "ndjson", "jsonl"].contains(ending) {
-      return order.template != nil || !order.makesItems && JSONRows.holdsURLs(text) ? .rows : .json
+    let first = text.first { !Whitespace.isSpaceOrControl($0) }
+    let fileExtension = name.lowercased().split(separator: ".").dropFirst().last ?? ""
+    if first == UInt8(ascii: "{") || first == UInt8(ascii: "[") || ["json", "ndjson", "jsonl"].contains(fileExtension) {
+      return options.template != nil || !options.makesItems && JSONRows.holdsURLs(text) ? .rows : .json
     }
-    if order.makesItems, !isSheet(name), beginsWithJSON(text) { return .json }
-    if wantsLines(template), !hasLineColumn(text, isWhole, name) { return .lines }
-    let isTabbed = ["tsv", "tab"].contains(ending) && text.contains(tab)
+    if options.makesItems, !hasTableExtension(name), beginsWithJSON(text) { return .json }
+    if usesOnlyLine(template), !hasLineColumn(text, isWholeFile, name) { return .lines }
+    let isTabbed = ["tsv", "tab"].contains(fileExtension) && text.contains(tab)
     let table = FileKind.table(separators: isTabbed ? [tab] : TableShape.separators)
     guard fitsList(template) else { return table }
     // A template that uses {{1}} expects a table.
-    let isTable = isSheet(name) || template?.places.contains { $0.column == "1" } == true
-    if let list = URLList.kind(text, isWhole, isTable: isTable) { return list }
+    let isTable = hasTableExtension(name) || template?.placeholders.contains { $0.column == "1" } == true
+    if let list = URLList.kind(text, isWholeFile, isTable: isTable) { return list }
     // A list whose first lines are invalid is still a list, so that they are reported and not taken for headings.
-    guard !isTable, !order.makesItems, let shape = try? TableShape(of: text, isWhole: isWhole) else {
+    guard !isTable, !options.makesItems, let shape = try? TableShape(of: text, isWholeFile: isWholeFile) else {
       return table
     }
-    return shape.separator == nil && shape.hasURLs && template?.hasPlaces != true ? .list(separator: nil) : table
+    return shape.separator == nil && shape.hasURLs && template?.needsRows != true ? .list(separator: nil) : table
   }
 
-  private static func sheet(_ text: ArraySlice<UInt8>, _ isWhole: Bool, _ template: RowTemplate?) -> FileKind {
+  private static func sheet(_ text: ArraySlice<UInt8>, _ isWholeFile: Bool, _ template: RowTemplate?) -> FileKind {
     let comma = UInt8(ascii: ",")
-    guard let columns = (try? TableShape(ofSheet: text, isWhole: isWhole))?.columns,
-      columns.headings.count == 1, fitsList(template), URLList.begins(text, isWhole, comma)
+    guard let columns = (try? TableShape(ofSheet: text, isWholeFile: isWholeFile))?.columns,
+      columns.headings.count == 1, fitsList(template), URLList.begins(text, isWholeFile, comma)
     else { return .table(separators: [comma]) }
     return .list(separator: comma)
   }
 
   /// Whether a URL list, whose only column is `{{url}}` or `{{1}}`, has all the columns that the template needs.
   private static func fitsList(_ template: RowTemplate?) -> Bool {
-    let columns = Set(template?.places.map(\.column) ?? [])
+    let columns = Set(template?.placeholders.map(\.column) ?? [])
     return columns.isSubset(of: ["url", "1"]) || template?.isFlow == true && !columns.isDisjoint(with: ["url", "1"])
   }
 
   /// Whether `{{line}}` is the only placeholder that the template needs from the file.
-  private static func wantsLines(_ template: RowTemplate?) -> Bool {
+  private static func usesOnlyLine(_ template: RowTemplate?) -> Bool {
     guard let template else { return false }
     return template.isFlow
-      ? template.places.contains { $0.column == "line" } : template.places.map(\.column) == ["line"]
+      ? template.placeholders.contains { $0.column == "line" } : template.placeholders.map(\.column) == ["line"]
   }
 
-  private static func hasLineColumn(_ text: ArraySlice<UInt8>, _ isWhole: Bool, _ name: String) -> Bool {
-    guard let columns = (try? TableShape(of: text, isWhole: isWhole))?.columns else { return isSheet(name) }
-    return columns.areNamed && columns.headings.contains("line")
+  private static func hasLineColumn(_ text: ArraySlice<UInt8>, _ isWholeFile: Bool, _ name: String) -> Bool {
+    guard let columns = (try? TableShape(of: text, isWholeFile: isWholeFile))?.columns else {
+      return hasTableExtension(name)
+    }
+    return columns.hasHeaderRow && columns.headings.contains("line")
   }
 
   /// Whether the file name has the extension of a table.
-  static func isSheet(_ name: String) -> Bool {
+  static func hasTableExtension(_ name: String) -> Bool {
     ["csv", "tsv", "tab"].contains(name.lowercased().split(separator: ".").dropFirst().last ?? "")
   }
 
   /// Whether the first line is a JSON value. A pool's items may be any JSON values, such as `"a.html"` or `7`.
   private static func beginsWithJSON(_ text: ArraySlice<UInt8>) -> Bool {
-    let line = text.drop { Blank.isPlain($0) }.prefix { $0 != 0x0a }
+    let line = text.drop { Whitespace.isSpaceOrControl($0) }.prefix { $0 != 0x0a }
     return (try? JSONValue.parse(line)) != nil
   }
 }
@@ -118,34 +121,36 @@ enum URLList {
   /// Returns `.list` if the text is a URL list, and nil otherwise.
   ///
   /// - Parameter isTable: whether a table is expected, in which case a cell separator is not part of a URL.
-  static func kind(_ text: ArraySlice<UInt8>, _ isWhole: Bool, isTable: Bool) -> FileKind? {
+  static func kind(_ text: ArraySlice<UInt8>, _ isWholeFile: Bool, isTable: Bool) -> FileKind? {
     if isTable {
-      guard let shape = try? TableShape(of: text, isWhole: isWhole) else { return nil }
+      guard let shape = try? TableShape(of: text, isWholeFile: isWholeFile) else { return nil }
       guard shape.columns.headings.count <= 1 else { return nil }
-      return begins(text, isWhole, shape.separator) ? .list(separator: shape.separator) : nil
+      return begins(text, isWholeFile, shape.separator) ? .list(separator: shape.separator) : nil
     }
-    return begins(text, isWhole, nil) ? .list(separator: nil) : nil
+    return begins(text, isWholeFile, nil) ? .list(separator: nil) : nil
   }
 
   /// Whether the first line is a URL, or is a heading or misspelled URL followed by a URL. Ignores comments and empty
   /// lines.
-  static func begins(_ text: ArraySlice<UInt8>, _ isWhole: Bool, _ separator: UInt8?) -> Bool {
-    let lines = firstLines(text, isWhole, separator)
+  static func begins(_ text: ArraySlice<UInt8>, _ isWholeFile: Bool, _ separator: UInt8?) -> Bool {
+    let lines = firstLines(text, isWholeFile, separator)
     guard let first = lines.first, !first.contains(UInt8(ascii: "\t")) else { return false }
     if case .url = URLLine(first) { return true }
-    guard isHeading(first) || isMisspelt(first), lines.count > 1, case .url = URLLine(lines[1]) else { return false }
+    guard isHeading(first) || isMisspelledURL(first), lines.count > 1, case .url = URLLine(lines[1]) else {
+      return false
+    }
     return !lines[1].contains(UInt8(ascii: "\t"))
   }
 
   /// The heading above the first URL, if there is one.
-  static func heading(_ text: ArraySlice<UInt8>, _ isWhole: Bool, _ separator: UInt8?) -> ArraySlice<UInt8>? {
-    guard let first = firstLines(text, isWhole, separator).first, isHeading(first) else { return nil }
+  static func heading(_ text: ArraySlice<UInt8>, _ isWholeFile: Bool, _ separator: UInt8?) -> ArraySlice<UInt8>? {
+    guard let first = firstLines(text, isWholeFile, separator).first, isHeading(first) else { return nil }
     if case .url = URLLine(first) { return nil }
     return first
   }
 
   private static func firstLines(
-    _ text: ArraySlice<UInt8>, _ isWhole: Bool, _ separator: UInt8?
+    _ text: ArraySlice<UInt8>, _ isWholeFile: Bool, _ separator: UInt8?
   ) -> [ArraySlice<UInt8>] {
     var reader = RowReader(separator: separator)
     var next = text.startIndex
@@ -153,9 +158,9 @@ enum URLList {
     while lines.count < 2 {
       let isRow = try? reader.next(in: text, at: &next)
       if isRow != true {
-        guard isRow == false, isWhole, (try? reader.end()) == true else { break }
+        guard isRow == false, isWholeFile, (try? reader.end()) == true else { break }
       }
-      if URLLine(reader.row[0]) != .passedOver { lines.append(Blank.trimmed(reader.row[0])) }
+      if URLLine(reader.row[0]) != .skipped { lines.append(Whitespace.trimmed(reader.row[0])) }
       if isRow != true { break }
     }
     return lines
@@ -163,16 +168,16 @@ enum URLList {
 
   /// Whether the line starts with a misspelled scheme, as in `http//example.com/a` or `htp:/example.com`. Such a line
   /// still belongs to a URL list, and is reported as an invalid URL.
-  private static func isMisspelt(_ line: ArraySlice<UInt8>) -> Bool {
+  private static func isMisspelledURL(_ line: ArraySlice<UInt8>) -> Bool {
     let word = line.prefix { ($0 | 0x20) &- 0x61 < 26 }
-    let rest = line[word.endIndex...]
+    let remainder = line[word.endIndex...]
     return String(decoding: word, as: UTF8.self).lowercased().hasPrefix("ht") && word.count <= 6
-      && (rest.first == UInt8(ascii: "/") || rest.first == UInt8(ascii: ":"))
+      && (remainder.first == UInt8(ascii: "/") || remainder.first == UInt8(ascii: ":"))
   }
 
   /// Whether the line has only words, such as `URL` or `Links to check`, and so cannot be a misspelled URL.
   static func isHeading(_ line: ArraySlice<UInt8>) -> Bool {
-    let text = Blank.trimmed(line)
+    let text = Whitespace.trimmed(line)
     return !text.isEmpty && text.allSatisfy { ($0 | 0x20) &- 0x61 < 26 || $0 == 0x20 || $0 == 0x5f || $0 >= 0x80 }
       && !text.elementsEqual("localhost".utf8)
   }

@@ -10,9 +10,9 @@ struct IDColumn {
   /// A cell without a separator, such as `recZq8WkPxLmNoAbC`, has a prefix of `length` characters if it has at least
   /// `shortestCell` characters.
   private static let barePrefix = (length: 3, shortestCell: 12)
-  private static let shortestHash = 6
+  private static let minHashLength = 6
   /// The maximum number of words in a column name. For example, `auth0UserId` has three.
-  private static let mostWordsOfName = 4
+  private static let maxWordsInName = 4
 
   /// The cell in the first row, and the non-empty cells below it.
   private let first: ArraySlice<UInt8>
@@ -25,7 +25,8 @@ struct IDColumn {
     let hasWord = first.cells.contains { $0.contains(where: isLetter) && !$0.contains(where: isDigit) }
     return (0..<first.count).map { column in
       IDColumn(
-        first: Blank.trimmed(first[column]), below: below.map { Blank.trimmed($0[column]) }.filter { !$0.isEmpty },
+        first: Whitespace.trimmed(first[column]),
+        below: below.map { Whitespace.trimmed($0[column]) }.filter { !$0.isEmpty },
         isNextToWord: hasWord)
     }
   }
@@ -42,7 +43,7 @@ struct IDColumn {
 
   /// Whether the first cell may be a column name that only looks like an id, such as `s3Key`.
   private var mayBeHeading: Bool {
-    Self.isName(first) && (isNextToWord || Self.terms.contains(where: Heading.normal(first).lowercased().contains))
+    Self.isName(first) && (isNextToWord || Self.terms.contains(where: Heading.normalized(first).lowercased().contains))
   }
 
   private var hasIDsOfSimilarLength: Bool { holdsForMost { Self.isID($0) && hasSimilarLength($0) } }
@@ -54,7 +55,7 @@ struct IDColumn {
     guard separator != nil || first.count >= Self.barePrefix.shortestCell else { return false }
     let prefix = separator.map { first[...$0] } ?? first.prefix(Self.barePrefix.length)
     // `order_id` is the usual heading for `order_1001`.
-    guard Heading.normal(first[prefix.endIndex...]).lowercased() != "id" else { return false }
+    guard Heading.normalized(first[prefix.endIndex...]).lowercased() != "id" else { return false }
     return holdsForMost { $0.starts(with: prefix) && hasSimilarLength($0) }
   }
 
@@ -64,7 +65,7 @@ struct IDColumn {
   }
 
   private var namesChecksum: Bool {
-    let name = Heading.normal(first).lowercased()
+    let name = Heading.normalized(first).lowercased()
     return Self.checksums.contains { name.hasPrefix($0) && name.utf8.dropFirst($0.count).allSatisfy(Self.isLetter) }
   }
 
@@ -80,10 +81,10 @@ struct IDColumn {
 
   /// Whether the cell consists of a few words and at most one number, as in `EC2Type` or `customer_id`.
   private static func isName(_ cell: ArraySlice<UInt8>) -> Bool {
-    guard cell.count < shortestHash || !cell.allSatisfy(isHexDigit) else { return false }
+    guard cell.count < minHashLength || !cell.allSatisfy(isHexDigit) else { return false }
     let pairs = zip([0] + cell, cell)
     let words = pairs.count { isLetter($1) && (!isLetter($0) || isLowercase($0) && !isLowercase($1)) }
-    return words <= mostWordsOfName && pairs.count { !isDigit($0) && isDigit($1) } <= 1
+    return words <= maxWordsInName && pairs.count { !isDigit($0) && isDigit($1) } <= 1
   }
 
   private static func isDigit(_ byte: UInt8) -> Bool { byte &- 0x30 < 10 }

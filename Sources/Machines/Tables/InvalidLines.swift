@@ -1,6 +1,6 @@
 /// The invalid lines of one input: all are counted, and the first few are kept for the report.
 package struct InvalidLines: Equatable, Sendable {
-  private static let listed = 20
+  private static let maxListed = 20
 
   package private(set) var count = 0
   /// The messages for the first invalid lines, each with a position and a cause.
@@ -10,7 +10,7 @@ package struct InvalidLines: Equatable, Sendable {
 
   package mutating func record(_ problem: String) {
     count += 1
-    if first.count < Self.listed { first.append(problem) }
+    if first.count < Self.maxListed { first.append(problem) }
   }
 
   /// One line for a single problem; otherwise the count, then a line for each.

@@ -6,7 +6,7 @@ struct JSONRows: Sendable {
 
   private let form: Form
   /// The incomplete current line, or all of the document that has been read so far.
-  private var held: [UInt8] = []
+  private var buffer: [UInt8] = []
   private var elements: JSONElements?
   private var line = 1
   private var lineCounter = LineCounter()
@@ -29,7 +29,7 @@ struct JSONRows: Sendable {
   ///   - head: the beginning of the file.
   ///   - width: the highest column number that the task template uses, such as 3 for `{{3}}`.
   init(_ head: ArraySlice<UInt8>, width: Int = 0) {
-    let text = head.drop { Blank.isPlain($0) }
+    let text = head.drop { Whitespace.isSpaceOrControl($0) }
     let line = text.prefix { $0 != 0x0a }
     guard text.first == UInt8(ascii: "[") else {
       form = .lines
@@ -38,7 +38,7 @@ struct JSONRows: Sendable {
     // An array on the first line is a row if other lines follow it. If it is the only line, it is the array of all
     // rows, unless the template uses all of its elements as cells.
     let cells = (try? JSONValue.parse(line))?.elements
-    let isAlone = text[line.endIndex...].allSatisfy(Blank.isPlain)
+    let isAlone = text[line.endIndex...].allSatisfy(Whitespace.isSpaceOrControl)
     let first = cells?.first?.kind
     let isOneRow = width > 1 && cells?.count == width && first != .array
     form = cells != nil && first != .object && (!isAlone || isOneRow) ? .lines : .document
@@ -46,7 +46,7 @@ struct JSONRows: Sendable {
 
   /// Whether a file without a template holds URLs and not tasks: a list of strings, or rows with a URL column.
   static func holdsURLs(_ head: ArraySlice<UInt8>) -> Bool {
-    let text = head.drop { Blank.isPlain($0) }
+    let text = head.drop { Whitespace.isSpaceOrControl($0) }
     var elements = JSONElements(text.first == UInt8(ascii: "[") ? Array(text) : [])
     guard let first = (try? elements.next()) ?? (try? JSONValue.parse(text.prefix { $0 != 0x0a })) else { return false }
     return first.kind == .string && elements.isArray
@@ -57,18 +57,18 @@ struct JSONRows: Sendable {
   /// Returns the next row and advances the offset `next`, or returns nil when `text` is consumed.
   mutating func next(in text: ArraySlice<UInt8>, at next: inout Int) throws(TableError) -> JSONValue? {
     while next < text.endIndex {
-      let rest = text[next...]
-      guard form == .lines, let end = rest.firstIndex(of: 0x0a) else {
-        held += rest
+      let remaining = text[next...]
+      guard form == .lines, let end = remaining.firstIndex(of: 0x0a) else {
+        buffer += remaining
         next = text.endIndex
-        let limit = form == .lines ? TableLimits.rowBytes : TableLimits.documentBytes
-        guard held.count <= limit else {
+        let limit = form == .lines ? TableLimits.maxRowBytes : TableLimits.maxDocumentBytes
+        guard buffer.count <= limit else {
           throw TableError(
             line: line, "\(form == .lines ? "a row" : "a JSON array") must not exceed \(limit >> 20) MiB")
         }
         return nil
       }
-      held += rest[..<end]
+      buffer += remaining[..<end]
       next = end + 1
       if let row = endLine() { return row }
     }
@@ -78,25 +78,25 @@ struct JSONRows: Sendable {
   /// Call repeatedly after the input ends. Returns the row after the last line break, or the document's next row.
   mutating func end() throws(TableError) -> JSONValue? {
     if form == .lines { return endLine() }
-    if elements == nil { elements = JSONElements(held) }
+    if elements == nil { elements = JSONElements(buffer) }
     do throws(JSONError) {
       guard let row = try elements?.next() else { return nil }
-      (rowLine, rowNumber) = (lineCounter.line(at: row.bytes.startIndex, in: held), rowNumber + 1)
+      (rowLine, rowNumber) = (lineCounter.line(at: row.bytes.startIndex, in: buffer), rowNumber + 1)
       return row
     } catch {
-      throw TableError(.content, "\(error.position(in: held)): \(error.message)")
+      throw TableError(.content, "\(error.position(in: buffer)): \(error.message)")
     }
   }
 
   private mutating func endLine() -> JSONValue? {
     defer {
-      held = []
+      buffer = []
       line += 1
     }
-    guard !held.allSatisfy(Blank.isPlain) else { return nil }
+    guard !buffer.allSatisfy(Whitespace.isSpaceOrControl) else { return nil }
     (rowLine, problem) = (line, nil)
-    do throws(JSONError) { return try JSONValue.parse(held) } catch {
-      problem = "\(error.message) (column \(error.position(in: held).column)); each line must be one JSON value"
+    do throws(JSONError) { return try JSONValue.parse(buffer) } catch {
+      problem = "\(error.message) (column \(error.position(in: buffer).column)); each line must be one JSON value"
       return .null
     }
   }

@@ -13,13 +13,13 @@ struct MethodColumn: Sendable {
 
   /// Nil if no row can have a method.
   init?(_ source: borrowing RowSource, urlColumn: String) {
-    (index, self.urlColumn) = (try? source.columns.index(of: Place(Self.name)), urlColumn)
+    (index, self.urlColumn) = (try? source.columns.index(of: RowPlaceholder(Self.name)), urlColumn)
     if index == nil, source.kind != .rows { return nil }
   }
 
   func check(_ source: borrowing RowSource) throws(TableError) {
     let text =
-      if let index { Heading.normal(source.cell(index)) } else {
+      if let index { Heading.normalized(source.cell(index)) } else {
         source.value.cell(Self.name, number: nil)?.string ?? ""
       }
     guard !text.isEmpty, Self.methods.contains(text.uppercased()) else { return }

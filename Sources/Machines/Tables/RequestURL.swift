@@ -10,7 +10,7 @@ enum RequestURL {
     guard FetchKind(task: task) == .http, let value = task["args"]?["url"] else { return nil }
     if value.kind == .string, isPlain(value.bytes.dropFirst().dropLast()) { return nil }
     guard let url = value.string.map({ Array($0.utf8) }) else { return "the URL is not a string" }
-    guard !Blank.isAll(url[...]) else { return "the URL is empty" }
+    guard !Whitespace.isBlank(url[...]) else { return "the URL is empty" }
     // A URL that refers to a secret cannot be checked here, because only the node fills in the secret.
     guard SecretPlaceholder.occurrences(in: url[...]) == 0 else { return nil }
     return cause(url).map { "\(URLLine.quoted(url[...])) is not a valid URL: \($0)" }
@@ -27,7 +27,8 @@ enum RequestURL {
       // An invalid host name is not an input error. Like a host that does not exist, it fails only its own task.
       guard error.isInvalidHost else { return error.text }
     }
-    guard let host = URLAuthority(ofURL: Blank.trimmed(url[...]))?.host, !host.isEmpty, !URLLine.isHost(host) else {
+    guard let host = URLAuthority(ofURL: Whitespace.trimmed(url[...]))?.host, !host.isEmpty, !URLLine.isHost(host)
+    else {
       return nil
     }
     return "its host contains a space or a separator"

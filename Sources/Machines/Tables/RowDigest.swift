@@ -10,7 +10,7 @@ struct RowDigest: Equatable, Sendable {
 
   /// A lone column's name is ignored, because the same file is read as a list or as a table depending on the template.
   init(columns: [String]) {
-    let names = Columns(headings: columns.count > 1 ? columns.map { $0.lowercased() } : [""], areNamed: true)
+    let names = Columns(headings: columns.count > 1 ? columns.map { $0.lowercased() } : [""], hasHeaderRow: true)
     seeds = names.uniqueNames(count: names.headings.count).map { Self.seed($0.utf8) }
   }
 
@@ -59,7 +59,7 @@ struct RowDigest: Equatable, Sendable {
 
   private func forEachCell(of row: borrowing TableRow, _ body: (ArraySlice<UInt8>, _ seed: UInt64) -> Void) {
     for index in 0..<row.count {
-      let cell = TextMark.removed(from: Blank.trimmed(row[index]))
+      let cell = FormulaEscape.removed(from: Whitespace.trimmed(row[index]))
       if !cell.isEmpty { body(cell, index < seeds.count ? seeds[index] : Self.seed("\(index + 1)".utf8)) }
     }
   }

@@ -9,12 +9,12 @@ import Substitution
 final class RowFiller: Sendable {
   /// The name of the template variable that holds the row's values. It is chosen not to collide with the variables of a
   /// flow (a multi-step task).
-  private static let source = "__cells_of_the_row__"
+  private static let rowVariable = "__cells_of_the_row__"
 
-  let places: [Place]
+  let placeholders: [RowPlaceholder]
   private let template: TaskTemplate
   /// Whether a row can make a task field invalid, so that each task must be validated and not just the template.
-  private let changesFields: Bool
+  private let needsValidation: Bool
   /// Whether the task's `id` is derived from its URL, and so must have its credentials removed.
   private let isNamedByURL: Bool
   /// Whether a URL that needs no escaping always gives a valid task that contains the URL unchanged. The `URLStamp`
@@ -26,45 +26,45 @@ final class RowFiller: Sendable {
   /// - Parameters:
   ///   - mayBeConstant: whether a template without placeholders is allowed.
   ///   - isColumn: whether a placeholder in a flow names a column of the file, and not one of the flow's variables.
-  init(_ template: RowTemplate, mayBeConstant: Bool = false, isColumn: (Place) -> Bool) throws(TableError) {
-    var places: [Place] = []
-    let value = try Place.replaced(in: template.value, idIsURL: template.idIsURL) {
-      place throws(TableError) in
-      guard !template.isFlow || isColumn(place) else { return nil }
-      guard !place.isMisplaced else {
-        let example = #"{"due":"{{\#(place.column)|null}}"}"#
+  init(_ template: RowTemplate, mayBeConstant: Bool = false, isColumn: (RowPlaceholder) -> Bool) throws(TableError) {
+    var placeholders: [RowPlaceholder] = []
+    let value = try RowPlaceholder.replaced(in: template.value, idIsURL: template.idIsURL) {
+      placeholder throws(TableError) in
+      guard !template.isFlow || isColumn(placeholder) else { return nil }
+      guard !placeholder.hasMisplacedNull else {
+        let example = #"{"due":"{{\#(placeholder.column)|null}}"}"#
         throw TableError(.usage, "|null needs a whole string of a JSON body, as in \(example); elsewhere, leave it out")
       }
-      let number = places.firstIndex(of: place) ?? places.count
-      if number == places.count { places.append(place) }
-      return "\(Self.source)/\(number)\(place.isRaw ? "|raw" : "")"
+      let number = placeholders.firstIndex(of: placeholder) ?? placeholders.count
+      if number == placeholders.count { placeholders.append(placeholder) }
+      return "\(Self.rowVariable)/\(number)\(placeholder.isRaw ? "|raw" : "")"
     }
-    guard !places.isEmpty || mayBeConstant else {
+    guard !placeholders.isEmpty || mayBeConstant else {
       throw TableError(
         .usage,
         "the template names no column, so all of its tasks would be identical: "
           + #"{{url}} is the cell below the heading "url", {{2}} the second one"#)
     }
-    self.places = places
-    self.template = try Self.template(value, labels: places.map(\.text))
+    self.placeholders = placeholders
+    self.template = try Self.template(value, labels: placeholders.map(\.text))
     var filledFields: Set<String> = []
     value.forEachMember { key, member in
-      if !(key == "args"), member.text.contains(Self.source) { filledFields.insert(key.string) }
+      if !(key == "args"), member.text.contains(Self.rowVariable) { filledFields.insert(key.string) }
     }
     // A `key` of "@host" is derived from the URL in `args`, so a row can make it invalid too.
-    changesFields = value["key"] != nil || !filledFields.isEmpty
+    needsValidation = value["key"] != nil || !filledFields.isEmpty
     isNamedByURL = template.isNamedByURL
     fillsOnlyData = filledFields.isSubset(of: ["id", "meta"])
     copiesURL =
-      filledFields.isSubset(of: ["id"]) && !template.lacksURL && places.contains(where: \.isAddress)
-      && places.allSatisfy { !$0.convertsCell && $0.functions.allSatisfy { $0 == .trim } }
+      filledFields.isSubset(of: ["id"]) && !template.lacksURL && placeholders.contains(where: \.startsURL)
+      && placeholders.allSatisfy { !$0.convertsCell && $0.functions.allSatisfy { $0 == .trim } }
       && value["args"]?["url"]?.string.map { $0.hasSuffix("}}") && $0.count { $0 == "{" } == 2 } == true
   }
 
   static func template(_ value: JSONValue, labels: [String] = []) throws(TableError) -> TaskTemplate {
-    do throws(TaskSpecError) { return try TaskTemplate(value, taking: [source], labels: labels) } catch {
-      let place = error.pointer.tokens.isEmpty ? "" : "\(error.pointer): "
-      throw TableError(.usage, "the template: \(place)\(error.detail)")
+    do throws(TaskSpecError) { return try TaskTemplate(value, taking: [rowVariable], labels: labels) } catch {
+      let location = error.pointer.tokens.isEmpty ? "" : "\(error.pointer): "
+      throw TableError(.usage, "the template: \(location)\(error.detail)")
     }
   }
 
@@ -72,45 +72,45 @@ final class RowFiller: Sendable {
   /// sent.
   func check(_ row: JSONValue?) throws(TableError) {
     guard let row else { return }
-    for place in places where row.cell(place.column, number: place.number) == nil {
-      throw Columns.missing(place, among: row.members?.map(\.key.string) ?? [], of: "the first row")
+    for placeholder in placeholders where row.cell(placeholder.column, number: placeholder.number) == nil {
+      throw Columns.missing(placeholder, among: row.members?.map(\.key.string) ?? [], of: "the first row")
     }
   }
 
   /// Converts a cell as the placeholder specifies, and writes the result as a JSON value.
   static func write(
-    _ cell: ArraySlice<UInt8>, for place: Place, _ decimals: DecimalMark, into writer: inout JSONWriter
+    _ cell: ArraySlice<UInt8>, for placeholder: RowPlaceholder, _ decimals: DecimalMark, into writer: inout JSONWriter
   ) throws(TableError) {
-    if place.isNullable, Blank.isAll(cell) { return writer.value(JSONValue.null) }
-    if place.isAddress, case .url(let url) = URLLine(cell) {
+    if placeholder.isNullable, Whitespace.isBlank(cell) { return writer.value(JSONValue.null) }
+    if placeholder.startsURL, case .url(let url) = URLLine(cell) {
       return writer.string(String(decoding: url, as: UTF8.self))
     }
-    if place.functions.isEmpty, !place.convertsCell {
+    if placeholder.functions.isEmpty, !placeholder.convertsCell {
       return writer.string(String(decoding: cell, as: UTF8.self))
     }
-    try write(Array(cell), isNumber: false, place, decimals, &writer)
+    try write(Array(cell), isNumber: false, placeholder, decimals, &writer)
   }
 
   /// Converts and writes a cell of a JSON row. The cell keeps its JSON type if the placeholder has no conversion.
   static func write(
-    _ value: JSONValue, for place: Place, _ decimals: DecimalMark, into writer: inout JSONWriter
+    _ value: JSONValue, for placeholder: RowPlaceholder, _ decimals: DecimalMark, into writer: inout JSONWriter
   ) throws(TableError) {
-    if place.isNullable, value.isNull || value.string.map({ Blank.isAll(ArraySlice($0.utf8)) }) == true {
+    if placeholder.isNullable, value.isNull || value.string.map({ Whitespace.isBlank(ArraySlice($0.utf8)) }) == true {
       return writer.value(JSONValue.null)
     }
-    if !place.isAddress, place.functions.isEmpty, !place.convertsCell { return writer.value(value) }
+    if !placeholder.startsURL, placeholder.functions.isEmpty, !placeholder.convertsCell { return writer.value(value) }
     let text = value.string.map { Array($0.utf8) } ?? Array(value.bytes)
-    if place.isAddress, value.isNull { return writer.string("") }
-    if place.isAddress { return try write(text[...], for: place, decimals, into: &writer) }
-    try write(text, isNumber: value.kind == .number, place, decimals, &writer)
+    if placeholder.startsURL, value.isNull { return writer.string("") }
+    if placeholder.startsURL { return try write(text[...], for: placeholder, decimals, into: &writer) }
+    try write(text, isNumber: value.kind == .number, placeholder, decimals, &writer)
   }
 
   private static func write(
-    _ text: [UInt8], isNumber: Bool, _ place: Place, _ decimals: DecimalMark, _ writer: inout JSONWriter
+    _ text: [UInt8], isNumber: Bool, _ placeholder: RowPlaceholder, _ decimals: DecimalMark, _ writer: inout JSONWriter
   ) throws(TableError) {
-    if place.parsesJSON, Blank.isAll(text[...]) { return writer.value(JSONValue.null) }
+    if placeholder.parsesJSON, Whitespace.isBlank(text[...]) { return writer.value(JSONValue.null) }
     var (text, isNumber) = (text, isNumber)
-    for function in place.functions {
+    for function in placeholder.functions {
       do throws(TextFunction.Failure) {
         if function != .number {
           let changed = try function.applied(to: text)
@@ -119,36 +119,36 @@ final class RowFiller: Sendable {
           (text, isNumber) = (try decimals.number(of: text), true)
         }
       } catch {
-        let wayOut = text.isEmpty ? ": fill the cell, add |null, or send the column as text, without |number" : ""
-        throw TableError(.content, "column '\(place.column)': \(cause(error))\(wayOut)")
+        let advice = text.isEmpty ? ": fill the cell, add |null, or send the column as text, without |number" : ""
+        throw TableError(.content, "column '\(placeholder.column)': \(cause(error))\(advice)")
       }
     }
-    if let syntax = place.syntax {
-      let escaped = try syntax.escaping(text) { cell throws(TableError) in try json(of: cell, place) }
+    if let syntax = placeholder.syntax {
+      let escaped = try syntax.escaping(text) { cell throws(TableError) in try json(of: cell, placeholder) }
       return writer.string(String(decoding: escaped, as: UTF8.self))
     }
-    if place.parsesJSON {
-      let value = try json(of: text, place)
-      guard place.isInQuery else { return writer.value(value) }
+    if placeholder.parsesJSON {
+      let value = try json(of: text, placeholder)
+      guard placeholder.isInQuery else { return writer.value(value) }
       text = Array((value.string ?? value.text).utf8)
     }
-    if place.isInQuery, place.functions.last(where: { $0 != .trim }) != .url {
+    if placeholder.isInQuery, placeholder.functions.last(where: { $0 != .trim }) != .url {
       writer.string(String(decoding: PlaceholderPercentEncoding.queryValue(cell: text), as: UTF8.self))
-    } else if place.functions.last == .number {
+    } else if placeholder.functions.last == .number {
       writer.raw(text[...])
     } else {
       writer.string(String(decoding: text, as: UTF8.self))
     }
   }
 
-  private static func json(of cell: [UInt8], _ place: Place) throws(TableError) -> JSONValue {
-    let text = Blank.trimmed(cell[...])
+  private static func json(of cell: [UInt8], _ placeholder: RowPlaceholder) throws(TableError) -> JSONValue {
+    let text = Whitespace.trimmed(cell[...])
     // Spreadsheets write TRUE, Python True, and databases NULL.
     let isWord = text.allSatisfy { ($0 | 0x20) &- 0x61 < 26 }
     guard let value = try? JSONValue.parse(isWord ? text.map { $0 | 0x20 } : Array(text)) else {
       throw TableError(
         .content,
-        "column '\(place.column)': \(TableError.quoted(text)) is not JSON, such as true, 12.5 or null: use |number for "
+        "column '\(placeholder.column)': \(TableError.quoted(text)) is not JSON, such as true, 12.5 or null: use |number for "
           + "a formatted number, and no function for text")
     }
     // An escape such as \u0024 hides a secret's placeholder from the check of the row's text.
@@ -170,9 +170,10 @@ final class RowFiller: Sendable {
   }
 
   /// Removes URL credentials from the task's `id` and from a crawl's `meta.site`, because results repeat those fields.
-  private static func withoutUser(in task: JSONValue, fromID: Bool) -> JSONValue {
+  private static func withoutCredentials(in task: JSONValue, fromID: Bool) -> JSONValue {
     func cleaned(_ url: JSONValue?) -> JSONValue? {
-      url?.string.map { .string(String(decoding: URLLine.withoutUser(Array($0.utf8)[...]), as: UTF8.self)) } ?? url
+      url?.string.map { .string(String(decoding: URLLine.withoutCredentials(Array($0.utf8)[...]), as: UTF8.self)) }
+        ?? url
     }
     let task = fromID ? task.setting("id", to: cleaned(task["id"])) : task
     guard task["args"]?["crawl"]?["separate_sites"] != nil, let meta = task["meta"] else { return task }
@@ -187,14 +188,14 @@ final class RowFiller: Sendable {
     do throws(TaskTemplate.Refusal) { task = try template.task(of: [values]) } catch {
       throw TableError(.content, error.message)
     }
-    return values.bytes.contains(UInt8(ascii: "@")) ? Self.withoutUser(in: task, fromID: isNamedByURL) : task
+    return values.bytes.contains(UInt8(ascii: "@")) ? Self.withoutCredentials(in: task, fromID: isNamedByURL) : task
   }
 
   /// Returns the filled template after validating it.
   func task(of values: JSONValue) throws(TableError) -> JSONValue {
     let task = try rendered(values)
     if let problem = RequestURL.problem(of: task) { throw TableError(.content, problem) }
-    guard changesFields else { return task }
+    guard needsValidation else { return task }
     do throws(TaskSpecError) { _ = try TaskSpec(task) } catch {
       throw TableError(.content, "\(error.pointer): \(error.detail)")
     }

@@ -6,8 +6,8 @@
 ///   character, as in `5" pipe`.
 /// - Text after a closing quote is an error, because the end of the cell is then ambiguous.
 package struct RowReader: Sendable {
-  private enum Place: Equatable {
-    case plain, quoted, behindQuote
+  private enum State: Equatable {
+    case plain, quoted, afterQuote
     /// In the remainder of a line that has text after a closing quote.
     case malformed(isInQuotes: Bool)
   }
@@ -20,9 +20,9 @@ package struct RowReader: Sendable {
   /// Whether text after a closing quote sets the row's `problem` instead of throwing. This applies only if the row
   /// certainly ends on the same line.
   var recovers = false
-  private var place = Place.plain
+  private var state = State.plain
   package private(set) var row = TableRow()
-  private var isRowWhole = false
+  private var isRowComplete = false
   private var line = 1
   /// The line on which the current quoted cell opened.
   private var quoteLine = 1
@@ -44,23 +44,23 @@ package struct RowReader: Sendable {
   package mutating func next(in text: ArraySlice<UInt8>, at next: inout Int) throws(TableError) -> Bool {
     startRow()
     let span = text.span
-    var step = next - text.startIndex
-    defer { next = text.startIndex + step }
-    while step < span.count {
-      let start = step
-      switch place {
-      case .plain: while step < span.count, !endsRun(span[step]) { step &+= 1 }
-      case .quoted: while step < span.count, !endsQuotedRun(span[step]) { step &+= 1 }
-      case .behindQuote, .malformed: break
+    var offset = next - text.startIndex
+    defer { next = text.startIndex + offset }
+    while offset < span.count {
+      let start = offset
+      switch state {
+      case .plain: while offset < span.count, !endsRun(span[offset]) { offset &+= 1 }
+      case .quoted: while offset < span.count, !endsQuotedRun(span[offset]) { offset &+= 1 }
+      case .afterQuote, .malformed: break
       }
-      if step > start {
-        row.append(text[(text.startIndex + start)..<(text.startIndex + step)])
+      if offset > start {
+        row.append(text[(text.startIndex + start)..<(text.startIndex + offset)])
         isAfterReturn = false
-        guard row.text.count <= TableLimits.rowBytes else { throw tooLong() }
-        if step == span.count { return false }
+        guard row.text.count <= TableLimits.maxRowBytes else { throw tooLong() }
+        if offset == span.count { return false }
       }
-      step &+= 1
-      if try take(span[step - 1]) { return true }
+      offset &+= 1
+      if try consume(span[offset - 1]) { return true }
     }
     return false
   }
@@ -68,85 +68,85 @@ package struct RowReader: Sendable {
   /// Ends the input. Returns whether `row` holds a final row that had no trailing line break.
   package mutating func end() throws(TableError) -> Bool {
     startRow()
-    if place == .quoted {
+    if state == .quoted {
       throw TableError(
         line: quoteLine,
         "a quoted cell has no closing quote. A literal quote is written twice, in "
           + #"a cell with quotes of its own: """Hello"", she said""#)
     }
-    if place == .malformed(isInQuotes: true) { throw TableError(line: line, row.problem ?? "") }
-    guard row.problem != nil || row.count > 0 || row.open < row.text.count || place == .behindQuote else {
+    if state == .malformed(isInQuotes: true) { throw TableError(line: line, row.problem ?? "") }
+    guard row.problem != nil || row.count > 0 || row.openCellStart < row.text.count || state == .afterQuote else {
       return false
     }
     try endCell()
-    isRowWhole = true
+    isRowComplete = true
     return true
   }
 
   private mutating func startRow() {
-    guard isRowWhole else { return }
-    isRowWhole = false
+    guard isRowComplete else { return }
+    isRowComplete = false
     row.clear()
     row.line = line
   }
 
   private static let quote = UInt8(ascii: "\"")
-  private static let feed: UInt8 = 0x0a
+  private static let lineFeed: UInt8 = 0x0a
   private static let `return`: UInt8 = 0x0d
 
   @inline(__always)
   private func endsRun(_ byte: UInt8) -> Bool {
-    byte == separator || byte == Self.feed || byte == Self.return || byte == Self.quote
+    byte == separator || byte == Self.lineFeed || byte == Self.return || byte == Self.quote
   }
 
   @inline(__always)
   private func endsQuotedRun(_ byte: UInt8) -> Bool {
-    byte == Self.quote || byte == Self.feed || byte == Self.return
+    byte == Self.quote || byte == Self.lineFeed || byte == Self.return
   }
 
   /// Handles one byte that may change the state, and returns whether the row is complete.
-  private mutating func take(_ byte: UInt8) throws(TableError) -> Bool {
-    let isSecondOfBreak = isAfterReturn && byte == Self.feed
+  private mutating func consume(_ byte: UInt8) throws(TableError) -> Bool {
+    let isSecondOfBreak = isAfterReturn && byte == Self.lineFeed
     isAfterReturn = byte == Self.return
     if isSecondOfBreak { return false }
-    switch place {
+    switch state {
     case .quoted:
       if byte == Self.quote {
-        (place, quoteEnd) = (.behindQuote, row.text.count)
+        (state, quoteEnd) = (.afterQuote, row.text.count)
       } else if isVerbatim {
         row.append(byte)
         isAfterReturn = false
       } else {
-        row.append(Self.feed)
+        row.append(Self.lineFeed)
         line += 1
       }
     case .malformed(let isInQuotes):
-      guard byte != Self.feed, byte != Self.return else {
+      guard byte != Self.lineFeed, byte != Self.return else {
         if isInQuotes { throw TableError(line: line, row.problem ?? "") }
-        return try takeBehindCell(byte)
+        return try consumeAfterCell(byte)
       }
-      if byte == Self.quote { place = .malformed(isInQuotes: !isInQuotes) }
+      if byte == Self.quote { state = .malformed(isInQuotes: !isInQuotes) }
       row.append(byte)
-      guard row.text.count <= TableLimits.rowBytes else { throw tooLong() }
-    case .behindQuote where byte == Self.quote && quoteEnd == row.text.count:
+      guard row.text.count <= TableLimits.maxRowBytes else { throw tooLong() }
+    case .afterQuote where byte == Self.quote && quoteEnd == row.text.count:
       row.append(byte)
-      place = .quoted
+      state = .quoted
     case .plain where byte == Self.quote:
-      if hasQuotes, row.text[row.open...].allSatisfy({ $0 == 0x20 }) {
-        row.cut(to: row.open)
-        (place, quoteLine) = (.quoted, line)
+      if hasQuotes, row.text[row.openCellStart...].allSatisfy({ $0 == 0x20 }) {
+        row.truncate(to: row.openCellStart)
+        (state, quoteLine) = (.quoted, line)
       } else {
         row.append(byte)
       }
-    case .plain, .behindQuote: return try takeBehindCell(byte)
+    case .plain, .afterQuote: return try consumeAfterCell(byte)
     }
     return false
   }
 
-  private mutating func takeBehindCell(_ byte: UInt8) throws(TableError) -> Bool {
-    if byte == Self.feed || byte == Self.return {
+  private mutating func consumeAfterCell(_ byte: UInt8) throws(TableError) -> Bool {
+    if byte == Self.lineFeed || byte == Self.return {
       try endCell()
-      isRowWhole = true
+      isRowComplete = true
       line += 1
       return true
     }
@@ -156,28 +156,28 @@ package struct RowReader: Sendable {
     }
     // Spaces after a closing quote are appended temporarily, so that a later quote is not read as a doubled quote.
     if byte != 0x20 {
-      guard recovers, quoteLine == line else { throw TableError(line: line, textBehindQuote) }
-      (row.problem, place) = (textBehindQuote, .malformed(isInQuotes: byte == Self.quote))
+      guard recovers, quoteLine == line else { throw TableError(line: line, textAfterQuoteMessage) }
+      (row.problem, state) = (textAfterQuoteMessage, .malformed(isInQuotes: byte == Self.quote))
     }
     row.append(byte)
     return false
   }
 
   private mutating func endCell() throws(TableError) {
-    if place == .behindQuote { row.cut(to: quoteEnd) }
-    place = .plain
+    if state == .afterQuote { row.truncate(to: quoteEnd) }
+    state = .plain
     row.endCell()
-    guard row.count <= TableLimits.columns else {
-      throw TableError(line: row.line, "a row may have at most \(TableLimits.columns) cells")
+    guard row.count <= TableLimits.maxColumns else {
+      throw TableError(line: row.line, "a row may have at most \(TableLimits.maxColumns) cells")
     }
   }
 
   private func tooLong() -> TableError {
-    let cause = place == .quoted ? "; the quote opened on line \(quoteLine) may be unclosed" : ""
+    let cause = state == .quoted ? "; the quote opened on line \(quoteLine) may be unclosed" : ""
     return TableError(line: row.line, "a row must not exceed 1 MiB\(cause)")
   }
 
-  private var textBehindQuote: String {
+  private var textAfterQuoteMessage: String {
     "unexpected text after the closing quote of cell \(row.count + 1). A quote inside a quoted cell is "
       + #"written twice: "5"" pipe""#
   }

@@ -7,20 +7,20 @@ import Messages
 /// extract its cells for the placeholders, such as `{{url}}`, of the task template.
 struct RowSource: Sendable {
   let kind: FileKind
-  private(set) var columns = Columns(headings: ["url"], areNamed: true)
+  private(set) var columns = Columns(headings: ["url"], hasHeaderRow: true)
   /// The table's separator and headings; nil if the file is not a table.
   private let shape: TableShape?
   private var reader: TextReader
-  private let coding: TextCoding
+  private let coding: TextEncoding
   /// The decoded chunk that is being parsed, and the read offset in it.
   private var text: ArraySlice<UInt8> = []
-  private var place = 0
-  private var isEnding = false
+  private var offset = 0
+  private var hasInputEnded = false
 
   private var cells: RowReader
   private var lines: JSONRows
   /// The number of title and header rows that remain to be skipped.
-  private var rowsToPassOver: Int
+  private var rowsToSkip: Int
   /// The current row, if it is JSON.
   private(set) var value = JSONValue.null
   private var listHeading: ArraySlice<UInt8>?
@@ -46,10 +46,10 @@ struct RowSource: Sendable {
   ///   - isNamedTable: whether the file is a sheet or has a table's extension, so that a list's heading names its
   ///     column.
   init(
-    _ kind: FileKind, _ coding: TextCoding, _ origin: TextOrigin, _ text: ArraySlice<UInt8>, _ isWhole: Bool,
+    _ kind: FileKind, _ coding: TextEncoding, _ origin: TextOrigin, _ text: ArraySlice<UInt8>, _ isWholeFile: Bool,
     template: RowTemplate?, hasNoHeadings: Bool, isNamedTable: Bool
   ) throws(TableError) {
-    let names = template?.needed ?? []
+    let names = template?.requiredPlaceholders ?? []
     (self.kind, self.coding, self.origin, reader) = (kind, coding, origin, TextReader(coding))
     lines = kind == .rows ? JSONRows(text, width: names.compactMap(\.number).max() ?? 0) : JSONRows()
     decimals = DecimalMark(isPoint: origin == .sheet)
@@ -57,28 +57,28 @@ struct RowSource: Sendable {
     var shape: TableShape?
     switch kind {
     case .json, .rows, .tasks: break
-    case .lines: columns = Columns(headings: ["line"], areNamed: true)
-    case .list(let behind):
-      (separator, hasSeenURL) = (behind, hasNoHeadings || origin == .sitemap)
-      listHeading = hasSeenURL ? nil : URLList.heading(text, isWhole, behind)
+    case .lines: columns = Columns(headings: ["line"], hasHeaderRow: true)
+    case .list(let listSeparator):
+      (separator, hasSeenURL) = (listSeparator, hasNoHeadings || origin == .sitemap)
+      listHeading = hasSeenURL ? nil : URLList.heading(text, isWholeFile, listSeparator)
     case .table(let separators):
       let found =
         origin == .sheet
-        ? try TableShape(ofSheet: text, isWhole: isWhole, template: template, hasNoHeadings)
-        : try TableShape(of: text, isWhole: isWhole, separators: separators, template: template, hasNoHeadings)
+        ? try TableShape(ofSheet: text, isWholeFile: isWholeFile, template: template, hasNoHeadings)
+        : try TableShape(of: text, isWholeFile: isWholeFile, separators: separators, template: template, hasNoHeadings)
       (shape, separator, columns) = (found, found.separator, found.columns)
     }
     self.shape = shape
     guessesHeadings = !names.isEmpty && names.allSatisfy { $0.number != nil }
     cells = RowReader(separator: separator)
     (cells.isVerbatim, cells.recovers) = (origin != .file, true)
-    rowsToPassOver = shape.map { $0.rowsAbove + ($0.columns.areNamed ? 1 : 0) } ?? 0
+    rowsToSkip = shape.map { $0.rowsAbove + ($0.columns.hasHeaderRow ? 1 : 0) } ?? 0
     cellNames = columns.uniqueNames(count: columns.headings.count)
-    if isNamedTable, let listHeading { cellNames = [Heading.normal(listHeading)] }
+    if isNamedTable, let listHeading { cellNames = [Heading.normalized(listHeading)] }
   }
 
-  var isRecoded: Bool { coding.name != nil }
-  var hasHeading: Bool { shape?.columns.areNamed ?? (listHeading != nil) }
+  var isTranscoded: Bool { coding.name != nil }
+  var hasHeading: Bool { shape?.columns.hasHeaderRow ?? (listHeading != nil) }
   /// The headings that an earlier run may have read from the first row, which this run treats as data.
   var formerColumns: Columns? { shape?.formerColumns }
   /// A heading that resembles the cells below it, and so may be data.
@@ -95,11 +95,11 @@ struct RowSource: Sendable {
   private var isJSON: Bool { kind == .rows || kind == .tasks }
 
   /// Resolves the placeholders to column indexes.
-  mutating func find(_ places: [Place]) throws(TableError) {
+  mutating func resolveColumns(_ placeholders: [RowPlaceholder]) throws(TableError) {
     guard shape != nil || isList || kind == .lines else { return }
     indexes = []
-    needsURLs = places.isEmpty || places.contains { $0.isAddress || $0.column == "url" }
-    for place in places { indexes.append(try columns.index(of: place)) }
+    needsURLs = placeholders.isEmpty || placeholders.contains { $0.startsURL || $0.column == "url" }
+    for placeholder in placeholders { indexes.append(try columns.index(of: placeholder)) }
   }
 
   private var isTable: Bool { if case .table = kind { true } else { false } }
@@ -110,12 +110,12 @@ struct RowSource: Sendable {
 
   mutating func take(_ bytes: ArraySlice<UInt8>) {
     text = reader.read(bytes)
-    place = text.startIndex
+    offset = text.startIndex
   }
 
   mutating func end() {
     text = reader.read([], isLast: true)
-    (place, isEnding) = (text.startIndex, true)
+    (offset, hasInputEnded) = (text.startIndex, true)
   }
 
   /// Returns the next chunk of a JSON file, transcoded to UTF-8; nil if no input is left.
@@ -129,25 +129,25 @@ struct RowSource: Sendable {
   mutating func next() throws(TableError) -> Bool {
     problem = nil
     if isJSON {
-      if let row = try lines.next(in: text, at: &place) { return keep(row) }
+      if let row = try lines.next(in: text, at: &offset) { return setCurrentRow(row) }
       try checkText(line: nil)
-      return isEnding ? try lines.end().map { keep($0) } ?? false : false
+      return hasInputEnded ? try lines.end().map { setCurrentRow($0) } ?? false : false
     }
-    while try cells.next(in: text, at: &place) { if counts() { return true } }
+    while try cells.next(in: text, at: &offset) { if acceptRecord() { return true } }
     try checkText(line: cells.currentLine)
-    guard isEnding, try cells.end() else { return false }
-    return counts()
+    guard hasInputEnded, try cells.end() else { return false }
+    return acceptRecord()
   }
 
-  private mutating func keep(_ row: JSONValue) -> Bool {
+  private mutating func setCurrentRow(_ row: JSONValue) -> Bool {
     (value, problem) = (row, lines.problem)
     if kind == .rows, SecretPlaceholder.occurrences(in: row) > 0 { problem = SecretPlaceholder.rejectionMessage }
     return true
   }
 
   private func checkText(line: Int?) throws(TableError) {
-    guard let flaw = reader.flaw else { return }
-    let byte = "0x" + (flaw < 16 ? "0" : "") + String(flaw, radix: 16)
+    guard let invalidByte = reader.invalidByte else { return }
+    let byte = "0x" + (invalidByte < 16 ? "0" : "") + String(invalidByte, radix: 16)
     throw TableError(
       .content,
       "\(line.map { "line \($0): " } ?? "")the byte \(byte) is not valid in \(reader.coding.name ?? "UTF-8"), "
@@ -156,9 +156,9 @@ struct RowSource: Sendable {
 
   /// Validates the current record and returns whether it is a data row, valid or not. Headings, comments, totals and
   /// empty records are not data rows.
-  private mutating func counts() -> Bool {
-    guard rowsToPassOver == 0 else {
-      rowsToPassOver -= 1
+  private mutating func acceptRecord() -> Bool {
+    guard rowsToSkip == 0 else {
+      rowsToSkip -= 1
       return false
     }
     if origin == .sheet, isTotalsRow {
@@ -167,13 +167,13 @@ struct RowSource: Sendable {
       return false
     }
     if isList {
-      guard countsInList() else { return false }
+      guard acceptListRecord() else { return false }
     } else {
       let filled = cells.row.filledCount
       guard filled > 0 else { return false }
-      if let most = shape?.mostCells, filled > most {
+      if let maxCells = shape?.maxCells, filled > maxCells {
         problem =
-          "the row has \(filled) cells but the header has \(most): a cell that contains a "
+          "the row has \(filled) cells but the header has \(maxCells): a cell that contains a "
           + "\(FileDescription.noun(of: cells.separator)) must be quoted"
       }
     }
@@ -188,7 +188,7 @@ struct RowSource: Sendable {
     func isTotal(_ index: Int) -> Bool { CellMark(of: cells.row[index]) == .total }
     guard (0..<cells.row.count).contains(where: isTotal) else { return false }
     let used = indexes.isEmpty ? [0] : indexes
-    return used.contains(where: isTotal) || used.allSatisfy { Blank.isAll(cells.row[$0]) }
+    return used.contains(where: isTotal) || used.allSatisfy { Whitespace.isBlank(cells.row[$0]) }
   }
 
   /// Records a warning if the current row fills a placeholder with a formula error such as `#N/A`.
@@ -198,22 +198,22 @@ struct RowSource: Sendable {
     remarks.errorCells.add(example)
   }
 
-  private mutating func countsInList() -> Bool {
+  private mutating func acceptListRecord() -> Bool {
     let isFirst = !hasSeenURL
     isPlainURL = cells.row.count == 1 && RequestURL.isPlain(cells.row[0])
     if !isPlainURL {
       switch URLLine(cells.row[0]) {
       case .url(let url):
-        guard needsURLs, url.count > Blank.trimmed(cells.row[0]).count else { break }
+        guard needsURLs, url.count > Whitespace.trimmed(cells.row[0]).count else { break }
         remarks.addedSchemes.add(URLLine.quoted(url[...]))
-      case .passedOver:
+      case .skipped:
         // A sitemap has no comments, and a row is not empty if a later cell is filled.
-        guard origin == .sitemap || Blank.isAll(cells.row[0]) && cells.row.filledCount > 0 else { return false }
+        guard origin == .sitemap || Whitespace.isBlank(cells.row[0]) && cells.row.filledCount > 0 else { return false }
         problem = "the URL is missing"
-      case .refused(let why):
+      case .invalid(let reason):
         hasSeenURL = true
         if isFirst, URLList.isHeading(cells.row[0]) { return false }
-        if needsURLs { problem = why }
+        if needsURLs { problem = reason }
       }
     }
     hasSeenURL = true
@@ -237,20 +237,23 @@ struct RowSource: Sendable {
 
   /// Returns a JSON array with the row's value for each placeholder.
   ///
-  /// - Parameter first: the index of the first of these placeholders among those passed to `find`.
-  func values(for places: [Place], from first: Int = 0) throws(TableError) -> JSONValue {
+  /// - Parameter first: the index of the first of these placeholders among those passed to `resolveColumns`.
+  func values(for placeholders: [RowPlaceholder], from first: Int = 0) throws(TableError) -> JSONValue {
     var writer = JSONWriter(appendingTo: [UInt8(ascii: "[")])
-    for (number, place) in places.enumerated() {
-      if origin == .sheet, isUncomputed(indexes[first + number]) { throw UncomputedCells.error(column: place.column) }
+    for (number, placeholder) in placeholders.enumerated() {
+      if origin == .sheet, isUncomputed(indexes[first + number]) {
+        throw UncomputedCells.error(column: placeholder.column)
+      }
       switch kind {
       case .json, .tasks: break
-      case .lines, .list: try RowFiller.write(Blank.trimmed(cells.row[0]), for: place, decimals, into: &writer)
-      case .table: try RowFiller.write(cell(indexes[first + number]), for: place, decimals, into: &writer)
+      case .lines, .list:
+        try RowFiller.write(Whitespace.trimmed(cells.row[0]), for: placeholder, decimals, into: &writer)
+      case .table: try RowFiller.write(cell(indexes[first + number]), for: placeholder, decimals, into: &writer)
       case .rows:
-        guard lines.problem == nil, let cell = value.cell(place.column, number: place.number) else {
-          throw TableError(.content, "the row has no '\(place.column)'")
+        guard lines.problem == nil, let cell = value.cell(placeholder.column, number: placeholder.number) else {
+          throw TableError(.content, "the row has no '\(placeholder.column)'")
         }
-        try RowFiller.write(cell, for: place, decimals, into: &writer)
+        try RowFiller.write(cell, for: placeholder, decimals, into: &writer)
       }
     }
     return JSONValue(trusted: (writer.bytes + [UInt8(ascii: "]")])[...])
@@ -259,11 +262,11 @@ struct RowSource: Sendable {
   /// Whether a workbook cell has a formula whose result was never calculated.
   private func isUncomputed(_ index: Int) -> Bool { origin == .sheet && CellMark(of: cells.row[index]) == .uncomputed }
 
-  /// - Parameter number: the placeholder's index among those passed to `find`.
+  /// - Parameter number: the placeholder's index among those passed to `resolveColumns`.
   func cell(ofPlaceholder number: Int) -> ArraySlice<UInt8> { isTable ? cell(indexes[number]) : cells.row[0] }
 
   func cell(_ index: Int) -> ArraySlice<UInt8> {
-    origin == .file ? TextMark.removed(from: cells.row[index]) : text(ofCell: index)
+    origin == .file ? FormulaEscape.removed(from: cells.row[index]) : text(ofCell: index)
   }
 
   /// The row as an object, with every cell as it was written.
@@ -277,7 +280,7 @@ struct RowSource: Sendable {
       }
       let count = cells.row.filledCount
       let names =
-        count > cellNames.count ? Columns(headings: cellNames, areNamed: true).uniqueNames(count: count) : cellNames
+        count > cellNames.count ? Columns(headings: cellNames, hasHeaderRow: true).uniqueNames(count: count) : cellNames
       for (index, name) in names.enumerated() {
         writer.member(name, String(decoding: text(ofCell: index), as: UTF8.self))
       }
@@ -296,7 +299,7 @@ struct RowSource: Sendable {
     switch kind {
     case .json, .rows, .tasks: writer.value(value)
     // No scheme is added, because the pool's template may put a prefix before the item.
-    case .list, .lines: writer.string(String(decoding: Blank.trimmed(cells.row[0]), as: UTF8.self))
+    case .list, .lines: writer.string(String(decoding: Whitespace.trimmed(cells.row[0]), as: UTF8.self))
     case .table:
       writer.object { writer in
         for number in 0..<max(columns.headings.count, cells.row.filledCount) {
@@ -314,27 +317,27 @@ struct RowSource: Sendable {
 
 extension RowSource {
   /// Detects the decimal separator from the first rows of the columns that are converted with `|number`.
-  mutating func learnDecimals(_ text: ArraySlice<UInt8>, _ places: [Place]) {
-    let columns = places.indices.filter { places[$0].makesNumber && shape != nil }.map { indexes[$0] }
+  mutating func learnDecimals(_ text: ArraySlice<UInt8>, _ placeholders: [RowPlaceholder]) {
+    let columns = placeholders.indices.filter { placeholders[$0].makesNumber && shape != nil }.map { indexes[$0] }
     guard !columns.isEmpty else { return }
     var (reader, next) = (cells, text.startIndex)
     var rows = 0
     while rows < 10_000, (try? reader.next(in: text, at: &next)) == true {
       rows += 1
-      guard rows > rowsToPassOver else { continue }
+      guard rows > rowsToSkip else { continue }
       for column in columns { decimals.learn(from: reader.row[column]) }
     }
   }
 
   /// The first valid rows of JSON.
-  func firstValues(_ count: Int, in text: ArraySlice<UInt8>, _ isWhole: Bool) throws(TableError) -> [JSONValue] {
+  func firstValues(_ count: Int, in text: ArraySlice<UInt8>, _ isWholeFile: Bool) throws(TableError) -> [JSONValue] {
     var (lines, next) = (lines, text.startIndex)
     var values: [JSONValue] = []
     do throws(TableError) {
       while values.count < count, let row = try lines.next(in: text, at: &next) {
         if lines.problem == nil { values.append(row) }
       }
-      while values.count < count, isWhole || lines.isDocument, let row = try lines.end() {
+      while values.count < count, isWholeFile || lines.isDocument, let row = try lines.end() {
         if lines.problem == nil { values.append(row) }
       }
     } catch {
@@ -345,10 +348,10 @@ extension RowSource {
   }
 
   /// Detects the column that holds the URLs. Returns nil if the file has no columns to choose from.
-  func urlColumn(_ text: ArraySlice<UInt8>, _ isWhole: Bool) throws(TableError) -> URLColumn? {
-    if kind == .rows { return try URLColumn(ofJSON: firstValues(TableLimits.sampledRows, in: text, isWhole)) }
+  func urlColumn(_ text: ArraySlice<UInt8>, _ isWholeFile: Bool) throws(TableError) -> URLColumn? {
+    if kind == .rows { return try URLColumn(ofJSON: firstValues(TableLimits.sampledRows, in: text, isWholeFile)) }
     guard let shape else { return nil }
-    let line = text.drop { Blank.isPlain($0) }.prefix { $0 != 0x0a && $0 != 0x0d }
+    let line = text.drop { Whitespace.isSpaceOrControl($0) }.prefix { $0 != 0x0a && $0 != 0x0d }
     return try URLColumn(of: shape, table: description.table(shape), firstLine: line)
   }
 

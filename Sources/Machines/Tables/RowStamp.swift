@@ -16,9 +16,9 @@ struct RowStamp: Sendable {
   private static let probe = "730591826457"
   private static let probeOrigin = "http://row-stamp.invalid/"
   private static let placeholderNumbers = 10..<100
-  private static let cellBytes = 1_024
+  private static let maxCellBytes = 1_024
   /// A longer integer may be changed by the template function `|number`.
-  private static let integerDigits = 15
+  private static let maxIntegerDigits = 15
 
   /// The syntax of each of the filler's placeholders.
   private let syntaxes: [Syntax]
@@ -29,30 +29,32 @@ struct RowStamp: Sendable {
 
   /// Returns nil if the template needs validation even for plain cells.
   init?(_ filler: RowFiller) {
-    let places = filler.places
-    guard filler.fillsOnlyData, places.count <= Self.placeholderNumbers.count,
-      !places.contains(where: { $0.functions.contains(.base64) || $0.isAddress && $0.parsesJSON })
+    let placeholders = filler.placeholders
+    guard filler.fillsOnlyData, placeholders.count <= Self.placeholderNumbers.count,
+      !placeholders.contains(where: { $0.functions.contains(.base64) || $0.startsURL && $0.parsesJSON })
     else { return nil }
-    let probes = zip(places, Self.placeholderNumbers).map {
-      "\($0.isAddress ? Self.probeOrigin : "")\(Self.probe)\($1)"
+    let probes = zip(placeholders, Self.placeholderNumbers).map {
+      "\($0.startsURL ? Self.probeOrigin : "")\(Self.probe)\($1)"
     }
     var values = JSONWriter(appendingTo: [UInt8(ascii: "[")])
-    for (place, probe) in zip(places, probes) {
-      do { try RowFiller.write(Array(probe.utf8)[...], for: place, DecimalMark(isPoint: true), into: &values) } catch {
+    for (placeholder, probe) in zip(placeholders, probes) {
+      do {
+        try RowFiller.write(Array(probe.utf8)[...], for: placeholder, DecimalMark(isPoint: true), into: &values)
+      } catch {
         return nil
       }
     }
     guard let task = try? filler.task(of: JSONValue(trusted: (values.bytes + [UInt8(ascii: "]")])[...])),
       FetchKind(task: task) == .http, let url = task["args"]?["url"]?.string,
-      places.contains(where: \.isAddress) ? probes.contains(url) : Self.takesAnyWord(url),
+      placeholders.contains(where: \.startsURL) ? probes.contains(url) : Self.takesAnyWord(url),
       // Literal braces are not allowed, because a cell could combine with them to form a secret reference.
       task.text.ranges(of: "{{").count == SecretPlaceholder.occurrences(in: task)
     else { return nil }
-    syntaxes = zip(places, probes).map { place, probe in
-      if place.isAddress { return .url }
-      if place.makesNumber || place.parsesJSON { return .integer }
-      if let syntax = place.syntax { return syntax == .jsonValue || syntax == .jsonElements ? .integer : .word }
-      return url.contains(probe) || place.functions.contains { $0 != .trim } ? .word : .text
+    syntaxes = zip(placeholders, probes).map { placeholder, probe in
+      if placeholder.startsURL { return .url }
+      if placeholder.makesNumber || placeholder.parsesJSON { return .integer }
+      if let syntax = placeholder.syntax { return syntax == .jsonValue || syntax == .jsonElements ? .integer : .word }
+      return url.contains(probe) || placeholder.functions.contains { $0 != .trim } ? .word : .text
     }
     let pieces = task.text.replacing(Self.probeOrigin, with: "").utf8.split(
       separator: Self.probe.utf8, omittingEmptySubsequences: false)
@@ -63,7 +65,7 @@ struct RowStamp: Sendable {
         Array($0.dropFirst(2))
       )
     }
-    guard Set(parts.map(\.placeholder)) == Set(places.indices) else { return nil }
+    guard Set(parts.map(\.placeholder)) == Set(placeholders.indices) else { return nil }
   }
 
   /// Returns the task for the current row, or nil if one of its cells is not plain.
@@ -91,11 +93,11 @@ struct RowStamp: Sendable {
   }
 
   private static func isPlain(_ cell: ArraySlice<UInt8>, as syntax: Syntax) -> Bool {
-    guard (1...cellBytes).contains(cell.count) else { return false }
+    guard (1...maxCellBytes).contains(cell.count) else { return false }
     switch syntax {
     case .url: return RequestURL.isPlain(cell)
     case .integer:
-      return cell.count <= integerDigits && cell.first != UInt8(ascii: "0") && cell.allSatisfy { $0 &- 0x30 < 10 }
+      return cell.count <= maxIntegerDigits && cell.first != UInt8(ascii: "0") && cell.allSatisfy { $0 &- 0x30 < 10 }
     case .word:
       return cell.allSatisfy {
         ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || $0 == UInt8(ascii: "-") || $0 == UInt8(ascii: "_")

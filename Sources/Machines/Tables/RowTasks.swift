@@ -15,64 +15,66 @@ struct RowTasks: Sendable {
   private let keepsColumns: Bool
   /// Whether each row is a site to crawl.
   private let listsSites: Bool
-  private let isHeading: @Sendable (Place) -> Bool
+  private let isHeading: @Sendable (RowPlaceholder) -> Bool
   private var methodColumn: MethodColumn?
   /// Fast paths, for URL lists and for tables, that splice cells into a prebuilt task.
-  private var stamp: URLStamp?
+  private var urlStamp: URLStamp?
   private var rowStamp: RowStamp?
 
   /// - Parameters:
   ///   - template: the template, already merged with the defaults and overrides.
   ///   - text: the beginning of the file.
-  ///   - isWhole: whether `text` is the entire file.
+  ///   - isWholeFile: whether `text` is the entire file.
   init(
-    _ template: RowTemplate, _ order: TaskMaker.Order, _ source: inout RowSource, _ text: ArraySlice<UInt8>,
-    _ isWhole: Bool
+    _ template: RowTemplate, _ options: TaskMaker.Options, _ source: inout RowSource, _ text: ArraySlice<UInt8>,
+    _ isWholeFile: Bool
   ) throws(TableError) {
-    let first = source.kind == .rows ? try source.firstValues(1, in: text, isWhole).first : nil
+    let first = source.kind == .rows ? try source.firstValues(1, in: text, isWholeFile).first : nil
     var template = template
-    if order.listsSites {
+    if options.listsSites {
       let url = template.value["args"]?["url"]?.string
-      if url == nil { urlColumn = try source.urlColumn(text, isWhole) }
+      if url == nil { urlColumn = try source.urlColumn(text, isWholeFile) }
       // Crawling the wrong column would direct the load of all rows at one site.
-      if let doubt = urlColumn?.doubt, urlColumn?.refersToSites == false { throw TableError(.usage, doubt) }
+      if let doubt = urlColumn?.warning, urlColumn?.refersToSites == false { throw TableError(.usage, doubt) }
       template = try template.crawling(url ?? "{{\(urlColumn?.placeholder ?? "1")}}")
-    } else if template.lacksURL, order.template?.hasPlaces != true {
-      urlColumn = try source.urlColumn(text, isWhole)
+    } else if template.lacksURL, options.template?.needsRows != true {
+      urlColumn = try source.urlColumn(text, isWholeFile)
       let column = urlColumn?.placeholder ?? "1"
       if template.value["args"]?["method"] == nil { methodColumn = MethodColumn(source, urlColumn: column) }
       template = try template.fetching(column, isList: source.isList)
     } else {
       template = try template.namedByURL()
     }
-    guard !order.keepsColumns || order.listsSites || template.value["meta"] == nil else {
+    guard !options.keepsColumns || options.listsSites || template.value["meta"] == nil else {
       throw TableError(.usage, "--keep-columns sets each task's meta, and the template has one: remove one of them")
     }
     let (columns, isJSON) = (source.columns, source.kind == .rows)
     // The match is case-sensitive, because a flow (a multi-step task) may have a variable that differs only in case.
-    func isColumn(_ place: Place) -> Bool {
-      isJSON ? first?.cell(place.column, number: place.number, ignoresCase: false) != nil : columns.has(place)
+    func isColumn(_ placeholder: RowPlaceholder) -> Bool {
+      isJSON
+        ? first?.cell(placeholder.column, number: placeholder.number, ignoresCase: false) != nil
+        : columns.has(placeholder)
     }
-    isHeading = { place in
-      if isJSON { return first?.cell(place.column, number: nil) != nil }
-      return (place.number == nil || !columns.areNamed) && (try? columns.index(of: place)) != nil
+    isHeading = { placeholder in
+      if isJSON { return first?.cell(placeholder.column, number: nil) != nil }
+      return (placeholder.number == nil || !columns.hasHeaderRow) && (try? columns.index(of: placeholder)) != nil
     }
     filler = try RowFiller(template, isColumn: isColumn)
     try filler.check(first)
     idFiller =
-      order.skipsInvalid
-      ? try template.idAlone().map { id throws(TableError) in
+      options.skipsInvalid
+      ? try template.idOnly().map { id throws(TableError) in
         try RowFiller(id, mayBeConstant: true, isColumn: isColumn)
       } : nil
-    keepsColumns = order.keepsColumns
-    listsSites = order.listsSites
-    try source.find(filler.places + (idFiller?.places ?? []))
-    source.learnDecimals(text, filler.places)
+    keepsColumns = options.keepsColumns
+    listsSites = options.listsSites
+    try source.resolveColumns(filler.placeholders + (idFiller?.placeholders ?? []))
+    source.learnDecimals(text, filler.placeholders)
     if source.isList, filler.copiesURL {
       let probe = JSONValue.string(URLStamp.probe)
-      let values = JSONValue.writing { $0.array { array in for _ in filler.places { array.value(probe) } } }
+      let values = JSONValue.writing { $0.array { array in for _ in filler.placeholders { array.value(probe) } } }
       let meta = keepsColumns ? JSONValue.object { $0.member(source.listColumn, probe) } : nil
-      stamp = (try? filler.task(of: values)).flatMap { URLStamp(Self.task($0, meta: meta)) }
+      urlStamp = (try? filler.task(of: values)).flatMap { URLStamp(Self.task($0, meta: meta)) }
     } else if !isJSON {
       rowStamp = RowStamp(filler)
     }
@@ -80,10 +82,10 @@ struct RowTasks: Sendable {
 
   func write(_ source: borrowing RowSource, to writer: inout JSONWriter) throws(TableError) {
     try methodColumn?.check(source)
-    if let stamp, let url = source.plainURL { return stamp.write(url, to: &writer.bytes) }
+    if let urlStamp, let url = source.plainURL { return urlStamp.write(url, to: &writer.bytes) }
     let filled =
       if let stamped = rowStamp?.task(of: source) { stamped } else {
-        try filler.task(of: try source.values(for: filler.places))
+        try filler.task(of: try source.values(for: filler.placeholders))
       }
     let task =
       keepsColumns && listsSites
@@ -96,13 +98,13 @@ struct RowTasks: Sendable {
   }
 
   /// Whether every placeholder is a column's number.
-  var countsColumns: Bool { filler.places.allSatisfy { $0.number != nil } }
+  var usesOnlyColumnNumbers: Bool { filler.placeholders.allSatisfy { $0.number != nil } }
 
   /// Returns the first column that a placeholder in `text` refers to.
   func firstColumn(namedIn text: String) -> String? {
     var column: String?
-    _ = try? Place.replaced(in: .string(text)) { place in
-      if column == nil, isHeading(place) { column = place.column }
+    _ = try? RowPlaceholder.replaced(in: .string(text)) { placeholder in
+      if column == nil, isHeading(placeholder) { column = placeholder.column }
       return nil
     }
     return column
@@ -114,7 +116,8 @@ struct RowTasks: Sendable {
   }
 
   func id(_ source: borrowing RowSource) -> JSONValue? {
-    guard let idFiller, let values = try? source.values(for: idFiller.places, from: filler.places.count) else {
+    guard let idFiller, let values = try? source.values(for: idFiller.placeholders, from: filler.placeholders.count)
+    else {
       return nil
     }
     return (try? idFiller.rendered(values))?["id"]

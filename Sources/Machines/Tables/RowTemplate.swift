@@ -9,23 +9,23 @@ package struct RowTemplate: Sendable {
   /// column are left for the flow to fill.
   let isFlow: Bool
   /// The distinct placeholders, in order of appearance.
-  let places: [Place]
+  let placeholders: [RowPlaceholder]
   /// Whether the task's `id` is the URL that it fetches, because the user specified no `id`.
   private(set) var isNamedByURL = false
   /// Whether that `id` also gets a missing `http://` added, as the lines of a URL list do.
   private(set) var idIsURL = false
 
   package init(_ value: JSONValue) throws(TableError) {
-    var places: [Place] = []
-    _ = try Place.replaced(in: value) { place throws(TableError) in
-      if !places.contains(place) { places.append(place) }
+    var placeholders: [RowPlaceholder] = []
+    _ = try RowPlaceholder.replaced(in: value) { placeholder throws(TableError) in
+      if !placeholders.contains(placeholder) { placeholders.append(placeholder) }
       return nil
     }
-    (self.value, self.places) = (value, places)
+    (self.value, self.placeholders) = (value, placeholders)
     isFlow = FetchKind(task: value) == .flow
     // Validate now, so that errors that do not depend on the rows are reported before the file is opened.
-    if places.isEmpty {
-      _ = try RowFiller.template(try Place.replaced(in: value) { _ in nil })
+    if placeholders.isEmpty {
+      _ = try RowFiller.template(try RowPlaceholder.replaced(in: value) { _ in nil })
     }
   }
 
@@ -33,7 +33,7 @@ package struct RowTemplate: Sendable {
   package var task: JSONValue { value }
 
   /// Whether the template needs rows. A flow does not, because it can fill its own placeholders.
-  package var hasPlaces: Bool { !needed.isEmpty }
+  package var needsRows: Bool { !requiredPlaceholders.isEmpty }
 
   /// Whether each of its tasks is an ordinary GET.
   var onlyReads: Bool {
@@ -85,9 +85,9 @@ package struct RowTemplate: Sendable {
       url.kind == .string
     else { return self }
     var hasCells = false
-    let trimmed = try Place.replaced(in: url) { place in
+    let trimmed = try RowPlaceholder.replaced(in: url) { placeholder in
       hasCells = true
-      return "\(place.text)|trim"
+      return "\(placeholder.text)|trim"
     }
     guard hasCells else { return self }
     var named = try RowTemplate(
@@ -100,7 +100,7 @@ package struct RowTemplate: Sendable {
   }
 
   /// A template of the same type with nothing but the `id`; nil if there is none.
-  func idAlone() throws(TableError) -> RowTemplate? {
+  func idOnly() throws(TableError) -> RowTemplate? {
     guard let id = value["id"] else { return nil }
     var alone = try RowTemplate(
       .object { writer in
@@ -121,8 +121,8 @@ package struct RowTemplate: Sendable {
   }
 
   /// The placeholders that every row must fill.
-  var needed: [Place] { isFlow ? [] : places }
+  var requiredPlaceholders: [RowPlaceholder] { isFlow ? [] : placeholders }
 
   /// The required placeholders that refer to a column by its heading.
-  var neededHeadings: [Place] { needed.filter { $0.number == nil } }
+  var requiredHeadings: [RowPlaceholder] { requiredPlaceholders.filter { $0.number == nil } }
 }

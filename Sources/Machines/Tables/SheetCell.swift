@@ -80,7 +80,7 @@ package enum SheetCell {
       return false
     }
     let inside = text.drop { " \t\r\n".utf8.contains($0) }
-    guard !isWideSign(inside) else { return true }
+    guard !startsWithFullWidthSign(inside) else { return true }
     guard inside.count > 1, let sign = inside.first, "=+-@".utf8.contains(sign) else {
       return (first == 0x09 || first == 0x0d) && !isNumber(inside, hasDecimalCommas)
     }
@@ -94,7 +94,7 @@ package enum SheetCell {
   }
 
   /// Whether the text is a full-width `＝`, `＋`, `－` or `＠`, as typed on Japanese keyboards, followed by more text.
-  private static func isWideSign(_ text: ArraySlice<UInt8>) -> Bool {
+  private static func startsWithFullWidthSign(_ text: ArraySlice<UInt8>) -> Bool {
     text.count > 3 && ["＝", "＋", "－", "＠"].contains { text.starts(with: $0.utf8) }
   }
 }

@@ -13,9 +13,9 @@ package struct TableRow: Sendable {
   package var count: Int { ends.count }
 
   /// Returns an empty cell for an index past the end, because programs often omit trailing empty cells.
-  package subscript(place: Int) -> ArraySlice<UInt8> {
-    guard place < ends.count else { return [] }
-    return text[(place == 0 ? 0 : ends[place - 1])..<ends[place]]
+  package subscript(index: Int) -> ArraySlice<UInt8> {
+    guard index < ends.count else { return [] }
+    return text[(index == 0 ? 0 : ends[index - 1])..<ends[index]]
   }
 
   var cells: [ArraySlice<UInt8>] { (0..<count).map { self[$0] } }
@@ -23,21 +23,21 @@ package struct TableRow: Sendable {
   /// The number of cells up to and including the last non-blank one.
   var filledCount: Int {
     var count = ends.count
-    while count > 0, Blank.isAll(self[count - 1]) { count -= 1 }
+    while count > 0, Whitespace.isBlank(self[count - 1]) { count -= 1 }
     return count
   }
 
   // MARK: Building a row
 
   /// The offset in `text` at which the unfinished cell begins.
-  var open: Int { ends.last ?? 0 }
+  var openCellStart: Int { ends.last ?? 0 }
 
   mutating func append(_ bytes: ArraySlice<UInt8>) { text.append(contentsOf: bytes) }
   mutating func append(_ byte: UInt8) { text.append(byte) }
   mutating func endCell() { ends.append(text.count) }
 
   /// Truncates `text` to `count` bytes, to drop the spaces before an opening quote or after a closing quote.
-  mutating func cut(to count: Int) { text.removeLast(text.count - count) }
+  mutating func truncate(to count: Int) { text.removeLast(text.count - count) }
 
   mutating func clear() {
     problem = nil
@@ -48,11 +48,11 @@ package struct TableRow: Sendable {
 
 /// The leading apostrophe that marks a cell as text and not a formula, as in `'+49 30 123`. Ignareo's own CSV output
 /// adds it.
-enum TextMark {
-  private static let formulas = Array("=+-@\t\r\n".utf8)
+enum FormulaEscape {
+  private static let formulaPrefixes = Array("=+-@\t\r\n".utf8)
 
   static func removed(from cell: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-    guard cell.first == UInt8(ascii: "'"), let next = cell.dropFirst().first, formulas.contains(next) else {
+    guard cell.first == UInt8(ascii: "'"), let next = cell.dropFirst().first, formulaPrefixes.contains(next) else {
       return cell
     }
     return cell.dropFirst()
@@ -60,18 +60,18 @@ enum TextMark {
 }
 
 /// Detects and trims the whitespace around a text.
-enum Blank {
+enum Whitespace {
   /// Whether the byte is a space or an ASCII control character, including the Ctrl-Z that ends DOS files.
   @inline(__always)
-  static func isPlain(_ byte: UInt8) -> Bool { byte <= 0x20 }
+  static func isSpaceOrControl(_ byte: UInt8) -> Bool { byte <= 0x20 }
 
-  static func isAll(_ text: ArraySlice<UInt8>) -> Bool { trimmed(text).isEmpty }
+  static func isBlank(_ text: ArraySlice<UInt8>) -> Bool { trimmed(text).isEmpty }
 
   /// Removes whitespace from both ends, including no-break spaces and byte order marks.
   static func trimmed(_ text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     var text = text
     while let first = text.first {
-      if isPlain(first) {
+      if isSpaceOrControl(first) {
         text.removeFirst()
       } else if text.starts(with: [0xc2, 0xa0]) {
         text.removeFirst(2)
@@ -82,7 +82,7 @@ enum Blank {
       }
     }
     while let last = text.last {
-      if isPlain(last) {
+      if isSpaceOrControl(last) {
         text.removeLast()
       } else if last == 0xa0, text.dropLast().last == 0xc2 {
         text.removeLast(2)

@@ -8,7 +8,7 @@ struct TableShape: Sendable {
   let rowsAbove: Int
   let columns: Columns
   /// The maximum number of cells in a valid row. A longer row has a cell that was split at an unquoted separator.
-  let mostCells: Int
+  let maxCells: Int
   /// The first rows of data, without empty ones.
   let sample: [TableRow]
   /// Whether any of the first rows begins with a URL.
@@ -23,23 +23,23 @@ struct TableShape: Sendable {
 
   /// - Parameters:
   ///   - text: the beginning of the file, in UTF-8.
-  ///   - isWhole: whether `text` is the entire file.
+  ///   - isWholeFile: whether `text` is the entire file.
   ///   - separators: the candidate separators.
   ///   - template: names the required columns.
   ///   - hasNoHeadings: whether the first row is data, regardless of how it looks.
   /// - Throws: if none of the first rows has the required columns.
   init(
-    of text: ArraySlice<UInt8>, isWhole: Bool, separators: [UInt8] = Self.separators, template: RowTemplate? = nil,
+    of text: ArraySlice<UInt8>, isWholeFile: Bool, separators: [UInt8] = Self.separators, template: RowTemplate? = nil,
     _ hasNoHeadings: Bool = false
   ) throws(TableError) {
-    if let (separator, length) = Self.told(text) {
-      let sample = Sample(text.dropFirst(length), isWhole, separator)
+    if let (separator, length) = Self.declaredSeparator(text) {
+      let sample = Sample(text.dropFirst(length), isWholeFile, separator)
       self = try Self.shape(sample, template, above: 1, hasNoHeadings)
       return
     }
-    let samples = separators.map { Sample(text, isWhole, $0) }
-    let alone = Sample(text, isWhole, nil)
-    let named = template?.neededHeadings ?? []
+    let samples = separators.map { Sample(text, isWholeFile, $0) }
+    let unseparated = Sample(text, isWholeFile, nil)
+    let named = template?.requiredHeadings ?? []
     // The best evidence for a separator is that it yields the headings that the template expects.
     let fitting =
       named.isEmpty
@@ -49,26 +49,27 @@ struct TableShape: Sendable {
         sample.headings(named).map { sample.rows[$0].count > 1 } ?? false
       }
     let best = (fitting.isEmpty ? samples : fitting).max { $0.regularity < $1.regularity }
-    let isParted = !fitting.isEmpty || alone.headings(named) == nil && (best?.regularity ?? 0) > 0
-    self = try Self.shape(isParted ? best ?? alone : alone, template, above: 0, hasNoHeadings)
+    let isSeparated = !fitting.isEmpty || unseparated.headings(named) == nil && (best?.regularity ?? 0) > 0
+    self = try Self.shape(isSeparated ? best ?? unseparated : unseparated, template, above: 0, hasNoHeadings)
   }
 
   /// Detects the layout of a workbook's sheet that was converted to comma-separated text.
   init(
-    ofSheet text: ArraySlice<UInt8>, isWhole: Bool, template: RowTemplate? = nil, _ hasNoHeadings: Bool = false
+    ofSheet text: ArraySlice<UInt8>, isWholeFile: Bool, template: RowTemplate? = nil, _ hasNoHeadings: Bool = false
   ) throws(TableError) {
-    self = try Self.shape(Sample(text, isWhole, UInt8(ascii: ","), isSheet: true), template, above: 0, hasNoHeadings)
+    self = try Self.shape(
+      Sample(text, isWholeFile, UInt8(ascii: ","), isSheet: true), template, above: 0, hasNoHeadings)
   }
 
   private init(_ sample: Sample, above: Int, _ row: Int, _ columns: Columns) {
     (separator, rowsAbove, self.columns) = (sample.separator, above + row, columns)
-    mostCells = columns.areNamed && !sample.isSheet ? sample.rows[row].count : TableLimits.columns
-    self.sample = sample.rows.dropFirst(columns.areNamed ? row + 1 : row).filter { $0.filledCount > 0 }
-    hasURLs = sample.rows.contains { URLLine.isMeant($0[0]) }
+    maxCells = columns.hasHeaderRow && !sample.isSheet ? sample.rows[row].count : TableLimits.maxColumns
+    self.sample = sample.rows.dropFirst(columns.hasHeaderRow ? row + 1 : row).filter { $0.filledCount > 0 }
+    hasURLs = sample.rows.contains { URLLine.looksLikeURL($0[0]) }
   }
 
   /// Parses a first line such as `sep=;`, which Excel obeys and hides. `length` includes the line break.
-  private static func told(_ text: ArraySlice<UInt8>) -> (separator: UInt8, length: Int)? {
+  private static func declaredSeparator(_ text: ArraySlice<UInt8>) -> (separator: UInt8, length: Int)? {
     let line = text.prefix { $0 != 0x0a && $0 != 0x0d }
     let bare = line.filter { $0 != UInt8(ascii: "\"") }
     guard bare.count == 5, String(decoding: bare.prefix(4), as: UTF8.self).lowercased() == "sep=" else { return nil }
@@ -79,17 +80,17 @@ struct TableShape: Sendable {
   private static func shape(
     _ sample: Sample, _ template: RowTemplate?, above: Int, _ hasNoHeadings: Bool
   ) throws(TableError) -> TableShape {
-    let named = template?.neededHeadings ?? []
+    let named = template?.requiredHeadings ?? []
     let start = sample.start
     guard sample.rows.indices.contains(start) else { throw TableError(.content, "it contains no rows") }
     let row = hasNoHeadings ? start : sample.headings(named) ?? start
     let isData = named.isEmpty && (sample.isData(row) || sample.isLikeOthers(row) || sample.hasHost(row))
-    let countsColumns = named.isEmpty && sample.isReadByNumber(row, with: template?.places ?? [])
-    func hasID(_ row: Int) -> Bool { countsColumns && sample.idColumns(row).contains(where: \.beginsWithID) }
+    let usesOnlyColumnNumbers = named.isEmpty && sample.isReadByNumber(row, with: template?.placeholders ?? [])
+    func hasID(_ row: Int) -> Bool { usesOnlyColumnNumbers && sample.idColumns(row).contains(where: \.beginsWithID) }
     guard hasNoHeadings || isData || hasID(row) else {
       var shape = TableShape(sample, above: above, row, sample.columns(namedBy: row))
-      for place in named { _ = try shape.columns.index(of: place) }
-      if countsColumns { shape.doubtfulHeading = sample.idColumns(row).lazy.compactMap(\.doubtfulCell).first }
+      for placeholder in named { _ = try shape.columns.index(of: placeholder) }
+      if usesOnlyColumnNumbers { shape.doubtfulHeading = sample.idColumns(row).lazy.compactMap(\.doubtfulCell).first }
       return shape
     }
     // A table without headings has no title rows either, so an earlier row with fewer cells may be data.
@@ -97,10 +98,10 @@ struct TableShape: Sendable {
       (0..<row).first {
         sample.rows[$0].filledCount > 0 && (hasNoHeadings || sample.isData($0) || sample.hasHost($0) || hasID($0))
       } ?? row
-    let columns = Columns(headings: Array(repeating: "", count: sample.width(from: first)), areNamed: false)
-    for place in named { _ = try columns.index(of: place) }
+    let columns = Columns(headings: Array(repeating: "", count: sample.width(from: first)), hasHeaderRow: false)
+    for placeholder in named { _ = try columns.index(of: placeholder) }
     var shape = TableShape(sample, above: above, first, columns)
-    if !isData, countsColumns { shape.formerColumns = sample.columns(namedBy: row) }
+    if !isData, usesOnlyColumnNumbers { shape.formerColumns = sample.columns(namedBy: row) }
     return shape
   }
 }
@@ -113,7 +114,7 @@ private struct Sample {
   let isSheet: Bool
   private(set) var rows: [TableRow] = []
 
-  init(_ text: ArraySlice<UInt8>, _ isWhole: Bool, _ separator: UInt8?, isSheet: Bool = false) {
+  init(_ text: ArraySlice<UInt8>, _ isWholeFile: Bool, _ separator: UInt8?, isSheet: Bool = false) {
     (self.separator, self.isSheet) = (separator, isSheet)
     var reader = RowReader(separator: separator)
     var next = text.startIndex
@@ -123,7 +124,7 @@ private struct Sample {
       if !isRow { break }
       rows.append(reader.row)
     }
-    if isWhole, next == text.endIndex, (try? reader.end()) == true { rows.append(reader.row) }
+    if isWholeFile, next == text.endIndex, (try? reader.end()) == true { rows.append(reader.row) }
   }
 
   /// A score for this separator: the fraction of rows that have the most common cell count, starting at the first such
@@ -133,7 +134,7 @@ private struct Sample {
     var tally: [Int: Int] = [:]
     for count in counts where count > 1 { tally[count, default: 0] += 1 }
     guard let usual = tally.max(by: { ($0.value, $0.key) < ($1.value, $1.key) })?.key,
-      let first = counts.firstIndex(of: usual), first < TableLimits.rowsAboveHeadings
+      let first = counts.firstIndex(of: usual), first < TableLimits.maxRowsAboveHeadings
     else { return 0 }
     let share = Double(tally[usual] ?? 0) / Double(counts.count - first)
     // The header row has the separator too, so a pattern that starts late or in only a few rows is probably cell
@@ -143,12 +144,12 @@ private struct Sample {
 
   /// The index of the first row that has all these headings. Falls back to a case-insensitive search below any title
   /// rows.
-  func headings(_ names: [Place]) -> Int? {
+  func headings(_ names: [RowPlaceholder]) -> Int? {
     guard !names.isEmpty else { return nil }
     func search(from first: Int, _ fold: (String) -> String) -> Int? {
-      rows.prefix(TableLimits.rowsAboveHeadings).dropFirst(first).firstIndex { row in
+      rows.prefix(TableLimits.maxRowsAboveHeadings).dropFirst(first).firstIndex { row in
         guard row.filledCount > 0 else { return false }
-        let cells = Set(row.cells.prefix(TableLimits.columns).map { fold(Heading.normal($0)) })
+        let cells = Set(row.cells.prefix(TableLimits.maxColumns).map { fold(Heading.normalized($0)) })
         return names.allSatisfy { cells.contains(fold($0.column)) }
       }
     }
@@ -159,8 +160,8 @@ private struct Sample {
   /// cell.
   var start: Int {
     let isWide = rows.contains { $0.filledCount > 1 }
-    let first = rows.prefix(TableLimits.rowsAboveHeadings).firstIndex { row in
-      isWide ? row.cells.count { !Blank.isAll($0) } > 1 : row.filledCount > 0
+    let first = rows.prefix(TableLimits.maxRowsAboveHeadings).firstIndex { row in
+      isWide ? row.cells.count { !Whitespace.isBlank($0) } > 1 : row.filledCount > 0
     }
     return first ?? rows.firstIndex { $0.filledCount > 0 } ?? 0
   }
@@ -172,14 +173,15 @@ private struct Sample {
   /// sheet, where they are columns without a heading.
   func columns(namedBy row: Int) -> Columns {
     let count = isSheet ? width(from: row) : min(width(from: row), rows[row].count)
-    return Columns(headings: (0..<count).map { Heading.normal(rows[row][$0]) }, areNamed: true)
+    return Columns(headings: (0..<count).map { Heading.normalized(rows[row][$0]) }, hasHeaderRow: true)
   }
 
   /// Whether only numbered placeholders read the table. In a flow (a multi-step task), named placeholders are the
   /// flow's own variables, unless the row has those headings.
-  func isReadByNumber(_ row: Int, with places: [Place]) -> Bool {
-    let headings = rows[row].cells.map { Heading.normal($0) }
-    return places.contains { $0.number != nil } && !places.contains { $0.number == nil && headings.contains($0.column) }
+  func isReadByNumber(_ row: Int, with placeholders: [RowPlaceholder]) -> Bool {
+    let headings = rows[row].cells.map { Heading.normalized($0) }
+    return placeholders.contains { $0.number != nil }
+      && !placeholders.contains { $0.number == nil && headings.contains($0.column) }
       && !headings.contains(where: Columns.namesURL)
   }
 
@@ -188,14 +190,14 @@ private struct Sample {
   /// Whether the row looks like data: it has an email address, or its cells with digits follow the same pattern as the
   /// cells below them.
   func isLikeOthers(_ row: Int) -> Bool {
-    let cells = rows[row].cells.map { Blank.trimmed($0) }
-    if cells.contains(where: Self.isMail) { return true }
-    if cells.contains(where: { Columns.namesURL(Heading.normal($0)) }) { return false }
+    let cells = rows[row].cells.map { Whitespace.trimmed($0) }
+    if cells.contains(where: Self.isEmailAddress) { return true }
+    if cells.contains(where: { Columns.namesURL(Heading.normalized($0)) }) { return false }
     let below = rows[(row + 1)...].lazy.filter { $0.filledCount > 0 }.prefix(3)
     let numbered = cells.indices.filter { cells[$0].contains { $0 &- 0x30 < 10 } && !Self.isYear(cells[$0]) }
     return !numbered.isEmpty && !below.isEmpty
       && numbered.allSatisfy { column in
-        below.allSatisfy { Self.pattern(of: Blank.trimmed($0[column])) == Self.pattern(of: cells[column]) }
+        below.allSatisfy { Self.pattern(of: Whitespace.trimmed($0[column])) == Self.pattern(of: cells[column]) }
       }
   }
 
@@ -204,11 +206,11 @@ private struct Sample {
   func hasHost(_ row: Int) -> Bool {
     let below = rows[(row + 1)...].filter { $0.filledCount > 0 }.prefix(3)
     return (0..<rows[row].count).contains { column in
-      URLLine.isMeant(rows[row][column]) && (below.isEmpty || below.contains { URLLine.isMeant($0[column]) })
+      URLLine.looksLikeURL(rows[row][column]) && (below.isEmpty || below.contains { URLLine.looksLikeURL($0[column]) })
     }
   }
 
-  private static func isMail(_ cell: ArraySlice<UInt8>) -> Bool {
+  private static func isEmailAddress(_ cell: ArraySlice<UInt8>) -> Bool {
     guard let at = cell.firstIndex(of: UInt8(ascii: "@")), at > cell.startIndex else { return false }
     return cell[at...].contains(UInt8(ascii: ".")) && !cell.contains(0x20)
   }
@@ -232,7 +234,7 @@ private struct Sample {
 
   /// Whether the row cannot be a header row, because it contains a URL or only numbers.
   func isData(_ row: Int) -> Bool {
-    let cells = rows[row].cells.map { Blank.trimmed($0) }.filter { !$0.isEmpty }
+    let cells = rows[row].cells.map { Whitespace.trimmed($0) }.filter { !$0.isEmpty }
     return cells.contains { $0.firstRange(of: Array("://".utf8)) != nil }
       || cells.allSatisfy { $0.allSatisfy { $0 &- 0x30 < 10 || ".,+-".utf8.contains($0) } }
   }

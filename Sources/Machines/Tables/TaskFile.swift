@@ -12,7 +12,7 @@ struct TaskFile: Sendable {
   /// Whether the text has one task on each line, and is not one document. The first line may be invalid.
   static func isLines(_ text: ArraySlice<UInt8>, name: String) -> Bool {
     if name.hasSuffix(".ndjson") || name.hasSuffix(".jsonl") { return true }
-    let lines = Blank.trimmed(text).split(separator: 0x0a, maxSplits: 8).filter { !Blank.isAll($0) }
+    let lines = Whitespace.trimmed(text).split(separator: 0x0a, maxSplits: 8).filter { !Whitespace.isBlank($0) }
     let isTask = lines.prefix(3).map { (try? JSONValue.parse($0))?["task"] != nil }
     // In a JSON document, a line that holds a complete task would be followed by a comma or a bracket.
     return isTask.first == true
@@ -21,7 +21,7 @@ struct TaskFile: Sendable {
 
   func task(_ task: JSONValue, inheriting defaults: JSONValue? = nil) throws(TableError) -> JSONValue {
     let task = layers.applied(to: TaskLayers.task(task, inheriting: defaults))
-    if let problem = RequestURL.problem(of: task) ?? TaskMaker.fault(of: task.bytes) {
+    if let problem = RequestURL.problem(of: task) ?? TaskMaker.validationError(of: task.bytes) {
       throw TableError(.content, problem)
     }
     if layers.overrides?["args"]?["auth"] != nil, FetchKind(task: task) == .flow {

@@ -19,7 +19,7 @@ package struct TaskLayers: Sendable {
   /// - Throws: if a layer has a placeholder for a table cell, such as `{{url}}`.
   func withoutRows() throws(TableError) -> TaskLayers {
     func literal(_ layer: JSONValue) throws(TableError) -> JSONValue {
-      _ = try Place.replaced(in: layer) { place throws(TableError) in
+      _ = try RowPlaceholder.replaced(in: layer) { place throws(TableError) in
         throw TableError(
           .usage,
           "{{\(place.column)}} in a flag refers to a table cell, but this input contains complete tasks; literal "

@@ -9,13 +9,13 @@ package import Messages
 /// Pass each chunk to `take`, then call `next` until it returns nil. Do the same after `end`. Memory use does not grow
 /// with the file, and the output does not depend on how the input is chunked.
 package struct TaskMaker: Sendable {
-  package struct Order: Sendable {
+  package struct Options: Sendable {
     package var format = FileFormat.auto
     package var template: RowTemplate?
     /// Whether the first row of a table is data, regardless of how it looks.
     package var hasNoHeadings = false
     /// Whether `next` returns one task at a time, so that `line` is the line of that task.
-    package var isOneByOne = false
+    package var returnsTasksSingly = false
     /// Whether to produce items and not tasks: an object for each table row, or a string for each line of a list.
     package var makesItems = false
 
@@ -47,7 +47,7 @@ package struct TaskMaker: Sendable {
     /// Whether a file in UTF-8 that begins with this line of JSON can certainly be sent as it is.
     package func passesThrough(_ head: ArraySlice<UInt8>) -> Bool {
       guard template == nil, !rewritesTasks, format == .auto || format == .tasks else { return false }
-      let text = Blank.trimmed(head)
+      let text = Whitespace.trimmed(head)
       return makesItems || format == .tasks || text.first == UInt8(ascii: "{") && !JSONRows.holdsURLs(text)
     }
   }
@@ -57,19 +57,19 @@ package struct TaskMaker: Sendable {
   /// The number of tasks or items produced so far.
   package private(set) var count = 0
   /// Whether the file's bytes can be sent unchanged.
-  package var changesNothing: Bool { source.kind == .json && !source.isRecoded && taskFile == nil }
+  package var changesNothing: Bool { source.kind == .json && !source.isTranscoded && taskFile == nil }
   /// Whether `next` returns chunks of the file's JSON text in UTF-8, possibly one document, instead of one task per
   /// line.
   package var isText: Bool { source.kind == .json }
 
   /// Whether a header row is skipped on heuristics alone, because the template uses only column numbers.
-  package var guessesHeading: Bool { source.hasHeading && rowTasks?.countsColumns == true }
+  package var guessesHeading: Bool { source.hasHeading && rowTasks?.usesOnlyColumnNumbers == true }
 
   /// A cell of the skipped first row that resembles those below it, quoted.
   package var doubtfulHeading: String? { source.doubtfulHeading.map { TableError.quoted($0) } }
 
   /// A warning, with a fix, that the URLs may be in a different column than the detected one.
-  package var urlColumnDoubt: String? { rowTasks?.urlColumn?.doubt }
+  package var urlColumnWarning: String? { rowTasks?.urlColumn?.warning }
 
   /// Whether an earlier run may have read the first row as headings, although this run treats it as data.
   package var hasFormerHeading: Bool { source.formerColumns != nil }
@@ -112,30 +112,30 @@ package struct TaskMaker: Sendable {
   /// - Parameters:
   ///   - name: the file name.
   ///   - head: the first `TableLimits.headBytes` bytes of the file, or all of a shorter file.
-  ///   - isWhole: whether `head` is the entire file.
+  ///   - isWholeFile: whether `head` is the entire file.
   package init(
-    _ order: Order, name: String, origin: TextOrigin = .file, head: ArraySlice<UInt8>, isWhole: Bool
+    _ options: Options, name: String, origin: TextOrigin = .file, head: ArraySlice<UInt8>, isWholeFile: Bool
   ) throws(TableError) {
-    let coding = origin == .file ? try TextCoding(of: head, isWhole: isWhole) : .utf8
+    let coding = origin == .file ? try TextEncoding(of: head, isWholeFile: isWholeFile) : .utf8
     var reader = TextReader(coding)
-    let text = reader.read(head, isLast: isWhole)
-    let layers = TaskLayers(defaults: order.defaults, overrides: order.overrides)
-    let template = order.makesItems ? nil : try RowTemplate.merged(order.template, layers)
-    let kind = FileKind(order, name: name, origin: origin, text: text, isWhole: isWhole, template: template)
-    pieceBytes = order.isOneByOne ? 1 : TableLimits.pieceBytes
-    (skipsInvalid, self.head) = (order.skipsInvalid && !order.makesItems, kind == .json ? Array(text) : [])
-    let isNamedTable = origin == .sheet || FileKind.isSheet(name)
+    let text = reader.read(head, isLast: isWholeFile)
+    let layers = TaskLayers(defaults: options.defaults, overrides: options.overrides)
+    let template = options.makesItems ? nil : try RowTemplate.merged(options.template, layers)
+    let kind = FileKind(options, name: name, origin: origin, text: text, isWholeFile: isWholeFile, template: template)
+    pieceBytes = options.returnsTasksSingly ? 1 : TableLimits.pieceBytes
+    (skipsInvalid, self.head) = (options.skipsInvalid && !options.makesItems, kind == .json ? Array(text) : [])
+    let isNamedTable = origin == .sheet || FileKind.hasTableExtension(name)
     var source = try RowSource(
-      kind, coding, origin, text, isWhole, template: template, hasNoHeadings: order.hasNoHeadings,
+      kind, coding, origin, text, isWholeFile, template: template, hasNoHeadings: options.hasNoHeadings,
       isNamedTable: isNamedTable)
     if kind == .json || kind == .tasks {
-      if order.rewritesTasks, !isWhole || !Blank.isAll(text) { taskFile = try TaskFile(layers) }
-      if kind == .tasks, order.treatsTasksAsRows, order.digestsRows {
+      if options.rewritesTasks, !isWholeFile || !Whitespace.isBlank(text) { taskFile = try TaskFile(layers) }
+      if kind == .tasks, options.treatsTasksAsRows, options.digestsRows {
         (digest, normalizesRows) = (RowDigest(columns: []), true)
       }
     } else if let template {
-      rowTasks = try RowTasks(template, order, &source, text, isWhole)
-      if order.digestsRows {
+      rowTasks = try RowTasks(template, options, &source, text, isWholeFile)
+      if options.digestsRows {
         digest = RowDigest(columns: source.columns.headings)
         formerDigest = source.formerColumns.map { RowDigest(columns: $0.headings) }
         if formerDigest == digest { formerDigest = nil }
@@ -144,7 +144,7 @@ package struct TaskMaker: Sendable {
       normalizesRows = mayWrite
     } else if case .table = kind {
       try source.columns.checkNames()
-      if order.format == .auto, source.columns.headings.count < 2, !isNamedTable {
+      if options.format == .auto, source.columns.headings.count < 2, !isNamedTable {
         throw TableError(
           .usage,
           "these lines are neither URLs nor a table: write each as JSON, \"ann\", or pass --format csv if the first "
@@ -210,7 +210,7 @@ package struct TaskMaker: Sendable {
   }
 
   /// Returns the reason why a coordinator would reject the task, or nil if the task is valid.
-  package static func fault(of task: ArraySlice<UInt8>) -> String? {
+  package static func validationError(of task: ArraySlice<UInt8>) -> String? {
     do throws(TaskSpecError) {
       _ = try TaskSpec(parsing: task)
       return nil

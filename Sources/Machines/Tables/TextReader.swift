@@ -1,23 +1,23 @@
 /// Transcodes a file's bytes to UTF-8 incrementally, validates them, and removes a leading byte order mark.
 struct TextReader: Sendable {
-  private(set) var coding: TextCoding
+  private(set) var coding: TextEncoding
   /// The bytes of an incomplete character or UTF-16 code unit at the end of the previous chunk.
-  private var rest: [UInt8] = []
+  private var pending: [UInt8] = []
   private var highSurrogate: UInt32 = 0
   private var isAtStart = true
   /// The first byte that is invalid in the encoding. The text before it has been returned, and nothing after it is
   /// read.
-  private(set) var flaw: UInt8?
+  private(set) var invalidByte: UInt8?
 
-  init(_ coding: TextCoding) { self.coding = coding }
+  init(_ coding: TextEncoding) { self.coding = coding }
 
   /// - Parameter isLast: whether this is the last chunk, in which case a truncated character is invalid.
   mutating func read(_ piece: ArraySlice<UInt8>, isLast: Bool = false) -> ArraySlice<UInt8> {
-    guard flaw == nil else { return [] }
+    guard invalidByte == nil else { return [] }
     var bytes = piece
-    if !rest.isEmpty {
-      bytes = (rest + piece)[...]
-      rest = []
+    if !pending.isEmpty {
+      bytes = (pending + piece)[...]
+      pending = []
     }
     var text = decoded(bytes, isLast)
     if isAtStart, !text.isEmpty {
@@ -29,44 +29,44 @@ struct TextReader: Sendable {
 
   private mutating func decoded(_ bytes: ArraySlice<UInt8>, _ isLast: Bool) -> ArraySlice<UInt8> {
     switch coding {
-    case .utf8: return checked(bytes, isLast)
+    case .utf8: return validatedUTF8(bytes, isLast)
     case .utf16(let isBigEndian): return utf16(bytes, isBigEndian, isLast)
-    case .windows1252: return western(bytes)
+    case .windows1252: return windows1252(bytes)
     case .undecided:
       guard let first = ASCIIRun.end(of: bytes) else { return bytes }
-      let letters = bytes[first...]
-      if !isLast, letters.count < 4, UTF8Tail.length(of: letters) == letters.count {
-        rest = Array(letters)
+      let fromFirstNonASCII = bytes[first...]
+      if !isLast, fromFirstNonASCII.count < 4, UTF8Tail.length(of: fromFirstNonASCII) == fromFirstNonASCII.count {
+        pending = Array(fromFirstNonASCII)
         return bytes[..<first]
       }
       // Only the first non-ASCII character decides, so that the result does not depend on how the input is chunked.
-      let length = letters[first] >= 0xf0 ? 4 : letters[first] >= 0xe0 ? 3 : 2
-      coding = UTF8Tail.isValid(letters.prefix(length)) ? .utf8 : .windows1252
+      let length = fromFirstNonASCII[first] >= 0xf0 ? 4 : fromFirstNonASCII[first] >= 0xe0 ? 3 : 2
+      coding = UTF8Tail.isValid(fromFirstNonASCII.prefix(length)) ? .utf8 : .windows1252
       return decoded(bytes, isLast)
     }
   }
 
-  private mutating func checked(_ bytes: ArraySlice<UInt8>, _ isLast: Bool) -> ArraySlice<UInt8> {
+  private mutating func validatedUTF8(_ bytes: ArraySlice<UInt8>, _ isLast: Bool) -> ArraySlice<UInt8> {
     guard ASCIIRun.end(of: bytes) != nil else { return bytes }
-    let whole = isLast ? bytes : bytes.dropLast(UTF8Tail.length(of: bytes))
+    let complete = isLast ? bytes : bytes.dropLast(UTF8Tail.length(of: bytes))
     do throws(UTF8.ValidationError) {
-      _ = try UTF8Span(validating: whole.span)
-      rest = Array(bytes[whole.endIndex...])
-      return whole
+      _ = try UTF8Span(validating: complete.span)
+      pending = Array(bytes[complete.endIndex...])
+      return complete
     } catch {
-      let place = whole.startIndex + error.byteOffsets.lowerBound
-      flaw = whole[place]
-      return whole[..<place]
+      let index = complete.startIndex + error.byteOffsets.lowerBound
+      invalidByte = complete[index]
+      return complete[..<index]
     }
   }
 
-  private mutating func western(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+  private mutating func windows1252(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     var text: [UInt8] = []
     text.reserveCapacity(bytes.count + bytes.count / 8)
     for byte in bytes {
       let scalar = WesternText.scalar(byte)
       if scalar == 0, byte != 0 {
-        flaw = byte
+        invalidByte = byte
         break
       }
       Self.append(scalar, to: &text)
@@ -77,9 +77,9 @@ struct TextReader: Sendable {
   private mutating func utf16(_ bytes: ArraySlice<UInt8>, _ isBigEndian: Bool, _ isLast: Bool) -> ArraySlice<UInt8> {
     var text: [UInt8] = []
     text.reserveCapacity(bytes.count)
-    var place = bytes.startIndex
-    while place + 1 < bytes.endIndex {
-      let (first, second) = (UInt32(bytes[place]), UInt32(bytes[place + 1]))
+    var index = bytes.startIndex
+    while index + 1 < bytes.endIndex {
+      let (first, second) = (UInt32(bytes[index]), UInt32(bytes[index + 1]))
       let unit = isBigEndian ? first << 8 | second : second << 8 | first
       switch (unit & 0xfc00, highSurrogate) {
       case (0xd800, 0): highSurrogate = unit
@@ -87,14 +87,14 @@ struct TextReader: Sendable {
         Self.append(0x10000 + (highSurrogate & 0x3ff) << 10 + (unit & 0x3ff), to: &text)
         highSurrogate = 0
       case (0xd800, _), (0xdc00, _), (_, 1...):
-        flaw = bytes[place]
+        invalidByte = bytes[index]
         return text[...]
       default: Self.append(unit, to: &text)
       }
-      place += 2
+      index += 2
     }
-    rest = Array(bytes[place...])
-    if isLast, !rest.isEmpty || highSurrogate != 0 { flaw = rest.first ?? UInt8(highSurrogate >> 8) }
+    pending = Array(bytes[index...])
+    if isLast, !pending.isEmpty || highSurrogate != 0 { invalidByte = pending.first ?? UInt8(highSurrogate >> 8) }
     return text[...]
   }
 
@@ -117,16 +117,16 @@ enum ASCIIRun {
   /// The index of the first non-ASCII byte, or nil if there is none.
   static func end(of bytes: ArraySlice<UInt8>) -> Int? {
     let span = bytes.span
-    var place = 0
-    while place &+ 8 <= span.count {
-      guard span.bytes.unsafeLoadUnaligned(fromByteOffset: place, as: UInt64.self) & 0x8080_8080_8080_8080 == 0 else {
+    var index = 0
+    while index &+ 8 <= span.count {
+      guard span.bytes.unsafeLoadUnaligned(fromByteOffset: index, as: UInt64.self) & 0x8080_8080_8080_8080 == 0 else {
         break
       }
-      place &+= 8
+      index &+= 8
     }
-    while place < span.count {
-      if span[place] >= 0x80 { return bytes.startIndex + place }
-      place &+= 1
+    while index < span.count {
+      if span[index] >= 0x80 { return bytes.startIndex + index }
+      index &+= 1
     }
     return nil
   }

@@ -12,8 +12,8 @@ struct URLColumn: Sendable {
   /// The column's name in messages: `'Website'` or `column 2`.
   let label: String
   /// A warning, with a fix, that the user may have meant another column.
-  private(set) var doubt: String?
-  /// Whether this column's URLs contain the sites of the other column in `doubt`, as web archive URLs do. This column
+  private(set) var warning: String?
+  /// Whether this column's URLs contain the sites of the other column in `warning`, as web archive URLs do. This column
   /// is then probably the right one.
   private(set) var refersToSites = false
 
@@ -25,10 +25,11 @@ struct URLColumn: Sendable {
     let headings = columns.headings
     let named = headings.indices.filter { Columns.namesURL(headings[$0]) }
     let isOnly = headings.count == 1 && shape.hasURLs
-    let found = isOnly ? [0] : named.isEmpty ? Self.candidates(in: rows, where: URLLine.isMeant) : named
+    let found = isOnly ? [0] : named.isEmpty ? Self.candidates(in: rows, where: URLLine.looksLikeURL) : named
     func placeholder(_ index: Int) -> String {
       let heading = index < headings.count ? headings[index] : ""
-      let isUsable = !heading.contains { "{}|$".contains($0) } && (try? columns.index(of: Place(heading))) == index
+      let isUsable =
+        !heading.contains { "{}|$".contains($0) } && (try? columns.index(of: RowPlaceholder(heading))) == index
       return isUsable ? heading : "\(index + 1)"
     }
     guard found.count != 1 else {
@@ -75,7 +76,7 @@ struct URLColumn: Sendable {
 
   private init(_ index: Int, _ headings: [String], _ rows: [Row], placeholder: (Int) -> String) {
     self.placeholder = placeholder(index)
-    label = Place(self.placeholder).number.map { "column \($0)" } ?? "'\(self.placeholder)'"
+    label = RowPlaceholder(self.placeholder).number.map { "column \($0)" } ?? "'\(self.placeholder)'"
     func isSiteColumn(_ other: Int) -> Bool {
       Self.siteHeadings.contains(headings[other].lowercased())
         && Set(Self.origins(in: other, of: rows).map(\.authority)).count > 1
@@ -86,10 +87,10 @@ struct URLColumn: Sendable {
     else { return }
     let referring = rows.count { row in
       guard index < row.count, let site = Self.origins(in: other, of: [row]).first else { return false }
-      return Heading.normal(row[index]).lowercased().contains(site.authority.trimmingPrefix("www."))
+      return Heading.normalized(row[index]).lowercased().contains(site.authority.trimmingPrefix("www."))
     }
     refersToSites = 2 * referring > rows.count
-    doubt =
+    warning =
       "the URLs in \(label) are all on one site, and '\(headings[other])' names different ones: choose the column "
       + "with \(Self.flag(placeholder(other))) or \(Self.flag(self.placeholder))"
   }
@@ -125,7 +126,7 @@ struct URLColumn: Sendable {
       rows.compactMap { row in
         guard column < row.count, case .url(let text) = URLLine(row[column]), let url = URLAuthority(ofURL: text[...])
         else { return nil }
-        let authority = Heading.normal(text[url.host.startIndex..<url.endIndex]).lowercased()
+        let authority = Heading.normalized(text[url.host.startIndex..<url.endIndex]).lowercased()
         return Origin(isSecure: text.firstIndex(of: UInt8(ascii: ":")) == "https".count, authority: authority)
       })
   }

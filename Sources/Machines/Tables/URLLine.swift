@@ -4,9 +4,9 @@ import HTTP
 enum URLLine: Equatable {
   case url([UInt8])
   /// The line is blank or is a comment, which begins with `#`.
-  case passedOver
+  case skipped
   /// The line is not a valid URL. The value is the error message.
-  case refused(String)
+  case invalid(String)
 
   /// Adds `http://` to a line that has no scheme but clearly starts with a host, as browsers and curl do.
   init(_ line: ArraySlice<UInt8>) {
@@ -14,32 +14,32 @@ enum URLLine: Equatable {
       self = .url(Array(line))
       return
     }
-    let text = Blank.trimmed(line)
+    let text = Whitespace.trimmed(line)
     guard let first = text.first, first != UInt8(ascii: "#") else {
-      self = .passedOver
+      self = .skipped
       return
     }
     if let colon = Self.schemeEnd(of: text) {
       let scheme = text[..<colon].map { $0 | 0x20 }
       guard scheme == Self.http || scheme == Self.https else {
         let shown = Self.quoted(text)
-        self = .refused("\(shown) must start with http:// or https://")
+        self = .invalid("\(shown) must start with http:// or https://")
         return
       }
-      if Self.hasAnother(text[(colon + 3)...]) {
-        self = .refused("\(Self.quoted(text)) contains two URLs: put each on its own line")
+      if Self.hasSecondURL(text[(colon + 3)...]) {
+        self = .invalid("\(Self.quoted(text)) contains two URLs: put each on its own line")
         return
       }
-      let isWhole = Self.isHost(Self.authority(text[(colon + 3)...]))
-      self = isWhole ? .url(Array(text)) : .refused("\(Self.quoted(text)) has no host after its scheme")
+      let hasHost = Self.isHost(Self.authority(text[(colon + 3)...]))
+      self = hasHost ? .url(Array(text)) : .invalid("\(Self.quoted(text)) has no host after its scheme")
       return
     }
-    let rest = text.starts(with: [Self.slash, Self.slash]) ? text.dropFirst(2) : text
-    guard Self.isPlainlyHost(Self.authority(rest)) else {
-      self = .refused("\(Self.quoted(text)) is not a valid URL such as http://example.com/a")
+    let schemeless = text.starts(with: [Self.slash, Self.slash]) ? text.dropFirst(2) : text
+    guard Self.isClearlyHost(Self.authority(schemeless)) else {
+      self = .invalid("\(Self.quoted(text)) is not a valid URL such as http://example.com/a")
       return
     }
-    self = .url(Self.http + [UInt8(ascii: ":"), Self.slash, Self.slash] + rest)
+    self = .url(Self.http + [UInt8(ascii: ":"), Self.slash, Self.slash] + schemeless)
   }
 
   private static let http = Array("http".utf8)
@@ -47,7 +47,7 @@ enum URLLine: Equatable {
   private static let slash = UInt8(ascii: "/")
 
   /// Whether a second URL follows after a space.
-  private static func hasAnother(_ text: ArraySlice<UInt8>) -> Bool {
+  private static func hasSecondURL(_ text: ArraySlice<UInt8>) -> Bool {
     text.split(separator: 0x20).dropFirst().contains { schemeEnd(of: $0) != nil }
   }
 
@@ -60,13 +60,13 @@ enum URLLine: Equatable {
   }
 
   /// Whether the text was intended as a URL or a host, even if it is invalid.
-  static func isMeant(_ text: ArraySlice<UInt8>) -> Bool {
+  static func looksLikeURL(_ text: ArraySlice<UInt8>) -> Bool {
     if case .url = URLLine(text) { return true }
     return schemeEnd(of: text) != nil
   }
 
   /// Returns the URL without `user:password@`, which only the URL's server may see.
-  static func withoutUser(_ url: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+  static func withoutCredentials(_ url: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     guard let user = userInfo(of: url) else { return url }
     return url[..<user.lowerBound] + url[(user.upperBound + 1)...]
   }
@@ -91,14 +91,14 @@ enum URLLine: Equatable {
   /// A lenient check that only rejects whitespace and cell separators. It accepts international names, credentials and
   /// IP addresses.
   static func isHost(_ text: ArraySlice<UInt8>) -> Bool {
-    !text.isEmpty && text.allSatisfy { $0 > 0x20 && !partings.contains($0) }
+    !text.isEmpty && text.allSatisfy { $0 > 0x20 && !separators.contains($0) }
   }
 
-  private static let partings = Array("\",;|<>".utf8)
+  private static let separators = Array("\",;|<>".utf8)
 
   /// A strict check for text without a scheme. It accepts `example.com`, `10.0.0.1:8080`, `localhost`, `shop:8080` and
   /// `[::1]:80`, but not `notes`, `12.50` or `ann@example.com`.
-  private static func isPlainlyHost(_ text: ArraySlice<UInt8>) -> Bool {
+  private static func isClearlyHost(_ text: ArraySlice<UInt8>) -> Bool {
     if text.first == UInt8(ascii: "[") { return text.contains(UInt8(ascii: "]")) && isHost(text) }
     let parts = text.split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
     guard let name = parts.first, parts.count <= 2, !name.isEmpty, name.allSatisfy(isNameByte) else { return false }

@@ -1,13 +1,13 @@
 /// Decodes Windows-1252, and distinguishes it from other legacy code pages by heuristics.
 enum WesternText {
   /// The Unicode scalars for the bytes 0x80 to 0x9f; 0 for unassigned bytes.
-  private static let signs: [UInt32] = [
+  private static let scalars: [UInt32] = [
     0x20ac, 0, 0x201a, 0x192, 0x201e, 0x2026, 0x2020, 0x2021, 0x2c6, 0x2030, 0x160, 0x2039, 0x152, 0, 0x17d, 0,
     0, 0x2018, 0x2019, 0x201c, 0x201d, 0x2022, 0x2013, 0x2014, 0x2dc, 0x2122, 0x161, 0x203a, 0x153, 0, 0x17e, 0x178,
   ]
 
   static func scalar(_ byte: UInt8) -> UInt32 {
-    (0x80..<0xa0).contains(byte) ? signs[Int(byte - 0x80)] : UInt32(byte)
+    (0x80..<0xa0).contains(byte) ? scalars[Int(byte - 0x80)] : UInt32(byte)
   }
 
   /// Whether the text looks like a western European language in Windows-1252. Returns false when in doubt, because the
@@ -17,16 +17,16 @@ enum WesternText {
   /// among ASCII characters. Text in a Central European, Turkish, classic Mac or DOS code page decodes to symbols
   /// inside words, or to words that mix the accented characters of different languages.
   static func isLikely(_ text: ArraySlice<UInt8>) -> Bool {
-    var (others, neighbours) = (0, 0)
-    var place = text.startIndex
-    while let start = text[place...].firstIndex(where: { $0 >= 0x80 }) {
+    var (nonASCIICount, adjacentCount) = (0, 0)
+    var index = text.startIndex
+    while let start = text[index...].firstIndex(where: { $0 >= 0x80 }) {
       var word = Word(text, around: start)
       guard word.isWestern else { return false }
-      others += word.others
-      neighbours += word.neighbours
-      place = word.range.upperBound
+      nonASCIICount += word.nonASCIICount
+      adjacentCount += word.adjacentCount
+      index = word.range.upperBound
     }
-    return neighbours * 3 <= others
+    return adjacentCount * 3 <= nonASCIICount
   }
 
   /// A run of ASCII letters and non-ASCII bytes.
@@ -34,60 +34,61 @@ enum WesternText {
     private let text: ArraySlice<UInt8>
     let range: Range<Int>
     /// The number of non-ASCII bytes checked, and the number of those that follow another non-ASCII byte.
-    private(set) var others = 0
-    private(set) var neighbours = 0
+    private(set) var nonASCIICount = 0
+    private(set) var adjacentCount = 0
 
-    init(_ text: ArraySlice<UInt8>, around place: Int) {
-      var (start, end) = (place, place)
+    init(_ text: ArraySlice<UInt8>, around index: Int) {
+      var (start, end) = (index, index)
       // Scan at most 64 bytes each way, because no western word is longer.
-      while start > text.startIndex, place - start < 64, Self.isPart(text[start - 1]) { start -= 1 }
-      while end < text.endIndex, end - place < 64, Self.isPart(text[end]) { end += 1 }
+      while start > text.startIndex, index - start < 64, Self.isPart(text[start - 1]) { start -= 1 }
+      while end < text.endIndex, end - index < 64, Self.isPart(text[end]) { end += 1 }
       (self.text, range) = (text, start..<end)
     }
 
     private static func isPart(_ byte: UInt8) -> Bool { byte >= 0x80 || (byte | 0x20) &- 0x61 < 26 }
 
-    mutating func isWesternByte(at place: Int) -> Bool {
-      let byte = text[place]
-      others += 1
-      let before = place > range.lowerBound ? text[place - 1] : 0
-      let next = place + 1 < range.upperBound ? text[place + 1] : 0
-      if before >= 0x80 { neighbours += 1 }
+    mutating func isWesternByte(at index: Int) -> Bool {
+      let byte = text[index]
+      nonASCIICount += 1
+      let before = index > range.lowerBound ? text[index - 1] : 0
+      let next = index + 1 < range.upperBound ? text[index + 1] : 0
+      if before >= 0x80 { adjacentCount += 1 }
       guard scalar(byte) != 0 else { return false }
       // This byte pair is a UTF-8 character, so the text mixes encodings.
       if byte == 0xc3, (0x80..<0xc0).contains(next) { return false }
-      guard isLetter(byte) else { return isSign(byte, place, between: before, next) }
-      return fits(byte, between: before, next)
+      guard isLetter(byte) else { return isPlausibleSymbol(byte, index, between: before, next) }
+      return isPlausibleLetter(byte, between: before, next)
     }
 
     var isWestern: Bool {
       mutating get {
         var letters: Set<UInt8> = []
-        for place in range where text[place] >= 0x80 {
-          guard isWesternByte(at: place) else { return false }
-          if isLetter(text[place]) { letters.insert(small(text[place])) }
+        for index in range where text[index] >= 0x80 {
+          guard isWesternByte(at: index) else { return false }
+          if isLetter(text[index]) { letters.insert(lowercased(text[index])) }
         }
         return letters.count < 2 || languages.contains { letters.isSubset(of: $0) }
       }
     }
 
     /// Whether the symbol is plausible at its position in a word. `before` and `next` are 0 at the word's edges.
-    private func isSign(_ byte: UInt8, _ place: Int, between before: UInt8, _ next: UInt8) -> Bool {
+    private func isPlausibleSymbol(_ byte: UInt8, _ index: Int, between before: UInt8, _ next: UInt8) -> Bool {
       switch (before != 0, next != 0) {
-      case (true, true): insideWords.contains(byte) || before >= 0x80 && !isLetter(before)
+      case (true, true): innerSymbols.contains(byte) || before >= 0x80 && !isLetter(before)
       // Units: m², cm³.
-      case (true, false): behindWords.contains(byte) || (byte == 0xb2 || byte == 0xb3) && place - range.lowerBound <= 3
-      case (false, true): beforeWords.contains(byte)
+      case (true, false):
+        trailingSymbols.contains(byte) || (byte == 0xb2 || byte == 0xb3) && index - range.lowerBound <= 3
+      case (false, true): leadingSymbols.contains(byte)
       case (false, false): true
       }
     }
 
     /// Whether the letter is plausible between its neighbors. Some bytes are rare letters in Windows-1252 but common
     /// ones in other code pages, so they are accepted only in contexts where western languages use them.
-    private func fits(_ byte: UInt8, between before: UInt8, _ next: UInt8) -> Bool {
+    private func isPlausibleLetter(_ byte: UInt8, between before: UInt8, _ next: UInt8) -> Bool {
       let isUpper = (0xc0...0xde).contains(byte) || [0x8a, 0x8c, 0x8e, 0x9f].contains(byte)
       if isUpper, before != 0, (0x61...0x7a).contains(next) { return false }
-      return switch small(byte) {
+      return switch lowercased(byte) {
       case 0xf0, 0xfe: false
       case 0xf1: "aeiou".utf8.contains(next | 0x20) || next >= 0xc0
       case 0xe3: next == 0 || "oes".utf8.contains(next | 0x20)
@@ -105,7 +106,7 @@ enum WesternText {
       || [0x8a, 0x8c, 0x8e, 0x9a, 0x9c, 0x9e, 0x9f, 0xaa, 0xba].contains(byte)
   }
 
-  private static func small(_ byte: UInt8) -> UInt8 {
+  private static func lowercased(_ byte: UInt8) -> UInt8 {
     switch byte {
     case 0xc0...0xde: byte | 0x20
     case 0x8a, 0x8c, 0x8e: byte | 0x10
@@ -115,12 +116,14 @@ enum WesternText {
   }
 
   /// The symbols allowed inside a word: apostrophes, dashes, the no-break space and the middle dot.
-  private static let insideWords: Set<UInt8> = [0x92, 0x96, 0x97, 0xa0, 0xad, 0xb4, 0xb7]
-  /// The symbols allowed at the end of a word: `insideWords`, closing quotes, the ellipsis, trademark signs, and the
+  private static let innerSymbols: Set<UInt8> = [0x92, 0x96, 0x97, 0xa0, 0xad, 0xb4, 0xb7]
+  /// The symbols allowed at the end of a word: `innerSymbols`, closing quotes, the ellipsis, trademark signs, and the
   /// `°` of `n°`.
-  private static let behindWords = insideWords.union([0x85, 0x91, 0x93, 0x94, 0x99, 0x9b, 0xa9, 0xab, 0xae, 0xb0, 0xbb])
+  private static let trailingSymbols = innerSymbols.union([
+    0x85, 0x91, 0x93, 0x94, 0x99, 0x9b, 0xa9, 0xab, 0xae, 0xb0, 0xbb,
+  ])
   /// The symbols allowed at the start of a word, such as opening quotes, `¡` and `¿`.
-  private static let beforeWords = insideWords.union([
+  private static let leadingSymbols = innerSymbols.union([
     0x82, 0x84, 0x85, 0x8b, 0x91, 0x93, 0x95, 0xa1, 0xa7, 0xa9, 0xab, 0xbb, 0xbf,
   ])
 
@@ -131,6 +134,6 @@ enum WesternText {
   ].map { Set($0.unicodeScalars.map(byte)) }
 
   private static func byte(_ letter: Unicode.Scalar) -> UInt8 {
-    letter.value < 0x100 ? UInt8(letter.value) : UInt8(0x80 + (signs.firstIndex(of: letter.value) ?? 0))
+    letter.value < 0x100 ? UInt8(letter.value) : UInt8(0x80 + (scalars.firstIndex(of: letter.value) ?? 0))
   }
 }

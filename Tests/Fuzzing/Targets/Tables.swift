@@ -9,7 +9,7 @@ func fuzzTables(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   guard let choice = bytes.first else { return 0 }
   let file = Array(bytes.dropFirst())
-  var order = TaskMaker.Order()
+  var order = TaskMaker.Options()
   order.format = FileFormat.allCases[Int(choice & 0xf) % FileFormat.allCases.count]
   order.makesItems = choice & 0x10 != 0
   if !order.makesItems, choice & 0x20 != 0 { order.template = choice & 0x40 == 0 ? byName : byPlace }
@@ -40,9 +40,9 @@ private enum Made: Equatable {
   case refused(String)
 }
 
-private func made(of file: [UInt8], _ order: TaskMaker.Order, _ name: String, pieces: Int) -> Made {
+private func made(of file: [UInt8], _ order: TaskMaker.Options, _ name: String, pieces: Int) -> Made {
   do throws(TableError) {
-    var maker = try TaskMaker(order, name: name, head: file[...], isWhole: true)
+    var maker = try TaskMaker(order, name: name, head: file[...], isWholeFile: true)
     var out: [UInt8] = []
     for start in stride(from: 0, to: file.count, by: pieces) {
       maker.take(Array(file[start..<min(start + pieces, file.count)]))

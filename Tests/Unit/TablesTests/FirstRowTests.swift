@@ -8,7 +8,7 @@ import Testing
   private static let uuids = (1...3).map { "0b9f6c1e-52a4-4d0e-9c3b-7a1e5d2f8c4\($0)" }.joined(separator: "\n")
 
   private func maker(_ text: String, _ template: String = numbered) throws -> TaskMaker {
-    try TaskMaker(order(template), name: "file", head: ArraySlice(text.utf8), isWhole: true)
+    try TaskMaker(order(template), name: "file", head: ArraySlice(text.utf8), isWholeFile: true)
   }
 
   @Test(
@@ -63,7 +63,7 @@ import Testing
     func read(_ template: String) throws -> TaskMaker {
       let text = "9fceb02,ann\na1b2c3d,bo\n0d1d7fc,kim\n"
       var maker = try TaskMaker(
-        order(template) { $0.digestsRows = true }, name: "file", head: ArraySlice(text.utf8), isWhole: true)
+        order(template) { $0.digestsRows = true }, name: "file", head: ArraySlice(text.utf8), isWholeFile: true)
       maker.take(Array(text.utf8))
       _ = try maker.next()
       return maker

@@ -5,7 +5,7 @@ import Testing
 @testable import Tables
 
 @Suite("Invalid lines") struct InvalidLineTests {
-  private func error(_ text: String, _ order: TaskMaker.Order = order(), as name: String = "f") throws -> TableError {
+  private func error(_ text: String, _ order: TaskMaker.Options = order(), as name: String = "f") throws -> TableError {
     try #require(#expect(throws: TableError.self) { try tasks(text, order, as: name) })
   }
 

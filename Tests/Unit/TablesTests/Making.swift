@@ -9,7 +9,7 @@ func made(
   _ file: [UInt8], _ template: String? = nil, as name: String = "file", format: FileFormat = .auto,
   items: Bool = false, pieces: Int = 1 << 20
 ) throws(TableError) -> (lines: [String], note: String?) {
-  var order = TaskMaker.Order()
+  var order = TaskMaker.Options()
   order.format = format
   order.template = try template.map { text throws(TableError) in try RowTemplate(try! JSONValue.parse(text)) }
   order.makesItems = items
@@ -18,23 +18,24 @@ func made(
 
 func json(_ text: String) -> JSONValue { try! JSONValue.parse(text) }
 
-func order(_ template: String? = nil, _ change: (inout TaskMaker.Order) -> Void = { _ in }) -> TaskMaker.Order {
-  var order = TaskMaker.Order()
+func order(_ template: String? = nil, _ change: (inout TaskMaker.Options) -> Void = { _ in }) -> TaskMaker.Options {
+  var order = TaskMaker.Options()
   order.template = template.map { try! RowTemplate(json($0)) }
   change(&order)
   return order
 }
 
-func tasks(_ text: String, _ order: TaskMaker.Order = order(), as name: String = "file") throws -> [JSONValue] {
+func tasks(_ text: String, _ order: TaskMaker.Options = order(), as name: String = "file") throws -> [JSONValue] {
   try made(Array(text.utf8), order, as: name).lines.map(json)
 }
 
 func urls(_ tasks: [JSONValue]) -> [String?] { tasks.map { $0["args"]?["url"]?.string } }
 
 func made(
-  _ file: [UInt8], _ order: TaskMaker.Order, as name: String = "file", origin: TextOrigin = .file, pieces: Int = 1 << 20
+  _ file: [UInt8], _ order: TaskMaker.Options, as name: String = "file", origin: TextOrigin = .file,
+  pieces: Int = 1 << 20
 ) throws(TableError) -> (lines: [String], note: String?) {
-  var maker = try TaskMaker(order, name: name, origin: origin, head: file[...], isWhole: true)
+  var maker = try TaskMaker(order, name: name, origin: origin, head: file[...], isWholeFile: true)
   var out: [UInt8] = []
   for start in stride(from: 0, to: file.count, by: pieces) {
     maker.take(Array(file[start..<min(start + pieces, file.count)]))

@@ -28,10 +28,10 @@ import Testing
   func noHeadings() throws {
     let file = Array("ann,x\nbob,y\n".utf8)
     func count(_ template: String, _ hasNoHeadings: Bool) throws(TableError) -> Int {
-      var order = TaskMaker.Order()
+      var order = TaskMaker.Options()
       order.template = try RowTemplate(JSONValue(trusted: Array(template.utf8)[...]))
       order.hasNoHeadings = hasNoHeadings
-      var maker = try TaskMaker(order, name: "x.csv", head: file[...], isWhole: true)
+      var maker = try TaskMaker(order, name: "x.csv", head: file[...], isWholeFile: true)
       maker.take(file)
       while try maker.next() != nil {}
       maker.end()

@@ -4,7 +4,7 @@ import Testing
 @testable import Tables
 
 @Suite("Defaults, overrides and kept columns") struct OrderTests {
-  private static func layered(_ template: String? = nil) -> TaskMaker.Order {
+  private static func layered(_ template: String? = nil) -> TaskMaker.Options {
     order(template) {
       $0.defaults = json(#"{"attempts":3,"priority":1,"args":{"want":["status"],"headers":{"a":"d","B":"d"}}}"#)
       $0.overrides = json(#"{"priority":2,"args":{"method":"POST","headers":{"C":"o"}}}"#)
@@ -18,8 +18,8 @@ import Testing
     #"{"task":"http","id":"i","attempts":5,"priority":2,"#
       + #""args":{"url":"http://a/","want":["body"],"method":"POST","headers":{"A":"t","B":"d","C":"o"}}}"#)
 
-  private func document(_ text: String, _ order: TaskMaker.Order) throws -> JSONValue {
-    var maker = try TaskMaker(order, name: "a.json", head: Array(text.utf8)[...], isWhole: true)
+  private func document(_ text: String, _ order: TaskMaker.Options) throws -> JSONValue {
+    var maker = try TaskMaker(order, name: "a.json", head: Array(text.utf8)[...], isWholeFile: true)
     #expect(maker.isText && !maker.changesNothing)
     return try .parse(maker.merged(document: Array(text.utf8)))
   }
@@ -90,6 +90,6 @@ import Testing
     #expect(try tasks(Self.own, order { $0.overrides = header })[0].text.contains("Bearer {{$secret.K}}"))
     let flow = order(#"{"task":"flow","args":{"steps":[{"get":"\#(url){{t}}"}]}}"#)
     #expect(try tasks("t,n\nx,1\n", flow)[0].text.contains(#""\#(url)x""#))
-    #expect(order(#"{"task":"http","args":{"url":"\#(url)"}}"#).template?.hasPlaces == false)
+    #expect(order(#"{"task":"http","args":{"url":"\#(url)"}}"#).template?.needsRows == false)
   }
 }

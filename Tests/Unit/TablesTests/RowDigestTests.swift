@@ -5,8 +5,8 @@ import Testing
 
 private func digests(_ text: String, _ template: String? = #"{"task":"echo","args":"{{a}}"}"#) throws -> [UInt64] {
   let bytes = Array(text.utf8)
-  let wanted = order(template) { ($0.digestsRows, $0.skipsInvalid, $0.isOneByOne) = (true, true, true) }
-  var maker = try TaskMaker(wanted, name: "file", head: bytes[...], isWhole: true)
+  let wanted = order(template) { ($0.digestsRows, $0.skipsInvalid, $0.returnsTasksSingly) = (true, true, true) }
+  var maker = try TaskMaker(wanted, name: "file", head: bytes[...], isWholeFile: true)
   var found: [OnceKey] = []
   maker.take(bytes)
   while try maker.next() != nil { found += maker.rowDigests }

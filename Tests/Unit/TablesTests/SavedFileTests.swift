@@ -145,9 +145,9 @@ import Testing
   @Test("a file that changes its encoding is rejected at the line where the change occurs")
   func mixed() throws {
     let file = Array("a,b\né,1\n".utf8) + [0xe9, 0x2c, 0x31]
-    var order = TaskMaker.Order()
+    var order = TaskMaker.Options()
     order.template = try RowTemplate(try .parse(#"{"task":"echo","args":"{{a}}"}"#))
-    var maker = try TaskMaker(order, name: "x", head: file.prefix(9), isWhole: false)
+    var maker = try TaskMaker(order, name: "x", head: file.prefix(9), isWholeFile: false)
     maker.take(file)
     let why = refusal { () throws(TableError) in _ = try maker.next() }
     #expect(why.hasPrefix("line 3: the byte 0xe9 is not valid in UTF-8"), "\(why)")

@@ -6,7 +6,7 @@ import Testing
 @Suite struct URLColumnTests {
   private func maker(_ text: String, listsSites: Bool = false) throws(TableError) -> TaskMaker {
     let order = order(#"{"task":"http","args":{}}"#) { $0.listsSites = listsSites }
-    return try TaskMaker(order, name: "file", head: ArraySlice(text.utf8), isWhole: true)
+    return try TaskMaker(order, name: "file", head: ArraySlice(text.utf8), isWholeFile: true)
   }
 
   @Test(
@@ -25,13 +25,13 @@ import Testing
   func choice(text: String, label: String) throws {
     let maker = try maker(text, listsSites: true)
     #expect(maker.note?.hasSuffix("; the URLs are in \(label)") == true)
-    #expect(maker.urlColumnDoubt == nil)
+    #expect(maker.urlColumnWarning == nil)
   }
 
   @Test("a crawl only warns if the chosen column's URLs contain the site names of another column")
   func archive() throws {
     let text = "domain,copy\nwww.a.test,http://n.test/2020/a.test\nb.test,http://n.test/2021/b.test"
-    #expect(try maker(text, listsSites: true).urlColumnDoubt != nil)
+    #expect(try maker(text, listsSites: true).urlColumnWarning != nil)
   }
 
   @Test(
@@ -42,7 +42,7 @@ import Testing
       #"[{"Domain":"a.test","Profile":"https://n.test/a"},{"Domain":"b.test","Profile":"https://n.test/b"}]"#,
     ])
   func doubt(text: String) throws {
-    let doubt = try #require(try maker(text).urlColumnDoubt)
+    let doubt = try #require(try maker(text).urlColumnWarning)
     #expect(doubt.hasSuffix("--url '{{Domain}}' or --url '{{Profile}}'"))
     #expect(refusal { () throws(TableError) in _ = try maker(text, listsSites: true) } == doubt)
   }

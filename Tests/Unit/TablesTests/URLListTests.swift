@@ -31,7 +31,7 @@ import Testing
       "mailto:a@b.example", "1.2.3", "v1.2", "http://a b/", "a..b", "x:", "C:\\a",
     ])
   func others(_ line: String) {
-    guard case .refused = URLLine(Array(line.utf8)[...]) else {
+    guard case .invalid = URLLine(Array(line.utf8)[...]) else {
       Issue.record("\(line) was taken")
       return
     }

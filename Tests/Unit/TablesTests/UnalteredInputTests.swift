@@ -4,7 +4,7 @@ import Testing
 @testable import Tables
 
 @Suite("Input is never altered silently") struct UnalteredInputTests {
-  private func fetching(_ url: String) -> TaskMaker.Order { order(#"{"task":"http","args":{"url":"\#(url)"}}"#) }
+  private func fetching(_ url: String) -> TaskMaker.Options { order(#"{"task":"http","args":{"url":"\#(url)"}}"#) }
 
   @Test(
     "a cell in a query reaches the server as it is written",

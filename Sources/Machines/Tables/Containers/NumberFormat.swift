@@ -50,15 +50,15 @@ enum NumberFormat: Equatable {
 
   /// The first section of a format code without literals, colors and locales. `[` stands for elapsed time.
   private static func symbols(of code: String) -> String {
-    var (symbols, rest) = ("", code[...])
-    while let symbol = rest.popFirst(), symbol != ";" {
+    var (symbols, remaining) = ("", code[...])
+    while let symbol = remaining.popFirst(), symbol != ";" {
       switch symbol {
-      case "\\", "_", "*": rest = rest.dropFirst()
-      case "\"": rest = rest.drop { $0 != "\"" }.dropFirst()
+      case "\\", "_", "*": remaining = remaining.dropFirst()
+      case "\"": remaining = remaining.drop { $0 != "\"" }.dropFirst()
       case "[":
-        let inside = rest.prefix { $0 != "]" }
+        let inside = remaining.prefix { $0 != "]" }
         if !inside.isEmpty, inside.allSatisfy("hms".contains) { symbols.append("[") }
-        rest = rest[inside.endIndex...].dropFirst()
+        remaining = remaining[inside.endIndex...].dropFirst()
       default: symbols.append(symbol)
       }
     }

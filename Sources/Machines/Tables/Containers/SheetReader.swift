@@ -18,7 +18,7 @@ final class SheetReader {
   }
 
   /// Excel's own limit.
-  private static let mostRows = 1 << 20
+  private static let maxRows = 1 << 20
 
   private let workbook: Workbook
   private let source: ZipEntryReader
@@ -54,8 +54,8 @@ final class SheetReader {
     }
     // Limit the output too, because a small sheet can repeat a long shared string any number of times.
     byteCount += text.count
-    guard byteCount <= TableLimits.decompressedBytes else {
-      throw TableError(.content, "the sheet's text exceeds the limit of \(TableLimits.decompressedBytes >> 20) MiB")
+    guard byteCount <= TableLimits.maxDecompressedBytes else {
+      throw TableError(.content, "the sheet's text exceeds the limit of \(TableLimits.maxDecompressedBytes >> 20) MiB")
     }
     defer { text = [] }
     return text
@@ -67,7 +67,7 @@ final class SheetReader {
     case .start(let tag) where tag.isNamed("sheetData"), .end(let tag) where tag.isNamed("sheetData"): isInData.toggle()
     case .start(let tag) where isInData && tag.isNamed("row"):
       let number = try tag["r"].flatMap { Int($0) } ?? lastRow + 1
-      guard number > lastRow, number <= Self.mostRows else {
+      guard number > lastRow, number <= Self.maxRows else {
         throw TableError(.content, "the sheet is corrupt: row \(number) follows row \(lastRow)")
       }
       text += repeatElement(0x0a, count: number - row)
@@ -96,8 +96,8 @@ final class SheetReader {
     case .text(let part) where cell.isInValue: cell.value?.append(contentsOf: part)
     default: cell.inline.read(event)
     }
-    guard (cell.value?.count ?? 0) + cell.inline.count <= TableLimits.rowBytes else {
-      throw problem(cell.column, "exceeds the limit of \(TableLimits.rowBytes >> 20) MiB")
+    guard (cell.value?.count ?? 0) + cell.inline.count <= TableLimits.maxRowBytes else {
+      throw problem(cell.column, "exceeds the limit of \(TableLimits.maxRowBytes >> 20) MiB")
     }
     self.cell = cell
   }
@@ -105,8 +105,8 @@ final class SheetReader {
   private func write(_ cell: Cell) throws(TableError) {
     let value = try markedValue(of: cell)
     guard !value.isEmpty else { return }
-    guard cell.column <= TableLimits.columns else {
-      throw problem(cell.column, "is beyond the limit of \(TableLimits.columns) columns")
+    guard cell.column <= TableLimits.maxColumns else {
+      throw problem(cell.column, "is beyond the limit of \(TableLimits.maxColumns) columns")
     }
     append(value, inColumn: cell.column)
   }
@@ -162,10 +162,10 @@ final class SheetReader {
   }
 
   private func problem(_ column: Int, _ cause: String) -> TableError {
-    var (letters, rest) = ([UInt8](), column)
-    while rest > 0 {
-      letters.insert(UInt8(ascii: "A") + UInt8((rest - 1) % 26), at: 0)
-      rest = (rest - 1) / 26
+    var (letters, remaining) = ([UInt8](), column)
+    while remaining > 0 {
+      letters.insert(UInt8(ascii: "A") + UInt8((remaining - 1) % 26), at: 0)
+      remaining = (remaining - 1) / 26
     }
     return TableError(.content, "cell \(String(decoding: letters, as: UTF8.self))\(row) \(cause)")
   }

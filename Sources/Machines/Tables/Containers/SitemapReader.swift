@@ -9,7 +9,7 @@ package struct SitemapReader: Sendable {
 
   /// Whether the file begins like XML. Sitemaps are the only supported XML input.
   package static func begins(_ head: [UInt8]) -> Bool {
-    let text = Blank.trimmed(head.prefix(4_096))
+    let text = Whitespace.trimmed(head.prefix(4_096))
     let openings: [StaticString] = ["<?xml", "<urlset", "<sitemapindex", "<!--", "<!DOCTYPE"]
     return openings.contains { text.has($0, at: text.startIndex) }
   }
@@ -17,13 +17,13 @@ package struct SitemapReader: Sendable {
   /// - Returns: the records that these bytes complete; possibly none.
   package mutating func read(_ bytes: [UInt8]) throws(TableError) -> [UInt8] {
     byteCount += bytes.count
-    guard byteCount <= TableLimits.decompressedBytes else {
-      throw TableError(.content, "the sitemap exceeds the limit of \(TableLimits.decompressedBytes >> 20) MiB")
+    guard byteCount <= TableLimits.maxDecompressedBytes else {
+      throw TableError(.content, "the sitemap exceeds the limit of \(TableLimits.maxDecompressedBytes >> 20) MiB")
     }
     scanner.append(bytes)
     var text: [UInt8] = []
     while let location = try TableError.mapping(scanner.next()) {
-      let url = Blank.trimmed(location[...])
+      let url = Whitespace.trimmed(location[...])
       if scanner.isIndex { throw Self.indexError(example: url) }
       // An entry without a location gives an empty record, so that it is reported as invalid and not dropped.
       TextOrigin.append(cell: url, to: &text)

@@ -38,7 +38,7 @@ struct UncomputedCells {
   private func isInArray(_ row: Int, _ column: Int) -> Bool { column < arrayEnds.count && row <= arrayEnds[column] }
 
   private mutating func add(_ array: CellRange) {
-    let columns = array.columns.clamped(to: 1...TableLimits.columns)
+    let columns = array.columns.clamped(to: 1...TableLimits.maxColumns)
     arrayEnds += repeatElement(0, count: max(0, columns.upperBound + 1 - arrayEnds.count))
     for column in columns { arrayEnds[column] = array.rows.upperBound }
     lastArrayRow = max(lastArrayRow, array.rows.upperBound)

@@ -16,8 +16,8 @@ struct Workbook {
   /// The totals rows of the sheet's tables.
   let totals: [CellRange]
 
-  private static let mostTables = 256
-  private static let tableBytes = 4 << 20
+  private static let maxTables = 256
+  private static let maxTableBytes = 4 << 20
 
   /// A link from one part (a file in the archive) to another.
   private struct Relationship {
@@ -64,7 +64,7 @@ struct Workbook {
       ? "sheet \(TableError.quoted(first.name.utf8)), the first of \(sheets.count)" : nil
     var strings = SharedStrings()
     if let path = parts.first(where: { $0.type.hasSuffix("/sharedStrings") })?.path {
-      try Self.scan(try part(path), in: archive, limit: TableLimits.sharedStringBytes) { event throws(TableError) in
+      try Self.scan(try part(path), in: archive, limit: TableLimits.maxSharedStringBytes) { event throws(TableError) in
         strings.read(event)
       }
     }
@@ -78,9 +78,9 @@ struct Workbook {
   private static func totals(of sheet: ZipArchive.Entry, in archive: ZipArchive) -> [CellRange] {
     let tables = ((try? relationships(of: sheet.name, in: archive)) ?? []).filter { $0.type.hasSuffix("/table") }
     var ranges: [CellRange] = []
-    for entry in tables.prefix(mostTables).compactMap({ archive.entry(named: $0.path) }) {
+    for entry in tables.prefix(maxTables).compactMap({ archive.entry(named: $0.path) }) {
       var totals: CellRange?
-      try? scan(entry, in: archive, limit: tableBytes) { event throws(TableError) in
+      try? scan(entry, in: archive, limit: maxTableBytes) { event throws(TableError) in
         guard case .start(let tag) = event, tag.isNamed("table"), let count = Int(try tag["totalsRowCount"] ?? "")
         else { return }
         totals = try tag["ref"].flatMap(CellRange.init)?.lastRows(count)
@@ -98,7 +98,7 @@ struct Workbook {
   }
 
   private static func scan(
-    _ entry: ZipArchive.Entry, in archive: ZipArchive, limit: Int = TableLimits.workbookPartBytes,
+    _ entry: ZipArchive.Entry, in archive: ZipArchive, limit: Int = TableLimits.maxWorkbookPartBytes,
     _ body: (XMLScanner.Event) throws(TableError) -> Void
   ) throws(TableError) {
     let reader = try archive.reader(of: entry, limit: limit)

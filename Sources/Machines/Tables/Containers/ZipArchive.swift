@@ -25,8 +25,8 @@ package struct ZipArchive: Sendable {
   package init(_ bytes: [UInt8], entryLimit: Int = .max) throws(TableError) {
     (self.bytes, self.entryLimit) = (bytes, entryLimit)
     var (count, offset) = try Self.directory(in: bytes)
-    guard count <= TableLimits.archiveEntries else {
-      throw TableError(.content, "the zip archive has \(count) entries; the limit is \(TableLimits.archiveEntries)")
+    guard count <= TableLimits.maxArchiveEntries else {
+      throw TableError(.content, "the zip archive has \(count) entries; the limit is \(TableLimits.maxArchiveEntries)")
     }
     var entries: [Entry] = []
     for _ in 0..<count { entries.append(try Self.entry(in: bytes, at: &offset)) }
@@ -40,7 +40,8 @@ package struct ZipArchive: Sendable {
   }
 
   /// - Parameter limit: the maximum decompressed size of the entry, in bytes.
-  package func reader(of entry: Entry, limit: Int = TableLimits.decompressedBytes) throws(TableError) -> ZipEntryReader
+  package func reader(of entry: Entry, limit: Int = TableLimits.maxDecompressedBytes) throws(TableError)
+    -> ZipEntryReader
   {
     let name = TableError.quoted(entry.name.utf8)
     guard entry.flags & 1 == 0 else {

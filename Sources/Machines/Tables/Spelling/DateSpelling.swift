@@ -1,6 +1,6 @@
 /// Parses a date with an optional time of day, in any of the formats in which spreadsheets save dates.
 struct DateSpelling {
-  private static let longestText = 40
+  private static let maxLength = 40
   private static let months = [
     "january", "february", "march", "april", "may", "june", "july", "august", "september", "october", "november",
     "december",
@@ -19,7 +19,7 @@ struct DateSpelling {
   private(set) var order = DateOrder()
 
   init?(_ text: ArraySlice<UInt8>) {
-    guard text.count <= Self.longestText, text.contains(where: { $0 &- 0x30 < 10 }) else { return nil }
+    guard text.count <= Self.maxLength, text.contains(where: { $0 &- 0x30 < 10 }) else { return nil }
     var date = text
     if let colon = text.firstIndex(of: UInt8(ascii: ":")) {
       guard let gap = text[..<colon].lastIndex(where: " T".utf8.contains), let time = Self.seconds(text[(gap + 1)...])

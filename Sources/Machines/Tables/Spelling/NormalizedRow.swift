@@ -69,7 +69,7 @@ package struct NormalizedRow: Hashable, Sendable {
   ///   - seed: identifies the cell's column.
   ///   - order: updated if the cell is a date that proves the order of day and month.
   package mutating func add(_ cell: ArraySlice<UInt8>, seed: UInt64, order: inout DateOrder) {
-    var text = cell.allSatisfy { $0 < 0x80 } ? Blank.trimmed(cell) : Self.composed(cell)
+    var text = cell.allSatisfy { $0 < 0x80 } ? Whitespace.trimmed(cell) : Self.composed(cell)
     guard !text.isEmpty else { return }
     let weight = UInt16(truncatingIfNeeded: seed) | 1
     let unit = text.suffix(text.last == UInt8(ascii: "%") ? 1 : 0)

@@ -14,23 +14,24 @@ package struct NumberSpelling {
   package init?(_ text: ArraySlice<UInt8>) {
     let zero = UInt8(ascii: "0")
     let isNegative = text.first == UInt8(ascii: "-")
-    var whole = text.dropFirst(isNegative || text.first == UInt8(ascii: "+") ? 1 : 0).prefix { $0 &- zero < 10 }
-    var rest = text[whole.endIndex...]
-    let mayBeGrouped = (1...3).contains(whole.count) && whole.first != zero
-    while mayBeGrouped, rest.first == UInt8(ascii: ","), rest.dropFirst().prefix(while: { $0 &- zero < 10 }).count == 3
+    var integerPart = text.dropFirst(isNegative || text.first == UInt8(ascii: "+") ? 1 : 0).prefix { $0 &- zero < 10 }
+    var remaining = text[integerPart.endIndex...]
+    let mayBeGrouped = (1...3).contains(integerPart.count) && integerPart.first != zero
+    while mayBeGrouped, remaining.first == UInt8(ascii: ","),
+      remaining.dropFirst().prefix(while: { $0 &- zero < 10 }).count == 3
     {
-      whole += rest.dropFirst().prefix(3)
-      rest = rest.dropFirst(4)
+      integerPart += remaining.dropFirst().prefix(3)
+      remaining = remaining.dropFirst(4)
     }
-    let (mark, fraction) = (rest.first, rest.dropFirst())
+    let (mark, fraction) = (remaining.first, remaining.dropFirst())
     guard mark == nil || mark == UInt8(ascii: ".") || mark == UInt8(ascii: ","),
-      whole.count + fraction.count > 0, fraction.allSatisfy({ $0 &- zero < 10 })
+      integerPart.count + fraction.count > 0, fraction.allSatisfy({ $0 &- zero < 10 })
     else { return nil }
     let significant = fraction.lastIndex { $0 != zero }.map { fraction[...$0] } ?? []
     var digits = isNegative ? [UInt8(ascii: "-"), zero] : [zero]
-    whole = whole.drop { $0 == zero }
-    isLong = whole.count >= Self.digitsOfLongNumber
-    digits += whole
+    integerPart = integerPart.drop { $0 == zero }
+    isLong = integerPart.count >= Self.digitsOfLongNumber
+    digits += integerPart
     digits.append(UInt8(ascii: "."))
     (canonical, hasFraction) = (digits + significant, !significant.isEmpty)
     trailingZeros = hasFraction ? fraction.count - significant.count : 0

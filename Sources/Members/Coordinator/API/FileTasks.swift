@@ -98,7 +98,7 @@ final class FileTasks: @unchecked Sendable {
       try sitemap.end()
     }
     return try TaskMaker(
-      TaskMaker.Order(), name: name, origin: origin, head: text.prefix(TableLimits.headBytes),
-      isWhole: text.count < TableLimits.headBytes)
+      TaskMaker.Options(), name: name, origin: origin, head: text.prefix(TableLimits.headBytes),
+      isWholeFile: text.count < TableLimits.headBytes)
   }
 }

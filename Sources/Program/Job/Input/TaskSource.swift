@@ -14,7 +14,7 @@ package import Tables
 package final class TaskSource: @unchecked Sendable {
   package struct Options {
     /// How rows are converted to tasks.
-    package var order = TaskMaker.Order()
+    package var order = TaskMaker.Options()
     /// Whether a file without tasks is valid, as for an open batch.
     package var allowsEmpty = false
     /// The column that has each row's id.
@@ -61,7 +61,7 @@ package final class TaskSource: @unchecked Sendable {
     if InputForm.isPlainJSON(buffer.text), self.options.order.passesThrough(buffer.text[...]) { return }
     try await buffer.read(on: loop) { $0.count >= TableLimits.headBytes }
     maker = try chooseMaker()
-    if let text = maker?.urlColumnDoubt { warnings.append(("url_column", text)) }
+    if let text = maker?.urlColumnWarning { warnings.append(("url_column", text)) }
   }
 
   // MARK: Properties
@@ -141,7 +141,7 @@ package final class TaskSource: @unchecked Sendable {
   // MARK: Detecting the format
 
   private func assignIDs(from column: String) throws(JobError) {
-    var plain = TaskMaker.Order()
+    var plain = TaskMaker.Options()
     plain.format = options.order.format
     plain.template = options.order.template
     if !plain.passesThrough(buffer.text[...]) {
@@ -164,9 +164,9 @@ package final class TaskSource: @unchecked Sendable {
   private func chooseMaker() throws(JobError) -> TaskMaker? {
     let head = buffer.text.prefix(TableLimits.headBytes)
     let isWhole = buffer.text.count < TableLimits.headBytes
-    func start(_ order: TaskMaker.Order) throws(JobError) -> TaskMaker {
+    func start(_ order: TaskMaker.Options) throws(JobError) -> TaskMaker {
       do {
-        return try TaskMaker(order, name: buffer.name, origin: buffer.stage.origin, head: head, isWhole: isWhole)
+        return try TaskMaker(order, name: buffer.name, origin: buffer.stage.origin, head: head, isWholeFile: isWhole)
       } catch {
         throw JobError(error, in: name, advice: error.code == .charset ? InputEncoding.advice(for: buffer.text) : "")
       }

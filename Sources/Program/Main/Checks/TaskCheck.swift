@@ -11,7 +11,7 @@ enum TaskCheck {
   /// Returns the reason why the task is invalid, such as an unknown field or argument, or nil if it is valid. Arguments
   /// are checked only for built-in task types, because only the nodes know the other types.
   static func validationError(of task: ArraySlice<UInt8>) -> String? {
-    if let reason = TaskMaker.fault(of: task) { return reason }
+    if let reason = TaskMaker.validationError(of: task) { return reason }
     let value = JSONValue(trusted: task)
     guard let type = value["task"]?.string.flatMap({ types[$0] }) else { return nil }
     do throws(TaskFailure) {

@@ -18,7 +18,7 @@ struct SourcePlan: Sendable {
   /// URL operands, which are used instead of a file.
   private(set) var urls: [String] = []
   /// The options for converting the input into tasks.
-  private(set) var conversionOptions: TaskMaker.Order
+  private(set) var conversionOptions: TaskMaker.Options
   let isDryRun: Bool
   private let decoder: CharsetStream?
 
@@ -53,7 +53,7 @@ struct SourcePlan: Sendable {
   /// - curl: the task template built from `--curl`.
   ///   - makesItems: whether rows become pool items instead of tasks. The `pool` command has only the `fileFlags`.
   init(_ flags: ScannedFlags, file: String?, curl: JSONValue? = nil, makesItems: Bool = false) throws(UsageError) {
-    var order = TaskMaker.Order()
+    var order = TaskMaker.Options()
     order.format = try flags.choice("format", of: FileFormat.self) ?? .auto
     order.sheet = flags.text("sheet")
     order.hasNoHeadings = flags.has("no-headings")
@@ -62,7 +62,7 @@ struct SourcePlan: Sendable {
     guard file != nil || order.template != nil && !flags.has("template") else {
       throw UsageError(origin: "FILE", reason: "is missing")
     }
-    if file == nil, order.template?.hasPlaces == true {
+    if file == nil, order.template?.needsRows == true {
       let flag = curl != nil ? "curl" : flags.text("url")?.contains("{{") == true ? "url" : "arg"
       throw flags.error(flag, "has a {{placeholder}}, but there is no FILE with rows to fill it")
     }

@@ -25,7 +25,7 @@ final class DryRun: @unchecked Sendable {
 
   func run(_ input: InputFile) async throws(Failure) {
     var submission = submission
-    submission.order.isOneByOne = true
+    submission.order.returnsTasksSingly = true
     let source = try await submission.open(input, on: client.loop)
     do {
       if let body = try await source.document()?.body {

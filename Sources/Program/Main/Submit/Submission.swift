@@ -9,7 +9,7 @@ import Tables
 /// input through this type, and the first two also use its check of the first task.
 struct Submission: Sendable {
   /// The options for converting input rows into tasks.
-  var order = TaskMaker.Order()
+  var order = TaskMaker.Options()
   var target = UploadTarget.batches(isOpen: false)
   /// The key from `--idempotency-key`. If nil, the upload generates a key, so that it can be resent safely.
   var idempotencyKey: String?

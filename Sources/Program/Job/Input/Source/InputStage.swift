@@ -22,9 +22,9 @@ final class ArchiveStage: InputStage {
 
   /// Reads the whole archive, because its directory is at its end.
   init(_ archive: InputBuffer, in input: InputFile, sheet: String?, on loop: EventLoop) async throws(JobError) {
-    try await archive.read(on: loop) { $0.count > TableLimits.archiveBytes }
-    guard archive.text.count <= TableLimits.archiveBytes else {
-      let limit = "\(TableLimits.archiveBytes >> 20) MiB"
+    try await archive.read(on: loop) { $0.count > TableLimits.maxArchiveBytes }
+    guard archive.text.count <= TableLimits.maxArchiveBytes else {
+      let limit = "\(TableLimits.maxArchiveBytes >> 20) MiB"
       throw JobError("\(input.name.printable): the zip archive exceeds the limit of \(limit): extract it first")
     }
     // Parsing a workbook's string table can take seconds. Do it on another thread, so that the loop can handle signals.

@@ -18,13 +18,13 @@ enum UploadHeading {
   /// - Parameters:
   ///   - canUpload: checks whether a file can be uploaded; nil on a cluster.
   ///   - maker: starts to read the file with the given options.
-  init(_ order: TaskMaker.Order, canUpload: ((StoredFile) -> Bool)?, maker: (TaskMaker.Order) -> TaskMaker?) {
+  init(_ order: TaskMaker.Options, canUpload: ((StoredFile) -> Bool)?, maker: (TaskMaker.Options) -> TaskMaker?) {
     let template = TaskLayers(defaults: order.defaults, overrides: order.overrides)
       .applied(to: order.template?.value ?? .object { $0.member("task", "http") })
     let patterns = StoredFile.all(inTask: template)
     var trial = order
     trial.hasNoHeadings = true
-    trial.isOneByOne = true
+    trial.returnsTasksSingly = true
     trial.skipsInvalid = true
     self = .unrelated
     guard !patterns.isEmpty, var maker = maker(trial) else { return }

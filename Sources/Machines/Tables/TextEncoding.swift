@@ -1,5 +1,5 @@
 /// The character encoding of an input file, detected from its first bytes.
-package enum TextCoding: Equatable, Sendable {
+package enum TextEncoding: Equatable, Sendable {
   case utf8
   case utf16(isBigEndian: Bool)
   /// The "ANSI" code page of Windows in western Europe and the Americas.
@@ -18,30 +18,30 @@ package enum TextCoding: Equatable, Sendable {
 
   /// - Parameters:
   ///   - head: the file's first bytes.
-  ///   - isWhole: whether `head` is the entire file.
+  ///   - isWholeFile: whether `head` is the entire file.
   /// - Throws: if the file is an archive or a workbook, or if its encoding cannot be detected.
-  package init(of head: ArraySlice<UInt8>, isWhole: Bool) throws(TableError) {
+  package init(of head: ArraySlice<UInt8>, isWholeFile: Bool) throws(TableError) {
     try Self.refuseWorkbooks(head)
     if head.starts(with: [0xff, 0xfe]) || head.starts(with: [0xfe, 0xff]) {
       self = .utf16(isBigEndian: head.first == 0xfe)
       return
     }
-    if let order = Self.unmarkedUTF16(head.prefix(4_096)) {
-      self = .utf16(isBigEndian: order)
+    if let isBigEndian = Self.unmarkedUTF16(head.prefix(4_096)) {
+      self = .utf16(isBigEndian: isBigEndian)
       return
     }
     guard let first = head.firstIndex(where: { $0 >= 0x80 }) else {
       self = .undecided
       return
     }
-    let letters = head[first...]
-    let whole = isWhole ? letters : letters.dropLast(UTF8Tail.length(of: letters))
-    if UTF8Tail.isValid(whole) {
+    let fromFirstNonASCII = head[first...]
+    let complete = isWholeFile ? fromFirstNonASCII : fromFirstNonASCII.dropLast(UTF8Tail.length(of: fromFirstNonASCII))
+    if UTF8Tail.isValid(complete) {
       self = .utf8
     } else if WesternText.isLikely(head) {
       self = .windows1252
     } else {
-      throw Self.mixes(letters)
+      throw Self.containsUTF8(fromFirstNonASCII)
         ? TableError(
           .content,
           "the text mixes UTF-8 with another encoding, as when files are concatenated: save it again "
@@ -52,7 +52,7 @@ package enum TextCoding: Equatable, Sendable {
 
   /// Whether text that is not valid UTF-8 contains some UTF-8. One byte pair like that of `é` rarely occurs in other
   /// encodings, and two are taken as proof.
-  private static func mixes(_ text: ArraySlice<UInt8>) -> Bool {
+  private static func containsUTF8(_ text: ArraySlice<UInt8>) -> Bool {
     text.indices.dropLast().count { text[$0] == 0xc3 && (0x80..<0xc0).contains(text[$0 + 1]) } > 1
   }
 
@@ -73,7 +73,7 @@ package enum TextCoding: Equatable, Sendable {
   /// - Returns: whether the text is big-endian; nil if it is not UTF-16.
   private static func unmarkedUTF16(_ head: ArraySlice<UInt8>) -> Bool? {
     var zeros = [0, 0]
-    for (place, byte) in head.enumerated() where byte == 0 { zeros[place & 1] += 1 }
+    for (index, byte) in head.enumerated() where byte == 0 { zeros[index & 1] += 1 }
     guard head.count > 1, (zeros[0] + zeros[1]) * 10 >= head.count else { return nil }
     if zeros[0] * 10 <= zeros[1] { return false }
     return zeros[1] * 10 <= zeros[0] ? true : nil

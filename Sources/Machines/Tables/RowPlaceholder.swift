@@ -8,7 +8,7 @@ import Substitution
 ///
 /// Examples are `{{First name}}`, `{{3}}` and `{{amount|number}}`. A heading may contain any characters, including
 /// spaces, dots and `|`.
-struct Place: Hashable, Sendable {
+struct RowPlaceholder: Hashable, Sendable {
   let column: String
   let functions: [TextFunction]
   /// Whether it has `|json`, which parses the cell as JSON after `functions`. Nodes also evaluate `TextFunction`s but
@@ -17,9 +17,9 @@ struct Place: Hashable, Sendable {
   /// Whether it has `|null`, which turns an empty cell into `null`. Nodes never evaluate `|null` either.
   private(set) var isNullable = false
   /// Whether the placeholder has `|null` but is only part of a string, which cannot become `null`.
-  private(set) var isMisplaced = false
+  private(set) var hasMisplacedNull = false
   /// Whether the placeholder starts a request's URL. Only there is `http://` added to a cell such as `example.com`.
-  private(set) var isAddress = false
+  private(set) var startsURL = false
   /// Whether the placeholder is in the name or value of a query parameter, so that its cell is percent-encoded.
   private(set) var isInQuery = false
   /// The surrounding syntax, such as a cookie or embedded JSON, for which the cell must be escaped.
@@ -29,7 +29,7 @@ struct Place: Hashable, Sendable {
     var parts = text.split(separator: "|", omittingEmptySubsequences: false)
     var functions: [TextFunction] = []
     while parts.count > 1, functions.count < TextFunction.maxChainLength,
-      let name = parts.last.map({ Heading.normal($0.utf8) })
+      let name = parts.last.map({ Heading.normalized($0.utf8) })
     {
       if let function = TextFunction(rawValue: name) {
         functions.insert(function, at: 0)
@@ -42,7 +42,7 @@ struct Place: Hashable, Sendable {
       }
       parts.removeLast()
     }
-    (column, self.functions) = (Heading.normal(parts.joined(separator: "|").utf8), functions)
+    (column, self.functions) = (Heading.normalized(parts.joined(separator: "|").utf8), functions)
   }
 
   /// The 1-based column number, if the placeholder refers to its column by number.
@@ -77,19 +77,19 @@ struct Place: Hashable, Sendable {
   /// - Parameter idIsURL: whether placeholders in the task's `id` are treated like those in its URL.
   static func replaced(
     in value: JSONValue, idIsURL: Bool = false,
-    _ body: (Place) throws(TableError) -> String?
+    _ body: (RowPlaceholder) throws(TableError) -> String?
   ) throws(TableError) -> JSONValue {
     var writer = JSONWriter()
     let type = value["task"]?.string
-    let spot: Spot =
+    let position: Position =
       FetchKind(type: type) == .http ? .http(idIsURL: idIsURL) : FetchKind(type: type) == .flow ? .flow : .elsewhere
-    try write(value, at: spot, into: &writer, body)
+    try write(value, at: position, into: &writer, body)
     return JSONValue(trusted: writer.bytes[...])
   }
 
   /// A position in a task's JSON, tracked to recognize the URLs, cookies and form fields of its requests. A flow is a
   /// task that makes several requests, called steps.
-  private enum Spot: Equatable {
+  private enum Position: Equatable {
     case http(idIsURL: Bool)
     case flow, httpArguments, url, elsewhere
     case headers, cookies, body, form, parts, field
@@ -100,9 +100,9 @@ struct Place: Hashable, Sendable {
     private var isRequest: Bool { [.httpArguments, .inFlow(.step), .inFlow(.addedArguments)].contains(self) }
 
     /// The position of the elements of an array at this position.
-    var element: Spot { [.inFlow(.step), .cookies, .parts, .field].contains(self) ? self : .elsewhere }
+    var element: Position { [.inFlow(.step), .cookies, .parts, .field].contains(self) ? self : .elsewhere }
 
-    func inside(_ member: String) -> Spot {
+    func inside(_ member: String) -> Position {
       switch (self, member) {
       case (.http, "args"), (.inFlow(.arguments), FlowOverrides.name): .httpArguments
       case (.flow, "args"): .inFlow(.arguments)
@@ -120,25 +120,25 @@ struct Place: Hashable, Sendable {
   }
 
   private static func write(
-    _ value: JSONValue, at spot: Spot, into writer: inout JSONWriter,
-    _ body: (Place) throws(TableError) -> String?
+    _ value: JSONValue, at position: Position, into writer: inout JSONWriter,
+    _ body: (RowPlaceholder) throws(TableError) -> String?
   ) throws(TableError) {
     switch value.kind {
     case .null, .bool, .number: writer.value(value)
     case .string:
-      let text = try replaced(in: Array((value.string ?? "").utf8), at: spot, body)
+      let text = try replaced(in: Array((value.string ?? "").utf8), at: position, body)
       writer.string(String(decoding: text, as: UTF8.self))
     case .array:
       try writer.array { array throws(TableError) in
         try value.forEachElement { element throws(TableError) in
-          try write(element, at: spot.element, into: &array, body)
+          try write(element, at: position.element, into: &array, body)
         }
       }
     case .object:
       try writer.object { object throws(TableError) in
         try value.forEachMember { key, member throws(TableError) in
           object.key(key.string)
-          try write(member, at: spot.inside(key.string), into: &object, body)
+          try write(member, at: position.inside(key.string), into: &object, body)
         }
       }
     }
@@ -147,9 +147,9 @@ struct Place: Hashable, Sendable {
   /// Replaces the placeholders in one string. As in all templates, the inner two of three braces open a placeholder,
   /// and `\{{` is literal braces.
   private static func replaced(
-    in text: [UInt8], at spot: Spot, _ body: (Place) throws(TableError) -> String?
+    in text: [UInt8], at position: Position, _ body: (RowPlaceholder) throws(TableError) -> String?
   ) throws(TableError) -> [UInt8] {
-    let (isURL, isJSON) = (spot.isURL, spot == .field && CellSyntax.isJSON(text))
+    let (isURL, isJSON) = (position.isURL, position == .field && CellSyntax.isJSON(text))
     var result: [UInt8] = []
     // The text so far without its placeholders, whose names may contain `?` or `#`.
     var literal: [UInt8] = []
@@ -165,18 +165,18 @@ struct Place: Hashable, Sendable {
       guard let end = text[start...].offset(after: "}}") else { break }
       result += text[next..<(start - 2)]
       literal += text[next..<(start - 2)]
-      var place = Place(String(decoding: text[start..<(end - 2)], as: UTF8.self))
-      place.isAddress = isURL && start == 2 && place.functions.allSatisfy { $0 == .trim || $0 == .raw }
-      place.isMisplaced = place.isNullable && (start > 2 || end < text.count)
-      place.isInQuery =
-        isURL && !place.isRaw
+      var placeholder = RowPlaceholder(String(decoding: text[start..<(end - 2)], as: UTF8.self))
+      placeholder.startsURL = isURL && start == 2 && placeholder.functions.allSatisfy { $0 == .trim || $0 == .raw }
+      placeholder.hasMisplacedNull = placeholder.isNullable && (start > 2 || end < text.count)
+      placeholder.isInQuery =
+        isURL && !placeholder.isRaw
         && isInQuery(after: literal, before: text[end...], baseIsCell: text.starts(with: "{{".utf8))
-      if isJSON || spot == .cookies, !place.isRaw {
-        place.syntax = isJSON ? CellSyntax(inJSONAfter: literal) : CellSyntax(inCookiesAfter: literal)
-      } else if spot == .body, place.functions.last == .url, !place.isRaw {
-        place.syntax = CellSyntax(inFormAfter: literal)
+      if isJSON || position == .cookies, !placeholder.isRaw {
+        placeholder.syntax = isJSON ? CellSyntax(inJSONAfter: literal) : CellSyntax(inCookiesAfter: literal)
+      } else if position == .body, placeholder.functions.last == .url, !placeholder.isRaw {
+        placeholder.syntax = CellSyntax(inFormAfter: literal)
       }
-      if !place.isSecret, let inside = try body(place) {
+      if !placeholder.isSecret, let inside = try body(placeholder) {
         result += "{{\(inside)}}".utf8
       } else {
         result += text[(start - 2)..<end]
@@ -190,12 +190,13 @@ struct Place: Hashable, Sendable {
   /// complete parameters that are already encoded.
   ///
   /// - Parameter baseIsCell: whether the `?` may come from a cell, as in `{{url}}&q={{term}}`.
-  private static func isInQuery(after literal: [UInt8], before rest: ArraySlice<UInt8>, baseIsCell: Bool) -> Bool {
+  private static func isInQuery(after literal: [UInt8], before remainder: ArraySlice<UInt8>, baseIsCell: Bool) -> Bool {
     let (mark, ampersand, equals) = (UInt8(ascii: "?"), UInt8(ascii: "&"), UInt8(ascii: "="))
     guard !literal.contains(UInt8(ascii: "#")),
       let query = literal.firstIndex(of: mark) ?? (baseIsCell ? literal.firstIndex(of: ampersand) : nil)
     else { return false }
-    return literal[(literal[query...].lastIndex(of: ampersand) ?? query)...].contains(equals) || rest.first == equals
+    return literal[(literal[query...].lastIndex(of: ampersand) ?? query)...].contains(equals)
+      || remainder.first == equals
   }
 }
 
@@ -209,7 +210,7 @@ enum Heading {
   }
 
   /// Trims the text and collapses each inner run of whitespace, including line breaks, to one space.
-  static func normal(_ text: some Collection<UInt8>) -> String {
+  static func normalized(_ text: some Collection<UInt8>) -> String {
     var text = String(decoding: text, as: UTF8.self)
     if text.unicodeScalars.first == "\u{feff}" { text.unicodeScalars.removeFirst() }
     return text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
