@@ -2,7 +2,7 @@ import Ignareo
 
 /// `hosts TASKS <URLS`: GETs each URL, one a line, once, through the public session API, so many at a time.
 enum Hosts {
-  static func run(tasks: Int) async throws -> Figures {
+  static func run(tasks: Int) async throws -> Statistics {
     var urls: [String] = []
     while let url = readLine() { urls.append(url) }
     let rest = Rest(urls)
@@ -22,7 +22,7 @@ enum Hosts {
         }
       }
       _ = try await context.join(handles)
-      return Figures(before: before, after: tally.reading)
+      return Statistics(before: before, after: tally.reading)
     }
   }
 

@@ -17,33 +17,33 @@ func input(_ start: UnsafePointer<UInt8>?, _ count: Int) -> [UInt8] {
 
 /// A way to split an input into the chunks that a streaming parser receives. Each chunk is a separate array, so that
 /// AddressSanitizer detects a read past its end.
-enum Cut {
+enum Chunking {
   case whole, uneven
-  /// One byte at a time for the first `singles` bytes, and then the remainder as one chunk, which keeps long inputs
-  /// fast.
+  /// One byte at a time for the first `maxSingleByteChunks` bytes, and then the remainder as one chunk, which keeps
+  /// long inputs fast.
   case single
 
   /// Splits the input. The `uneven` chunk sizes are derived from a hash of the input, so that a crash is reproducible.
-  func pieces(_ bytes: [UInt8]) -> [[UInt8]] {
+  func chunks(_ bytes: [UInt8]) -> [[UInt8]] {
     switch self {
     case .whole: return [bytes]
     case .single:
-      let rest = Array(bytes.dropFirst(Self.singles))
-      return bytes.prefix(Self.singles).map { [$0] } + (rest.isEmpty ? [] : [rest])
+      let rest = Array(bytes.dropFirst(Self.maxSingleByteChunks))
+      return bytes.prefix(Self.maxSingleByteChunks).map { [$0] } + (rest.isEmpty ? [] : [rest])
     case .uneven:
       var hash: UInt64 = 0xcbf2_9ce4_8422_2325
       for byte in bytes { hash = (hash ^ UInt64(byte)) &* 0x0100_0000_01b3 }
-      var pieces: [[UInt8]] = []
-      var place = 0
-      while place < bytes.count {
+      var chunks: [[UInt8]] = []
+      var offset = 0
+      while offset < bytes.count {
         hash = hash &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-        let end = min(bytes.count, place + 1 + Int(hash >> 33 % 29))
-        pieces.append(Array(bytes[place..<end]))
-        place = end
+        let end = min(bytes.count, offset + 1 + Int(hash >> 33 % 29))
+        chunks.append(Array(bytes[offset..<end]))
+        offset = end
       }
-      return pieces
+      return chunks
     }
   }
 
-  private static let singles = 300
+  private static let maxSingleByteChunks = 300
 }

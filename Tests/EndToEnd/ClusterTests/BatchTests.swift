@@ -4,14 +4,14 @@ import Testing
 
 @Suite("A cluster of processes", .serialized, .timeLimit(.minutes(5))) struct BatchTests {
   @Test("`up` starts a cluster, a batch runs on it, and SIGTERM stops every process with exit status 0")
-  func wholeLife() async throws {
+  func fullLifecycle() async throws {
     try await Cluster.run { cluster in
       #expect(cluster.ready["event"]?.string == "ready" && cluster.ready["role"]?.string == "up")
       #expect(cluster.ready["pid"]?.int == Int(cluster.up.pid))
       #expect(cluster.children.map(\.role) == ["coordinator", "node", "node", "node"])
       #expect(cluster.children.allSatisfy { Program.isRunning($0.pid) })
 
-      let nodes = try await cluster.ask("nodes")
+      let nodes = try await cluster.commandJSON("nodes")
       #expect(nodes["cluster"]?["alive"]?.int == 3)
       #expect(
         Set(nodes["nodes"]?.elements?.compactMap { $0["name"]?.string } ?? []) == Set(cluster.children.map(\.name)))
@@ -71,7 +71,7 @@ import Testing
       let submit = try cluster.start(["submit", file, "--output", cluster.path("out.ndjson"), "--json"])
       let victim = try #require(cluster.children.last)
       let isBusy = try await Program.wait {
-        let nodes = try await cluster.ask("nodes")["nodes"]?.elements ?? []
+        let nodes = try await cluster.commandJSON("nodes")["nodes"]?.elements ?? []
         return nodes.contains { $0["name"]?.string == victim.name && ($0["running"]?.int ?? 0) > 0 }
       }
       #expect(isBusy, "the batch never reached \(victim.name)")
@@ -85,7 +85,7 @@ import Testing
       #expect(batch["state"]?.string == "done" && batch["ok"]?.int == 300 && batch["total"]?.int == 300)
 
       let isDead = try await Program.wait {
-        let nodes = try await cluster.ask("nodes")["nodes"]?.elements ?? []
+        let nodes = try await cluster.commandJSON("nodes")["nodes"]?.elements ?? []
         return nodes.contains { $0["name"]?.string == victim.name && $0["state"]?.string == "dead" }
       }
       #expect(isDead, "\(victim.name) was killed and is not listed as dead")
@@ -102,17 +102,17 @@ import Testing
       #expect(isAccepted)
       submit.send(SIGINT)
       #expect(try await submit.exitStatus() == 130)
-      let id = try #require(try await cluster.ask("batches")["batches"]?.elements?.first?["id"]?.string)
+      let id = try #require(try await cluster.commandJSON("batches")["batches"]?.elements?.first?["id"]?.string)
       #expect(submit.errors.contains("ignareo results \(id) --follow"))
       #expect(submit.errors.contains("ignareo cancel \(id)"))
-      #expect(try await cluster.ask("batch", id)["state"]?.string == "running")
+      #expect(try await cluster.commandJSON("batch", id)["state"]?.string == "running")
 
       let following = try cluster.start(["results", id, "--follow"])
       // The `cancel` command does not wait indefinitely for a slow node.
-      #expect(try await cluster.ask("cancel", id)["id"]?.string == id)
+      #expect(try await cluster.commandJSON("cancel", id)["id"]?.string == id)
       #expect(try await following.exitStatus() == 1)
       #expect(following.outputLines.count == 20)
-      let batch = try await cluster.ask("batch", id)
+      let batch = try await cluster.commandJSON("batch", id)
       #expect(batch["state"]?.string == "cancelled" && batch["cancelled"]?.int == 20)
     }
   }
@@ -152,7 +152,9 @@ import Testing
       let (refused, bad) = try await cluster.command(
         ["submit", "-"], input: lines(2, "{\"task\":\"echo\"}") + "{\"no\":1}\n")
       #expect(refused == 1 && bad.output.isEmpty && bad.errors.contains("line 3"))
-      #expect(try await cluster.ask("batches")["batches"]?.elements?.count == 1, "nothing is kept of a bad submission")
+      #expect(
+        try await cluster.commandJSON("batches")["batches"]?.elements?.count == 1, "nothing is kept of a bad submission"
+      )
 
       let (unknown, missing) = try await cluster.command(["batch", "0190a0b0-0000-7000-8000-000000000000"])
       #expect(unknown == 1 && !missing.errors.isEmpty)

@@ -9,18 +9,18 @@ struct Cluster {
   /// The JSON line that `up` prints once the cluster is ready.
   let ready: JSONValue
   /// A temporary directory for the test's input and output files.
-  let folder: URL
+  let directory: URL
 
   /// Starts a cluster, passes it to `body`, and stops it afterward, even if `body` throws.
   static func run(
     nodes: Int = 3, environment: [String: String] = [:], _ body: (Cluster) async throws -> Void
   ) async throws {
-    let folder = FileManager.default.temporaryDirectory.appending(path: "ignareo-cluster-\(UUID())")
-    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(at: folder) }
+    let directory = FileManager.default.temporaryDirectory.appending(path: "ignareo-cluster-\(UUID())")
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(at: directory) }
     let up = try Program(["up", "--nodes", "\(nodes)", "--http-port", "0"], environment: environment)
     do {
-      let cluster = Cluster(up: up, ready: try JSONValue.parse(try await up.firstLine()), folder: folder)
+      let cluster = Cluster(up: up, ready: try JSONValue.parse(try await up.firstLine()), directory: directory)
       try await body(cluster)
     } catch {
       up.send(SIGKILL)
@@ -58,25 +58,25 @@ struct Cluster {
   }
 
   /// Runs a command with `--json` and returns its parsed output.
-  func ask(_ arguments: String...) async throws -> JSONValue {
+  func commandJSON(_ arguments: String...) async throws -> JSONValue {
     let (_, program) = try await command(arguments + ["--json"])
     return try JSONValue.parse(program.output)
   }
 
   /// Writes a file in the temporary directory and returns its path.
   func write(_ name: String, _ text: String) throws -> String {
-    let file = folder.appending(path: name)
+    let file = directory.appending(path: name)
     try Data(text.utf8).write(to: file)
     return file.path
   }
 
   /// Parses an NDJSON file in the temporary directory.
   func read(_ name: String) throws -> [JSONValue] {
-    try String(contentsOf: folder.appending(path: name), encoding: .utf8).split(separator: "\n")
+    try String(contentsOf: directory.appending(path: name), encoding: .utf8).split(separator: "\n")
       .map { try JSONValue.parse(String($0)) }
   }
 
-  func path(_ name: String) -> String { folder.appending(path: name).path }
+  func path(_ name: String) -> String { directory.appending(path: name).path }
 }
 
 /// Returns NDJSON that repeats `task` on `count` lines.

@@ -14,7 +14,7 @@ import Testing
   /// counts requests.
   ///
   /// Guarded by: one test's task, which runs on the event loop of `ledger`.
-  private final class Scene: @unchecked Sendable {
+  private final class Fixture: @unchecked Sendable {
     typealias Member = (program: Program, url: String, gossip: String)
 
     static let posts = 40
@@ -28,11 +28,11 @@ import Testing
 
     private init(_ ledger: Ledger) { (self.ledger, client) = (ledger, HTTPClient(loop: ledger.loop)) }
 
-    static func run(_ story: @escaping @Sendable (Scene, _ first: Member) async throws -> Void) async throws {
+    static func run(_ body: @escaping @Sendable (Fixture, _ first: Member) async throws -> Void) async throws {
       try await Ledger.open(delay: .zero) { ledger in
-        let scene = Scene(ledger)
+        let scene = Fixture(ledger)
         defer { scene.close() }
-        try await story(scene, scene.begin())
+        try await body(scene, scene.begin())
         #expect(ledger.counts.filter { $0.value > 1 } == [:])
       }
     }
@@ -112,21 +112,21 @@ import Testing
 
   @Test("a coordinator on a copy of a live coordinator's data pauses its batch, and the live one finishes normally")
   func trial() async throws {
-    try await Scene.run { scene, first in
+    try await Fixture.run { scene, first in
       try await scene.snapshot(first, as: "copy")
       first.program.send(SIGCONT)
       let trial = try await scene.coordinator(on: "copy")
       try await scene.expect(trial, standing: "twin_active", logs: "twin_active")
       #expect(try await scene.send("GET", "/batches/\(scene.batch)", to: trial).json["in_doubt"]?.string == "twin")
       #expect(try await scene.send("PATCH", "/batches/\(scene.batch)", #"{"paused":false}"#, to: trial).status == 503)
-      #expect(try await scene.ended(on: first)["ok"]?.int == Scene.posts)
+      #expect(try await scene.ended(on: first)["ok"]?.int == Fixture.posts)
       #expect(!first.program.errors.contains("shard_detached"))
     }
   }
 
   @Test("a coordinator started from a snapshot replaces a frozen one, which is deposed when it resumes")
   func replaced() async throws {
-    try await Scene.run { scene, first in
+    try await Fixture.run { scene, first in
       try await scene.snapshot(first, as: "second")
       let second = try await scene.coordinator(on: "second")
       try await scene.awaitPosts(20)
@@ -134,14 +134,14 @@ import Testing
       try await scene.expect(first, standing: "deposed", logs: "coordinator_deposed")
       #expect(try await scene.send("GET", "/readyz", to: first).status == 503)
       let done = try await scene.ended(on: second)
-      #expect((done["ok"]?.int ?? 0) + (done["unknown"]?.int ?? 0) == Scene.posts)
+      #expect((done["ok"]?.int ?? 0) + (done["unknown"]?.int ?? 0) == Fixture.posts)
       #expect(try await scene.kill(first, SIGTERM) == 0)
     }
   }
 
   @Test("a coordinator on a stale copy waits for the operator, even across a restart, and then repeats no POST")
   func stale() async throws {
-    try await Scene.run { scene, first in
+    try await Fixture.run { scene, first in
       try await scene.snapshot(first, as: "old")
       first.program.send(SIGCONT)
       try await scene.awaitPosts(20)
@@ -159,7 +159,7 @@ import Testing
 
   @Test("a coordinator on a stale copy rejects submissions and is not ready until `takeover`; its batch stays paused")
   func takeover() async throws {
-    try await Scene.run { scene, first in
+    try await Fixture.run { scene, first in
       try await scene.snapshot(first, as: "old")
       first.program.send(SIGCONT)
       try await scene.awaitPosts(20)
@@ -179,7 +179,7 @@ import Testing
 
   @Test("`resume --resend` sends the unsent POSTs of restored data")
   func resend() async throws {
-    try await Scene.run { scene, first in
+    try await Fixture.run { scene, first in
       try await scene.snapshot(first, as: "backup")
       try await scene.kill(first)
       try Data().write(to: scene.directory.appending(path: "backup/restored"))
@@ -187,13 +187,13 @@ import Testing
       try await scene.expect(restored, standing: "active", logs: "batches_in_doubt")
       #expect(try await Program(["resume", scene.batch, "--resend", "--coordinator", restored.url]).exitStatus() == 0)
       _ = try await scene.ended(on: restored)
-      #expect(scene.ledger.counts[Scene.posts - 1] == 1)
+      #expect(scene.ledger.counts[Fixture.posts - 1] == 1)
     }
   }
 
   @Test("a coordinator that is killed repeatedly never mistakes its own data for a stale copy")
   func restarts() async throws {
-    try await Scene.run { scene, first in
+    try await Fixture.run { scene, first in
       var current = first
       for posts in [8, 8, 16, 24] {
         try await scene.awaitPosts(posts)

@@ -6,7 +6,7 @@ import Testing
   @Test("`submit` runs URL lists, spreadsheets and single tasks, and a dry run submits nothing")
   func submitted() async throws {
     try await Cluster.run(nodes: 1) { cluster in
-      let sheet = cluster.folder.appending(path: "rows.csv").path
+      let sheet = cluster.directory.appending(path: "rows.csv").path
       try Data("Name;Betrag\r\nZo\u{eb};12,5\r\n;\r\n".unicodeScalars.map { UInt8($0.value) }).write(
         to: URL(filePath: sheet))
       let template = #"{"task":"echo","args":{"name":"{{Name}}","amount":"{{Betrag|number}}"}}"#
@@ -16,7 +16,7 @@ import Testing
       #expect(dry.program.outputLines == [#"{"task":"echo","args":{"name":"Zoë","amount":12.5}}"#])
       let typo = try await cluster.command(["submit", sheet, "--template", template.replacing("{{Name", with: "{{Nam")])
       #expect(typo.status == 2 && typo.program.errors.contains("did you mean {{Name}}?"), "\(typo.program.errors)")
-      #expect(try await cluster.ask("batches")["batches"]?.elements?.isEmpty == true)
+      #expect(try await cluster.commandJSON("batches")["batches"]?.elements?.isEmpty == true)
 
       let ran = try await cluster.command(["submit", sheet, "--template", template, "--output", "-"])
       #expect(ran.status == 0, "\(ran.program.errors)")

@@ -52,26 +52,26 @@ final class Ledger: HTTPHandler, @unchecked Sendable {
     if held != nil {
       held?.append(exchange)
     } else {
-      loop.schedule(after: delay) { Self.answer(exchange) }
+      loop.schedule(after: delay) { Self.respond(exchange) }
     }
   }
 
-  private static func answer(_ exchange: HTTPExchange) { exchange.respond(json: Array("{}".utf8)) }
+  private static func respond(_ exchange: HTTPExchange) { exchange.respond(json: Array("{}".utf8)) }
 
   // MARK: Withholding responses
 
-  /// Withholds the responses to all further requests, until `answerHeld` or `release` is called.
+  /// Withholds the responses to all further requests, until `respondToHeld` or `release` is called.
   func hold() { held = held ?? [] }
 
   /// Responds to the requests held so far, and keeps holding later ones.
-  func answerHeld() {
-    for exchange in held ?? [] { Self.answer(exchange) }
+  func respondToHeld() {
+    for exchange in held ?? [] { Self.respond(exchange) }
     held = []
   }
 
   /// Responds to all held requests and stops holding new ones.
   func release() {
-    answerHeld()
+    respondToHeld()
     held = nil
   }
 }

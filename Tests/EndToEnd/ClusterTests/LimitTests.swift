@@ -14,10 +14,11 @@ private final class CountingSite: HTTPHandler, @unchecked Sendable {
   private var servers: [HTTPServer] = []
   private var inFlight = 0
   private(set) var arrivals: [Instant] = []
-  private(set) var mostInFlight = 0
+  private(set) var peakInFlight = 0
 
   static func run(
-    nodes: Int, flags: [String] = [], _ body: @escaping @Sendable (CountingSite, Crew) async throws -> Void
+    nodes: Int, flags: [String] = [],
+    _ body: @escaping @Sendable (CountingSite, RestartableCluster) async throws -> Void
   ) async throws {
     let loop = try EventLoop.start(name: "site")
     defer { loop.stop() }
@@ -25,7 +26,7 @@ private final class CountingSite: HTTPHandler, @unchecked Sendable {
       let site = CountingSite(loop)
       _ = try site.listen(on: "127.0.0.1")
       defer { for server in site.servers { server.close() } }
-      try await Crew.run(on: loop, nodes: nodes, nodeFlags: flags) { try await body(site, $0) }
+      try await RestartableCluster.run(on: loop, nodes: nodes, nodeFlags: flags) { try await body(site, $0) }
     }.value
   }
 
@@ -43,7 +44,7 @@ private final class CountingSite: HTTPHandler, @unchecked Sendable {
     guard exchange.request.path == "/" else { return exchange.respond(status: 301, headers: ["Location": url]) }
     arrivals.append(MonotonicClock.now)
     inFlight += 1
-    mostInFlight = max(mostInFlight, inFlight)
+    peakInFlight = max(peakInFlight, inFlight)
     loop.schedule(after: .milliseconds(30)) { [self] in
       inFlight -= 1
       exchange.respond(json: Array("{}".utf8))
@@ -66,7 +67,7 @@ private final class CountingSite: HTTPHandler, @unchecked Sendable {
     #"{"task":"http","args":{"url":"\#(url)"},"key":"@host","limit":\#(limit)}"#
   }
 
-  private func expectOK(_ count: Int, _ batch: String, _ crew: Crew) async throws {
+  private func expectOK(_ count: Int, _ batch: String, _ crew: RestartableCluster) async throws {
     #expect(try await Program.wait { await crew.json(batch)?["ok"]?.int == count })
   }
 
@@ -76,11 +77,11 @@ private final class CountingSite: HTTPHandler, @unchecked Sendable {
       let slots = try await crew.submit(urls.map { get($0, #"{"rate_per_s":15,"concurrency":1}"#) + "\n" }.joined())
       try await expectOK(30, slots, crew)
       #expect(site.busiestWindow <= 16)
-      #expect(site.mostInFlight == 1)
+      #expect(site.peakInFlight == 1)
     }
   }
 
-  @Test func flowStepsCountAndTheirWaitIsNoTimeout() async throws {
+  @Test func flowStepsAreRateLimitedWithoutTimingOut() async throws {
     try await CountingSite.run(nodes: 1) { site, crew in
       let steps = Array(repeating: #"{"get":"\#(site.url)"}"#, count: 7).joined(separator: ",")
       let flow = #"{"task":"flow","args":{"steps":[\#(steps)]},"timeout_s":2,"key":"@host","limit":{"rate_per_s":2}}"#
@@ -89,7 +90,7 @@ private final class CountingSite: HTTPHandler, @unchecked Sendable {
     }
   }
 
-  @Test func twoBatchesHoldThroughAStallAndACoordinatorRestart() async throws {
+  @Test func sharedLimitSurvivesNodeStallAndCoordinatorRestart() async throws {
     try await CountingSite.run(nodes: 1) { site, crew in
       let first = try await crew.submit(lines(30, get(site.url, #"{"rate_per_s":15}"#)))
       let second = try await crew.submit(lines(30, get(site.url, #"{"rate_per_s":14}"#)))
@@ -98,8 +99,8 @@ private final class CountingSite: HTTPHandler, @unchecked Sendable {
       try await site.sleep(.seconds(1))
       crew.members[1].program.send(SIGCONT)
       try await site.wait(for: 30)
-      try await crew.kill(Crew.coordinator)
-      try await crew.startAgain(Crew.coordinator)
+      try await crew.kill(RestartableCluster.coordinator)
+      try await crew.restart(RestartableCluster.coordinator)
       try await expectOK(30, first, crew)
       try await expectOK(30, second, crew)
       #expect(site.busiestWindow <= 16)

@@ -61,11 +61,11 @@ import Testing
 
   @Test("a killed coordinator that restarts on another port without --join finds its peers in its data directory")
   func remembers() async throws {
-    let folder = FileManager.default.temporaryDirectory.appending(path: "ignareo-data-\(UUID())")
-    defer { try? FileManager.default.removeItem(at: folder) }
+    let directory = FileManager.default.temporaryDirectory.appending(path: "ignareo-data-\(UUID())")
+    defer { try? FileManager.default.removeItem(at: directory) }
     let arguments = [
       "coordinator", "--name", "c", "--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--profile", "local", "--data",
-      folder.path,
+      directory.path,
     ]
     func coordinator() async throws -> Role {
       let program = try Program(arguments)
@@ -77,7 +77,7 @@ import Testing
     ]
     let all = ["c": "alive", "n1": "alive", "n2": "alive"]
     #expect(try await Program.wait { try await first.states() == all }, "\(first.program.errors)")
-    let peers = folder.appending(path: "peers")
+    let peers = directory.appending(path: "peers")
     let isWritten = try await Program.wait {
       let text = (try? String(contentsOf: peers, encoding: .utf8)) ?? ""
       return text.contains(" n1\n") && text.contains(" n2\n")

@@ -14,7 +14,7 @@ import Testing
       let hasEnded = try await Program.wait { !Program.isRunning(pid) }
       #expect(hasEnded, "\(cluster.up.errors)")
       let hasLeft = try await Program.wait {
-        let left = try await cluster.ask("nodes", "--state", "left", "--role", "node")["nodes"]?.elements ?? []
+        let left = try await cluster.commandJSON("nodes", "--state", "left", "--role", "node")["nodes"]?.elements ?? []
         return left.map { $0["name"]?.string } == ["node-1"]
       }
       #expect(hasLeft)

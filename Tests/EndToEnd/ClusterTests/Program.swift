@@ -8,10 +8,10 @@ import Testing
 /// unless their flags specify others, because an unrelated connection may be using a default port.
 final class Program: Sendable {
   /// How long a test waits for an expected event. No assertion measures a duration against this value.
-  static let patience = Duration.seconds(60)
+  static let waitTimeout = Duration.seconds(60)
 
   let pid: pid_t
-  private let folder: URL
+  private let directory: URL
 
   /// The directory of the test executable, which also contains the built programs.
   private static let programs = URL(filePath: "/proc/self/exe").resolvingSymlinksInPath().deletingLastPathComponent()
@@ -26,14 +26,14 @@ final class Program: Sendable {
     let program = Self.programs.appending(path: name).path
     let command = try Self.command(program, on: host)
     let file = command[0]
-    folder = FileManager.default.temporaryDirectory.appending(path: "ignareo-program-\(UUID())")
-    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-    try Data(input.utf8).write(to: folder.appending(path: "in"))
+    directory = FileManager.default.temporaryDirectory.appending(path: "ignareo-program-\(UUID())")
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+    try Data(input.utf8).write(to: directory.appending(path: "in"))
     var actions = posix_spawn_file_actions_t()
     posix_spawn_file_actions_init(&actions)
     for (number, name) in ["in", "out", "err"].enumerated() {
       let flags = number == 0 ? O_RDONLY : O_WRONLY | O_CREAT
-      posix_spawn_file_actions_addopen(&actions, Int32(number), folder.appending(path: name).path, flags, 0o600)
+      posix_spawn_file_actions_addopen(&actions, Int32(number), directory.appending(path: name).path, flags, 0o600)
     }
     // Clear the signal mask. Other tests in this process block signals on their threads, and the child would inherit
     // that mask.
@@ -50,7 +50,7 @@ final class Program: Sendable {
     posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
     let words = (command + arguments).map { strdup($0) }
     let defaults = [
-      "IGNAREO_DATA": folder.appending(path: "data").path, "IGNAREO_HTTP": "127.0.0.1:0",
+      "IGNAREO_DATA": directory.appending(path: "data").path, "IGNAREO_HTTP": "127.0.0.1:0",
       "IGNAREO_GOSSIP": "127.0.0.1:0",
     ]
     let variables = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("IGNAREO_") }
@@ -73,7 +73,7 @@ final class Program: Sendable {
     return [try #require(Network.tool, "there is no `ip`"), "netns", "exec", host.namespace, program]
   }
 
-  deinit { try? FileManager.default.removeItem(at: folder) }
+  deinit { try? FileManager.default.removeItem(at: directory) }
 
   var output: String { text("out") }
   var errors: String { text("err") }
@@ -102,15 +102,15 @@ final class Program: Sendable {
     return outputLines[0]
   }
 
-  /// Polls a condition until it is true or `patience` has elapsed, and returns whether it became true. Checks once more
-  /// after the deadline, because in a busy process a single sleep can overrun the deadline.
-  static func wait(until holds: () async throws -> Bool) async throws -> Bool {
-    let deadline = ContinuousClock.now + patience
+  /// Polls a condition until it is true or `waitTimeout` has elapsed, and returns whether it became true. Checks once
+  /// more after the deadline, because in a busy process a single sleep can overrun the deadline.
+  static func wait(until condition: () async throws -> Bool) async throws -> Bool {
+    let deadline = ContinuousClock.now + waitTimeout
     while ContinuousClock.now < deadline {
-      if try await holds() { return true }
+      if try await condition() { return true }
       try await Task.sleep(for: .milliseconds(10))
     }
-    return try await holds()
+    return try await condition()
   }
 
   /// Whether a process with this ID exists and is not a zombie.
@@ -120,6 +120,6 @@ final class Program: Sendable {
   }
 
   private func text(_ name: String) -> String {
-    (try? String(contentsOf: folder.appending(path: name), encoding: .utf8)) ?? ""
+    (try? String(contentsOf: directory.appending(path: name), encoding: .utf8)) ?? ""
   }
 }

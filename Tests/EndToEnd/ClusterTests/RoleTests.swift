@@ -3,10 +3,10 @@ import JSON
 import Testing
 
 @Suite("Coordinator and node processes", .timeLimit(.minutes(5))) struct RoleTests {
-  private static let anywhere = ["--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--profile", "local"]
+  private static let freePortFlags = ["--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--profile", "local"]
 
   private func start(_ role: String, _ arguments: [String] = []) throws -> Program {
-    try Program([role] + Self.anywhere + arguments)
+    try Program([role] + Self.freePortFlags + arguments)
   }
 
   @Test(
@@ -145,7 +145,7 @@ import Testing
   }
 
   @Test("a simulation prints its statistics as one line of JSON, also with --lifeguard off")
-  func simulationFigures() async throws {
+  func simulationStatistics() async throws {
     let flags = ["--seed", "7", "--members", "4", "--scenario", "scale-crash", "--lifeguard", "off", "--json"]
     let program = try Program(["simulate", "membership"] + flags)
     #expect(try await program.exitStatus() == 0, "\(program.errors)")

@@ -11,13 +11,13 @@ final class Shop: HTTPHandler, @unchecked Sendable {
   private let client: HTTPClient
   private var server: HTTPServer!
   /// How many polls find the item out of stock. Nil means that the item is never in stock.
-  var looksInVain: Int?
+  var outOfStockPolls: Int?
   /// Whether the shop records an order and then closes the connection without responding.
-  var isMute = false
+  var dropsOrderResponses = false
   /// How many times the item has been polled.
-  private(set) var looks = 0
+  private(set) var pollCount = 0
   /// The customers who have polled the item.
-  private(set) var lookers: Set<String> = []
+  private(set) var pollingCustomers: Set<String> = []
   /// Customer names, keyed by the cookie issued at login.
   private(set) var customers: [String: String] = [:]
   /// The customer of each order, sorted by order number.
@@ -29,19 +29,19 @@ final class Shop: HTTPHandler, @unchecked Sendable {
 
   /// Starts a shop on its own event loop, runs `body` on that loop, and closes the shop afterward, even if `body`
   /// throws.
-  static func open(looksInVain: Int?, _ body: @escaping @Sendable (Shop) async throws -> Void) async throws {
+  static func open(outOfStockPolls: Int?, _ body: @escaping @Sendable (Shop) async throws -> Void) async throws {
     let loop = try EventLoop.start(name: "shop")
     defer { loop.stop() }
     try await loop.spawn {
-      let shop = try Shop(loop, looksInVain: looksInVain)
+      let shop = try Shop(loop, outOfStockPolls: outOfStockPolls)
       defer { shop.close() }
       try await body(shop)
     }.value
   }
 
-  private init(_ loop: EventLoop, looksInVain: Int?) throws {
+  private init(_ loop: EventLoop, outOfStockPolls: Int?) throws {
     self.loop = loop
-    self.looksInVain = looksInVain
+    self.outOfStockPolls = outOfStockPolls
     client = HTTPClient(loop: loop)
     server = try HTTPServer(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!, handler: self)
   }
@@ -54,7 +54,9 @@ final class Shop: HTTPHandler, @unchecked Sendable {
   }
 
   /// Sends a request to a node, and returns the response's status and parsed JSON body.
-  func ask(_ method: String, _ url: String, _ body: String? = nil) async throws -> (status: Int, json: JSONValue) {
+  func sendRequest(_ method: String, _ url: String, _ body: String? = nil) async throws -> (
+    status: Int, json: JSONValue
+  ) {
     var request = HTTPClientRequest(url, method: method)
     if let body {
       request.body = .bytes(Array(body.utf8))
@@ -86,28 +88,30 @@ final class Shop: HTTPHandler, @unchecked Sendable {
     exchange.respond(status: 200, headers: ["Set-Cookie": "\(cookie); Path=/; HttpOnly"])
   }
 
-  private var hasGoods: Bool { looksInVain.map { looks > $0 } ?? false }
+  private var isInStock: Bool { outOfStockPolls.map { pollCount > $0 } ?? false }
 
   private func show(_ exchange: HTTPExchange, _ cookie: String) {
     guard let customer = customers[cookie] else { return exchange.respond(status: 401) }
-    lookers.insert(customer)
-    looks += 1
+    pollingCustomers.insert(customer)
+    pollCount += 1
     // The second poll fails, to exercise retries. Skip this failure if the item is never in stock, because the retry
     // backoff might then outlast the task's timeout.
-    if looks == 2, looksInVain != nil { return exchange.respond(status: 502) }
-    exchange.respond(json: Array(#"{"sku":"42","available":\#(hasGoods)}"#.utf8))
+    if pollCount == 2, outOfStockPolls != nil { return exchange.respond(status: 502) }
+    exchange.respond(json: Array(#"{"sku":"42","available":\#(isInStock)}"#.utf8))
   }
 
   private func order(_ exchange: HTTPExchange, _ cookie: String, _ body: [UInt8]) {
     guard let customer = customers[cookie], let order = try? JSONValue.parse(body), order["sku"]?.string == "42" else {
       return exchange.respond(status: 400)
     }
-    guard hasGoods else {
+    guard isInStock else {
       ordersTooEarly += 1
       return exchange.respond(status: 409)
     }
     orders.append(customer)
-    guard isMute else { return exchange.respond(status: 201, json: Array(#"{"number":\#(orders.count)}"#.utf8)) }
+    guard dropsOrderResponses else {
+      return exchange.respond(status: 201, json: Array(#"{"number":\#(orders.count)}"#.utf8))
+    }
     // Break the connection by closing the server. Listen again immediately, so that a duplicate order would be
     // recorded.
     loop.execute { [self] in

@@ -12,7 +12,7 @@ import Testing
   func kills() async throws {
     let seed = UInt64.random(in: 1...UInt64.max)
     try await Ledger.open(delay: .milliseconds(30)) { ledger in
-      try await Crew.run(on: ledger.loop, nodes: 3, nodeFlags: ["--capacity", "40"]) { crew in
+      try await RestartableCluster.run(on: ledger.loop, nodes: 3, nodeFlags: ["--capacity", "40"]) { crew in
         var random = SplitMix64(seed: seed)
         let url = ledger.url
         let path = try await crew.submit(
@@ -21,16 +21,17 @@ import Testing
             let method = index % 2 == 0 ? "PUT" : "POST"
             return #"{"task":"http","args":{"url":"\#(url)/\#(index)","method":"\#(method)","want":["status"]}}"# + "\n"
           }.joined())
-        var seen = Seen()
+        var seen = ObservedResults()
         var kills = (coordinator: 0, nodes: 0)
         for _ in 0..<Self.rounds {
           try await ledger.loop.sleep(for: .milliseconds(Int.random(in: 50...600, using: &random)))
           await seen.read(crew, path)
-          let victim = Bool.random(using: &random) ? Crew.coordinator : Int.random(in: 1...3, using: &random)
+          let victim =
+            Bool.random(using: &random) ? RestartableCluster.coordinator : Int.random(in: 1...3, using: &random)
           try await crew.kill(victim)
-          if victim == Crew.coordinator { kills.coordinator += 1 } else { kills.nodes += 1 }
+          if victim == RestartableCluster.coordinator { kills.coordinator += 1 } else { kills.nodes += 1 }
           try await ledger.loop.sleep(for: .milliseconds(Int.random(in: 0...400, using: &random)))
-          try await crew.startAgain(victim)
+          try await crew.restart(victim)
         }
         var last: JSONValue?
         let isDone = try await Program.wait {
@@ -42,7 +43,7 @@ import Testing
         let (counts, effects) = (ledger.counts, ledger.total)
         // The scheduler quarantines (gives up on) a task that seems to crash nodes. It suspects a task after two node
         // deaths, and each quarantined task takes one more death.
-        let verdict = Verdict(seen.results, counts, mostSetAside: max(0, kills.nodes - 2))
+        let verdict = Verdict(seen.results, counts, maxQuarantined: max(0, kills.nodes - 2))
         print(
           "torture: seed \(seed), \(kills.coordinator) kills of the coordinator, \(kills.nodes) of nodes; "
             + "\(Self.tasks) tasks, \(effects) effects, \(verdict)")
@@ -54,14 +55,14 @@ import Testing
   }
 
   /// The result lines that a client has read so far, keyed by sequence number (`seq`).
-  struct Seen {
+  struct ObservedResults {
     private(set) var results: [Int: String] = [:]
     /// The sequence numbers of results that later changed or disappeared.
     private(set) var changed: [Int] = []
 
     /// Reads all results again, and adds to `changed` every earlier result that is missing or different.
-    mutating func read(_ crew: Crew, _ path: String) async {
-      guard let bytes = await crew.ask("\(path)/results") else { return }
+    mutating func read(_ crew: RestartableCluster, _ path: String) async {
+      guard let bytes = await crew.fetch("\(path)/results") else { return }
       var lines: [Int: String] = [:]
       for line in bytes.split(separator: 0x0a) {
         let text = String(decoding: line, as: UTF8.self)
@@ -77,11 +78,11 @@ import Testing
     private(set) var problems: [String] = []
     private var byStatus: [String: Int] = [:]
     /// The number of repeatable tasks whose request arrived more than once.
-    private var twice = 0
+    private var repeatedCount = 0
     /// The number of tasks that the scheduler quarantined.
-    private var setAside = 0
+    private var quarantinedCount = 0
 
-    init(_ results: [Int: String], _ effects: [Int: Int], mostSetAside: Int) {
+    init(_ results: [Int: String], _ effects: [Int: Int], maxQuarantined: Int) {
       var ended: Set<Int> = []
       for (_, text) in results {
         guard let result = try? JSONValue.parse(text), let index = result["index"]?.int else { continue }
@@ -91,12 +92,12 @@ import Testing
         let count = effects[index] ?? 0
         let isRepeatable = index % 2 == 0
         if isRepeatable {
-          if count > 1 { twice += 1 }
+          if count > 1 { repeatedCount += 1 }
           // A task that was running on three nodes when they died may have caused the crashes, so the scheduler
           // quarantines it. On a busy machine, a request occasionally lasts long enough for this to happen.
           if status == "error", text.contains(#""code":"rejected""#), text.contains("nodes went down while it ran") {
-            setAside += 1
-            if setAside > mostSetAside { problems.append("PUT \(index): one too many, \(text)") }
+            quarantinedCount += 1
+            if quarantinedCount > maxQuarantined { problems.append("PUT \(index): one too many, \(text)") }
           } else if status != "ok" || count == 0 {
             problems.append("PUT \(index): \(count) effects, \(text)")
           }
@@ -113,7 +114,7 @@ import Testing
 
     var description: String {
       let statuses = byStatus.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }
-      return "results: \(statuses.joined(separator: ", ")); \(twice) repeatable tasks acted more than once"
+      return "results: \(statuses.joined(separator: ", ")); \(repeatedCount) repeatable tasks acted more than once"
     }
   }
 }

@@ -11,7 +11,7 @@ private let example = URL(filePath: #filePath).deletingLastPathComponent().delet
   func batch() async throws {
     let environment = ["IGNAREO_WORKER": "fetch=python3 '\(example)'", "IGNAREO_WORKER_PROCESSES": "fetch=2"]
     try await Cluster.run(nodes: 2, environment: environment) { cluster in
-      let types = try await cluster.ask("tasks")["task_types"]?.elements ?? []
+      let types = try await cluster.commandJSON("tasks")["task_types"]?.elements ?? []
       #expect(types.first { $0["name"]?.string == "fetch" }?["nodes"]?.elements?.count == 2)
       let task = #"{"task":"fetch","args":{"url":"\#(cluster.url)/healthz"}}"#
       let file = try cluster.write("tasks.ndjson", lines(100, task))

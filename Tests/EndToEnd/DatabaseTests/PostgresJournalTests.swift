@@ -14,19 +14,20 @@ import Testing
 /// journal's storage layer). The others are standbys, which replay the owner's commits into a cache (a local copy on
 /// files).
 @Suite struct PostgresJournalTests {
-  typealias Story = @Sendable (_ make: (String) async throws -> TestCandidate, _ loop: EventLoop) async throws -> Void
+  typealias TestBody =
+    @Sendable (_ make: (String) async throws -> TestCandidate, _ loop: EventLoop) async throws -> Void
 
   static let log = EngineRule.log
 
   /// Runs a test against a PostgreSQL server. The test's `make` argument opens the journal for one coordinator, given
   /// the name of that coordinator's data directory.
-  static func run(on server: PostgresServer? = nil, _ story: @escaping Story) async throws {
-    let (server, folder) = (try server ?? PostgresServer(), TemporaryFolder())
-    defer { folder.remove() }
+  static func run(on server: PostgresServer? = nil, _ body: @escaping TestBody) async throws {
+    let (server, directory) = (try server ?? PostgresServer(), TemporaryDirectory())
+    defer { directory.remove() }
     let loop = try EventLoop.start(name: "journal")
     defer { loop.stop() }
     try await loop.spawn { () async throws -> Void in
-      try await story({ try await TestCandidate(server.url, in: "\(folder.path)/\($0)", on: loop) }, loop)
+      try await body({ try await TestCandidate(server.url, in: "\(directory.path)/\($0)", on: loop) }, loop)
     }.value
     withExtendedLifetime(server) {}
   }
@@ -98,7 +99,7 @@ import Testing
       for round in 0..<10 {
         let (old, new) = (try await make("a\(round)"), try await make("b\(round)"))
         let log = LogID(UUIDv7(at: Timestamp(milliseconds: Int64(round)), random: 1, 1), .results)
-        let (engine, acknowledged) = (try await old.win(), Told())
+        let (engine, acknowledged) = (try await old.win(), Notifications())
         engine.engine.create(log)
         func write() {
           engine.engine.append([UInt8(truncatingIfNeeded: acknowledged.count)], to: log)
@@ -113,8 +114,8 @@ import Testing
         try await new.database.run(
           PostgresStatement("UPDATE ignareo_journals SET token = 'usurper', expires = '-infinity', address = 'new'"))
         let successor = try await new.win()
-        try await engine.until { old.deposedBecause != nil }
-        #expect(old.deposedBecause?.contains("has taken over") == true && engine.engine.failure != nil)
+        try await engine.until { old.deposedReason != nil }
+        #expect(old.deposedReason?.contains("has taken over") == true && engine.engine.failure != nil)
         await engine.close()
         try await new.catchUp()
         let stored = new.cached(log) ?? []
@@ -175,17 +176,17 @@ import Testing
     let server = try PostgresServer()
     try await Self.run(on: server) { make, loop in
       let active = try await make("a")
-      let (engine, told) = (try await active.win(), Told())
+      let (engine, completions) = (try await active.win(), Notifications())
       engine.engine.create(Self.log)
       engine.engine.append([1], to: Self.log)
       await engine.makeDurable(Self.log)
       try server.stop(crash: true)
       engine.engine.append([2], to: Self.log)
-      engine.engine.makeDurable(Self.log) { told.count += 1 }
+      engine.engine.makeDurable(Self.log) { completions.count += 1 }
       try await engine.until { engine.engine.failure != nil }
-      #expect(told.count == 0)
+      #expect(completions.count == 0)
       try server.start()
-      try await engine.until { told.count == 1 && engine.engine.failure == nil }
+      try await engine.until { completions.count == 1 && engine.engine.failure == nil }
       let standby = try await make("b")
       try await standby.catchUp()
       #expect(standby.cached(Self.log) == [1, 2])
@@ -199,7 +200,7 @@ import Testing
     let server = try PostgresServer()
     try await Self.run(on: server) { make, loop in
       let active = try await make("a")
-      let (engine, told) = (try await active.win(), Told())
+      let (engine, completions) = (try await active.win(), Notifications())
       let other = LogID(UUIDv7(at: Timestamp(milliseconds: 1), random: 1, 1), .results)
       for log in [Self.log, other] { engine.engine.create(log) }
       engine.engine.append([UInt8](repeating: 1, count: 3 << 20), to: other)
@@ -212,11 +213,11 @@ import Testing
         CREATE TRIGGER quota BEFORE INSERT ON ignareo_changes FOR EACH ROW EXECUTE FUNCTION quota()
         """)
       engine.engine.append([2], to: Self.log)
-      engine.engine.makeDurable(Self.log) { told.count += 1 }
+      engine.engine.makeDurable(Self.log) { completions.count += 1 }
       try await engine.until { engine.engine.failure != nil }
-      #expect(told.count == 0 && engine.engine.failure?.text.contains("the database is full") == true)
+      #expect(completions.count == 0 && engine.engine.failure?.text.contains("the database is full") == true)
       engine.engine.drop(other.owner) {}
-      try await engine.until { told.count == 1 && engine.engine.failure == nil }
+      try await engine.until { completions.count == 1 && engine.engine.failure == nil }
       #expect(try await active.count("ignareo_changes WHERE length(bytes) > 0") == 1)
       await engine.close()
       await active.close()
@@ -228,7 +229,7 @@ import Testing
     let server = try PostgresServer()
     try await Self.run(on: server) { make, _ in
       let active = try await make("a")
-      let (engine, told) = (try await active.win(), Told())
+      let (engine, completions) = (try await active.win(), Notifications())
       engine.engine.create(Self.log)
       engine.engine.append([1], to: Self.log)
       await engine.makeDurable(Self.log)
@@ -238,8 +239,8 @@ import Testing
           IF pg_relation_size('ignareo_reserve') > 0 THEN RAISE disk_full; END IF; RETURN NEW; END$$;
         CREATE TRIGGER quota BEFORE INSERT ON ignareo_changes FOR EACH ROW EXECUTE FUNCTION quota()
         """)
-      engine.engine.drop(Self.log.owner) { told.count += 1 }
-      try await engine.until { told.count == 1 }
+      engine.engine.drop(Self.log.owner) { completions.count += 1 }
+      try await engine.until { completions.count == 1 }
       await engine.close()
       #expect(try await active.count("ignareo_reserve") ?? 0 > 0)
       await active.close()
@@ -259,8 +260,8 @@ import Testing
       try await active.database.run(
         PostgresStatement("DELETE FROM ignareo_changes WHERE seq = 2"),
         PostgresStatement("UPDATE ignareo_journals SET seq = 1"))
-      try await engine.until { active.deposedBecause != nil }
-      #expect(active.deposedBecause?.contains("has lost acknowledged") == true)
+      try await engine.until { active.deposedReason != nil }
+      #expect(active.deposedReason?.contains("has lost acknowledged") == true)
       await engine.close()
       try await active.catchUp()
       #expect(active.cached(Self.log) == [1])
@@ -285,11 +286,11 @@ import Testing
         CREATE FUNCTION nag() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE WARNING $$vacuum$$; RETURN NEW; END';
         CREATE TRIGGER nag BEFORE UPDATE ON ignareo_journals FOR EACH ROW EXECUTE FUNCTION nag()
         """)
-      let told = Told()
+      let completions = Notifications()
       engine.engine.create(Self.log)
       engine.engine.append([1], to: Self.log)
-      engine.engine.makeDurable(Self.log) { told.count += 1 }
-      try await engine.until { told.count == 1 }
+      engine.engine.makeDurable(Self.log) { completions.count += 1 }
+      try await engine.until { completions.count == 1 }
       #expect(try await active.count("ignareo_changes") == 1)
       await engine.close()
       await active.close()
@@ -316,7 +317,7 @@ import Testing
       let restarted = try await make("b")
       try restarted.follower.cache.journalDirectory.truncate(log, at: length == 9 ? record.bytes.count + 9 : length)
       let successor = try await restarted.win()
-      let succession = try await restarted.succeed()
+      let succession = try await restarted.takeOver()
       #expect(succession.contents.batches.map(\.id) == [log.owner] && restarted.cached(log) == record.bytes)
       #expect(succession.term.isRestored == (length == 9))
       #expect(try await restarted.count("ignareo_changes") == 1)

@@ -55,9 +55,9 @@ final class ServerDirectory: @unchecked Sendable {
   }
 
   private func command(_ script: String) -> String {
-    let whole = "PATH=\(Self.programs ?? ""):$PATH:/usr/sbin; cd \(path) || exit\n\(script)"
+    let fullScript = "PATH=\(Self.programs ?? ""):$PATH:/usr/sbin; cd \(path) || exit\n\(script)"
     let asOwner = owner.map { "setpriv --reuid \($0.0) --regid \($0.1) --clear-groups " } ?? ""
-    return "\(asOwner)sh -c '\(whole.replacingOccurrences(of: "'", with: "'\\''"))'"
+    return "\(asOwner)sh -c '\(fullScript.replacingOccurrences(of: "'", with: "'\\''"))'"
   }
 
   private func restrict(_ file: String, mode: mode_t) {

@@ -20,7 +20,7 @@ final class TestCandidate: @unchecked Sendable {
   private let loop: EventLoop
   private(set) var writer: FencedWriter?
   /// The reason that this candidate lost ownership of the journal, or nil if it has not.
-  private(set) var deposedBecause: String?
+  private(set) var deposedReason: String?
 
   init(_ url: String, in directory: String, on loop: EventLoop) async throws {
     self.loop = loop
@@ -42,19 +42,19 @@ final class TestCandidate: @unchecked Sendable {
       }
       let head = mandate.head
       let writer = try FencedWriter(database, head: head, token: mandate.token, on: loop)
-      writer.onDeposed = { [weak self] in self?.deposedBecause = $0 }
+      writer.onDeposed = { [weak self] in self?.deposedReason = $0 }
       self.writer = writer
       while try await !follower.advance(to: head) {}
       let collector = try GarbageCollector(database.hosts, journal: head.id, on: loop)
       let store = PostgresStore(writer, follower.cache, collector, on: loop)
       return TestEngine(try DurableEngine(store, on: loop, log: .silent), loop)
     }
-    throw Missed(text: "the lease")
+    throw ConditionTimeout(text: "the lease")
   }
 
   /// Loads the state that a newly elected coordinator needs to take over the journal. Call this after `win`.
-  func succeed() async throws -> Succession {
-    guard let writer else { throw Missed(text: "the lease") }
+  func takeOver() async throws -> Succession {
+    guard let writer else { throw ConditionTimeout(text: "the lease") }
     return try await Succession(
       .init(head: database.head(), token: writer.token, mayBeCopy: false), database, follower, opening, writer: writer,
       key: nil, on: loop, log: .silent)

@@ -87,7 +87,7 @@ private final class Nginx: @unchecked Sendable {
     for _ in 0..<5 {
       port = try Self.freePort()
       process = try Self.start(on: port, files, requestsPerConnection)
-      if Self.answers(port, process) { return }
+      if Self.waitUntilListening(port, process) { return }
     }
     Issue.record("nginx does not start")
   }
@@ -95,26 +95,26 @@ private final class Nginx: @unchecked Sendable {
   private static func start(
     on port: UInt16, _ files: TestCertificate, _ requestsPerConnection: Int
   ) throws -> Process {
-    let folder = files.folder.path
+    let directory = files.directory.path
     let text = """
-      daemon off; worker_processes 1; master_process off; pid \(folder)/pid; error_log \(folder)/error.log;
+      daemon off; worker_processes 1; master_process off; pid \(directory)/pid; error_log \(directory)/error.log;
       events { worker_connections 256; }
       http {
         access_log off; keepalive_requests \(requestsPerConnection);
-        client_body_temp_path \(folder)/body; proxy_temp_path \(folder)/proxy;
-        fastcgi_temp_path \(folder)/fastcgi; uwsgi_temp_path \(folder)/uwsgi; scgi_temp_path \(folder)/scgi;
+        client_body_temp_path \(directory)/body; proxy_temp_path \(directory)/proxy;
+        fastcgi_temp_path \(directory)/fastcgi; uwsgi_temp_path \(directory)/uwsgi; scgi_temp_path \(directory)/scgi;
         server {
           listen 127.0.0.1:\(port) ssl http2; ssl_certificate \(files.certificate); ssl_certificate_key \(files.key);
           location / { default_type text/plain; return 200 "you asked for $request_uri"; }
         }
       }
       """
-    let configuration = files.folder.appendingPathComponent("nginx.conf")
+    let configuration = files.directory.appendingPathComponent("nginx.conf")
     try text.write(to: configuration, atomically: true, encoding: .utf8)
     let process = Process()
     process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
     process.arguments = [
-      "PATH=/usr/sbin:/usr/bin:/bin", "nginx", "-e", "\(folder)/error.log", "-c", configuration.path,
+      "PATH=/usr/sbin:/usr/bin:/bin", "nginx", "-e", "\(directory)/error.log", "-c", configuration.path,
     ]
     process.standardError = FileHandle.nullDevice
     try process.run()
@@ -131,7 +131,7 @@ private final class Nginx: @unchecked Sendable {
     }
   }
 
-  private static func answers(_ port: UInt16, _ process: Process) -> Bool {
+  private static func waitUntilListening(_ port: UInt16, _ process: Process) -> Bool {
     while process.isRunning {
       let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
       defer { close(descriptor) }

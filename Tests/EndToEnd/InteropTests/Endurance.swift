@@ -16,12 +16,12 @@ final class Endurance: Sendable {
   func begin() {
     running.withLock { running in
       guard running.isEmpty else { return }
-      running = [nil, MemberlistTests.keys[1]].map { key in Task { try await Self.stand(key) } }
+      running = [nil, MemberlistTests.keys[1]].map { key in Task { try await Self.runCluster(key) } }
     }
   }
 
   /// Waits for the soak test to end, and returns a message for each cluster that failed.
-  func verdicts() async throws -> [String] {
+  func failures() async throws -> [String] {
     var failures: [String] = []
     for task in running.withLock({ $0 }) {
       if let failure = try await task.value { failures.append(failure) }
@@ -30,20 +30,22 @@ final class Endurance: Sendable {
   }
 
   /// Runs one cluster with the given gossip key. Returns a failure message, or nil on success.
-  private static func stand(_ key: [UInt8]?) async throws -> String? {
+  private static func runCluster(_ key: [UInt8]?) async throws -> String? {
     try await Scene.outcome { scene in
       let first = try await scene.theirs("t1", key: key)
       let second = try await scene.theirs("t2", join: first.gossip, key: key)
       let ours = try await scene.process("ours", join: second.gossip, key: key)
-      for peer in [first, second] { try await peer.lists("ours", "t1", "t2") }
+      for peer in [first, second] { try await peer.waitForMembers("ours", "t1", "t2") }
       try await Task.sleep(for: length)
       for peer in [first, second] {
-        try await peer.lists("ours", "t1", "t2")
-        guard peer.gone.isEmpty else { throw Unmet("\(peer.name) thought that \(peer.gone) were gone") }
+        try await peer.waitForMembers("ours", "t1", "t2")
+        guard peer.gone.isEmpty else { throw UnmetExpectation("\(peer.name) thought that \(peer.gone) were gone") }
       }
       let states = try await ours.states()
-      guard states == ["ours": "alive", "t1": "alive", "t2": "alive"] else { throw Unmet("ours lists \(states)") }
-      guard !ours.errors.contains("member_died") else { throw Unmet("ours thought that somebody had died") }
+      guard states == ["ours": "alive", "t1": "alive", "t2": "alive"] else {
+        throw UnmetExpectation("ours lists \(states)")
+      }
+      guard !ours.errors.contains("member_died") else { throw UnmetExpectation("ours thought that somebody had died") }
     }
   }
 }

@@ -5,7 +5,7 @@ import Testing
 /// Debian's Python, because another installation may lack the Debian packages that the scripts need.
 enum ForeignPython {
   private static let python = URL(filePath: "/usr/bin/python3")
-  private static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+  private static let scriptDirectory = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .appending(path: "Interop")
 
   /// Whether a Python module can be imported. `Tests/run --all` installs the required packages.
@@ -18,7 +18,7 @@ enum ForeignPython {
   static func run(
     script: String, _ arguments: String...
   ) async throws -> (status: Int32, output: String) {
-    try await run([folder.appending(path: script).path(percentEncoded: false)] + arguments)
+    try await run([scriptDirectory.appending(path: script).path(percentEncoded: false)] + arguments)
   }
 
   private static func run(_ arguments: [String]) async throws -> (status: Int32, output: String) {

@@ -21,17 +21,17 @@ struct MemberlistTests {
     try await Scene.play { scene in
       let ours = try await scene.ours("ours", key: key)
       let theirs = try await scene.theirs("theirs", join: ours.gossip, key: key)
-      try await theirs.waits("has joined") { $0.kind == "joined" }
-      let seen = try await ours.sees("theirs", .alive)
+      try await theirs.waitForEvent("has joined") { $0.kind == "joined" }
+      let seen = try await ours.waitForMember("theirs", .alive)
       #expect(seen.meta == .foreign && seen.gossip.port == theirs.gossip.port)
-      try await theirs.lists("ours", "theirs")
+      try await theirs.waitForMembers("ours", "theirs")
       // The Ignareo member describes itself in its node metadata, which the memberlist node prints as text.
-      try await theirs.waits("reads our meta") { event in
+      try await theirs.waitForEvent("reads our meta") { event in
         event.kind == "join" && event.name == "ours"
           && MemberMeta(bytes: Array((event.json["meta"]?.string ?? "").utf8)).http?.port == 55568
       }
       theirs.kill9()
-      try await ours.sees("theirs", .dead)
+      try await ours.waitForMember("theirs", .dead)
     }
   }
 
@@ -42,22 +42,22 @@ struct MemberlistTests {
     try await Scene.play { scene in
       let theirs = try await scene.theirs("theirs", key: key)
       let ours = try await scene.ours("ours", join: theirs.gossip, key: key)
-      try await ours.sees("theirs", .alive)
-      try await theirs.lists("ours", "theirs")
+      try await ours.waitForMember("theirs", .alive)
+      try await theirs.waitForMembers("ours", "theirs")
       await ours.drain()
-      try await theirs.waits("hears that ours drains") { event in
+      try await theirs.waitForEvent("hears that ours drains") { event in
         event.kind == "update" && event.json["meta"]?.string?.contains(#""draining":true"#) == true
       }
       await ours.leave()
-      try await theirs.waits("hears that ours left") { $0.kind == "leave" && $0.name == "ours" }
-      try await theirs.lists("theirs")
+      try await theirs.waitForEvent("hears that ours left") { $0.kind == "leave" && $0.name == "ours" }
+      try await theirs.waitForMembers("theirs")
     }
   }
 
   @Test(
     "a memberlist node joins an ignareo process, appears in its GET /nodes, and sees it leave on SIGTERM",
     arguments: ["node", "coordinator"])
-  func wholeProcess(_ role: String) async throws {
+  func realProcess(_ role: String) async throws {
     try await Scene.play { scene in
       let ours = try await scene.process("ours", role: role)
       let theirs = try await scene.theirs("theirs", join: ours.gossip)
@@ -66,9 +66,9 @@ struct MemberlistTests {
         states = try await ours.states()
         return states == ["ours": "alive", "theirs": "alive"]
       }
-      try await theirs.lists("ours", "theirs")
+      try await theirs.waitForMembers("ours", "theirs")
       ours.stop()
-      try await theirs.waits("hears that ours left") { $0.kind == "leave" && $0.name == "ours" }
+      try await theirs.waitForEvent("hears that ours left") { $0.kind == "leave" && $0.name == "ours" }
     }
   }
 
@@ -77,9 +77,9 @@ struct MemberlistTests {
     try await Scene.play { scene in
       let ours = try await scene.ours("ours", key: key)
       let theirs = try await scene.theirs("theirs", join: ours.gossip, key: key)
-      try await ours.sees("theirs", .alive)
-      try theirs.tell("leave")
-      try await ours.sees("theirs", .left)
+      try await ours.waitForMember("theirs", .alive)
+      try theirs.send("leave")
+      try await ours.waitForMember("theirs", .left)
     }
   }
 
@@ -88,10 +88,10 @@ struct MemberlistTests {
     try await Scene.play { scene in
       let theirs = try await scene.theirs("theirs", key: key)
       let ours = try await scene.process("ours", join: theirs.gossip, key: key)
-      try await theirs.lists("ours", "theirs")
+      try await theirs.waitForMembers("ours", "theirs")
       ours.kill9()
-      try await theirs.waits("finds ours failed") { $0.kind == "leave" && $0.name == "ours" }
-      #expect(theirs.words.contains("Marking ours as failed"))
+      try await theirs.waitForEvent("finds ours failed") { $0.kind == "leave" && $0.name == "ours" }
+      #expect(theirs.transcript.contains("Marking ours as failed"))
     }
   }
 
@@ -103,13 +103,13 @@ struct MemberlistTests {
       let second = try await scene.ours("o2", join: middle.gossip, key: key, compresses: true)
       let last = try await scene.theirs("t2", join: second.gossip, key: key)
       for member in [first, second] {
-        for name in ["o1", "o2", "t1", "t2"] { try await member.sees(name, .alive) }
+        for name in ["o1", "o2", "t1", "t2"] { try await member.waitForMember(name, .alive) }
       }
-      try await middle.lists("o1", "o2", "t1", "t2")
-      try await last.lists("o1", "o2", "t1", "t2")
+      try await middle.waitForMembers("o1", "o2", "t1", "t2")
+      try await last.waitForMembers("o1", "o2", "t1", "t2")
       await first.leave()
       await second.leave()
-      try await middle.lists("t1", "t2")
+      try await middle.waitForMembers("t1", "t2")
     }
   }
 
@@ -118,14 +118,14 @@ struct MemberlistTests {
     try await Scene.play { scene in
       let theirs = try await scene.theirs("theirs", key: key, more: ["-compress=false"])
       let ours = try await scene.ours("ours", join: theirs.gossip, key: key, compresses: true)
-      try await ours.sees("theirs", .alive)
-      try await theirs.lists("ours", "theirs")
+      try await ours.waitForMember("theirs", .alive)
+      try await theirs.waitForMembers("ours", "theirs")
       // Draining changes the metadata, which makes the alive message long enough to benefit from compression.
       await ours.drain()
-      try await theirs.waits("reads a compressed change") { $0.kind == "update" && $0.name == "ours" }
+      try await theirs.waitForEvent("reads a compressed change") { $0.kind == "update" && $0.name == "ours" }
       await ours.leave()
-      try await theirs.waits("reads a compressed leave") { $0.kind == "leave" && $0.name == "ours" }
-      #expect(!theirs.words.contains("[ERR]"), "\(theirs.words)")
+      try await theirs.waitForEvent("reads a compressed leave") { $0.kind == "leave" && $0.name == "ours" }
+      #expect(!theirs.transcript.contains("[ERR]"), "\(theirs.transcript)")
     }
   }
 
@@ -134,17 +134,17 @@ struct MemberlistTests {
     try await Scene.play { scene in
       let theirs = try await scene.theirs("theirs")
       let before = try await scene.ours("ours", join: theirs.gossip)
-      try await theirs.lists("ours", "theirs")
+      try await theirs.waitForMembers("ours", "theirs")
       await before.leave()
-      try await theirs.lists("theirs")
+      try await theirs.waitForMembers("theirs")
       let after = try await scene.ours("ours", join: theirs.gossip)
-      try await theirs.lists("ours", "theirs")
-      try await after.sees("theirs", .alive)
+      try await theirs.waitForMembers("ours", "theirs")
+      try await after.waitForMember("theirs", .alive)
     }
   }
 
   @Test("neither side declares a member dead during a minute of probing, with or without encryption")
   func endurance() async throws {
-    for failure in try await Endurance.shared.verdicts() { Issue.record("\(failure)") }
+    for failure in try await Endurance.shared.failures() { Issue.record("\(failure)") }
   }
 }

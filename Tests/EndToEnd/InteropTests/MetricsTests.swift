@@ -13,7 +13,7 @@ import Testing
       "node", "--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--profile", "local", "--loops", "2", "--name",
       #"a"quoted\name"#, "--worker", "w=cat",
     ])
-    try await node.becomeReady()
+    try await node.waitUntilReady()
     let (status, output) = try await ForeignPython.run(script: "metrics-reader/read.py", "\(node.http)")
     node.stop()
     #expect(try await node.exitStatus() == 0, "\(node.errors)")

@@ -22,7 +22,7 @@ struct MixedKeysTests {
       let theirs = try await scene.theirs("theirs", key: old)
       let first = try await scene.process("o1", join: theirs.gossip, key: old)
       let second = try await scene.process("o2", join: theirs.gossip, key: old)
-      try await theirs.lists("o1", "o2", "theirs")
+      try await theirs.waitForMembers("o1", "o2", "theirs")
       // Wait for full membership, because a key change does not reach members that are discovered while it is in
       // progress.
       for member in [first, second] {
@@ -39,31 +39,31 @@ struct MixedKeysTests {
       // Install the new key on the Ignareo members, and then on the memberlist node with its own command. Every member
       // must hold both keys before any member uses the new one.
       try await expect(0, try await keys(["install", newFile]), "install")
-      try await tell(theirs, "installkey", new)
+      try await sendKeyCommand(theirs, "installkey", new)
       try await expect(1, try await keys(["use", fingerprints[1]]), "use, while nobody knows what theirs holds")
       try await expect(0, try await keys(["use", fingerprints[1], "--force"]), "use")
-      try await tell(theirs, "usekey", new)
-      try await theirs.lists("o1", "o2", "theirs")
+      try await sendKeyCommand(theirs, "usekey", new)
+      try await theirs.waitForMembers("o1", "o2", "theirs")
       let last = try await OurProcess.command([
         "keys", "remove", fingerprints[0], "--force", "--coordinator", "http://\(second.http)", "--gossip-key-file",
         newFile,
       ])
       try await expect(0, last.status, "remove: \(last.errors)")
-      try await tell(theirs, "removekey", old)
+      try await sendKeyCommand(theirs, "removekey", old)
       // A member that joins with only the new key sees all other members.
       let newcomer = try await scene.ours("late", join: theirs.gossip, key: new)
-      for name in ["o1", "o2", "theirs"] { try await newcomer.sees(name, .alive) }
-      try await theirs.lists("late", "o1", "o2", "theirs")
-      guard theirs.gone.isEmpty else { throw Unmet("theirs lost \(theirs.gone) on the way") }
+      for name in ["o1", "o2", "theirs"] { try await newcomer.waitForMember(name, .alive) }
+      try await theirs.waitForMembers("late", "o1", "o2", "theirs")
+      guard theirs.gone.isEmpty else { throw UnmetExpectation("theirs lost \(theirs.gone) on the way") }
     }
   }
 
-  private func tell(_ peer: Peer, _ command: String, _ key: [UInt8]) async throws {
-    try peer.tell("\(command) \(Peer.hex(key))")
-    try await peer.waits("obeys \(command)") { $0.kind == "keys" && $0.json["text"]?.string == command }
+  private func sendKeyCommand(_ peer: Peer, _ command: String, _ key: [UInt8]) async throws {
+    try peer.send("\(command) \(Peer.hex(key))")
+    try await peer.waitForEvent("obeys \(command)") { $0.kind == "keys" && $0.json["text"]?.string == command }
   }
 
   private func expect(_ expected: Int32, _ status: Int32, _ what: String) async throws {
-    guard status == expected else { throw Unmet("\(what): exit status \(status), not \(expected)") }
+    guard status == expected else { throw UnmetExpectation("\(what): exit status \(status), not \(expected)") }
   }
 }

@@ -36,7 +36,7 @@ struct OurMember: Sendable {
 
   /// Waits until this member sees the member `name` in `state`, and returns that member's entry.
   @discardableResult
-  func sees(_ name: String, _ state: MemberState) async throws -> ClusterMember {
+  func waitForMember(_ name: String, _ state: MemberState) async throws -> ClusterMember {
     var seen: ClusterMember?
     try await eventually("\(membership.name) should see \(name) \(state); it sees \(await states)") {
       seen = await loop.spawn { [membership] in membership.member(named: name) }.value

@@ -26,7 +26,7 @@ final class OurProcess: Sendable {
   deinit { kill9() }
 
   /// Waits for the JSON line that a coordinator or node prints when it is ready.
-  func becomeReady() async throws {
+  func waitUntilReady() async throws {
     try await eventually("it should be ready; it says \(errors)") {
       guard let line = output.events.first else { return false }
       readyLine.withLock { $0 = line.json }
@@ -65,9 +65,9 @@ final class OurProcess: Sendable {
 
   /// The state of each member by name, as reported by this process's `GET /nodes`.
   func states() async throws -> [String: String] {
-    let answer = try await Self.command(["nodes", "--json", "--coordinator", "http://\(http)"])
-    guard answer.status == 0 else { return [:] }
-    let nodes = try JSONValue.parse(answer.output)["nodes"]?.elements ?? []
+    let result = try await Self.command(["nodes", "--json", "--coordinator", "http://\(http)"])
+    guard result.status == 0 else { return [:] }
+    let nodes = try JSONValue.parse(result.output)["nodes"]?.elements ?? []
     return Dictionary(uniqueKeysWithValues: nodes.map { ($0["name"]?.string ?? "", $0["state"]?.string ?? "") })
   }
 

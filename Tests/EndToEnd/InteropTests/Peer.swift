@@ -18,12 +18,12 @@ final class Peer: Sendable {
   private let output = PeerOutput()
   private let log = PeerOutput()
 
-  init(_ name: String, join: Authority?, key: [UInt8]?, at gossip: Authority?, more: [String]) throws {
+  init(_ name: String, join: Authority?, key: [UInt8]?, at gossip: Authority?, extraArguments: [String]) throws {
     self.name = name
     process.executableURL = PeerProgram.binary
     let gossip = gossip ?? Authority(host: "127.0.0.1", port: 0)
     var arguments = ["-name", name, "-bind", gossip.host, "-port", "\(gossip.port)", "-profile", "local", "-verbose"]
-    arguments += ["-meta", "from Go"] + more
+    arguments += ["-meta", "from Go"] + extraArguments
     if let join { arguments += ["-join", "\(join)"] }
     if let key { arguments += ["-key", Self.hex(key)] }
     process.arguments = arguments
@@ -47,28 +47,28 @@ final class Peer: Sendable {
   var events: [Event] { output.events }
 
   /// The memberlist library's log, followed by the node's events.
-  var words: String {
+  var transcript: String {
     // Tests poll the member list repeatedly, so include only the last `members` event.
-    let told =
+    let shownEvents =
       output.events.filter { $0.kind != "members" } + (output.events.last { $0.kind == "members" }.map { [$0] } ?? [])
-    return log.text + told.map { "\($0.json.text)\n" }.joined()
+    return log.text + shownEvents.map { "\($0.json.text)\n" }.joined()
   }
 
-  func tell(_ command: String) throws { try input.fileHandleForWriting.write(contentsOf: Data("\(command)\n".utf8)) }
+  func send(_ command: String) throws { try input.fileHandleForWriting.write(contentsOf: Data("\(command)\n".utf8)) }
 
   func kill9() { if process.isRunning { kill(process.processIdentifier, SIGKILL) } }
 
   /// Waits until the node has printed an event that satisfies `condition`. `what` describes the event in the failure
   /// message.
-  func waits(_ what: String, _ condition: (Event) -> Bool) async throws {
+  func waitForEvent(_ what: String, _ condition: (Event) -> Bool) async throws {
     try await eventually("\(name) \(what): it never said so") { events.contains(where: condition) }
   }
 
   /// Waits until the node lists exactly these members as alive.
-  func lists(_ names: String...) async throws {
+  func waitForMembers(_ names: String...) async throws {
     var last: [String] = []
     try await eventually("\(name) should list \(names); it lists \(last)") {
-      try tell("members")
+      try send("members")
       try await Task.sleep(for: .milliseconds(50))
       let members = events.last { $0.kind == "members" }?.json["members"]?.elements ?? []
       last = members.compactMap { $0["name"]?.string }.sorted()
@@ -86,7 +86,7 @@ final class PeerOutput: Sendable {
     var text: [UInt8] = []
     var events: [Peer.Event] = []
     /// The bytes after the last newline.
-    var rest: [UInt8] = []
+    var partialLine: [UInt8] = []
   }
 
   let pipe = Pipe()
@@ -107,10 +107,12 @@ final class PeerOutput: Sendable {
   private static func append(_ bytes: Data, to state: Lock<State>) {
     state.withLock { state in
       state.text += bytes
-      state.rest += bytes
-      while let end = state.rest.firstIndex(of: 0x0a) {
-        if let json = try? JSONValue.parse(Array(state.rest[..<end])) { state.events.append(Peer.Event(json: json)) }
-        state.rest.removeSubrange(...end)
+      state.partialLine += bytes
+      while let end = state.partialLine.firstIndex(of: 0x0a) {
+        if let json = try? JSONValue.parse(Array(state.partialLine[..<end])) {
+          state.events.append(Peer.Event(json: json))
+        }
+        state.partialLine.removeSubrange(...end)
       }
     }
   }

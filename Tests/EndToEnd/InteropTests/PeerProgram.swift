@@ -8,18 +8,18 @@ enum PeerProgram {
 
   private static let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .deletingLastPathComponent().deletingLastPathComponent()
-  private static let folder = root.appending(path: ".build/interop")
+  private static let buildDirectory = root.appending(path: ".build/interop")
   /// The path of a prebuilt program, for running the tests against another memberlist version.
-  private static let given = ProcessInfo.processInfo.environment["IGNAREO_MEMBERLIST_PEER"]
-  static let binary = given.map { URL(filePath: $0) } ?? folder.appending(path: "memberlist-peer")
+  private static let prebuiltPath = ProcessInfo.processInfo.environment["IGNAREO_MEMBERLIST_PEER"]
+  static let binary = prebuiltPath.map { URL(filePath: $0) } ?? buildDirectory.appending(path: "memberlist-peer")
 
   /// Builds the program, which takes about 20 seconds the first time. Returns false if Go or the memberlist library is
   /// not installed.
   static func build() async throws -> Bool {
-    if given != nil { return true }
+    if prebuiltPath != nil { return true }
     let library = "/usr/share/gocode/src/github.com/hashicorp/memberlist"
     guard let go = find("go"), FileManager.default.fileExists(atPath: library) else { return false }
-    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+    try FileManager.default.createDirectory(at: buildDirectory, withIntermediateDirectories: true)
     let process = Process()
     process.executableURL = go
     process.arguments = ["build", "-o", binary.path(percentEncoded: false), "peer.go"]
@@ -27,7 +27,7 @@ enum PeerProgram {
     // `Tests/run --all` prefills the Go build cache with the same settings.
     let settings = [
       "GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "GOFLAGS": "",
-      "GOCACHE": folder.appending(path: "go-cache").path(percentEncoded: false),
+      "GOCACHE": buildDirectory.appending(path: "go-cache").path(percentEncoded: false),
     ]
     process.environment = ProcessInfo.processInfo.environment.merging(settings) { $1 }
     let status = try await withCheckedThrowingContinuation { (continuation: CheckedContinuation<Int32, any Error>) in
@@ -39,13 +39,13 @@ enum PeerProgram {
   }
 
   /// Whether the program supports gossip labels. They require memberlist 0.3, and Debian's version is older.
-  static func knowsLabels() async throws -> Bool {
+  static func supportsLabels() async throws -> Bool {
     guard try await build() else { return false }
     let failure = try await Scene.outcome { scene in
-      let peer = try Peer("p", join: nil, key: nil, at: nil, more: ["-label", "blue"])
-      scene.add("p", { peer.words }) { peer.kill9() }
+      let peer = try Peer("p", join: nil, key: nil, at: nil, extraArguments: ["-label", "blue"])
+      scene.add("p", { peer.transcript }) { peer.kill9() }
       try await eventually("it says neither that it is ready nor why not") { !peer.events.isEmpty }
-      guard peer.events.allSatisfy({ $0.kind != "fatal" }) else { throw Unmet("it knows no labels") }
+      guard peer.events.allSatisfy({ $0.kind != "fatal" }) else { throw UnmetExpectation("it knows no labels") }
     }
     return failure == nil
   }

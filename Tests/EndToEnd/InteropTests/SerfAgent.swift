@@ -27,7 +27,7 @@ final class SerfAgent: Sendable {
 
   deinit { kill9() }
 
-  var words: String { output.text }
+  var outputText: String { output.text }
 
   /// Whether the agent's gossip port accepts TCP connections.
   var isListening: Bool {
@@ -54,7 +54,7 @@ final class SerfAgent: Sendable {
         bind(descriptor, $0, length) != 0 || getsockname(descriptor, $0, &length) != 0
       }
     }
-    guard !failure else { throw Unmet("no free port: \(errno)") }
+    guard !failure else { throw UnmetExpectation("no free port: \(errno)") }
     return UInt16(bigEndian: address.sin_port)
   }
 

@@ -9,7 +9,7 @@ import Testing
     })
   func tasks() async throws {
     let node = try OurProcess(["node", "--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--profile", "local"])
-    try await node.becomeReady()
+    try await node.waitUntilReady()
     let (status, output) = try await ForeignPython.run(script: "websocket-client/client.py", "\(node.http)")
     node.stop()
     #expect(try await node.exitStatus() == 0, "\(node.errors)")

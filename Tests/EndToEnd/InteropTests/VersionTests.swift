@@ -18,10 +18,10 @@ struct VersionTests {
       let ours = try await scene.ours("ours", key: key)
       let samePort = Authority(host: "127.0.0.2", port: ours.gossip.port)
       let theirs = try await scene.theirs("theirs", join: ours.gossip, key: key, at: samePort, more: ["-proto", "1"])
-      try await ours.sees("theirs", .alive)
-      try await theirs.lists("ours", "theirs")
+      try await ours.waitForMember("theirs", .alive)
+      try await theirs.waitForMembers("ours", "theirs")
       theirs.kill9()
-      try await ours.sees("theirs", .dead)
+      try await ours.waitForMember("theirs", .dead)
     }
   }
 
@@ -31,16 +31,16 @@ struct VersionTests {
   func serf() async throws {
     try await Scene.play { scene in
       let agent = try SerfAgent("serf")
-      scene.add("serf", { agent.words }) { agent.kill9() }
+      scene.add("serf", { agent.outputText }) { agent.kill9() }
       try await eventually("serf is not ready") {
-        agent.words.contains("agent: Serf agent starting") && agent.isListening
+        agent.outputText.contains("agent: Serf agent starting") && agent.isListening
       }
       let ours = try await scene.ours("ours", join: agent.gossip)
       try await eventually("ours does not say that the versions disagree") {
         ours.lines.text.contains("versions_disagree")
       }
       #expect(await ours.states == ["ours": .alive])
-      #expect(!agent.words.contains("EventMemberJoin: ours"))
+      #expect(!agent.outputText.contains("EventMemberJoin: ours"))
     }
   }
 }

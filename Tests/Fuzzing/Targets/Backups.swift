@@ -24,11 +24,11 @@ func fuzzBackups(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
 }
 
 /// Returns the names and contents of the archive's members, concatenated.
-private func extract(_ bytes: [UInt8], _ cut: Cut) -> Result<[UInt8], BackupReader.Failure> {
+private func extract(_ bytes: [UInt8], _ chunking: Chunking) -> Result<[UInt8], BackupReader.Failure> {
   var reader = BackupReader()
   var joined: [UInt8] = []
   do throws(BackupReader.Failure) {
-    for piece in cut.pieces(bytes) {
+    for piece in chunking.chunks(bytes) {
       for event in try reader.read(piece[...]) {
         switch event {
         case .member(let name):

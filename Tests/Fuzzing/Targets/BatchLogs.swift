@@ -15,17 +15,19 @@ func fuzzBatchLogs(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   var (tasks, results) = halves(Array(bytes.dropFirst()))
   if form & 1 == 0 { (tasks, results) = (framed(tasks), framed(results)) }
   let whole = scan(tasks, .whole)
-  for cut in [Cut.uneven, .single] {
-    require(scan(tasks, cut) == whole, "pieces of a log are read otherwise than the whole")
+  for chunking in [Chunking.uneven, .single] {
+    require(scan(tasks, chunking) == whole, "pieces of a log are read otherwise than the whole")
   }
   checkSearch(tasks, whole)
   // Skip records with huge task indexes or counts, which cost memory without exercising more code.
-  guard !(whole.records + scan(results, .whole).records).contains(where: { isFar($0.payload) }) else { return 0 }
+  guard !(whole.records + scan(results, .whole).records).contains(where: { exceedsTaskLimit($0.payload) }) else {
+    return 0
+  }
   checkRecovery(tasks, results)
   return 0
 }
 
-private let mostTasks = 2_000
+private let maxTasks = 2_000
 
 /// Parses the input as the journal's `term` file, which identifies the coordinator process that owns the journal.
 private func checkTerm(_ bytes: [UInt8]) {
@@ -48,15 +50,15 @@ private func checkSearch(_ log: [UInt8], _ scanned: Scanned) {
   }
   let found = search.found.compactMap(index)
   require(found == wanted.filter(Set(found).contains), "a search finds a record twice, or one that is not wanted")
-  let isSound = scanned.damagedBytes == 0 && indexes == indexes.sorted() && indexes.count == scanned.records.count
-  require(!isSound || found == wanted, "a search misses a record of a sound log")
+  let isIntact = scanned.corruptBytes == 0 && indexes == indexes.sorted() && indexes.count == scanned.records.count
+  require(!isIntact || found == wanted, "a search misses a record of a sound log")
 }
 
 /// Splits the input into two logs. The first two bytes determine where the second log begins.
 private func halves(_ bytes: [UInt8]) -> ([UInt8], [UInt8]) {
   guard bytes.count >= 2 else { return (bytes, []) }
-  let place = (Int(bytes[0]) << 8 | Int(bytes[1])) % (bytes.count - 1)
-  return (Array(bytes[2...].prefix(place)), Array(bytes[2...].dropFirst(place)))
+  let splitOffset = (Int(bytes[0]) << 8 | Int(bytes[1])) % (bytes.count - 1)
+  return (Array(bytes[2...].prefix(splitOffset)), Array(bytes[2...].dropFirst(splitOffset)))
 }
 
 /// Converts payloads, each prefixed with a length byte, into a log of records.
@@ -87,23 +89,23 @@ private struct Scanned: Equatable {
   }
 
   var records: [Record] = []
-  var damage: [RecordScanner.CorruptRange] = []
-  var damagedBytes = 0
+  var corruption: [RecordScanner.CorruptRange] = []
+  var corruptBytes = 0
   var end = 0
 }
 
-private func scan(_ log: [UInt8], _ cut: Cut) -> Scanned {
+private func scan(_ log: [UInt8], _ chunking: Chunking) -> Scanned {
   var scanned = Scanned()
   var scanner = RecordScanner()
   func take(_ offset: Int, _ payload: ArraySlice<UInt8>) -> Bool {
     scanned.records.append(.init(offset: offset, payload: Array(payload)))
     return true
   }
-  for piece in cut.pieces(log) { _ = scanner.feed(piece, take) }
+  for piece in chunking.chunks(log) { _ = scanner.feed(piece, take) }
   scanned.end = scanner.finish(take)
-  (scanned.damage, scanned.damagedBytes) = (scanner.corruptRanges, scanner.corruptBytes)
-  let held = scanned.records.reduce(0) { $0 + RecordFrame.headerBytes + $1.payload.count }
-  require(held + scanned.damagedBytes == scanned.end && scanned.end <= log.count, "bytes that are neither")
+  (scanned.corruption, scanned.corruptBytes) = (scanner.corruptRanges, scanner.corruptBytes)
+  let recordBytes = scanned.records.reduce(0) { $0 + RecordFrame.headerBytes + $1.payload.count }
+  require(recordBytes + scanned.corruptBytes == scanned.end && scanned.end <= log.count, "bytes that are neither")
   require(zip(scanned.records, scanned.records.dropFirst()).allSatisfy { $0.offset < $1.offset }, "records go back")
   for record in scanned.records { checkRecord(record.payload) }
   return scanned
@@ -121,12 +123,12 @@ private func checkRecord(_ payload: [UInt8]) {
   require(writer.bytes == written, "\(record) reads otherwise once written")
 }
 
-/// Whether the record implies more than `mostTasks` tasks.
-private func isFar(_ payload: [UInt8]) -> Bool {
+/// Whether the record implies more than `maxTasks` tasks.
+private func exceedsTaskLimit(_ payload: [UInt8]) -> Bool {
   switch JournalRecord(payload[...]) {
-  case .task(let task)?: task.index > mostTasks
-  case .accepted(let total, _)?: total > mostTasks
-  case .taken(let first, let width, _)?: Int(first) * width > mostTasks
+  case .task(let task)?: task.index > maxTasks
+  case .accepted(let total, _)?: total > maxTasks
+  case .taken(let first, let width, _)?: Int(first) * width > maxTasks
   default: false
   }
 }
@@ -136,11 +138,11 @@ private func checkRecovery(_ tasks: [UInt8], _ results: [UInt8]) {
   require(recovery.committedEnd <= tasks.count, "a promise behind the log's end")
 
   let count = recovery.table.count
-  let given = recovery.seqs.filter { $0 > 0 }
+  let resultSeqs = recovery.seqs.filter { $0 > 0 }
   require(recovery.seqs.count == count && recovery.table.counts.total == count, "tasks without a place")
-  require(Set(given).count == given.count, "one number for two results")
-  require(given.allSatisfy { $0 <= recovery.resultCount }, "a result behind the last one")
-  require(recovery.table.counts.ended == given.count, "a state that is no result's")
+  require(Set(resultSeqs).count == resultSeqs.count, "one number for two results")
+  require(resultSeqs.allSatisfy { $0 <= recovery.resultCount }, "a result behind the last one")
+  require(recovery.table.counts.ended == resultSeqs.count, "a state that is no result's")
   require(recovery.notes.count <= 10 && recovery.lostTasks.allSatisfy { $0 < count }, "beyond the bounds")
   for index in recovery.sent.keys { require(recovery.seqs[Int(index)] == 0, "a task with a result is under way") }
   takeOver(recovery)
@@ -149,10 +151,11 @@ private func checkRecovery(_ tasks: [UInt8], _ results: [UInt8]) {
 /// Hands the recovered batch to a scheduler, cancels it, and checks that every task ends with exactly one result.
 private func takeOver(_ recovery: BatchRecovery) {
   guard let manifest = recovery.manifest else { return }
-  let held = recovery.sent.values.prefix(3).map {
+  let adoptedShards = recovery.sent.values.prefix(3).map {
     AdoptedShard(wireID: $0.shard, node: $0.node, indexes: Array(recovery.sent.keys))
   }
-  var (table, ends) = recovery.takeOver(manifest.id, heldShards: Array(held), hasReported: { $0.utf8.count % 2 == 0 })
+  var (table, ends) = recovery.takeOver(
+    manifest.id, heldShards: Array(adoptedShards), hasReported: { $0.utf8.count % 2 == 0 })
   table.isOpen = recovery.isOpen
   table.losses = recovery.losses.map {
     NodeLossReport(
@@ -160,13 +163,13 @@ private func takeOver(_ recovery: BatchRecovery) {
       survived: $0.survivedSeconds)
   }
   let total = table.count
-  var (results, seen) = (given(recovery) + ends.count, Set(ends.map(\.index)))
+  var (results, seen) = (finishedTaskCount(recovery) + ends.count, Set(ends.map(\.index)))
   require(seen.count == ends.count, "two results from the journal alone")
   var scheduler = Scheduler(seed: 1)
   var effects: [Scheduler.Effect] = []
   scheduler.handle(.batchAdded(manifest.id, table), at: .zero, into: &effects)
   scheduler.handle(.cancel(manifest.id), at: .zero, into: &effects)
-  for name in Set(held.map(\.node)) { scheduler.handle(.nodeGone(name: name), at: .zero, into: &effects) }
+  for name in Set(adoptedShards.map(\.node)) { scheduler.handle(.nodeGone(name: name), at: .zero, into: &effects) }
   var second = Instant.zero
   while results < total, second < .zero + .seconds(100) {
     for case .taskEnded(let end) in effects {
@@ -189,4 +192,4 @@ private func takeOver(_ recovery: BatchRecovery) {
 }
 
 /// The number of tasks that have a result. `seqs` holds each task's result sequence number, or 0 if it has no result.
-private func given(_ recovery: BatchRecovery) -> Int { recovery.seqs.count { $0 > 0 } }
+private func finishedTaskCount(_ recovery: BatchRecovery) -> Int { recovery.seqs.count { $0 > 0 } }

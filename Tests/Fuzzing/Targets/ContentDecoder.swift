@@ -9,17 +9,17 @@ func fuzzContentDecoder(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
       fatalError("unknown: \(coding)")
     }
     let pool = ContentDecoderPool()
-    let whole = said(bytes, .whole, pool.acquire(layers), pauses: false)
+    let whole = decodeAll(bytes, .whole, pool.acquire(layers), pauses: false)
     let used = pool.acquire(layers)
-    require(said(bytes, .single, used, pauses: true) == whole, "single bytes say something else")
+    require(decodeAll(bytes, .single, used, pauses: true) == whole, "single bytes say something else")
     pool.release(used)
-    require(said(bytes, .uneven, pool.acquire(layers), pauses: false) == whole, "uneven pieces say something else")
+    require(decodeAll(bytes, .uneven, pool.acquire(layers), pauses: false) == whole, "uneven pieces say something else")
   }
   return 0
 }
 
 /// A summary of one decoder run: the FNV-1a hash and length of the output, and any error.
-private struct Said: Equatable {
+private struct DecodeOutcome: Equatable {
   var hash: UInt64 = 0xcbf2_9ce4_8422_2325
   var count = 0
   var error: ContentError?
@@ -31,22 +31,23 @@ private struct Said: Equatable {
   }
 }
 
-private func said(_ bytes: [UInt8], _ cut: Cut, _ decoder: ContentDecoder, pauses: Bool) -> Said {
-  var said = Said()
+private func decodeAll(_ bytes: [UInt8], _ chunking: Chunking, _ decoder: ContentDecoder, pauses: Bool) -> DecodeOutcome
+{
+  var outcome = DecodeOutcome()
   func take(_ piece: UnsafeRawBufferPointer) -> Bool {
-    said.take(piece)
+    outcome.take(piece)
     return !pauses
   }
   do throws(ContentError) {
-    for piece in cut.pieces(bytes) {
-      var isUsed = try piece.span.withUnsafeBytes { piece throws(ContentError) in try decoder.decode(piece, take) }
-      while !isUsed { isUsed = try decoder.resume(take) }
+    for piece in chunking.chunks(bytes) {
+      var isConsumed = try piece.span.withUnsafeBytes { piece throws(ContentError) in try decoder.decode(piece, take) }
+      while !isConsumed { isConsumed = try decoder.resume(take) }
     }
     while try !decoder.end(take) {}
   } catch {
-    require(error.outputByteCount == said.count, "the error counts other bytes")
-    require(error.underlying.offset <= max(said.count, bytes.count) + 64 << 10, "an error behind the end")
-    said.error = error
+    require(error.outputByteCount == outcome.count, "the error counts other bytes")
+    require(error.underlying.offset <= max(outcome.count, bytes.count) + 64 << 10, "an error behind the end")
+    outcome.error = error
   }
-  return said
+  return outcome
 }

@@ -52,18 +52,19 @@ private func run(_ machine: inout FlowMachine, body: [UInt8]) -> Result<Void, Fl
   var input = FlowMachine.Input.start
   var now = Instant.zero
   // Limit the iterations, because a polling step may repeat forever.
-  for turn in 0..<40 {
+  for iteration in 0..<40 {
     switch machine.handle(input, at: now) {
     case .request(let request):
       check(request.arguments)
       require(request.arguments["url"] != nil && request.arguments["want"]?.elements != nil, "a request of nothing")
       require(request.deadline.map { $0 >= now } ?? true, "a request that is too late")
       now += .milliseconds(1)
-      input = turn % 17 == 16 ? .failed(FlowFailure(.lost, "it broke off")) : .responded(answer(request, body))
+      input =
+        iteration % 17 == 16 ? .failed(FlowFailure(.lost, "it broke off")) : .responded(makeResponse(request, body))
     case .sleep(let end):
       require(end >= now, "a sleep that is over")
       now = max(now, end)
-      input = turn % 13 == 12 ? .outOfTime("time was up") : .woke
+      input = iteration % 13 == 12 ? .outOfTime("time was up") : .woke
     case .waitUntil: input = .woke
     case .add(let child):
       check(child.task)
@@ -88,7 +89,7 @@ private func run(_ machine: inout FlowMachine, body: [UInt8]) -> Result<Void, Fl
   return nil
 }
 
-private func answer(_ request: FlowRequest, _ body: [UInt8]) -> FlowResponse {
+private func makeResponse(_ request: FlowRequest, _ body: [UInt8]) -> FlowResponse {
   let wanted = request.arguments["want"]?.elements?.compactMap(\.string) ?? []
   let members = JSONValue.object { object in
     if wanted.contains("status") { object.member("status", 200) }

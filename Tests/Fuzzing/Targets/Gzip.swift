@@ -6,9 +6,9 @@ import HTTP
 func fuzzGzip(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   for bytes in [bytes, [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3] + bytes] {
-    let whole = said(bytes, .whole)
-    require(said(bytes, .single) == whole, "single bytes say something else")
-    require(said(bytes, .uneven) == whole, "uneven pieces say something else")
+    let whole = decodeAll(bytes, .whole)
+    require(decodeAll(bytes, .single) == whole, "single bytes say something else")
+    require(decodeAll(bytes, .uneven) == whole, "uneven pieces say something else")
     // DEFLATE's maximum compression ratio is 1,032 to 1.
     require(whole.count <= 1_032 * bytes.count + 1_032, "more came out than DEFLATE can hold")
   }
@@ -16,7 +16,7 @@ func fuzzGzip(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
 }
 
 /// A summary of one reader run: the FNV-1a hash and length of the output, and any error.
-private struct Said: Equatable {
+private struct DecodeOutcome: Equatable {
   var hash: UInt64 = 0xcbf2_9ce4_8422_2325
   var count = 0
   var error: GzipError?
@@ -28,33 +28,33 @@ private struct Said: Equatable {
   }
 }
 
-private func said(_ bytes: [UInt8], _ cut: Cut) -> Said {
+private func decodeAll(_ bytes: [UInt8], _ chunking: Chunking) -> DecodeOutcome {
   let reader = GzipReader()
-  var said = Said()
+  var outcome = DecodeOutcome()
   do throws(GzipError) {
-    for piece in cut.pieces(bytes) {
-      var (place, before) = (0, 0)
-      while let part = try reader.next(in: piece.span, at: &place) {
-        said.take(part)
-        require(before <= place && place <= piece.count, "the place left the input")
-        before = place
+    for piece in chunking.chunks(bytes) {
+      var (offset, before) = (0, 0)
+      while let part = try reader.next(in: piece.span, at: &offset) {
+        outcome.take(part)
+        require(before <= offset && offset <= piece.count, "the place left the input")
+        before = offset
       }
-      require(place == piece.count, "input is left behind")
+      require(offset == piece.count, "input is left behind")
     }
     try reader.end()
   } catch {
     require(error.offset <= bytes.count, "an error behind the end")
-    said.error = error
-    require(again(reader) == error, "an error is not thrown again")
+    outcome.error = error
+    require(repeatedError(reader) == error, "an error is not thrown again")
   }
-  return said
+  return outcome
 }
 
 /// Returns the error that a failed reader throws when it receives more input.
-private func again(_ reader: GzipReader) -> GzipError? {
-  var place = 0
+private func repeatedError(_ reader: GzipReader) -> GzipError? {
+  var offset = 0
   do throws(GzipError) {
-    _ = try reader.next(in: [0x1f].span, at: &place)
+    _ = try reader.next(in: [0x1f].span, at: &offset)
     return nil
   } catch { return error }
 }

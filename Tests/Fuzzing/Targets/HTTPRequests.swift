@@ -9,24 +9,24 @@ func fuzzHTTPRequests(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   (tight.maxChunkLineBytes, tight.maxTrailerBlockBytes, tight.maxTrailerFields) = (8, 20, 2)
   (tight.maxBodyBytes, tight.maxEmptyLines) = (16, 2)
   for limits in [HTTPLimits.standard, tight] {
-    let whole = said(bytes, .whole, limits)
-    require(said(bytes, .single, limits) == whole, "single bytes say something else")
-    require(said(bytes, .uneven, limits) == whole, "uneven pieces say something else")
+    let whole = parseEvents(bytes, .whole, limits)
+    require(parseEvents(bytes, .single, limits) == whole, "single bytes say something else")
+    require(parseEvents(bytes, .uneven, limits) == whole, "uneven pieces say something else")
   }
-  let whole = said(bytes, .whole, .standard)
+  let whole = parseEvents(bytes, .whole, .standard)
   for case .head(let head) in whole { check(head) }
   let (events, text) = rewritten(whole)
-  require(said(text, .whole, .standard) == events, "what was written reads otherwise")
+  require(parseEvents(text, .whole, .standard) == events, "what was written reads otherwise")
   return 0
 }
 
-private enum Said: Equatable {
+private enum ParseEvent: Equatable {
   case head(HTTPRequestHead)
   case body([UInt8])
   case end(HTTPHeaders)
   case failed(HTTPError)
 
-  static func == (left: Said, right: Said) -> Bool {
+  static func == (left: ParseEvent, right: ParseEvent) -> Bool {
     switch (left, right) {
     case (.head(let left), .head(let right)): same(left, right)
     case (.body(let left), .body(let right)): left == right
@@ -51,41 +51,41 @@ private func unframed(_ headers: HTTPHeaders) -> HTTPHeaders {
   return headers
 }
 
-private func said(_ bytes: [UInt8], _ cut: Cut, _ limits: HTTPLimits) -> [Said] {
+private func parseEvents(_ bytes: [UInt8], _ chunking: Chunking, _ limits: HTTPLimits) -> [ParseEvent] {
   var parser = HTTPRequestParser(limits: limits)
-  var all: [Said] = []
-  for piece in cut.pieces(bytes) {
-    var place = 0
+  var all: [ParseEvent] = []
+  for piece in chunking.chunks(bytes) {
+    var offset = 0
     var before = 0
     do {
-      while let event = try parser.next(in: piece.span, at: &place) {
-        require(before <= place && place <= piece.count, "the place left the input")
+      while let event = try parser.next(in: piece.span, at: &offset) {
+        require(before <= offset && offset <= piece.count, "the place left the input")
         switch event {
         case .head(let head): all.append(.head(head))
         case .end(let trailers): all.append(.end(unframed(trailers)))
         case .body(let range):
-          require(before <= range.lowerBound && range.upperBound == place && !range.isEmpty, "a body's odd range")
+          require(before <= range.lowerBound && range.upperBound == offset && !range.isEmpty, "a body's odd range")
           if case .body(let part) = all.last {
             all[all.count - 1] = .body(part + piece[range])
           } else {
             all.append(.body(Array(piece[range])))
           }
         }
-        before = place
+        before = offset
       }
     } catch {
-      require(repeated(by: &parser) == error, "an error is not thrown again")
+      require(repeatedError(by: &parser) == error, "an error is not thrown again")
       return all + [.failed(error)]
     }
-    require(place == piece.count, "input is left behind")
+    require(offset == piece.count, "input is left behind")
   }
   return all
 }
 
 /// Serializes the leading complete HTTP/1.1 requests, and returns the bytes with the events that parsing them must
 /// yield.
-private func rewritten(_ all: [Said]) -> (events: [Said], bytes: [UInt8]) {
-  var (events, bytes): ([Said], [UInt8]) = ([], [])
+private func rewritten(_ all: [ParseEvent]) -> (events: [ParseEvent], bytes: [UInt8]) {
+  var (events, bytes): ([ParseEvent], [UInt8]) = ([], [])
   var rest = all[...]
   while case .head(let head)? = rest.popFirst(), head.version == .http11 {
     var body: [UInt8] = []
@@ -131,18 +131,18 @@ private func check(_ head: HTTPRequestHead) {
     require(MediaType(media.description) == media, "a media type reads otherwise once written")
     _ = head.headers.accept.best(of: [media, .json])
   }
-  if let answer = try? WebSocketHandshake.accept(head) {
-    require(answer["Sec-WebSocket-Accept"]?.utf8.count == 28, "an accept key of another length")
+  if let responseHeaders = try? WebSocketHandshake.accept(head) {
+    require(responseHeaders["Sec-WebSocket-Accept"]?.utf8.count == 28, "an accept key of another length")
     require(head.methodIs("GET") && head.framing == .none, "a WebSocket from a request with a body")
   }
 }
 
 /// Returns the error that a failed parser throws when it receives more input.
-private func repeated(by parser: inout HTTPRequestParser) -> HTTPError? {
+private func repeatedError(by parser: inout HTTPRequestParser) -> HTTPError? {
   let more: [UInt8] = [0x41]
-  var place = 0
+  var offset = 0
   do {
-    _ = try parser.next(in: more.span, at: &place)
+    _ = try parser.next(in: more.span, at: &offset)
     return nil
   } catch { return error }
 }

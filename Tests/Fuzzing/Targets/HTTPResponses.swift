@@ -6,12 +6,12 @@ import Pagination
 func fuzzHTTPResponses(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   for method in ["GET", "HEAD", "CONNECT"] {
-    let whole = said(bytes, .whole, method)
-    require(said(bytes, .uneven, method) == whole, "uneven pieces say something else")
+    let whole = parseEvents(bytes, .whole, method)
+    require(parseEvents(bytes, .uneven, method) == whole, "uneven pieces say something else")
     guard method != "CONNECT" else { continue }
-    if method == "GET" { require(said(bytes, .single, method) == whole, "single bytes say something else") }
+    if method == "GET" { require(parseEvents(bytes, .single, method) == whole, "single bytes say something else") }
     let (events, text) = rewritten(whole)
-    require(said(text, .whole, method) == events, "what was written reads otherwise")
+    require(parseEvents(text, .whole, method) == events, "what was written reads otherwise")
   }
   checkLinks(in: String(decoding: bytes, as: UTF8.self))
   return 0
@@ -31,17 +31,18 @@ private func checkLinks(in field: String) {
   require(LinkHeader.links(in: String(decoding: written, as: UTF8.self)) == links, "written links read otherwise")
 }
 
-private enum Said: Equatable {
+private enum ParseEvent: Equatable {
   case head(HTTPResponseHead, isFinal: Bool)
   case body([UInt8])
   case end(HTTPHeaders)
   case failed(HTTPError)
 
-  static func == (left: Said, right: Said) -> Bool {
+  static func == (left: ParseEvent, right: ParseEvent) -> Bool {
     switch (left, right) {
     case (.head(let left, let isFinal), .head(let right, let isAlsoFinal)):
       left.status == right.status && left.framing == right.framing && left.keepsAlive == right.keepsAlive
-        && left.version == right.version && isFinal == isAlsoFinal && kept(left.headers) == kept(right.headers)
+        && left.version == right.version && isFinal == isAlsoFinal
+        && withoutFramingHeaders(left.headers) == withoutFramingHeaders(right.headers)
     case (.body(let left), .body(let right)): left == right
     case (.end(let left), .end(let right)): left == right
     case (.failed(let left), .failed(let right)): left == right
@@ -51,26 +52,26 @@ private enum Said: Equatable {
 }
 
 /// Removes the framing and connection headers, which the serializer sets itself.
-private func kept(_ headers: HTTPHeaders) -> HTTPHeaders {
+private func withoutFramingHeaders(_ headers: HTTPHeaders) -> HTTPHeaders {
   var headers = headers
   for name in ["Content-Length", "Transfer-Encoding", "Connection"] { headers.remove(name) }
   return headers
 }
 
-private func said(_ bytes: [UInt8], _ cut: Cut, _ method: String) -> [Said] {
+private func parseEvents(_ bytes: [UInt8], _ chunking: Chunking, _ method: String) -> [ParseEvent] {
   var parser = HTTPResponseParser()
   parser.requestMethod = method
-  var all: [Said] = []
+  var all: [ParseEvent] = []
   do {
-    for piece in cut.pieces(bytes) {
-      var place = 0
+    for piece in chunking.chunks(bytes) {
+      var offset = 0
       while true {
-        let before = place
-        guard let event = try parser.next(in: piece.span, at: &place) else { break }
-        require(before <= place && place <= piece.count, "the place left the input")
+        let before = offset
+        guard let event = try parser.next(in: piece.span, at: &offset) else { break }
+        require(before <= offset && offset <= piece.count, "the place left the input")
         append(event, piece, &all)
       }
-      require(place == piece.count, "input is left behind")
+      require(offset == piece.count, "input is left behind")
     }
     if let event = try parser.endOfInput() { append(event, [], &all) }
   } catch {
@@ -80,11 +81,11 @@ private func said(_ bytes: [UInt8], _ cut: Cut, _ method: String) -> [Said] {
   return all
 }
 
-private func append(_ event: HTTPResponseParser.Event, _ piece: [UInt8], _ all: inout [Said]) {
+private func append(_ event: HTTPResponseParser.Event, _ piece: [UInt8], _ all: inout [ParseEvent]) {
   switch event {
   case .informational(let head): all.append(.head(head, isFinal: false))
   case .head(let head): all.append(.head(head, isFinal: true))
-  case .end(let trailers): all.append(.end(kept(trailers)))
+  case .end(let trailers): all.append(.end(withoutFramingHeaders(trailers)))
   case .body(let range):
     if case .body(let part) = all.last {
       all[all.count - 1] = .body(part + piece[range])
@@ -95,18 +96,18 @@ private func append(_ event: HTTPResponseParser.Event, _ piece: [UInt8], _ all: 
 }
 
 /// Whether the connection closes because of an irregularity in the response, which the serializer would not reproduce.
-private func isDoubtful(_ head: HTTPResponseHead) -> Bool {
+private func closesIrregularly(_ head: HTTPResponseHead) -> Bool {
   let words = (head.headers["connection"] ?? "").lowercased().split { $0 == "," || $0 == " " || $0 == "\t" }
   return !head.keepsAlive && head.framing != .untilClose && words != ["close"]
 }
 
 /// Serializes the leading complete HTTP/1.1 responses, and returns the bytes with the events that parsing them must
 /// yield.
-private func rewritten(_ all: [Said]) -> (events: [Said], bytes: [UInt8]) {
-  var (events, bytes): ([Said], [UInt8]) = ([], [])
+private func rewritten(_ all: [ParseEvent]) -> (events: [ParseEvent], bytes: [UInt8]) {
+  var (events, bytes): ([ParseEvent], [UInt8]) = ([], [])
   var rest = all[...]
-  while case .head(let head, let isFinal)? = rest.popFirst(), head.version == .http11, !isDoubtful(head) {
-    var message: [Said] = [.head(head, isFinal: isFinal)]
+  while case .head(let head, let isFinal)? = rest.popFirst(), head.version == .http11, !closesIrregularly(head) {
+    var message: [ParseEvent] = [.head(head, isFinal: isFinal)]
     var text: [UInt8] = []
     HTTPWire.appendResponseHead(
       status: head.status, headers: head.headers, framing: head.framing, keepsAlive: head.keepsAlive, to: &text)

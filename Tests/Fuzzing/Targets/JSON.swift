@@ -46,10 +46,10 @@ private func checkError(_ error: JSONError, _ bytes: [UInt8]) {
   }
 }
 
-/// Checks that `pointer` resolves to `value` in `whole`, and recurses into nested values. Members with duplicate names
+/// Checks that `pointer` resolves to `value` in `root`, and recurses into nested values. Members with duplicate names
 /// are skipped, because a pointer to them is ambiguous.
-private func checkParts(of value: JSONValue, at pointer: JSONPointer, in whole: JSONValue) {
-  require(whole.at(pointer)?.bytes == value.bytes, "\(pointer) leads elsewhere")
+private func checkParts(of value: JSONValue, at pointer: JSONPointer, in root: JSONValue) {
+  require(root.at(pointer)?.bytes == value.bytes, "\(pointer) leads elsewhere")
   require((try? JSONPointer(pointer.description)) == pointer, "a pointer reads otherwise once written")
   switch value.kind {
   case .object:
@@ -61,12 +61,12 @@ private func checkParts(of value: JSONValue, at pointer: JSONPointer, in whole: 
       let count = names.count { $0.utf8.elementsEqual(key.string.utf8) }
       if count == 1 { require(last.bytes == part.bytes, "a name leads to another member") }
       if pointer.tokens.count < 4, count == 1 {
-        checkParts(of: part, at: pointer.appending(key.string), in: whole)
+        checkParts(of: part, at: pointer.appending(key.string), in: root)
       }
     }
   case .array:
     for (index, part) in unwrap(value.elements, "an array without elements").enumerated() {
-      if pointer.tokens.count < 4 { checkParts(of: part, at: pointer.appending(index), in: whole) }
+      if pointer.tokens.count < 4 { checkParts(of: part, at: pointer.appending(index), in: root) }
     }
   case .string: _ = unwrap(value.string, "a string without text")
   case .number: checkNumber(value)

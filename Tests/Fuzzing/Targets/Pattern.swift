@@ -57,10 +57,10 @@ private func check(_ match: PatternMatch, of pattern: Pattern, in text: [UInt8])
 
 private func checkNaive(_ pattern: Pattern, _ text: [UInt8]) {
   guard pattern.size < 200, text.count < 40, let subject = String(validating: text, as: UTF8.self) else { return }
-  let patience = NaiveMatcher.Patience(2000)
+  let naiveBudget = NaiveMatcher.Timeout(2000)
   let (node, names) = try! PatternParser.parse(pattern.text)
-  let expected = NaiveMatcher(subject, groupCount: names.count - 1, patience: patience).firstMatch(node)
-  guard !patience.isOver else { return }
+  let expected = NaiveMatcher(subject, groupCount: names.count - 1, timeout: naiveBudget).firstMatch(node)
+  guard !naiveBudget.isOver else { return }
   let found = search(pattern, text)?.groups
   if node.hasNullableLoop {
     // If a loop can match the empty string, the engine may prefer a different match, so compare only the start.

@@ -14,7 +14,7 @@ func fuzzPostgresWire(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   require(configured.searchPath?.isEmpty != true, "an empty search path")
   // The caller reacts to effects between reads, so every chunking must end a read at each message boundary.
   let messages = frames(bytes)
-  let effects = [Cut.whole, .uneven, .single].map { run(messages.flatMap($0.pieces)) }
+  let effects = [Chunking.whole, .uneven, .single].map { run(messages.flatMap($0.chunks)) }
   require(effects[0] == effects[1] && effects[0] == effects[2], "the effects depend on the split")
   _ = run([bytes])
   return 0

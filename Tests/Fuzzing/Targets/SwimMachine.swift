@@ -7,29 +7,29 @@ import Swim
 ///
 /// The input is a sequence of steps. Each step is a kind byte, a two-byte length, and a payload of that length.
 func fuzzSwimMachine(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
-  var bench = Bench()
+  var harness = SwimHarness()
   var rest = input(start, count)[...]
   while rest.count >= 3 {
     let kind = rest.first! & 7
     let length = Int(rest[rest.startIndex + 1]) << 8 | Int(rest[rest.startIndex + 2])
     let bytes = Array(rest.dropFirst(3).prefix(length))
     rest = rest.dropFirst(3 + length)
-    bench.step(kind, bytes)
+    harness.step(kind, bytes)
   }
-  bench.pass(.seconds(3))
+  harness.advanceTime(.seconds(3))
   return 0
 }
 
 /// Drives one `Swim` state machine in virtual time, and checks the invariants after each input.
-private struct Bench {
+private struct SwimHarness {
   private var swim = Swim(name: "me", address: address(0), configuration: .local, seed: 5)
   private var now = Instant.zero
   private var wakeAt: Instant?
   /// The TCP exchanges that the machine has opened and that await a response.
-  private var open: [Swim.OutgoingExchange] = []
-  private var incoming: UInt64 = 0
+  private var openExchanges: [Swim.OutgoingExchange] = []
+  private var incomingExchangeCount: UInt64 = 0
   /// The number of messages and member states received, which bounds the number of members.
-  private var heard = 0
+  private var receivedCount = 0
   private var incarnation: UInt32 = 0
 
   private static func address(_ number: UInt32) -> Swim.Address {
@@ -45,23 +45,24 @@ private struct Bench {
     switch kind {
     case 0:
       let messages = Packet.decode(bytes).messages
-      heard += messages.count
+      receivedCount += messages.count
       if !messages.isEmpty { feed(.datagram(messages, from: Self.address(UInt32(messages.count & 3)))) }
-    case 1: pass(.milliseconds(min(5000, 100 * bytes.reduce(0) { $0 + Int($1) })))
+    case 1: advanceTime(.milliseconds(min(5000, 100 * bytes.reduce(0) { $0 + Int($1) })))
     case 2:
-      incoming += 1
+      incomingExchangeCount += 1
       switch stream(bytes) {
       case .pushPull(let state):
-        heard += state.states.count
-        feed(.pushPullReceived(state, exchange: Swim.IncomingExchange(number: incoming)))
-      case .ping(let ping): feed(.streamPingReceived(ping, exchange: Swim.IncomingExchange(number: incoming)))
+        receivedCount += state.states.count
+        feed(.pushPullReceived(state, exchange: Swim.IncomingExchange(number: incomingExchangeCount)))
+      case .ping(let ping):
+        feed(.streamPingReceived(ping, exchange: Swim.IncomingExchange(number: incomingExchangeCount)))
       default: break
       }
     case 3:
-      guard let exchange = open.popLast() else { return }
+      guard let exchange = openExchanges.popLast() else { return }
       switch stream(bytes) {
       case .pushPull(let state):
-        heard += state.states.count
+        receivedCount += state.states.count
         feed(.pushPullResponseReceived(exchange, state))
       case .ack(let ack): feed(.streamAckReceived(exchange, ack))
       default: feed(.exchangeFailed(exchange, reason: "fuzz"))
@@ -76,7 +77,7 @@ private struct Bench {
     }
   }
 
-  mutating func pass(_ duration: Duration) {
+  mutating func advanceTime(_ duration: Duration) {
     let end = now + duration
     while let time = wakeAt, time <= end {
       now = max(now, time)
@@ -102,15 +103,15 @@ private struct Bench {
         let size = Packet.encode(messages).count
         require(size <= 1400, "a packet of \(size) bytes")
       case .openPushPull(let exchange, _, _), .openStreamPing(let exchange, _, _):
-        open.append(exchange)
-        if open.count > 64 { open.removeFirst() }
+        openExchanges.append(exchange)
+        if openExchanges.count > 64 { openExchanges.removeFirst() }
       case .wake(let time): wakeAt = time
       default: break
       }
     }
     require(swim.me.incarnation >= incarnation, "our own incarnation fell to \(swim.me.incarnation)")
     incarnation = swim.me.incarnation
-    require(swim.members(at: now).count <= heard + 1, "more members than anybody spoke of")
+    require(swim.members(at: now).count <= receivedCount + 1, "more members than anybody spoke of")
     require((0...7).contains(swim.localHealthMultiplier), "an awareness of \(swim.localHealthMultiplier)")
   }
 }

@@ -6,7 +6,7 @@ func fuzzSwimPackets(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let contents = Packet.decode(bytes)
   require(contents.messages.count + contents.errors.count > 0, "a datagram that says nothing")
-  for fault in contents.errors { require(fault.offset >= 0 && !fault.description.isEmpty, "a fault before its bytes") }
+  for error in contents.errors { require(error.offset >= 0 && !error.description.isEmpty, "a fault before its bytes") }
   let messages = contents.messages
   for message in messages.prefix(64) {
     let encoded = message.encoded

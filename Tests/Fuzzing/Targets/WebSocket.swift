@@ -9,13 +9,13 @@ func fuzzWebSocket(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   (tight.maxFrameBytes, tight.maxMessageBytes, tight.maxMessageFragments) = (8, 12, 3)
   for role in [WebSocketRole.server, client] {
     for limits in [WebSocketLimits.standard, tight] {
-      let whole = heard(bytes, .whole, role, limits)
-      require(heard(bytes, .single, role, limits) == whole, "single bytes say something else")
-      require(heard(bytes, .uneven, role, limits) == whole, "uneven pieces say something else")
-      for said in whole { check(said, limits) }
+      let whole = readEvents(bytes, .whole, role, limits)
+      require(readEvents(bytes, .single, role, limits) == whole, "single bytes say something else")
+      require(readEvents(bytes, .uneven, role, limits) == whole, "uneven pieces say something else")
+      for event in whole { check(event, limits) }
     }
   }
-  checkWriting(heard(bytes, .whole, .server, .standard))
+  checkWriting(readEvents(bytes, .whole, .server, .standard))
   checkMachine(bytes)
   checkText(bytes)
   return 0
@@ -23,32 +23,34 @@ func fuzzWebSocket(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
 
 private let client = WebSocketRole.client(maskingKeys: SplitMix64(seed: 1))
 
-private enum Heard: Equatable {
+private enum ReadEvent: Equatable {
   case event(WebSocketEvent)
   case failed(WebSocketError)
 }
 
-private func heard(_ bytes: [UInt8], _ cut: Cut, _ role: WebSocketRole, _ limits: WebSocketLimits) -> [Heard] {
+private func readEvents(_ bytes: [UInt8], _ chunking: Chunking, _ role: WebSocketRole, _ limits: WebSocketLimits)
+  -> [ReadEvent]
+{
   var reader = WebSocketReader(role: role, limits: limits)
-  var all: [Heard] = []
-  for piece in cut.pieces(bytes) {
-    var place = 0
+  var all: [ReadEvent] = []
+  for piece in chunking.chunks(bytes) {
+    var offset = 0
     do {
-      while let event = try reader.next(in: piece.span, at: &place) {
-        require(place <= piece.count, "the place left the input")
+      while let event = try reader.next(in: piece.span, at: &offset) {
+        require(offset <= piece.count, "the place left the input")
         all.append(.event(event))
       }
     } catch {
-      require(repeated(by: &reader) == error, "an error is not thrown again")
+      require(repeatedError(by: &reader) == error, "an error is not thrown again")
       return all + [.failed(error)]
     }
-    require(place == piece.count, "input is left behind")
+    require(offset == piece.count, "input is left behind")
   }
   return all
 }
 
-private func check(_ said: Heard, _ limits: WebSocketLimits) {
-  switch said {
+private func check(_ event: ReadEvent, _ limits: WebSocketLimits) {
+  switch event {
   case .event(.text(let bytes)):
     require(bytes.count <= limits.maxMessageBytes, "a message beyond the limit")
     require(String(validating: bytes, as: UTF8.self) != nil, "a text that is not UTF-8")
@@ -61,7 +63,7 @@ private func check(_ said: Heard, _ limits: WebSocketLimits) {
   }
 }
 
-private func checkWriting(_ all: [Heard]) {
+private func checkWriting(_ all: [ReadEvent]) {
   let events = all.filter { if case .event = $0 { true } else { false } }
   for key in [nil, 0x0102_0384] as [UInt32?] {
     var bytes: [UInt8] = []
@@ -75,25 +77,25 @@ private func checkWriting(_ all: [Heard]) {
       }
     }
     let role = key == nil ? client : .server
-    require(heard(bytes, .uneven, role, .standard) == events, "what was written reads otherwise")
+    require(readEvents(bytes, .uneven, role, .standard) == events, "what was written reads otherwise")
   }
 }
 
 private func checkMachine(_ bytes: [UInt8]) {
   var machine = WebSocketMachine(role: .server)
   var (output, ends): ([UInt8], Int) = ([], 0)
-  for piece in Cut.uneven.pieces(bytes) {
-    var place = 0
-    while let event = machine.next(in: piece.span, at: &place, output: &output) {
+  for piece in Chunking.uneven.chunks(bytes) {
+    var offset = 0
+    while let event = machine.next(in: piece.span, at: &offset, output: &output) {
       guard case .closed = event else { continue }
       ends += 1
       require(!machine.isOpen, "an end that is none")
     }
-    require(place == piece.count, "input is left behind")
+    require(offset == piece.count, "input is left behind")
   }
   require(ends <= 1, "\(ends) ends of one connection")
-  for said in heard(output, .whole, client, .standard) {
-    if case .failed(let error) = said { fatalError("the machine said what breaks the protocol: \(error)") }
+  for event in readEvents(output, .whole, client, .standard) {
+    if case .failed(let error) = event { fatalError("the machine said what breaks the protocol: \(error)") }
   }
 }
 
@@ -107,7 +109,7 @@ private func checkText(_ payload: [UInt8]) {
     bytes += [UInt8(head), UInt8(part.count)] + part
   }
   let isText = String(validating: payload, as: UTF8.self) != nil
-  let whole = heard(bytes, .whole, client, .standard)
+  let whole = readEvents(bytes, .whole, client, .standard)
   if isText { require(whole == [.event(.text(payload))], "a text is refused") }
   if !isText {
     require(whole.count == 1, "what is no text says more than one thing")
@@ -117,11 +119,11 @@ private func checkText(_ payload: [UInt8]) {
 }
 
 /// Returns the error that a failed reader throws when it receives more input.
-private func repeated(by reader: inout WebSocketReader) -> WebSocketError? {
+private func repeatedError(by reader: inout WebSocketReader) -> WebSocketError? {
   let more: [UInt8] = [0x41]
-  var place = 0
+  var offset = 0
   do {
-    _ = try reader.next(in: more.span, at: &place)
+    _ = try reader.next(in: more.span, at: &offset)
     return nil
   } catch { return error }
 }

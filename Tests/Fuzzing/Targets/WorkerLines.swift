@@ -9,8 +9,8 @@ import Messages
 func fuzzWorkerLines(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let now = Timestamp(milliseconds: 1_709_251_200_000)
   for line in input(start, count).split(separator: 0x0a) {
-    let answer = WorkerMessage(line, now: now)
-    switch answer {
+    let message = WorkerMessage(line, now: now)
+    switch message {
     case .response(_, .success(let success)): requireJSON(success.value.bytes)
     case .response(_, .failure(let failure)):
       requirePause(failure.retryAfter)

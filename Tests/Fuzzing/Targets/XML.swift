@@ -7,10 +7,10 @@ func fuzzXML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let (whole, urls) = (events([bytes]), sitemap([bytes]))
   let afterDoctype = events([bytes], skipsDoctype: true)
-  for cut in [Cut.uneven, .single] {
-    require(events(cut.pieces(bytes)) == whole, "pieces give other events")
-    require(events(cut.pieces(bytes), skipsDoctype: true) == afterDoctype, "pieces give another end of the DOCTYPE")
-    require(sitemap(cut.pieces(bytes)) == urls, "pieces give other URLs")
+  for cut in [Chunking.uneven, .single] {
+    require(events(cut.chunks(bytes)) == whole, "pieces give other events")
+    require(events(cut.chunks(bytes), skipsDoctype: true) == afterDoctype, "pieces give another end of the DOCTYPE")
+    require(sitemap(cut.chunks(bytes)) == urls, "pieces give other URLs")
   }
   var size = 0
   for event in (try? afterDoctype.get()) ?? [] {

@@ -37,13 +37,13 @@ private func workbook(_ bytes: [UInt8]) -> [UInt8] {
     ("xl/workbook.xml", "<w><sheet id='worksheet'/><calcPr fullCalcOnLoad='1'/></w>"),
     ("xl/_rels/workbook.xml.rels", "<r>\(relationships)</r>"), ("_rels/worksheet.rels", "<r>\(relationships)</r>"),
   ]
-  return stored(fixed.map { ($0, Array($1.utf8)) } + parts)
+  return uncompressedArchive(fixed.map { ($0, Array($1.utf8)) } + parts)
 }
 
 private let crcTable = (0..<256).map { (0..<8).reduce(UInt32($0)) { crc, _ in crc >> 1 ^ (crc & 1) * 0xedb8_8320 } }
 
 /// Builds a ZIP archive whose entries are not compressed.
-private func stored(_ files: [(String, [UInt8])]) -> [UInt8] {
+private func uncompressedArchive(_ files: [(String, [UInt8])]) -> [UInt8] {
   func fields(_ values: (value: Int, bytes: Int)...) -> [UInt8] {
     values.flatMap { field in (0..<field.bytes).map { UInt8(truncatingIfNeeded: field.value >> (8 * $0)) } }
   }

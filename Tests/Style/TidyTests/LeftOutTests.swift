@@ -21,7 +21,7 @@ import Testing
     let leftOut = Set(Self.listed("timedTests") + Self.listed("serverTests"))
     let suites = Tree.package.manifest.targets.filter { $0.kind == .test }
     #expect(leftOut.isSubset(of: suites.map(\.name)))
-    #expect(leftOut.isSuperset(of: suites.filter { $0.folder.hasPrefix("Tests/EndToEnd/") }.map(\.name)))
+    #expect(leftOut.isSuperset(of: suites.filter { $0.directory.hasPrefix("Tests/EndToEnd/") }.map(\.name)))
     #if !TESTS_RUN
       // Print after the runner's last line, because a skipped test's message would be lost among thousands of lines.
       atexit { print(LeftOutTests.notice) }

@@ -9,9 +9,9 @@ struct Manifest: Equatable {
   struct Target: Equatable {
     let name: String
     let kind: Kind
-    let arrows: [String]
+    let dependencies: [String]
     /// The target's directory, relative to the package root.
-    let folder: String
+    let directory: String
     /// The line of Package.swift that declares it.
     let line: Int
     /// Whether the target is declared with `machine(…)`. Such a target does no I/O and imports no system modules.
@@ -33,24 +33,24 @@ struct Manifest: Equatable {
   func target(_ name: String) -> Target? { targets.first { $0.name == name } }
 
   /// Returns the target that contains a file, such as `Net` for `Sources/IO/Net/Server/HTTPServer.swift`.
-  func target(of file: TreeFile) -> Target? { targets.first { file.path.hasPrefix($0.folder + "/") } }
+  func target(of file: TreeFile) -> Target? { targets.first { file.path.hasPrefix($0.directory + "/") } }
 
   init(_ text: String) {
     let code = SourceText(text).code.joined(separator: "\n")
     // In `code`, comments are replaced by spaces and offsets are unchanged, so a match there is never inside a comment.
-    let (all, shape) = (Array(text.utf8), Array(code.utf8))
+    let (all, codeBytes) = (Array(text.utf8), Array(code.utf8))
     let layers = Self.layers(in: text)
     var found: [Target] = []
     for (opening, kind) in Self.openings {
-      for start in Self.places(of: Array(opening.utf8), in: shape) {
-        let end = Self.closing(from: start, in: shape)
+      for start in Self.offsets(of: Array(opening.utf8), in: codeBytes) {
+        let end = Self.closing(from: start, in: codeBytes)
         let call = String(decoding: all[start..<end], as: UTF8.self)
         let names = Self.literals(call)
         // Skip the manifest's helper functions. They have no literal name, but may have a string as a default value.
         guard let name = names.first, !call.contains("name: String"), !call.contains("name: name") else { continue }
         let line = 1 + all[..<start].count { $0 == UInt8(ascii: "\n") }
         let full = kind == .test ? name + "Tests" : name
-        let folder =
+        let directory =
           switch kind {
           case .program: names.count > 1 ? names[1] : ""
           case .shared: "Tests/Support/\(name)"
@@ -59,7 +59,8 @@ struct Manifest: Equatable {
           }
         found.append(
           Target(
-            name: full, kind: kind, arrows: kind == .system ? [] : Self.arrows(call), folder: folder, line: line,
+            name: full, kind: kind, dependencies: kind == .system ? [] : Self.dependencies(call), directory: directory,
+            line: line,
             isPure: opening == "machine("))
       }
     }
@@ -79,25 +80,25 @@ struct Manifest: Equatable {
     ("program(\"", .program), ("sharedByTests(\"", .shared), ("tests(", .test),
   ]
 
-  private static func places(of needle: [UInt8], in bytes: [UInt8]) -> [Int] {
+  private static func offsets(of needle: [UInt8], in bytes: [UInt8]) -> [Int] {
     guard bytes.count >= needle.count else { return [] }
     return (0...(bytes.count - needle.count)).filter { bytes[$0..<($0 + needle.count)].elementsEqual(needle) }
   }
 
   /// The offset of the parenthesis that closes the call, counted in text without strings and comments.
-  private static func closing(from start: Int, in shape: [UInt8]) -> Int {
+  private static func closing(from start: Int, in codeBytes: [UInt8]) -> Int {
     var depth = 0
-    for place in start..<shape.count {
-      if shape[place] == UInt8(ascii: "(") { depth += 1 }
-      guard shape[place] == UInt8(ascii: ")") else { continue }
+    for offset in start..<codeBytes.count {
+      if codeBytes[offset] == UInt8(ascii: "(") { depth += 1 }
+      guard codeBytes[offset] == UInt8(ascii: ")") else { continue }
       depth -= 1
-      if depth == 0 { return place }
+      if depth == 0 { return offset }
     }
-    return shape.count
+    return codeBytes.count
   }
 
   /// The strings in the first square brackets of a target's declaration.
-  private static func arrows(_ call: String) -> [String] {
+  private static func dependencies(_ call: String) -> [String] {
     guard let open = call.firstIndex(of: "["), let close = call[open...].firstIndex(of: "]") else { return [] }
     return literals(String(call[open...close]))
   }

@@ -17,7 +17,7 @@ struct SourceText {
 /// one mistake does not hide the remainder of the file.
 private struct Scan {
   let bytes: [UInt8]
-  var place = 0
+  var position = 0
   var codeBytes: [UInt8]
   var commentBytes: [UInt8]
 
@@ -27,16 +27,16 @@ private struct Scan {
     (codeBytes, commentBytes) = (blank, blank)
   }
 
-  func at(_ offset: Int) -> UInt8 { place + offset < bytes.count ? bytes[place + offset] : 0 }
+  func at(_ offset: Int) -> UInt8 { position + offset < bytes.count ? bytes[position + offset] : 0 }
 
-  mutating func keep(_ count: Int = 1) {
-    for index in place..<min(place + count, bytes.count) { codeBytes[index] = bytes[index] }
-    place += count
+  mutating func copyAsCode(_ count: Int = 1) {
+    for index in position..<min(position + count, bytes.count) { codeBytes[index] = bytes[index] }
+    position += count
   }
 
   mutating func code(untilParenthesis: Bool) {
     var depth = 0
-    while place < bytes.count {
+    while position < bytes.count {
       switch at(0) {
       case UInt8(ascii: "/") where at(1) == UInt8(ascii: "/"): lineComment()
       case UInt8(ascii: "/") where at(1) == UInt8(ascii: "*"): blockComment()
@@ -44,23 +44,23 @@ private struct Scan {
       case UInt8(ascii: "\""): string(hashes: 0)
       case UInt8(ascii: "#"):
         let hashes = hashCount(from: 0)
-        if at(hashes) == UInt8(ascii: "\"") { string(hashes: hashes) } else { keep() }
+        if at(hashes) == UInt8(ascii: "\"") { string(hashes: hashes) } else { copyAsCode() }
       case UInt8(ascii: "("):
         depth += 1
-        keep()
+        copyAsCode()
       case UInt8(ascii: ")"):
-        keep()
+        copyAsCode()
         if untilParenthesis && depth == 0 { return }
         depth -= 1
-      default: keep()
+      default: copyAsCode()
       }
     }
   }
 
   private mutating func lineComment() {
-    while place < bytes.count, at(0) != UInt8(ascii: "\n") {
-      commentBytes[place] = bytes[place]
-      place += 1
+    while position < bytes.count, at(0) != UInt8(ascii: "\n") {
+      commentBytes[position] = bytes[position]
+      position += 1
     }
   }
 
@@ -71,9 +71,9 @@ private struct Scan {
       let back = at(0) == UInt8(ascii: "*") && at(1) == UInt8(ascii: "/") ? 1 : 0
       depth += step - back
       let width = step + back > 0 ? 2 : 1
-      for index in place..<min(place + width, bytes.count) { commentBytes[index] = bytes[index] }
-      place += width
-    } while depth > 0 && place < bytes.count
+      for index in position..<min(position + width, bytes.count) { commentBytes[index] = bytes[index] }
+      position += width
+    } while depth > 0 && position < bytes.count
   }
 
   private func hashCount(from offset: Int) -> Int {
@@ -84,25 +84,25 @@ private struct Scan {
 
   private mutating func string(hashes: Int) {
     let quote = UInt8(ascii: "\"")
-    keep(hashes)
+    copyAsCode(hashes)
     let width = at(1) == quote && at(2) == quote ? 3 : 1
-    keep(width)
-    while place < bytes.count {
+    copyAsCode(width)
+    while position < bytes.count {
       if at(0) == UInt8(ascii: "\n"), width == 1 { return }
       if at(0) == UInt8(ascii: "\\"), hashCount(from: 1) >= hashes {
-        place += 1 + hashes
+        position += 1 + hashes
         guard at(0) == UInt8(ascii: "(") else {
-          place += 1
+          position += 1
           continue
         }
-        keep()
+        copyAsCode()
         code(untilParenthesis: true)
       } else if at(0) == quote, width == 1 || (at(1) == quote && at(2) == quote),
         hashCount(from: width) >= hashes
       {
-        return keep(width + hashes)
+        return copyAsCode(width + hashes)
       } else {
-        place += 1
+        position += 1
       }
     }
   }
@@ -110,17 +110,17 @@ private struct Scan {
   /// A slash starts a regex literal if an operand is expected and no whitespace follows. Any other slash is a division.
   private func startsRegex() -> Bool {
     guard at(1) != UInt8(ascii: " "), at(1) != UInt8(ascii: "\n") else { return false }
-    var before = place - 1
+    var before = position - 1
     while before >= 0, bytes[before] == UInt8(ascii: " ") { before -= 1 }
     guard before >= 0, bytes[before] != UInt8(ascii: "\n") else { return true }
     return "(,=:[{!&|".utf8.contains(bytes[before])
   }
 
   private mutating func regex() {
-    keep()
-    while place < bytes.count, at(0) != UInt8(ascii: "\n") {
-      if at(0) == UInt8(ascii: "/") { return keep() }
-      place += at(0) == UInt8(ascii: "\\") ? 2 : 1
+    copyAsCode()
+    while position < bytes.count, at(0) != UInt8(ascii: "\n") {
+      if at(0) == UInt8(ascii: "/") { return copyAsCode() }
+      position += at(0) == UInt8(ascii: "\\") ? 2 : 1
     }
   }
 }

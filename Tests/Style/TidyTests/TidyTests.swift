@@ -4,26 +4,26 @@ import Testing
 @Suite struct TidyTests {
   let tree = Tree.package
 
-  private func expectNone(_ complaints: [Complaint]) {
-    for complaint in complaints { Issue.record(Comment(rawValue: complaint.description)) }
+  private func expectNone(_ violations: [Violation]) {
+    for violation in violations { Issue.record(Comment(rawValue: violation.description)) }
   }
 
   @Test("the repository's files and its manifest can be read")
   func found() {
     #expect(tree.swift.count > 20)
-    #expect(tree.manifest.target("Net")?.arrows.contains("Loop") == true)
-    #expect(tree.manifest.target("Main")?.arrows.contains("Ignareo") == true)
+    #expect(tree.manifest.target("Net")?.dependencies.contains("Loop") == true)
+    #expect(tree.manifest.target("Main")?.dependencies.contains("Ignareo") == true)
     #expect(tree.manifest.target("Batch")?.isPure == true)
   }
 
   @Test("every import is a declared dependency, and pure targets import no system modules")
-  func arrows() { expectNone(tree.swift.flatMap { Arrows.missing($0, tree.manifest) }) }
+  func imports() { expectNone(tree.swift.flatMap { Dependencies.missing($0, tree.manifest) }) }
 
   @Test("every declared dependency is imported")
-  func unusedArrows() { expectNone(Arrows.unused(tree.swift, tree.manifest)) }
+  func unusedDependencies() { expectNone(Dependencies.unused(tree.swift, tree.manifest)) }
 
   @Test("no target depends on a higher layer")
-  func layers() { expectNone(Arrows.upward(tree.manifest)) }
+  func layers() { expectNone(Dependencies.upward(tree.manifest)) }
 
   @Test("Swift tasks are only spawned on an event loop")
   func tasks() { expectNone(tree.swift.flatMap(Calls.bareTask)) }
@@ -65,5 +65,5 @@ import Testing
   func caseCollisions() { expectNone(Layout.caseCollisions(tree.files.map(\.path))) }
 
   @Test("directories and targets correspond one to one, and each target has tests")
-  func folders() { expectNone(Layout.folders(tree.grouped, tree.manifest)) }
+  func directories() { expectNone(Layout.directories(tree.grouped, tree.manifest)) }
 }

@@ -17,17 +17,17 @@ struct Tree {
 
   init(root: URL) {
     let ignored = Ignored((try? String(contentsOf: root.appending(path: ".gitignore"), encoding: .utf8)) ?? "")
-    func entries(_ folder: String) -> [String] {
-      let names = try? FileManager.default.contentsOfDirectory(atPath: root.appending(path: folder).path)
+    func entries(_ directory: String) -> [String] {
+      let names = try? FileManager.default.contentsOfDirectory(atPath: root.appending(path: directory).path)
       return (names ?? []).filter { !ignored.contains($0) && $0 != ".git" }.sorted()
     }
     var found: [TreeFile] = []
-    func read(_ folder: String) {
-      for name in entries(folder) {
-        let path = folder.isEmpty ? name : "\(folder)/\(name)"
-        var isFolder: ObjCBool = false
-        _ = FileManager.default.fileExists(atPath: root.appending(path: path).path, isDirectory: &isFolder)
-        if isFolder.boolValue {
+    func read(_ directory: String) {
+      for name in entries(directory) {
+        let path = directory.isEmpty ? name : "\(directory)/\(name)"
+        var isDirectory: ObjCBool = false
+        _ = FileManager.default.fileExists(atPath: root.appending(path: path).path, isDirectory: &isDirectory)
+        if isDirectory.boolValue {
           read(path)
         } else if let text = try? String(contentsOf: root.appending(path: path), encoding: .utf8) {
           // Files that are not valid UTF-8 (images and captures) are skipped, because no rule reads them.

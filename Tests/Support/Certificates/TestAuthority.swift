@@ -17,7 +17,7 @@ package final class TestAuthority: @unchecked Sendable {
   /// The CA's own certificate in PEM format. Clients add it to their trusted roots.
   package let certificate: String
   /// The CA's own certificate as an OpenSSL `X509`.
-  private let own: OpaquePointer
+  private let x509: OpaquePointer
   private let key: OpaquePointer
   private let issuer: TestAuthority?
 
@@ -25,14 +25,14 @@ package final class TestAuthority: @unchecked Sendable {
   package init(_ name: String = "Tests", under issuer: TestAuthority? = nil) {
     self.issuer = issuer
     let key: OpaquePointer = shim_make_key()
-    let own = Self.make(
-      name, key, from: -3600, to: 86_400, isAuthority: true, names: [], by: issuer.map { ($0.own, $0.key) })
-    (self.key, self.own) = (key, own)
-    certificate = Self.text { PEM_write_bio_X509($0, own) }
+    let x509 = Self.make(
+      name, key, from: -3600, to: 86_400, isAuthority: true, names: [], by: issuer.map { ($0.x509, $0.key) })
+    (self.key, self.x509) = (key, x509)
+    certificate = Self.text { PEM_write_bio_X509($0, x509) }
   }
 
   deinit {
-    X509_free(own)
+    X509_free(x509)
     EVP_PKEY_free(key)
   }
 
@@ -42,23 +42,23 @@ package final class TestAuthority: @unchecked Sendable {
   ///   - names: subject alternative names, such as `DNS:localhost` and `IP:127.0.0.1`.
   ///   - start: when the certificate becomes valid, in seconds from the current time.
   ///   - end: when the certificate expires, in seconds from the current time.
-  ///   - showsIssuers: whether the chain includes the intermediate CA certificates.
+  ///   - includesIntermediates: whether the chain includes the intermediate CA certificates.
   package func issue(
     _ names: [String] = ["DNS:localhost", "IP:127.0.0.1"], subject: String = "server", from start: Int = -3600,
-    to end: Int = 86_400, showsIssuers: Bool = true
+    to end: Int = 86_400, includesIntermediates: Bool = true
   ) -> Issued {
-    let one = Self.issue(names, subject: subject, from: start, to: end, by: (own, key))
-    var chain = one.chain
-    var above: TestAuthority? = showsIssuers ? self : nil
+    let leaf = Self.issue(names, subject: subject, from: start, to: end, by: (x509, key))
+    var chain = leaf.chain
+    var above: TestAuthority? = includesIntermediates ? self : nil
     while let authority = above, authority.issuer != nil {
       chain += authority.certificate
       above = authority.issuer
     }
-    return Issued(text: chain + one.key, chain: chain, key: one.key)
+    return Issued(text: chain + leaf.key, chain: chain, key: leaf.key)
   }
 
   /// Issues a self-signed leaf certificate.
-  package static func issueAlone(_ names: [String]) -> Issued {
+  package static func issueSelfSigned(_ names: [String]) -> Issued {
     issue(names, subject: "alone", from: -3600, to: 86_400, by: nil)
   }
 
@@ -67,12 +67,12 @@ package final class TestAuthority: @unchecked Sendable {
     by issuer: (certificate: OpaquePointer, key: OpaquePointer)?
   ) -> Issued {
     let key: OpaquePointer = shim_make_key()
-    let made = make(subject, key, from: start, to: end, isAuthority: false, names: names, by: issuer)
+    let certificate = make(subject, key, from: start, to: end, isAuthority: false, names: names, by: issuer)
     defer {
-      X509_free(made)
+      X509_free(certificate)
       EVP_PKEY_free(key)
     }
-    let chain = text { PEM_write_bio_X509($0, made) }
+    let chain = text { PEM_write_bio_X509($0, certificate) }
     let keyText = text { PEM_write_bio_PrivateKey($0, key, nil, nil, 0, nil, nil) }
     return Issued(text: chain + keyText, chain: chain, key: keyText)
   }

@@ -35,15 +35,16 @@ extension DescribedAPI {
     var flaws = Set(names).count == operations.count ? [] : ["operations lack names of their own"]
     for (path, method, operation) in operations {
       let statuses = (operation["responses"]?.members ?? []).map(\.key.string)
-      let isWhole =
+      let isComplete =
         operation["summary"]?.string?.isEmpty == false && statuses == statuses.sorted()
         // A form submission succeeds with a 303 redirect.
         && statuses.contains { $0 < "300" || $0 == "303" }
         && ["403", "408", "414", "431", "503"].allSatisfy(statuses.contains)
-      if !isWhole { flaws.append("\(method) \(path) lacks a part: \(statuses)") }
-      for (status, answer) in (operation["responses"]?.members ?? []).map({ ($0.key.string, resolved($0.value)) }) {
-        let isTold = answer["description"]?.string?.isEmpty == false && (method != "head" || answer["content"] == nil)
-        if !isTold { flaws.append("\(method) \(path): \(status) is described otherwise than it is") }
+      if !isComplete { flaws.append("\(method) \(path) lacks a part: \(statuses)") }
+      for (status, response) in (operation["responses"]?.members ?? []).map({ ($0.key.string, resolved($0.value)) }) {
+        let isDocumented =
+          response["description"]?.string?.isEmpty == false && (method != "head" || response["content"] == nil)
+        if !isDocumented { flaws.append("\(method) \(path): \(status) is described otherwise than it is") }
       }
     }
     return flaws

@@ -8,7 +8,7 @@ package import JSON
 /// each server-sent event's data.
 package final class DescribedAPI: Sendable {
   /// A response as the client received it, with the method and path of its request.
-  package struct Answer {
+  package struct Response {
     let method: String
     /// The request's path, including the query.
     let path: String
@@ -30,9 +30,9 @@ package final class DescribedAPI: Sendable {
   private let headers: [String: JSONValue]
   private let parameters: [String: JSONValue]
   /// Validates response bodies, in which every member must be documented.
-  private let written: SchemaChecker
+  private let strictChecker: SchemaChecker
   /// Validates requests and response headers, and allows undocumented members.
-  private let taken: SchemaChecker
+  private let lenientChecker: SchemaChecker
 
   package init(_ document: JSONValue) {
     func members(_ value: JSONValue?) -> [String: JSONValue] {
@@ -43,25 +43,27 @@ package final class DescribedAPI: Sendable {
     let components = document["components"]
     (schemas, responses) = (members(components?["schemas"]), members(components?["responses"]))
     (headers, parameters) = (members(components?["headers"]), members(components?["parameters"]))
-    written = SchemaChecker(schemas: schemas, isStrict: true)
-    taken = SchemaChecker(schemas: schemas, isStrict: false)
+    strictChecker = SchemaChecker(schemas: schemas, isStrict: true)
+    lenientChecker = SchemaChecker(schemas: schemas, isStrict: false)
   }
 
   // MARK: Responses
 
   /// Reports how a response's status, headers and body differ from the document.
-  package func faults(of answer: Answer) -> [String] {
-    guard let (_, item) = item(for: answer.path) else { return problemFaults(of: answer, statuses: [403, 404]) }
-    guard let operation = item[answer.method.lowercased()] else {
+  package func violations(of received: Response) -> [String] {
+    guard let (_, item) = item(for: received.path) else {
+      return problemViolations(of: received, statuses: [403, 404])
+    }
+    guard let operation = item[received.method.lowercased()] else {
       let allowed = Set((item.members ?? []).map { $0.key.string.uppercased() }).subtracting(["PARAMETERS"])
-      let told = Set((answer.headers["allow"] ?? "").split(separator: ", ").map(String.init))
-      if answer.status == 405, told != allowed { return ["405 allows \(told) and not \(allowed)"] }
-      return problemFaults(of: answer, statuses: [403, 405])
+      let advertised = Set((received.headers["allow"] ?? "").split(separator: ", ").map(String.init))
+      if received.status == 405, advertised != allowed { return ["405 allows \(advertised) and not \(allowed)"] }
+      return problemViolations(of: received, statuses: [403, 405])
     }
-    guard let response = operation["responses"]?["\(answer.status)"].map(resolved) else {
-      return ["\(answer.method) \(answer.path): \(answer.status) is not described"]
+    guard let response = operation["responses"]?["\(received.status)"].map(resolved) else {
+      return ["\(received.method) \(received.path): \(received.status) is not described"]
     }
-    return headerFaults(of: answer, response) + contentFaults(of: answer, response)
+    return headerViolations(of: received, response) + contentViolations(of: received, response)
   }
 
   /// Returns the OpenAPI path item that matches a request's path, with the item's path template.
@@ -73,42 +75,42 @@ package final class DescribedAPI: Sendable {
     }.map { ($0.key, $0.value) }
   }
 
-  private func problemFaults(of answer: Answer, statuses: Set<Int>) -> [String] {
-    guard statuses.contains(answer.status) else { return ["\(answer.status) is none of \(statuses)"] }
-    guard answer.headers["content-type"] == "application/problem+json" else { return ["it is no problem+json"] }
-    return answer.method == "HEAD" ? [] : faults(of: answer.body, as: "Problem")
+  private func problemViolations(of received: Response, statuses: Set<Int>) -> [String] {
+    guard statuses.contains(received.status) else { return ["\(received.status) is none of \(statuses)"] }
+    guard received.headers["content-type"] == "application/problem+json" else { return ["it is no problem+json"] }
+    return received.method == "HEAD" ? [] : faults(of: received.body, as: "Problem")
   }
 
-  private func headerFaults(of answer: Answer, _ response: JSONValue) -> [String] {
+  private func headerViolations(of received: Response, _ response: JSONValue) -> [String] {
     (response["headers"]?.members ?? []).flatMap { name, described in
       let header =
         described["$ref"]?.string.flatMap { self.headers[String($0.split(separator: "/").last ?? "")] }
         ?? described
-      guard let text = answer.headers[name.string] else {
+      guard let text = received.headers[name.string] else {
         return header["required"]?.bool == true ? ["the header \(name.string) is missing"] : []
       }
       let value = Int(text).map { JSONValue.int($0) }
-      return taken.faults(
+      return lenientChecker.faults(
         of: header["schema"]?["type"]?.string == "integer" ? value ?? .null : .string(text),
         by: header["schema"] ?? .bool(false), at: name.string)
     }
   }
 
-  private func contentFaults(of answer: Answer, _ response: JSONValue) -> [String] {
-    guard let content = response["content"], answer.method != "HEAD" else {
-      return answer.body.isEmpty ? [] : ["there is a body"]
+  private func contentViolations(of received: Response, _ response: JSONValue) -> [String] {
+    guard let content = response["content"], received.method != "HEAD" else {
+      return received.body.isEmpty ? [] : ["there is a body"]
     }
-    let type = answer.headers["content-type"] ?? ""
-    guard let media = content[type] else { return ["\(answer.status) as \(type) is not described"] }
+    let type = received.headers["content-type"] ?? ""
+    guard let media = content[type] else { return ["\(received.status) as \(type) is not described"] }
     if let line = media["x-line"] {
-      return Self.some(of: answer.body.split(separator: 0x0a)).flatMap { faults(of: Array($0), by: line) }
+      return Self.sample(of: received.body.split(separator: 0x0a)).flatMap { faults(of: Array($0), by: line) }
     }
     if let data = media["x-data"] {
       let label = Array("data: ".utf8)
-      let events = answer.body.split(separator: 0x0a).filter { $0.starts(with: label) }
-      return Self.some(of: events).flatMap { faults(of: Array($0.dropFirst(label.count)), by: data) }
+      let events = received.body.split(separator: 0x0a).filter { $0.starts(with: label) }
+      return Self.sample(of: events).flatMap { faults(of: Array($0.dropFirst(label.count)), by: data) }
     }
-    return type.contains("json") ? faults(of: answer.body, by: media["schema"] ?? .bool(false)) : []
+    return type.contains("json") ? faults(of: received.body, by: media["schema"] ?? .bool(false)) : []
   }
 
   package func resolved(_ response: JSONValue) -> JSONValue {
@@ -123,7 +125,7 @@ package final class DescribedAPI: Sendable {
 
   package func faults(of body: [UInt8], by schema: JSONValue) -> [String] {
     guard let value = try? JSONValue.parse(body) else { return ["\(String(decoding: body, as: UTF8.self)) is no JSON"] }
-    return written.faults(of: value, by: schema)
+    return strictChecker.faults(of: value, by: schema)
   }
 
   package func faults(of body: [UInt8], as schema: String) -> [String] {
@@ -133,40 +135,43 @@ package final class DescribedAPI: Sendable {
   /// Validates a request value against the named schema. Undocumented members are allowed unless the schema forbids
   /// them.
   package func faults(inRequest value: JSONValue, as schema: String) -> [String] {
-    taken.faults(of: value, by: .object { $0.member("$ref", "#/components/schemas/\(schema)") })
+    lenientChecker.faults(of: value, by: .object { $0.member("$ref", "#/components/schemas/\(schema)") })
   }
 
   package func faults(inRequest value: JSONValue, by schema: JSONValue) -> [String] {
-    taken.faults(of: value, by: schema)
+    lenientChecker.faults(of: value, by: schema)
   }
 
   // MARK: Requests
 
   /// Reports the query parameters and body content of an accepted request that do not match the document.
-  package func faults(inRequest body: [UInt8], as type: String?, of answer: Answer) -> [String] {
-    guard answer.status < 300, let item = item(for: answer.path)?.item, let operation = item[answer.method.lowercased()]
+  package func faults(inRequest body: [UInt8], as type: String?, of received: Response) -> [String] {
+    guard received.status < 300, let item = item(for: received.path)?.item,
+      let operation = item[received.method.lowercased()]
     else { return [] }
-    return queryFaults(of: answer, item, operation) + bodyFaults(body, type, operation)
+    return queryViolations(of: received, item, operation) + bodyViolations(body, type, operation)
   }
 
-  private func queryFaults(of answer: Answer, _ item: JSONValue, _ operation: JSONValue) -> [String] {
+  private func queryViolations(of received: Response, _ item: JSONValue, _ operation: JSONValue) -> [String] {
     let declared = (item["parameters"]?.elements ?? []) + (operation["parameters"]?.elements ?? [])
     let described = declared.map(resolvedParameter)
     let names = described.filter { $0["in"]?.string == "query" }.compactMap { $0["name"]?.string }
-    let asked = answer.path.drop { $0 != "?" }.dropFirst().split(separator: "&").map { String($0.prefix { $0 != "=" }) }
-    return asked.filter { !names.contains($0) }.map { "?\($0)= is not described" }
+    let requested = received.path.drop { $0 != "?" }.dropFirst().split(separator: "&").map {
+      String($0.prefix { $0 != "=" })
+    }
+    return requested.filter { !names.contains($0) }.map { "?\($0)= is not described" }
   }
 
-  private func bodyFaults(_ body: [UInt8], _ type: String?, _ operation: JSONValue) -> [String] {
+  private func bodyViolations(_ body: [UInt8], _ type: String?, _ operation: JSONValue) -> [String] {
     guard !body.isEmpty, let type, let media = operation["requestBody"]?["content"]?[type] else { return [] }
     if let line = media["x-line"] {
-      return Self.some(of: Self.lines(of: body)).flatMap { faults(inRequest: $0, by: line) }
+      return Self.sample(of: Self.lines(of: body)).flatMap { faults(inRequest: $0, by: line) }
     }
     return media["schema"].map { faults(inRequest: body[...], by: $0) } ?? []
   }
 
   private func faults(inRequest bytes: ArraySlice<UInt8>, by schema: JSONValue) -> [String] {
-    (try? JSONValue.parse(bytes)).map { taken.faults(of: $0, by: schema) } ?? []
+    (try? JSONValue.parse(bytes)).map { lenientChecker.faults(of: $0, by: schema) } ?? []
   }
 
   /// Splits a body into its non-empty lines. In an unoptimized build, `split` takes seconds for a large body.
@@ -181,7 +186,7 @@ package final class DescribedAPI: Sendable {
   }
 
   /// Returns only the first and last 20 lines, which are representative of a long body.
-  private static func some(of lines: [ArraySlice<UInt8>]) -> ArraySlice<ArraySlice<UInt8>> {
+  private static func sample(of lines: [ArraySlice<UInt8>]) -> ArraySlice<ArraySlice<UInt8>> {
     lines.count <= 40 ? lines[...] : lines[..<20] + lines[(lines.count - 20)...]
   }
 }

@@ -14,55 +14,59 @@ package struct SchemaChecker: Sendable {
 
   /// The result of validating one value against one schema.
   private struct Verdict {
-    var faults: [String] = []
+    var violations: [String] = []
     /// The members of the object that the schema declares.
     var named: Set<String> = []
     /// Whether the schema has `properties`. If not, any member is allowed even in strict mode.
     var namesMembers = false
 
     static func += (sum: inout Verdict, part: Verdict) {
-      sum.faults += part.faults
+      sum.violations += part.violations
       sum.named.formUnion(part.named)
       sum.namesMembers = sum.namesMembers || part.namesMembers
     }
   }
 
   package func faults(of value: JSONValue, by schema: JSONValue, at pointer: String = "") -> [String] {
-    var verdict = judge(value, schema, pointer)
+    var verdict = validate(value, schema, pointer)
     if isStrict, verdict.namesMembers {
       for name in (value.members ?? []).map(\.key.string) where !verdict.named.contains(name) {
-        verdict.faults.append("\(pointer)/\(name) is not described")
+        verdict.violations.append("\(pointer)/\(name) is not described")
       }
     }
-    return verdict.faults
+    return verdict.violations
   }
 
-  private func judge(_ value: JSONValue, _ schema: JSONValue, _ pointer: String) -> Verdict {
+  private func validate(_ value: JSONValue, _ schema: JSONValue, _ pointer: String) -> Verdict {
     var verdict = Verdict()
     if let allows = schema.bool {
-      if !allows { verdict.faults.append("\(pointer) may not be there") }
+      if !allows { verdict.violations.append("\(pointer) may not be there") }
       return verdict
     }
     schema.forEachMember { keyword, rule in
       switch keyword.string {
       case "description", "default", "example", "examples", "$defs", "then", "contentEncoding": break
-      case "$ref": verdict += judge(value, resolved(rule.string ?? ""), pointer)
-      case "allOf": for part in rule.elements ?? [] { verdict += judge(value, part, pointer) }
+      case "$ref": verdict += validate(value, resolved(rule.string ?? ""), pointer)
+      case "allOf": for part in rule.elements ?? [] { verdict += validate(value, part, pointer) }
       case "anyOf", "oneOf": verdict += choose(value, among: rule.elements ?? [], keyword.string, pointer)
       case "not":
-        if judge(value, rule, pointer).faults.isEmpty { verdict.faults.append("\(pointer) is what it must not be") }
+        if validate(value, rule, pointer).violations.isEmpty {
+          verdict.violations.append("\(pointer) is what it must not be")
+        }
       case "if":
-        guard judge(value, rule, pointer).faults.isEmpty, let then = schema["then"] else { break }
-        verdict += judge(value, then, pointer)
+        guard validate(value, rule, pointer).violations.isEmpty, let then = schema["then"] else { break }
+        verdict += validate(value, then, pointer)
       case "propertyNames":
         for name in (value.members ?? []).map(\.key.string) {
-          verdict.faults += faults(of: .string(name), by: rule, at: "\(pointer)/\(name)")
+          verdict.violations += faults(of: .string(name), by: rule, at: "\(pointer)/\(name)")
         }
       case "properties", "required", "additionalProperties", "minProperties", "maxProperties":
-        verdict += judgeObject(value, keyword.string, rule, schema, pointer)
-      case "items", "minItems", "maxItems": verdict += judgeArray(value, keyword.string, rule, pointer)
+        verdict += validateObject(value, keyword.string, rule, schema, pointer)
+      case "items", "minItems", "maxItems": verdict += validateArray(value, keyword.string, rule, pointer)
       default:
-        if let fault = Self.fault(value, keyword.string, rule) { verdict.faults.append("\(pointer): \(fault)") }
+        if let message = Self.violation(value, keyword.string, rule) {
+          verdict.violations.append("\(pointer): \(message)")
+        }
       }
     }
     return verdict
@@ -79,16 +83,16 @@ package struct SchemaChecker: Sendable {
   private func choose(
     _ value: JSONValue, among choices: [JSONValue], _ keyword: String, _ pointer: String
   ) -> Verdict {
-    let verdicts = choices.map { judge(value, $0, pointer) }
-    let fitting = verdicts.filter(\.faults.isEmpty)
+    let verdicts = choices.map { validate(value, $0, pointer) }
+    let fitting = verdicts.filter(\.violations.isEmpty)
     if let first = fitting.first, keyword == "anyOf" || fitting.count == 1 { return first }
     var verdict = Verdict()
-    let reasons = verdicts.map { $0.faults.first ?? "fits" }
-    verdict.faults = ["\(pointer): \(fitting.count) of \(choices.count) choices fit: \(reasons)"]
+    let reasons = verdicts.map { $0.violations.first ?? "fits" }
+    verdict.violations = ["\(pointer): \(fitting.count) of \(choices.count) choices fit: \(reasons)"]
     return verdict
   }
 
-  private func judgeObject(
+  private func validateObject(
     _ value: JSONValue, _ keyword: String, _ rule: JSONValue, _ schema: JSONValue, _ pointer: String
   ) -> Verdict {
     var verdict = Verdict()
@@ -99,42 +103,42 @@ package struct SchemaChecker: Sendable {
       for (key, part) in members {
         guard let partSchema = rule[key.string] else { continue }
         verdict.named.insert(key.string)
-        verdict.faults += faults(of: part, by: partSchema, at: "\(pointer)/\(key.string)")
+        verdict.violations += faults(of: part, by: partSchema, at: "\(pointer)/\(key.string)")
       }
     case "required":
       for name in rule.elements?.compactMap(\.string) ?? [] where value[name] == nil {
-        verdict.faults.append("\(pointer)/\(name) is missing")
+        verdict.violations.append("\(pointer)/\(name) is missing")
       }
     case "additionalProperties":
       for (key, part) in members where schema["properties"]?[key.string] == nil {
         verdict.named.insert(key.string)
-        verdict.faults += faults(of: part, by: rule, at: "\(pointer)/\(key.string)")
+        verdict.violations += faults(of: part, by: rule, at: "\(pointer)/\(key.string)")
       }
     case "maxProperties":
-      if members.count > rule.int ?? 0 { verdict.faults.append("\(pointer) has too many members") }
+      if members.count > rule.int ?? 0 { verdict.violations.append("\(pointer) has too many members") }
     default:
-      if members.count < rule.int ?? 0 { verdict.faults.append("\(pointer) has too few members") }
+      if members.count < rule.int ?? 0 { verdict.violations.append("\(pointer) has too few members") }
     }
     return verdict
   }
 
-  private func judgeArray(_ value: JSONValue, _ keyword: String, _ rule: JSONValue, _ pointer: String) -> Verdict {
+  private func validateArray(_ value: JSONValue, _ keyword: String, _ rule: JSONValue, _ pointer: String) -> Verdict {
     var verdict = Verdict()
     guard let elements = value.elements else { return verdict }
     switch keyword {
     case "items":
       // Check only the first and last 20 elements, which are representative of a long array.
-      for (place, element) in elements.enumerated() where place < 20 || place >= elements.count - 20 {
-        verdict.faults += faults(of: element, by: rule, at: "\(pointer)/\(place)")
+      for (index, element) in elements.enumerated() where index < 20 || index >= elements.count - 20 {
+        verdict.violations += faults(of: element, by: rule, at: "\(pointer)/\(index)")
       }
-    case "minItems": if elements.count < rule.int ?? 0 { verdict.faults.append("\(pointer) has too few elements") }
-    default: if elements.count > rule.int ?? 0 { verdict.faults.append("\(pointer) has too many elements") }
+    case "minItems": if elements.count < rule.int ?? 0 { verdict.violations.append("\(pointer) has too few elements") }
+    default: if elements.count > rule.int ?? 0 { verdict.violations.append("\(pointer) has too many elements") }
     }
     return verdict
   }
 
   /// Checks a keyword that has no subschemas. Returns a message, or nil if the value is valid.
-  private static func fault(_ value: JSONValue, _ keyword: String, _ rule: JSONValue) -> String? {
+  private static func violation(_ value: JSONValue, _ keyword: String, _ rule: JSONValue) -> String? {
     switch keyword {
     case "type":
       let types = rule.string.map { [$0] } ?? rule.elements?.compactMap(\.string) ?? []

@@ -9,7 +9,7 @@ import Testing
 /// The conformance checks that every storage engine of the journal must pass. `CoordinatorTests` runs them on the
 /// memory and file engines, and `DatabaseTests` runs them on PostgreSQL.
 enum EngineRule: CaseIterable, Sendable {
-  case reads, cuts, drops, order, smallBesideLarge, looks
+  case reads, truncation, drops, order, smallWriteDuringLarge, readTransforms
 
   static let batch = UUIDv7("0197a000-0000-7000-8000-000000000001")!
   static let log = LogID(batch, .results)
@@ -18,11 +18,11 @@ enum EngineRule: CaseIterable, Sendable {
   func check(_ engine: TestEngine) async throws {
     switch self {
     case .reads: await checkReads(engine)
-    case .cuts: await checkCuts(engine)
+    case .truncation: await checkTruncation(engine)
     case .drops: await checkDrops(engine)
     case .order: await checkOrder(engine)
-    case .smallBesideLarge: await checkSmallBesideLarge(engine)
-    case .looks: try await checkLooks(engine)
+    case .smallWriteDuringLarge: await checkSmallWriteDuringLarge(engine)
+    case .readTransforms: try await checkReadTransforms(engine)
     }
   }
 
@@ -44,7 +44,7 @@ enum EngineRule: CaseIterable, Sendable {
     #expect(engine.engine.byteCount == bytes.count)
   }
 
-  private func checkCuts(_ engine: TestEngine) async {
+  private func checkTruncation(_ engine: TestEngine) async {
     engine.engine.create(Self.log)
     engine.engine.append([1, 2, 3, 4, 5, 6], to: Self.log)
     await engine.makeDurable(Self.log)
@@ -62,10 +62,10 @@ enum EngineRule: CaseIterable, Sendable {
       engine.engine.create(log)
       engine.engine.append(Array(repeating: 1, count: 1_000), to: log)
     }
-    let isTold = Told()
-    engine.engine.makeDurable(Self.log) { isTold.count += 1 }
+    let callbacks = Notifications()
+    engine.engine.makeDurable(Self.log) { callbacks.count += 1 }
     engine.engine.drop(Self.batch) {}
-    #expect(isTold.count == 1 && engine.engine.byteCount == 0)
+    #expect(callbacks.count == 1 && engine.engine.byteCount == 0)
     #expect(await engine.read(Self.log, from: 0, count: 10) == nil)
     engine.engine.create(Self.log)
     #expect(engine.engine.end(of: Self.log) == 0)
@@ -74,48 +74,48 @@ enum EngineRule: CaseIterable, Sendable {
   /// Durability callbacks run in the order in which they were requested.
   private func checkOrder(_ engine: TestEngine) async {
     engine.engine.create(Self.log)
-    let told = Told()
+    let callbacks = Notifications()
     for number in 0..<20 {
       engine.engine.append([UInt8(number)], to: Self.log)
       engine.engine.makeDurable(Self.log) {
-        #expect(told.count == number)
-        told.count += 1
+        #expect(callbacks.count == number)
+        callbacks.count += 1
       }
     }
     await engine.makeDurable(Self.log)
-    #expect(told.count == 20)
+    #expect(callbacks.count == 20)
   }
 
   /// A small write to one log becomes durable without waiting for a large write to another log.
-  private func checkSmallBesideLarge(_ engine: TestEngine) async {
+  private func checkSmallWriteDuringLarge(_ engine: TestEngine) async {
     let other = LogID(UUIDv7("0197a000-0000-7000-8000-000000000002")!, .results)
     for log in [Self.log, other] { engine.engine.create(log) }
     let large = [UInt8](count: 24 << 20) { _ in 1 }
     engine.engine.append(large, to: Self.log)
-    let told = Told()
-    engine.engine.makeDurable(Self.log) { told.count += 1 }
+    let callbacks = Notifications()
+    engine.engine.makeDurable(Self.log) { callbacks.count += 1 }
     engine.engine.append([2], to: other)
     await engine.makeDurable(other)
     // The memory engine completes every write immediately.
-    #expect(told.count == (engine.engine is MemoryEngine ? 1 : 0))
+    #expect(callbacks.count == (engine.engine is MemoryEngine ? 1 : 0))
     await engine.makeDurable(Self.log)
-    #expect(told.count == 1 && engine.engine.pendingBytes == 0)
+    #expect(callbacks.count == 1 && engine.engine.pendingBytes == 0)
     #expect(await engine.read(Self.log, from: 0, count: large.count) == large)
   }
 
   /// The transform of a large read runs off the event loop, and reads still complete in order.
-  private func checkLooks(_ engine: TestEngine) async throws {
+  private func checkReadTransforms(_ engine: TestEngine) async throws {
     engine.engine.create(Self.log)
     engine.engine.append(Array(repeating: 1, count: 100_000), to: Self.log)
-    let (told, loop) = (Told(), engine.loop)
+    let (callbacks, loop) = (Notifications(), engine.loop)
     engine.engine.read(Self.log, from: 0, count: 100_000, transform: { _ in loop.isCurrent }) { wasOnLoop in
-      #expect(!wasOnLoop && told.count == 0)
-      told.count += 1
+      #expect(!wasOnLoop && callbacks.count == 0)
+      callbacks.count += 1
     }
     engine.engine.read(Self.log, from: 0, count: 1, transform: { $0?.count }) { count in
-      #expect(count == 1 && told.count == 1)
-      told.count += 1
+      #expect(count == 1 && callbacks.count == 1)
+      callbacks.count += 1
     }
-    try await engine.until { told.count == 2 }
+    try await engine.until { callbacks.count == 2 }
   }
 }

@@ -6,12 +6,12 @@ import Loop
 /// Counts how often a callback has run.
 ///
 /// Guarded by: the loop's thread.
-final class Told: @unchecked Sendable {
+final class Notifications: @unchecked Sendable {
   var count = 0
 }
 
 /// The error thrown when a test times out waiting for a condition.
-struct Missed: Error { let text: String }
+struct ConditionTimeout: Error { let text: String }
 
 /// Wraps the callback API of a journal storage engine in async functions for tests.
 ///
@@ -33,12 +33,12 @@ final class TestEngine: @unchecked Sendable {
   }
 
   /// Polls until the condition holds, and throws after about 10 seconds.
-  func until(_ isThere: () -> Bool) async throws {
+  func until(_ condition: () -> Bool) async throws {
     for _ in 0..<2_000 {
-      if isThere() { return }
+      if condition() { return }
       try await loop.sleep(for: .milliseconds(5))
     }
-    throw Missed(text: "a condition")
+    throw ConditionTimeout(text: "a condition")
   }
 
   func close() async {

@@ -33,11 +33,11 @@ import Testing
       digest: .init(first: .max, second: 2, count: 3))
     tasks.append(.accepted(total: total, manifest: manifest.bytes[...]))
     var ends: [JournalRecord] = [.node(number: 0, name: "n1")]
-    for (place, index) in results.enumerated() {
+    for (position, index) in results.enumerated() {
       ends.append(
         .result(
           .init(
-            seq: UInt32(place + 1), index: UInt32(index), status: .ok, node: 0, attempts: 1,
+            seq: UInt32(position + 1), index: UInt32(index), status: .ok, node: 0, attempts: 1,
             durationMicroseconds: 1_000, line: Array("{\"index\":\(index)}\n".utf8)[...])))
     }
     return (tasks.map(bytes), (ends + also).map(bytes))
@@ -75,7 +75,7 @@ import Testing
   }
 
   @Test("results stay attributed to a node whose name record is corrupt, and its number is not reused")
-  func damagedNode() {
+  func corruptNode() {
     let line = { (node: String) in Array(#"{"node":"\#(node)"}"#.utf8 + [0x0a])[...] }
     var logs = Self.logs(total: 4, results: [])
     logs.results += [
@@ -85,9 +85,9 @@ import Testing
       .result(
         .init(seq: 2, index: 1, status: .ok, node: 1, attempts: 1, durationMicroseconds: 1, line: line("n2"))),
     ].map(Self.bytes)
-    for damaged in 0...1 {
+    for corruptIndex in 0...1 {
       var results = logs.results
-      results[damaged][RecordFrame.headerBytes] ^= 1
+      results[corruptIndex][RecordFrame.headerBytes] ^= 1
       let recovery = Self.recover(logs.tasks.flatMap { $0 }, results.flatMap { $0 })
       #expect(recovery.nodeCounts == ["n1": 1, "n2": 1] && recovery.nextNode == 2)
       #expect(recovery.nodeNames == [0: "n1", 1: "n2"] && !recovery.corruptionReports.isEmpty)
@@ -127,9 +127,9 @@ import Testing
     }
     var manifest = BatchManifest(id: id, createdAt: Timestamp(milliseconds: 1))
     manifest.isOpen = true
-    for (place, count) in calls.enumerated() {
+    for (position, count) in calls.enumerated() {
       add(count)
-      manifest.addition = .init(key: "k\(place)", digest: .init(first: 1, second: 2, count: place))
+      manifest.addition = .init(key: "k\(position)", digest: .init(first: 1, second: 2, count: position))
       records.append(.accepted(total: total, manifest: manifest.bytes[...]))
     }
     if isClosed { records.append(.closed) }
@@ -140,11 +140,12 @@ import Testing
   @Test("an open batch is recovered with the tasks of complete requests, and unacknowledged tasks are truncated")
   func openBatch() {
     let logs = Self.openTasks([2, 0, 3], unaccepted: 4)
-    let whole = logs.dropLast(4).flatMap { $0 }.count
+    let acknowledgedEnd = logs.dropLast(4).flatMap { $0 }.count
     let tasks = logs.flatMap { $0 }
-    for count in whole...tasks.count {
+    for count in acknowledgedEnd...tasks.count {
       let recovery = Self.recover(Array(tasks[..<count]), [])
-      #expect(recovery.table.count == 5 && recovery.isOpen && recovery.committedEnd == whole, "\(count) bytes")
+      #expect(
+        recovery.table.count == 5 && recovery.isOpen && recovery.committedEnd == acknowledgedEnd, "\(count) bytes")
       #expect(recovery.lostTasks.isEmpty && recovery.corruptionReports.isEmpty && recovery.lastLaneNumber == 1)
       #expect(recovery.seqs.count == 5 && recovery.table.counts.total == 5)
     }
@@ -152,7 +153,7 @@ import Testing
     #expect(recovery.additions.map(\.key) == ["k0", "k1", "k2"] && recovery.additions[2].digest.count == 2)
     #expect(recovery.manifest?.addition == nil && recovery.manifest?.isOpen == true)
     #expect(recovery.taskOffsets.spans(of: [4], from: nil, to: .max).map(\.upperBound) == [.max])
-    let first = Self.recover(Array(tasks[..<(whole - 1)]), [])
+    let first = Self.recover(Array(tasks[..<(acknowledgedEnd - 1)]), [])
     #expect(first.table.count == 2, "the last call was torn")
   }
 
@@ -179,7 +180,7 @@ import Testing
   }
 
   @Test("a corrupt task is lost and reported, and the other tasks keep their indexes")
-  func damagedTask() {
+  func corruptTask() {
     var logs = Self.logs(total: 4, results: [0])
     logs.tasks[4][20] ^= 1
     let recovery = Self.recover(logs.tasks.flatMap { $0 }, logs.results.flatMap { $0 })
@@ -191,7 +192,7 @@ import Testing
   }
 
   @Test("a corrupt result is reported, and its sequence number is not reused")
-  func damagedResult() {
+  func corruptResult() {
     var logs = Self.logs(total: 3, results: [0, 1, 2])
     logs.results[2][15] ^= 0x80
     let recovery = Self.recover(logs.tasks.flatMap { $0 }, logs.results.flatMap { $0 })
@@ -221,7 +222,7 @@ import Testing
       case 2: tasks[Int.random(in: 0..<tasks.count, using: &random)] ^= 1 << UInt8.random(in: 0..<8, using: &random)
       default:
         let start = Int.random(in: 0..<results.count - 40, using: &random)
-        for place in start..<start + 40 { results[place] = 0 }
+        for offset in start..<start + 40 { results[offset] = 0 }
       }
     }
     let recovery = Self.recover(tasks, results)

@@ -27,7 +27,7 @@ struct Driver {
   /// Indexes of the tasks that the scheduler asked nodes to cancel individually.
   var withdrawn: [ShardID: [Int]] = [:]
   /// Indexes of the tasks that the scheduler asked nodes to return unstarted.
-  var fetched: [ShardID: [Int]] = [:]
+  var recalled: [ShardID: [Int]] = [:]
   /// Shards of an earlier coordinator that the scheduler reattached to, by the ID that their nodes know them by.
   var attached: [UUIDv7: Shard] = [:]
   var wakeAt: Instant?
@@ -50,7 +50,7 @@ struct Driver {
       case .attach(let shard, let wireID): attached[wireID] = shard
       case .cancelShard(let id, _): cancelled.append(id)
       case .cancelTasks(let id, _, let indices): withdrawn[id, default: []] += indices
-      case .recall(let id, _, let indices): fetched[id, default: []] += indices
+      case .recall(let id, _, let indices): recalled[id, default: []] += indices
       case .dropShard(let id): open.removeAll { $0.id == id }
       case .taskEnded(let end): ends[end.batch, default: [:]][end.index, default: []].append(end)
       case .attemptFailed(let attempt): failed.append(attempt)
@@ -64,7 +64,7 @@ struct Driver {
         stopped.append(id)
         stopReasons.append(reason)
       case .wake(let at): wakeAt = at
-      case .ignored(let why): ignored.append(why)
+      case .ignored(let reason): ignored.append(reason)
       }
     }
     open += sent

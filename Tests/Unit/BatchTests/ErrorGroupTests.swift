@@ -52,9 +52,9 @@ import Testing
 
   @Test("failures beyond 200 groups are only counted, and long messages are truncated")
   func bounds() throws {
-    let letters = Array("abcdefghijklmnopqrst")
+    let characters = Array("abcdefghijklmnopqrst")
     var errors: [JSONValue] = []
-    for first in letters { for second in letters { errors.append(try error("internal", "\(first)\(second)")) } }
+    for first in characters { for second in characters { errors.append(try error("internal", "\(first)\(second)")) } }
     errors.append(try error("internal", "aa"))
     errors[0] = try error("internal", String(repeating: "é", count: 4_000))
     let found = groups(errors)

@@ -34,10 +34,10 @@ private struct Bench {
     now = now + pause
     var effects: [Fence.Effect] = []
     fence.handle(input, at: now, into: &effects)
-    return effects.compactMap { word(for: $0) }
+    return effects.compactMap { summary(for: $0) }
   }
 
-  private mutating func word(for effect: Fence.Effect) -> String? {
+  private mutating func summary(for effect: Fence.Effect) -> String? {
     switch effect {
     case .inspect(let node, let request, let probes):
       requests[node] = request

@@ -11,156 +11,156 @@ import Testing
     .refused(status: 404, reason: "", retryAfter: nil, historySpan: nil))
 
   /// Returns a driver whose node `a` runs one shard, with one task for each element of `repeatable`.
-  private func running(repeatable: [Bool], grace: Duration = .seconds(60)) -> Desk {
-    var (desk, table) = (Desk(), TaskTable())
-    desk.machine.grace = grace
-    desk.respond("a")
+  private func running(repeatable: [Bool], grace: Duration = .seconds(60)) -> DispatchDriver {
+    var (driver, table) = (DispatchDriver(), TaskTable())
+    driver.machine.grace = grace
+    driver.respond("a")
     for isRepeatable in repeatable { table.append(type: "echo", repeatable: isRepeatable) }
-    desk.take(.batchAdded(desk.id(), table))
-    desk.deliver()
-    return desk
+    driver.take(.batchAdded(driver.id(), table))
+    driver.deliver()
+    return driver
   }
 
   @Test("when gossip declares a node dead, repeatable tasks move at once and the others get their results later")
   func mixedShard() {
-    var desk = running(repeatable: [true, false])
-    let first = desk.shards[0]
-    desk.respond("b")
-    #expect(desk.take(.nodeUnreachable("a")) == ["cancel 1", "read 0 for b"])
-    desk.deliver()
-    #expect(desk.tell(0..<1) == ["ended 0"] && desk.pass(.seconds(59)) == [])
-    #expect(desk.respond("a") == ["break off", "attach after 0"])
+    var driver = running(repeatable: [true, false])
+    let first = driver.shards[0]
+    driver.respond("b")
+    #expect(driver.take(.nodeUnreachable("a")) == ["cancel 1", "read 0 for b"])
+    driver.deliver()
+    #expect(driver.succeed(0..<1) == ["ended 0"] && driver.pass(.seconds(59)) == [])
+    #expect(driver.respond("a") == ["break off", "attach after 0"])
     let results = (0..<2).map { AttemptResult(index: $0, outcome: .ok([])) }
-    #expect(desk.take(.shardEvent(first.id, .results(results))) == ["ended 1", "done"] && desk.ends[1] == .ok)
+    #expect(driver.take(.shardEvent(first.id, .results(results))) == ["ended 1", "done"] && driver.ends[1] == .ok)
   }
 
   @Test("a reconnect that hangs at the end of the grace period is replaced by a final one", arguments: [2, 60, 600])
   func lastTry(seconds: Int) {
     for returns in [true, false] {
-      var desk = running(repeatable: [false], grace: .seconds(seconds))
-      #expect(desk.take(.nodeUnreachable("a")) == [] && desk.hear(Self.silence) == [])
-      #expect(desk.pass(.seconds(seconds) - .milliseconds(1)) == ["attach after 0"])
-      #expect(desk.pass(.milliseconds(1)) == ["break off", "attach after 0"])
+      var driver = running(repeatable: [false], grace: .seconds(seconds))
+      #expect(driver.take(.nodeUnreachable("a")) == [] && driver.receive(Self.silence) == [])
+      #expect(driver.pass(.seconds(seconds) - .milliseconds(1)) == ["attach after 0"])
+      #expect(driver.pass(.milliseconds(1)) == ["break off", "attach after 0"])
       if returns {
-        _ = desk.hear(.alive)
-        #expect(desk.pass(.seconds(3_600)) == [] && desk.tell(0..<1) == ["ended 0", "done"])
+        _ = driver.receive(.alive)
+        #expect(driver.pass(.seconds(3_600)) == [] && driver.succeed(0..<1) == ["ended 0", "done"])
       } else {
-        #expect(desk.pass(DispatchLimits.lastTryTimeout) == ["break off", "a is forgotten", "ended 0", "done"])
+        #expect(driver.pass(DispatchLimits.lastTryTimeout) == ["break off", "a is forgotten", "ended 0", "done"])
       }
-      #expect(desk.ends[0] == (returns ? .ok : .unknown))
+      #expect(driver.ends[0] == (returns ? .ok : .unknown))
     }
   }
 
   @Test("the coordinator does not wait for a node process that is known to be gone")
   func gone() {
-    let proofs: [(inout Desk) -> Void] = [
-      { desk in
-        for _ in 0..<DispatchLimits.maxAttachRefusals { _ = desk.hear(Self.refusal) + desk.pass(.seconds(1)) }
+    let proofs: [(inout DispatchDriver) -> Void] = [
+      { driver in
+        for _ in 0..<DispatchLimits.maxAttachRefusals { _ = driver.receive(Self.refusal) + driver.pass(.seconds(1)) }
       },
-      { _ = $0.respond("a", process: 2) + $0.hear(Self.unknownShard) },
+      { _ = $0.respond("a", process: 2) + $0.receive(Self.unknownShard) },
       { $0.take(.nodeGone("a")) },
     ]
     for prove in proofs {
-      var desk = running(repeatable: [false])
-      _ = desk.take(.nodeUnreachable("a")) + desk.hear(Self.silence) + desk.pass(.seconds(1))
-      #expect(desk.ends[0] == nil)
-      prove(&desk)
-      #expect(desk.ends[0] == .unknown && !desk.machine.awaitsReturn(of: "a"))
+      var driver = running(repeatable: [false])
+      _ = driver.take(.nodeUnreachable("a")) + driver.receive(Self.silence) + driver.pass(.seconds(1))
+      #expect(driver.ends[0] == nil)
+      prove(&driver)
+      #expect(driver.ends[0] == .unknown && !driver.machine.awaitsReturn(of: "a"))
     }
   }
 
   @Test("non-repeatable tasks are in transit from their dispatch until their node has acknowledged them")
   func transit() {
-    var desk = running(repeatable: [true])
-    #expect(desk.batch(of: 1) == ["read 0 for a"] && !desk.machine.hasTasksInTransit)
-    _ = desk.batch(of: 1, repeatable: false) + desk.read()
-    #expect(desk.take(.full(true)) == [] && desk.machine.hasTasksInTransit)
-    #expect(desk.take(.intentRecorded(desk.shards[2].id)) == ["post 0"] && desk.machine.hasTasksInTransit)
-    #expect(desk.hear(.accepted(after: nil)) == [] && !desk.machine.hasTasksInTransit)
+    var driver = running(repeatable: [true])
+    #expect(driver.batch(of: 1) == ["read 0 for a"] && !driver.machine.hasTasksInTransit)
+    _ = driver.batch(of: 1, repeatable: false) + driver.read()
+    #expect(driver.take(.full(true)) == [] && driver.machine.hasTasksInTransit)
+    #expect(driver.take(.intentRecorded(driver.shards[2].id)) == ["post 0"] && driver.machine.hasTasksInTransit)
+    #expect(driver.receive(.accepted(after: nil)) == [] && !driver.machine.hasTasksInTransit)
   }
 
   @Test("an unreachable node gets no tasks, and batches do not count on its task types")
   func noNewTasks() {
-    var desk = running(repeatable: [false])
-    desk.take(.nodeUnreachable("a"))
-    #expect(desk.batch(of: 1) == [] && desk.machine.scheduler.unmetConstraints.count == 1)
-    #expect(desk.respond("a").last == "read 0 for a")
+    var driver = running(repeatable: [false])
+    driver.take(.nodeUnreachable("a"))
+    #expect(driver.batch(of: 1) == [] && driver.machine.scheduler.unmetConstraints.count == 1)
+    #expect(driver.respond("a").last == "read 0 for a")
   }
 
   @Test("a node that returns is asked to cancel the shards that the coordinator abandoned")
   func abandoned() {
-    var desk = running(repeatable: [true])
-    #expect(desk.take(.nodeUnreachable("a")) == ["a is forgotten", "break off"])
-    let words = desk.respond("a")
-    #expect(words.count == 2 && words[0].hasPrefix("forget") && words[1] == "read 0 for a")
-    #expect(desk.respond("a") == [])
+    var driver = running(repeatable: [true])
+    #expect(driver.take(.nodeUnreachable("a")) == ["a is forgotten", "break off"])
+    let effects = driver.respond("a")
+    #expect(effects.count == 2 && effects[0].hasPrefix("forget") && effects[1] == "read 0 for a")
+    #expect(driver.respond("a") == [])
   }
 
   @Test("a batch's cancellation is retried throughout the node's outage")
   func cancelled() {
-    var desk = running(repeatable: [false])
-    desk.take(.nodeUnreachable("a"))
-    desk.take(.cancel(desk.shards[0].batch))
+    var driver = running(repeatable: [false])
+    driver.take(.nodeUnreachable("a"))
+    driver.take(.cancel(driver.shards[0].batch))
     for _ in 0..<110 {
-      desk.take(.cancelCompleted(desk.cancellation, isAccepted: false))
-      #expect(desk.pass(DispatchLimits.cancelRetryDelay) == ["cancel all"])
+      driver.take(.cancelCompleted(driver.cancellation, isAccepted: false))
+      #expect(driver.pass(DispatchLimits.cancelRetryDelay) == ["cancel all"])
     }
-    _ = desk.hear(.results([AttemptResult(index: 0, outcome: .cancelled(mayHaveActed: true))]))
-    #expect(desk.ends[0] == .cancelled)
+    _ = driver.receive(.results([AttemptResult(index: 0, outcome: .cancelled(mayHaveActed: true))]))
+    #expect(driver.ends[0] == .cancelled)
   }
 
   @Test("tasks still run concurrently after any number of network partitions")
   func repeatedCuts() {
-    var desk = running(repeatable: [true, true, true])
+    var driver = running(repeatable: [true, true, true])
     for _ in 0..<10 {
-      desk.take(.nodeUnreachable("a"))
-      #expect(desk.respond("a").last == "read 0 1 2 for a")
-      desk.deliver()
+      driver.take(.nodeUnreachable("a"))
+      #expect(driver.respond("a").last == "read 0 1 2 for a")
+      driver.deliver()
     }
-    #expect(desk.ends.isEmpty && desk.machine.scheduler.countersAreConsistent())
+    #expect(driver.ends.isEmpty && driver.machine.scheduler.countersAreConsistent())
   }
 
   @Test("a coordinator that loses its nodes one by one rejects no task, however long it is partitioned")
   func isolatedCoordinator() {
     for outage in [Duration.seconds(30), .seconds(600)] {
-      var desk = running(repeatable: [true])
-      for name in ["b", "c"] { desk.respond(name) }
+      var driver = running(repeatable: [true])
+      for name in ["b", "c"] { driver.respond(name) }
       for _ in 0..<3 {
-        desk.take(.nodeUnreachable(desk.shards[desk.shards.count - 1].node))
-        desk.deliver()
+        driver.take(.nodeUnreachable(driver.shards[driver.shards.count - 1].node))
+        driver.deliver()
       }
-      #expect(Set(desk.shards.map(\.node)).count == 3)
-      _ = desk.pass(outage)
-      for name in ["a", "b", "c"] { desk.respond(name) }
-      desk.deliver()
-      #expect(desk.tell(0..<1) == ["ended 0", "done"] && desk.ends[0] == .ok)
+      #expect(Set(driver.shards.map(\.node)).count == 3)
+      _ = driver.pass(outage)
+      for name in ["a", "b", "c"] { driver.respond(name) }
+      driver.deliver()
+      #expect(driver.succeed(0..<1) == ["ended 0", "done"] && driver.ends[0] == .ok)
     }
   }
 
   @Test("a task that takes three machines down is rejected when the last one's grace period ends")
   func machineKiller() {
-    var desk = running(repeatable: [true])
-    for name in ["b", "c", "d"] { desk.respond(name) }
+    var driver = running(repeatable: [true])
+    for name in ["b", "c", "d"] { driver.respond(name) }
     for _ in 0..<3 {
-      desk.take(.nodeUnreachable(desk.shards[desk.shards.count - 1].node))
-      desk.deliver()
+      driver.take(.nodeUnreachable(driver.shards[driver.shards.count - 1].node))
+      driver.deliver()
     }
-    _ = desk.pass(.seconds(60))
-    #expect(desk.ends[0] == nil)
-    _ = desk.pass(DispatchLimits.lastTryTimeout)
-    #expect(desk.ends[0] == .error && desk.shards.count == 3)
+    _ = driver.pass(.seconds(60))
+    #expect(driver.ends[0] == nil)
+    _ = driver.pass(DispatchLimits.lastTryTimeout)
+    #expect(driver.ends[0] == .error && driver.shards.count == 3)
   }
 
   @Test("a node's restart counts against its task, even if the new process reports before the shard is found lost")
   func processKiller() {
-    var desk = running(repeatable: [true])
+    var driver = running(repeatable: [true])
     for process: UInt64 in 2...4 {
-      #expect(desk.ends[0] == nil)
-      _ = desk.hear(Self.silence) + desk.respond("a", process: process) + desk.pass(.milliseconds(100))
-      _ = desk.hear(Self.unknownShard) + desk.respond("a", process: process) + desk.pass(.seconds(5))
-      desk.deliver()
+      #expect(driver.ends[0] == nil)
+      _ = driver.receive(Self.silence) + driver.respond("a", process: process) + driver.pass(.milliseconds(100))
+      _ = driver.receive(Self.unknownShard) + driver.respond("a", process: process) + driver.pass(.seconds(5))
+      driver.deliver()
     }
-    #expect(desk.ends[0] == .error && desk.shards.count == 3)
+    #expect(driver.ends[0] == .error && driver.shards.count == 3)
   }
 
   @Test("a restarted coordinator applies the journal's retractions of node losses, and retracts further false losses")
@@ -201,7 +201,7 @@ extension NodeReport {
   }
 }
 
-extension Desk {
+extension DispatchDriver {
   @discardableResult
   fileprivate mutating func respond(_ node: String, process: UInt64 = 1) -> [String] {
     take(.node(NodeReport(node, process: process)))
@@ -210,6 +210,6 @@ extension Desk {
   /// Delivers the latest shard to its node, unless the shard was already delivered.
   fileprivate mutating func deliver() {
     guard let shard = shards.last, machine.awaitsTasks(of: shard.id) else { return }
-    _ = read() + take(.intentRecorded(shard.id)) + hear(.accepted(after: nil))
+    _ = read() + take(.intentRecorded(shard.id)) + receive(.accepted(after: nil))
   }
 }

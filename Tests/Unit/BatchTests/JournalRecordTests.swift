@@ -98,9 +98,9 @@ import Testing
     let (bytes, offsets) = Self.log()
     for count in 0..<bytes.count {
       let (found, end, scanner) = Self.scan(Array(bytes[..<count]))
-      let whole = offsets.last { $0 <= count } ?? 0
-      let expected = offsets.filter { $0 < whole }
-      #expect(found == expected && end == whole && scanner.corruptRanges.isEmpty, "\(count) bytes")
+      let completeEnd = offsets.last { $0 <= count } ?? 0
+      let expected = offsets.filter { $0 < completeEnd }
+      #expect(found == expected && end == completeEnd && scanner.corruptRanges.isEmpty, "\(count) bytes")
     }
   }
 
@@ -108,12 +108,12 @@ import Testing
   func flipped() {
     let (bytes, offsets) = Self.log()
     let ends = offsets.dropFirst() + [bytes.count]
-    for place in bytes.indices {
-      var damaged = bytes
-      damaged[place] ^= 1 << UInt8(place % 8)
-      let (found, end, scanner) = Self.scan(damaged)
-      let hit = offsets.lastIndex { $0 <= place }!
-      #expect(found == offsets.enumerated().filter { $0.offset != hit }.map(\.element), "byte \(place)")
+    for byteOffset in bytes.indices {
+      var corrupted = bytes
+      corrupted[byteOffset] ^= 1 << UInt8(byteOffset % 8)
+      let (found, end, scanner) = Self.scan(corrupted)
+      let hit = offsets.lastIndex { $0 <= byteOffset }!
+      #expect(found == offsets.enumerated().filter { $0.offset != hit }.map(\.element), "byte \(byteOffset)")
       let length = ends[ends.startIndex + hit] - offsets[hit]
       #expect(scanner.corruptRanges == [.init(offset: offsets[hit], bytes: length)] && end == bytes.count)
       #expect(scanner.corruptionEnd == offsets[hit] + length)

@@ -98,7 +98,7 @@ private struct QueueWorld {
   }
 
   var open: [Int] { (1...segments.count).filter { !segments[$0 - 1].isClosed } }
-  private var kept: [Int] { (1...segments.count).filter { !segments[$0 - 1].isDeleted } }
+  private var undeleted: [Int] { (1...segments.count).filter { !segments[$0 - 1].isDeleted } }
 
   mutating func run() throws {
     for _ in 0..<1_500 {
@@ -153,7 +153,7 @@ private struct QueueWorld {
       return
     }
     segments[index].tasks += 1 + roll(4)
-    let unread = kept.reduce(0) { $0 + segments[$1 - 1].tasks } - read.count { !segments[$0.x - 1].isDeleted }
+    let unread = undeleted.reduce(0) { $0 + segments[$1 - 1].tasks } - read.count { !segments[$0.x - 1].isDeleted }
     #expect(!chain.holdsResults || unread <= 400 / 4 + 4)
   }
 
@@ -181,7 +181,7 @@ private struct QueueWorld {
     (chain, released) = (
       QueueChain(id: Self.id(1), holdsResults: chain.holdsResults, limits: limits, generation: UInt32(now)), []
     )
-    for number in kept.shuffled(using: &random) {
+    for number in undeleted.shuffled(using: &random) {
       chain.insert(Self.id(number), number: number, kind: segments[number - 1].kind, at: now)
       report(number)
     }
@@ -221,7 +221,7 @@ private struct QueueWorld {
       (lost, unreported, segments[number - 1].isDeleted) = (lost.union(unread), unreported + unread.count, true)
       chain.remove(number)
     }
-    let finished = kept.filter { segments[$0 - 1].isFinished }
+    let finished = undeleted.filter { segments[$0 - 1].isFinished }
     #expect(chain.finished.bytes == finished.reduce(0) { $0 + segments[$1 - 1].tasks })
   }
 }

@@ -7,7 +7,7 @@ import Testing
   /// A pool's log, with a record of another kind after every third item.
   private struct Log {
     var bytes: [UInt8] = []
-    var places = SparseIndex()
+    var offsets = SparseIndex()
     var items: [[UInt8]] = []
     /// The byte range of each item's record.
     var ranges: [Range<Int>] = []
@@ -18,7 +18,7 @@ import Testing
         let start = writer.bytes.count
         items.append(Array("\(number):".utf8) + [UInt8](repeating: UInt8(ascii: "I"), count: size))
         JournalRecord.item(number: UInt32(number), bytes: items[number][...]).write(into: &writer)
-        places.add(number, at: start)
+        offsets.add(number, at: start)
         ranges.append(start..<writer.bytes.count)
         if number % 3 == 0 { JournalRecord.itemsAccepted(total: number + 1, origin: []).write(into: &writer) }
       }
@@ -29,7 +29,7 @@ import Testing
     func search(
       _ wanted: [Int], byteLimit: Int = .max, from known: SparseIndex.Entry? = nil
     ) -> (search: RecordSearch, steps: [[Range<Int>]]) {
-      let spans = places.spans(of: wanted, from: known, to: bytes.count)
+      let spans = offsets.spans(of: wanted, from: known, to: bytes.count)
       var search = RecordSearch(.item, wanted, in: spans, byteLimit: byteLimit)
       var steps: [[Range<Int>]] = []
       while case let ranges = search.nextRanges, !ranges.isEmpty {

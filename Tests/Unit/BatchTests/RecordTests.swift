@@ -40,11 +40,11 @@ import Testing
     var generator = SplitMix64(seed: 5)
     var (whole, first, second) = (Histogram(), Histogram(), Histogram())
     var values: [UInt64] = []
-    for place in 0..<20_000 {
+    for index in 0..<20_000 {
       let value = UInt64.random(in: 0...(1 << UInt64.random(in: 0...40, using: &generator)), using: &generator)
       values.append(value)
       whole.record(value)
-      if place % 3 == 0 { first.record(value) } else { second.record(value) }
+      if index % 3 == 0 { first.record(value) } else { second.record(value) }
     }
     first.merge(second)
     #expect(first == whole)

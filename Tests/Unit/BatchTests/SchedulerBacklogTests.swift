@@ -24,7 +24,7 @@ import Testing
     }
   }
 
-  private func out(_ driver: Driver, on node: String) -> Int {
+  private func inFlight(_ driver: Driver, on node: String) -> Int {
     driver.open.filter { $0.node == node }.map(\.entries.count).reduce(0, +)
   }
 
@@ -33,14 +33,14 @@ import Testing
     var driver = Driver()
     driver.take(report("small", 1))
     let long = driver.batch(of: 60, type: "w")
-    #expect(out(driver, on: "small") == 2)
+    #expect(inFlight(driver, on: "small") == 2)
     for _ in 0..<10 { try endOne(&driver) }
-    #expect(out(driver, on: "small") == 2)
+    #expect(inFlight(driver, on: "small") == 2)
     let urgent = driver.batch(of: 1, type: "w", priority: 100)
     for _ in 0..<4 { try endOne(&driver) }
     #expect(driver.ended[urgent] != nil && driver.ended[long] == nil)
     driver.take(report("large", 8))
-    #expect(out(driver, on: "large") > 8 && out(driver, on: "small") == 2)
+    #expect(inFlight(driver, on: "large") > 8 && inFlight(driver, on: "small") == 2)
   }
 
   @Test("short tasks are sent in bulk to keep workers busy, and other task types can use the node's full capacity")
@@ -53,7 +53,7 @@ import Testing
       driver.now += .milliseconds(5)
       driver.complete(shard)
     }
-    #expect(out(driver, on: "a") > 100)
+    #expect(inFlight(driver, on: "a") > 100)
     let other = driver.batch(of: 500)
     #expect(driver.sent(of: other) > 400)
   }
@@ -63,7 +63,7 @@ import Testing
   /// - Returns: the number of tasks.
   private func handBack(_ driver: inout Driver) -> Int {
     var number = 0
-    while let (id, indexes) = driver.fetched.popFirst() {
+    while let (id, indexes) = driver.recalled.popFirst() {
       number += indexes.count
       for index in indexes {
         let error = AttemptError(
@@ -83,19 +83,19 @@ import Testing
     #expect(shard.entries.count == 8)
     driver.take(.held(shard.id, [4, 5, 6, 7]))
     driver.pass(.seconds(2))
-    #expect(driver.fetched.isEmpty)
+    #expect(driver.recalled.isEmpty)
     driver.take(report("large", 3))
     driver.pass(.seconds(1))
-    #expect(driver.fetched[shard.id] == [6, 5, 4])
+    #expect(driver.recalled[shard.id] == [6, 5, 4])
     #expect(handBack(&driver) == 3)
-    #expect(out(driver, on: "large") == 3)
+    #expect(inFlight(driver, on: "large") == 3)
     // The recall does not count as a failure of the node, and the remaining held task stays there.
     driver.pass(.seconds(5))
-    #expect(driver.fetched.isEmpty && driver.failed.isEmpty)
+    #expect(driver.recalled.isEmpty && driver.failed.isEmpty)
     driver.take(
       .attempts(shard.id, [0, 1].map { AttemptResult(index: $0, outcome: .ok([]), durationMilliseconds: 1) }))
     _ = driver.batch(of: 8, type: "w")
-    #expect(out(driver, on: "small") > 8)
+    #expect(inFlight(driver, on: "small") > 8)
   }
 
   @Test("a held task with a key stays on the node that runs that key's tasks")
@@ -107,7 +107,7 @@ import Testing
     driver.take(.held(shard.id, [1]))
     driver.take(report("large", 3))
     driver.pass(.seconds(2))
-    #expect(driver.fetched.isEmpty)
+    #expect(driver.recalled.isEmpty)
   }
 
   @Test("slow tasks that follow quick ones are recalled even if no other node is free, and can be overtaken")
@@ -117,7 +117,7 @@ import Testing
     _ = driver.batch(of: 300, type: "w")
     driver.drain()
     let slow = driver.batch(of: 150, type: "w", key: "account")
-    #expect(out(driver, on: "a") == 150)
+    #expect(inFlight(driver, on: "a") == 150)
     for shard in driver.open {
       driver.take(.held(shard.id, shard.entries.filter { $0.index > 1 }.map { HeldTask(index: Int($0.index)) }))
     }
@@ -162,19 +162,19 @@ import Testing
   func flowsBegin() throws {
     var driver = Driver()
     let id = flows(&driver)
-    var sent = out(driver, on: "a")
+    var sent = inFlight(driver, on: "a")
     #expect((3...10).contains(sent))
     let first = try #require(driver.open.first)
     // All but two have begun.
     driver.take(.held(first.id, first.entries.suffix(2).map { HeldTask(index: Int($0.index)) }))
-    #expect(out(driver, on: "a") > sent && out(driver, on: "a") <= sent + 10)
-    sent = out(driver, on: "a")
+    #expect(inFlight(driver, on: "a") > sent && inFlight(driver, on: "a") <= sent + 10)
+    sent = inFlight(driver, on: "a")
     driver.take(.held(first.id, []))
-    #expect(out(driver, on: "a") > sent)
+    #expect(inFlight(driver, on: "a") > sent)
     for _ in 0..<200 {
       for shard in driver.open { driver.take(.held(shard.id, [])) }
     }
-    #expect(out(driver, on: "a") == 100)
+    #expect(inFlight(driver, on: "a") == 100)
     driver.drain()
     #expect(driver.ended[id]?.counts.ok == 100)
   }
@@ -184,7 +184,7 @@ import Testing
     var driver = Driver()
     let id = flows(&driver)
     driver.pass(.seconds(20))
-    #expect(out(driver, on: "a") == 100)
+    #expect(inFlight(driver, on: "a") == 100)
     driver.drain()
     #expect(driver.ended[id]?.counts.ok == 100)
   }
@@ -230,18 +230,18 @@ import Testing
     var driver = Driver()
     driver.take(report(connections: 100, "a"))
     let slow = http(&driver, host: 7, of: 5_000)
-    #expect((100...110).contains(out(driver, on: "a")))
+    #expect((100...110).contains(inFlight(driver, on: "a")))
     let quick = http(&driver, host: 9, of: 50)
     #expect(driver.open.filter { $0.batch == quick }.flatMap(\.entries).count == 50)
     for shard in driver.open where shard.batch == quick { driver.complete(shard) }
     #expect(driver.ended[quick] != nil)
     // A node that joins later gets its share, and urgent tasks overtake the others.
     driver.take(report(connections: 100, "b"))
-    #expect((100...110).contains(out(driver, on: "b")))
+    #expect((100...110).contains(inFlight(driver, on: "b")))
     let urgent = http(&driver, host: 7, of: 10, priority: 100)
     for _ in 0..<40 { try endOne(&driver) }
     #expect(driver.open.contains { $0.batch == urgent } || driver.ended[urgent] != nil)
-    #expect(driver.ended[slow] == nil && out(driver, on: "a") <= 140)
+    #expect(driver.ended[slow] == nil && inFlight(driver, on: "a") <= 140)
   }
 
   @Test("a quick host's tasks keep all connections busy")
@@ -254,7 +254,7 @@ import Testing
       driver.now += .milliseconds(5)
       driver.complete(shard)
     }
-    #expect(out(driver, on: "a") > 500)
+    #expect(inFlight(driver, on: "a") > 500)
   }
 
   @Test("saturated hosts do not block the tasks of later hosts, however many are saturated")

@@ -59,7 +59,7 @@ import Testing
   @Test("a task of a custom type runs again when its node is lost, if all nodes report that the type is repeatable")
   func repeatable() {
     for (first, second) in [(true, true), (false, false), (true, false), (false, true)] {
-      let says = first && second
+      let isRepeatable = first && second
       var driver = Driver()
       driver.take(report("a", types: ["order"], repeatable: first ? ["order"] : []))
       driver.take(report("b", types: ["order"], repeatable: second ? ["order"] : []))
@@ -67,10 +67,10 @@ import Testing
         $0.append(TaskTraits(NodeConstraint(type: "order")), attempts: 2, repeatable: false, followsType: true)
       }
       let shard = driver.open[0]
-      #expect(shard.entries[0].isRepeatable == says)
+      #expect(shard.entries[0].isRepeatable == isRepeatable)
       driver.end(shard, .broken)
       driver.drain()
-      #expect(driver.status(id, 0) == (says ? .ok : .unknown))
+      #expect(driver.status(id, 0) == (isRepeatable ? .ok : .unknown))
     }
   }
 

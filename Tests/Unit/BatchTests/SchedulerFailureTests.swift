@@ -74,7 +74,7 @@ import Testing
   }
 
   @Test("when a response is cut off, a non-repeatable task ends unknown and a repeatable task is retried")
-  func answerBrokeOff() {
+  func responseCutOff() {
     for (repeatable, acted, status) in [(false, true, TaskState.unknown), (false, false, .error), (true, true, .error)]
     {
       var driver = Driver()
@@ -154,7 +154,7 @@ import Testing
   }
 
   @Test("a node to which shards repeatedly cannot be sent is retried with exponential backoff")
-  func restsGrow() {
+  func backoffGrows() {
     var driver = Driver()
     driver.node("a")
     _ = driver.batch(of: 1)

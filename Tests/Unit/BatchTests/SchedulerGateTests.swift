@@ -38,7 +38,7 @@ import Testing
     let shards = run(&driver, rate: 200) { $0.ended[id] != nil }
     #expect(driver.ended[id]?.counts.ok == 2_000 && driver.now < .zero + .milliseconds(10_100))
     #expect(shards.count <= 25 && Set(shards.map(\.node)).count == 1, "\(shards.map(\.entries.count))")
-    #expect(driver.fetched.isEmpty)
+    #expect(driver.recalled.isEmpty)
   }
 
   @Test("few non-repeatable tasks wait at a gate, and none is sent long before a slow rate allows it to start")
@@ -68,7 +68,7 @@ import Testing
     let progress = driver.scheduler.progress(of: id)
     #expect(progress?.waiting.byName == [reason.rawValue: 500] && progress?.waitingFor?.name == reason.rawValue)
     #expect([0, 499].allSatisfy { driver.scheduler.task($0, of: id)?.waitingFor?.name == reason.rawValue })
-    #expect(driver.sent() == sent && sent <= 17 && driver.fetched.isEmpty && driver.wakeAt == nil)
+    #expect(driver.sent() == sent && sent <= 17 && driver.recalled.isEmpty && driver.wakeAt == nil)
     driver.drain()
     #expect(driver.ended[id]?.counts.ok == 500)
   }
@@ -89,7 +89,7 @@ import Testing
     #expect(driver.sent(of: silent) == 3_000 && driver.sent(of: sound) == 200)
     for name in ["b", "c"] { driver.gatedNode(name) }
     driver.pass(.seconds(10))
-    #expect(driver.fetched.isEmpty && driver.sent(to: "a") == 3_200)
+    #expect(driver.recalled.isEmpty && driver.sent(to: "a") == 3_200)
   }
 
   @Test("a host's tasks stay on one node until its connections are all in use, and each port has its own connections")
@@ -295,9 +295,9 @@ import Testing
     let shard = try #require(driver.open.first)
     driver.take(.held(shard.id, [2]))
     driver.take(.pause(id, true))
-    #expect(driver.fetched[shard.id] == [2])
+    #expect(driver.recalled[shard.id] == [2])
     driver.hold(shard, .limit, started: 1)
-    #expect(driver.fetched[shard.id] == [2, 1])
+    #expect(driver.recalled[shard.id] == [2, 1])
   }
 
   @Test(

@@ -168,11 +168,11 @@ import Testing
   func nodeOfOneGoes(isCopy: Bool) throws {
     var tail = try Tail()
     let copy = try tail.copy()
-    let (lost, kept) = isCopy ? (copy, tail.straggler) : (tail.straggler, copy)
+    let (lost, survivor) = isCopy ? (copy, tail.straggler) : (tail.straggler, copy)
     tail.driver.take(.nodeGone(name: lost.node))
-    #expect(tail.driver.open.map(\.id) == [kept.id])
-    #expect(tail.driver.scheduler.task(tail.index, of: tail.id)?.node == kept.node)
-    tail.driver.take(.attempts(kept.id, [tail.value()]))
+    #expect(tail.driver.open.map(\.id) == [survivor.id])
+    #expect(tail.driver.scheduler.task(tail.index, of: tail.id)?.node == survivor.node)
+    tail.driver.take(.attempts(survivor.id, [tail.value()]))
     #expect(tail.driver.ended[tail.id]?.counts.ok == 40)
   }
 
@@ -216,7 +216,7 @@ import Testing
   }
 
   @Test("a straggler that no node had capacity for is hedged when a node with capacity appears")
-  func roomComes() throws {
+  func capacityAppears() throws {
     var tail = try Tail(nodes: ["a"])
     tail.driver.pass(.seconds(1))
     tail.driver.node("b", .slow)

@@ -6,13 +6,13 @@ import Testing
 
 @Suite("reports of what blocks tasks, across all batches") struct SchedulerHeldUpTests {
   @Test("a task type or tag that no node has is reported with the number of tasks that wait for it")
-  func wishes() throws {
+  func unmetConstraints() throws {
     var driver = Driver()
     _ = driver.batch(of: 3, type: "render")
     let most = driver.batch(of: 5, type: "render")
     let tagged = driver.batch { table in
-      let wish = NodeConstraint(type: "echo", tags: [NodeTag(name: "zone", value: "eu")])
-      table.append(TaskTraits(wish), repeatable: true)
+      let constraint = NodeConstraint(type: "echo", tags: [NodeTag(name: "zone", value: "eu")])
+      table.append(TaskTraits(constraint), repeatable: true)
     }
     driver.node("a")
     let unmet = driver.scheduler.unmetConstraints.sorted { $0.tasks > $1.tasks }
@@ -40,11 +40,11 @@ import Testing
     #expect(worst.key == TaskKey("k0".utf8) && worst.limit == TaskLimit(concurrency: 1))
     #expect(worst.batch == id && worst.example % 3 == 0)
     #expect(driver.scheduler.throttledKey(worst.key)?.tasks == 9)
-    var (place, seen): (Int, [Int]) = (0, [])
+    var (slot, seen): (Int, [Int]) = (0, [])
     repeat {
-      let part = driver.scheduler.throttledKeys(from: place, examining: 1)
-      (place, seen) = (part.next, seen + part.keys.map(\.tasks))
-    } while place != 0
+      let part = driver.scheduler.throttledKeys(from: slot, examining: 1)
+      (slot, seen) = (part.next, seen + part.keys.map(\.tasks))
+    } while slot != 0
     #expect(seen.sorted() == [1, 5, 9])
     driver.drain()
     #expect(driver.scheduler.throttledKeys(from: 0, examining: 100).keys.isEmpty)

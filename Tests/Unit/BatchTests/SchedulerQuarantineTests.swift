@@ -7,7 +7,7 @@ import Testing
 /// running it. A trial runs a suspect in a shard of its own.
 @Suite struct SchedulerQuarantineTests {
   /// A cluster whose nodes crash and restart whenever they run one of the tasks in `killers`.
-  private struct Killing {
+  private struct CrashingCluster {
     var driver = Driver()
     let killers: Set<Int>
     private(set) var deaths = 0
@@ -107,7 +107,7 @@ import Testing
     arguments: [["a"], ["a", "b"], ["a", "b", "c", "d", "e"]])
   func bystanders(nodes: [String]) {
     for killsFirst in [true, false] {
-      var world = Killing([17], nodes: nodes)
+      var world = CrashingCluster([17], nodes: nodes)
       let id = world.driver.batch(of: 60)
       world.run(killsFirst: killsFirst)
       #expect(world.driver.ended[id]?.counts.ok == 59)
@@ -118,7 +118,7 @@ import Testing
 
   @Test("a crashing task among thousands is found within five node crashes")
   func manyBystanders() {
-    var world = Killing([4_321], nodes: ["a", "b"], capacity: 5_000)
+    var world = CrashingCluster([4_321], nodes: ["a", "b"], capacity: 5_000)
     let id = world.driver.batch(of: 8_000)
     world.run()
     #expect(world.driver.ended[id]?.counts.ok == 7_999)
@@ -127,7 +127,7 @@ import Testing
 
   @Test("several crashing tasks in one batch are all found")
   func severalGuilty() {
-    var world = Killing([3, 30, 31], nodes: ["a", "b", "c"])
+    var world = CrashingCluster([3, 30, 31], nodes: ["a", "b", "c"])
     let id = world.driver.batch(of: 50)
     world.run()
     #expect(world.driver.ended[id]?.counts.ok == 47 && world.driver.ended[id]?.counts.error == 3)

@@ -23,16 +23,16 @@ import Testing
       if step % 100 == 0 { world.addBatch(Int.random(in: 0...60, using: &world.random)) }
       if step % 40 == 39 { world.disturb() }
       if step % 70 == 69 { world.addTasks() }
-      if seed % 2 == 0, step % 30 == 29 { world.changeTerms() }
+      if seed % 2 == 0, step % 30 == 29 { world.changePriorityAndLimits() }
       if seed % 3 == 1, step % 10 == 9 { world.cancelTasks() }
       if step % 200 == 199 { world.closeOne() }
       if step % 900 == 899 { world.cancelSome() }
-      guard world.complaints.isEmpty, world.step() || step < 2_900 else { break }
+      guard world.violations.isEmpty, world.step() || step < 2_900 else { break }
     }
     world.heal()
     var steps = 0
-    while world.complaints.isEmpty, world.ended.count < world.sizes.count, steps < 200_000, world.step() { steps += 1 }
-    #expect(world.complaints == [], "seed \(seed)")
+    while world.violations.isEmpty, world.ended.count < world.sizes.count, steps < 200_000, world.step() { steps += 1 }
+    #expect(world.violations == [], "seed \(seed)")
     #expect(world.ended.count == world.sizes.count, "seed \(seed): a batch did not end")
     for (batch, size) in world.sizes { #expect(world.results[batch]?.count ?? 0 == size, "seed \(seed)") }
     #expect(world.scheduler.batchCount == 0)

@@ -7,7 +7,7 @@ import Testing
   private func ended(by capacities: [Int], tasks: Int) -> [String: Int] {
     var driver = Driver()
     driver.recounts = false
-    for (place, capacity) in capacities.enumerated() { driver.node("n\(place)", capacity: capacity) }
+    for (index, capacity) in capacities.enumerated() { driver.node("n\(index)", capacity: capacity) }
     let id = driver.batch(of: tasks)
     var done: [String: Int] = [:]
     while driver.ended[id] == nil {

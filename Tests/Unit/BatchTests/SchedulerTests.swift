@@ -74,11 +74,11 @@ import Testing
         AttemptResult(index: Int($0.index), outcome: .ok([]), durationMilliseconds: 1e6)
       }
       driver.take(.attempts(shard.id, taken))
-      let rest = Array(shard.entries.dropFirst(20))
-      if rest.isEmpty {
+      let remaining = Array(shard.entries.dropFirst(20))
+      if remaining.isEmpty {
         driver.end(shard, .finished)
       } else {
-        driver.open = driver.open.map { $0.id == shard.id ? $0.keeping(rest) : $0 }
+        driver.open = driver.open.map { $0.id == shard.id ? $0.keeping(remaining) : $0 }
       }
     }
     let latest = driver.open.suffix(5).map(\.entries.count)

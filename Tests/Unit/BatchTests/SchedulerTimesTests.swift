@@ -167,7 +167,7 @@ import Testing
   }
 
   @Test("a task that succeeded while no coordinator was running counts as ok, even if its deadline has since passed")
-  func endedUnheard() throws {
+  func succeededDuringDowntime() throws {
     var driver = Driver()
     driver.node("a")
     driver.now += .seconds(9)

@@ -6,32 +6,32 @@ import Testing
 /// A simulated node with one CPU. It starts tasks in order, and each task first uses the CPU and then waits for I/O.
 private struct VirtualNode {
   /// The one-way network latency between the coordinator and the node.
-  var way: Duration = .microseconds(500)
+  var latency: Duration = .microseconds(500)
   /// The CPU time of each task.
   var work: Duration
   /// The time that each task waits for I/O without using the CPU.
   var pause: Duration = .zero
   private var freeAt = Instant.zero
 
-  init(work: Duration, pause: Duration = .zero, way: Duration = .microseconds(500)) {
-    (self.work, self.pause, self.way) = (work, pause, way)
+  init(work: Duration, pause: Duration = .zero, latency: Duration = .microseconds(500)) {
+    (self.work, self.pause, self.latency) = (work, pause, latency)
   }
 
   /// Runs a task that was sent at `sentAt`. Returns its result and the time at which the coordinator receives it.
-  mutating func run(_ index: Int, sentAt: Instant) -> (heardAt: Instant, AttemptResult) {
-    let arrives = sentAt + way
+  mutating func run(_ index: Int, sentAt: Instant) -> (receivedAt: Instant, AttemptResult) {
+    let arrives = sentAt + latency
     let begins = max(freeAt, arrives)
     freeAt = begins + work
     let end = AttemptResult(
       index: index, outcome: .ok([]), startedMilliseconds: (begins - arrives).inMilliseconds,
       durationMilliseconds: (work + pause).inMilliseconds)
-    return (freeAt + pause + way, end)
+    return (freeAt + pause + latency, end)
   }
 }
 
 /// Runs batches on `VirtualNode`s in virtual time.
 private struct Bench {
-  private struct Coming {
+  private struct PendingResult {
     let at: Instant
     let shard: Shard
     let end: AttemptResult
@@ -40,7 +40,7 @@ private struct Bench {
   var driver = Driver()
   var nodes: [String: VirtualNode] = [:]
   /// The results that the coordinator has not received yet, by node and in order of arrival.
-  private var coming: [String: ArraySlice<Coming>] = [:]
+  private var pendingResults: [String: ArraySlice<PendingResult>] = [:]
   /// The number of unfinished tasks in each shard that was sent.
   private var left: [ShardID: Int] = [:]
   /// When each shard's start report arrives: once its last task has begun.
@@ -51,49 +51,51 @@ private struct Bench {
     self.nodes = nodes
     driver.recounts = false
     for name in nodes.keys.sorted() {
-      coming[name] = []
+      pendingResults[name] = []
       driver.gatedNode(name, capacity: capacity)
     }
   }
 
   /// Returns the number of tasks sent to `node` whose results have not arrived yet.
-  func out(_ node: String) -> Int { coming[node]!.count }
+  func inFlight(_ node: String) -> Int { pendingResults[node]!.count }
 
   mutating func batch(of count: Int) -> UUIDv7 {
     let id = driver.batch(of: count)
-    takeOver()
+    deliverNewShards()
     return id
   }
 
-  private mutating func takeOver() {
+  private mutating func deliverNewShards() {
     for shard in driver.open where left[shard.id] == nil {
       left[shard.id] = shard.entries.count
       driver.take(.transmitted(shard.id))
       for entry in shard.entries {
         let (at, end) = nodes[shard.node]!.run(Int(entry.index), sentAt: driver.now)
-        coming[shard.node]!.append(Coming(at: at, shard: shard, end: end))
+        pendingResults[shard.node]!.append(PendingResult(at: at, shard: shard, end: end))
       }
       let node = nodes[shard.node]!
-      reports.append((coming[shard.node]!.last!.at + (.zero - node.work - node.pause), shard.id))
+      reports.append((pendingResults[shard.node]!.last!.at + (.zero - node.work - node.pause), shard.id))
     }
   }
 
   /// Advances virtual time to `end`. Results that arrive within one millisecond are delivered together.
   mutating func run(until end: Instant) {
     while driver.now < end {
-      let first = (coming.values.compactMap { $0.first?.at } + reports.map(\.at)).min().map { $0 + .milliseconds(1) }
+      let first = (pendingResults.values.compactMap { $0.first?.at } + reports.map(\.at)).min().map {
+        $0 + .milliseconds(1)
+      }
       driver.now = max(driver.now, min(first ?? end, driver.wakeAt ?? end, end))
       if let wakeAt = driver.wakeAt, wakeAt <= driver.now { driver.take(.wake) }
       for report in reports where report.at <= driver.now { driver.take(.held(report.shard, [])) }
       reports.removeAll { [now = driver.now] in $0.at <= now }
-      for name in coming.keys.sorted() { hear(name) }
-      takeOver()
+      for name in pendingResults.keys.sorted() { receiveResults(name) }
+      deliverNewShards()
     }
   }
 
-  private mutating func hear(_ name: String) {
-    var ready = coming[name]!.prefix { $0.at <= driver.now }
-    coming[name] = coming[name]!.dropFirst(ready.count)
+  private mutating func receiveResults(_ name: String) {
+    var ready = pendingResults[name]!.prefix { $0.at <= driver.now }
+    pendingResults[name] = pendingResults[name]!.dropFirst(ready.count)
     while let shard = ready.first?.shard {
       let same = ready.prefix { $0.shard.id == shard.id }
       ready = ready.dropFirst(same.count)
@@ -136,7 +138,7 @@ private struct Bench {
     var (least, most) = (Int.max, 0)
     for tenth in 21...40 {
       bench.run(until: .zero + .milliseconds(Int64(tenth) * 100))
-      (least, most) = (min(least, bench.out("a")), max(most, bench.out("a")))
+      (least, most) = (min(least, bench.inFlight("a")), max(most, bench.inFlight("a")))
     }
     #expect(most < 1_500 && least > 0, "\(least) to \(most)")
     #expect(bench.done - before >= 39_000, "\(bench.done - before) in two seconds")
@@ -159,7 +161,7 @@ private struct Bench {
     var bench = Bench(["a": VirtualNode(work: .microseconds(5), pause: .seconds(10))])
     _ = bench.batch(of: 10_000)
     bench.run(until: .zero + .milliseconds(600))
-    #expect(bench.out("a") == 10_000)
+    #expect(bench.inFlight("a") == 10_000)
   }
 
   @Test("I/O-bound tasks quickly fill a node that ran short tasks before, although none of them has finished")
@@ -171,13 +173,13 @@ private struct Bench {
     bench.nodes["a"] = VirtualNode(work: .microseconds(5), pause: .seconds(60))
     _ = bench.batch(of: 9_000)
     bench.run(until: bench.driver.now + .seconds(2))
-    #expect(bench.out("a") >= 8_900, "\(bench.out("a"))")
+    #expect(bench.inFlight("a") >= 8_900, "\(bench.inFlight("a"))")
   }
 
   @Test("a node with high latency gets enough tasks to stay busy")
-  func longWay() {
+  func highLatency() {
     // At 20,000 tasks per second and a 200 ms round trip, 4,000 tasks must be in flight.
-    var bench = Bench(["a": VirtualNode(work: .microseconds(50), way: .milliseconds(100))])
+    var bench = Bench(["a": VirtualNode(work: .microseconds(50), latency: .milliseconds(100))])
     _ = bench.batch(of: 400_000)
     bench.run(until: .zero + .seconds(6))
     let before = bench.done
@@ -192,7 +194,7 @@ private struct Bench {
     bench.run(until: .zero + .seconds(2))
     bench.nodes["a"]!.work = .microseconds(200)
     bench.run(until: .zero + .seconds(5))
-    let slow = bench.out("a")
+    let slow = bench.inFlight("a")
     #expect(slow <= 500, "\(slow)")
     bench.nodes["a"]!.work = .microseconds(20)
     bench.run(until: .zero + .seconds(7))

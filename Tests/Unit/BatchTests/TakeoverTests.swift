@@ -40,7 +40,7 @@ import Testing
   }
 
   @Test("a shard whose failure is journaled is not adopted, but a retry or the original of a hedged copy is")
-  func heardBefore() {
+  func journaledFailure() {
     func table(counted: UInt16) -> TaskTable {
       let note = #"{"attempt":1,"node":"a","started_ms":0,"ended_ms":0,"error":{"code":"timeout"},"shard":"#
       let detail = Array("\(note)\"\(Self.shards[1].text)\"}".utf8)[...]

@@ -34,9 +34,9 @@ import Testing
   mutating func held() throws {
     let (batch, shard) = try sendThree()
     cancel([0, 2], of: batch, .ifQueued)
-    #expect(driver.fetched.isEmpty && driver.scheduler.task(0, of: batch)?.isBeingCancelled == true)
+    #expect(driver.recalled.isEmpty && driver.scheduler.task(0, of: batch)?.isBeingCancelled == true)
     driver.hold(shard, .capacity, started: 1)
-    #expect(driver.fetched[shard.id] == [2] && driver.scheduler.task(0, of: batch)?.isBeingCancelled == false)
+    #expect(driver.recalled[shard.id] == [2] && driver.scheduler.task(0, of: batch)?.isBeingCancelled == false)
     driver.fail(shard, index: 2, acted: false, code: .rejected, begun: false)
     #expect(driver.status(batch, 2) == .cancelled && driver.ends[batch]?[2]?.first?.mayHaveActed == false)
     #expect(driver.status(batch, 0) == nil && driver.withdrawn.isEmpty)

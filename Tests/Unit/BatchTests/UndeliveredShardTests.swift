@@ -32,8 +32,8 @@ import Testing
   private static func restart(
     _ records: [JournalRecord] = [intent], corrupting corrupt: Int? = nil, kept: [RetainedShard] = [],
     history: UInt64 = history
-  ) -> Desk {
-    var (desk, logs) = (Desk(), Logs.logs(total: 2, results: [0], also: records))
+  ) -> DispatchDriver {
+    var (desk, logs) = (DispatchDriver(), Logs.logs(total: 2, results: [0], also: records))
     if let corrupt { logs.results[2 + corrupt][RecordFrame.headerBytes + 1] ^= 1 }
     let recovery = Logs.recover(logs.tasks.flatMap { $0 }, logs.results.flatMap { $0 })
     desk.take(.restored(RestoredBatch(id: Logs.id, recovery: recovery, acceptedAt: desk.now, losses: [])))
@@ -45,10 +45,10 @@ import Testing
   }
 
   /// The node responds 404 to each request for a shard.
-  private static func deny(_ desk: inout Desk, proof: UInt64?) -> [String] {
-    let answer = ShardRequestOutcome.refused(
+  private static func deny(_ desk: inout DispatchDriver, proof: UInt64?) -> [String] {
+    let response = ShardRequestOutcome.refused(
       status: 404, reason: "", retryAfter: nil, historySpan: .seconds(3_600), neverAcceptedBy: proof)
-    return Array(desk.machine.transfers.keys).flatMap { desk.take(.shardEvent($0, .ended(answer))) }
+    return Array(desk.machine.transfers.keys).flatMap { desk.take(.shardEvent($0, .ended(response))) }
       + desk.pass(.seconds(5))
   }
 

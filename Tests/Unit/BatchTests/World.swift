@@ -16,7 +16,7 @@ struct World {
 
   struct Node {
     var report: NodeReport
-    var lives = true
+    var isAlive = true
     /// The factor by which this node's tasks take longer.
     var slowness = 1
   }
@@ -24,7 +24,7 @@ struct World {
   var scheduler: Scheduler
   var random: SplitMix64
   var now = Instant.zero
-  var faults = true
+  var injectsFaults = true
   /// Whether some tasks take a hundred times as long as the others. Only one seed in six does this, because it needs
   /// many more events.
   private let hasStragglers: Bool
@@ -43,7 +43,7 @@ struct World {
   /// The non-repeatable tasks that have started on a node.
   private var acted: Set<String> = []
   /// The invariant violations found so far.
-  private(set) var complaints: [String] = []
+  private(set) var violations: [String] = []
   /// The number of duplicate attempts that were sent for stragglers.
   private(set) var hedged = 0
 
@@ -54,12 +54,12 @@ struct World {
     random = SplitMix64(seed: seed &+ 1)
   }
 
-  mutating func chance(_ percent: Int) -> Bool { faults && Int.random(in: 0..<100, using: &random) < percent }
+  mutating func chance(_ percent: Int) -> Bool { injectsFaults && Int.random(in: 0..<100, using: &random) < percent }
   mutating func soon(_ limit: Int) -> Duration { .microseconds(Int.random(in: 1...limit, using: &random)) }
   mutating func later(_ delay: Duration, _ event: Event) { events.append((now + delay, event)) }
 
   mutating func addNode(_ name: String) {
-    let types = ["echo", "http", "rare"].filter { _ in !faults || Int.random(in: 0..<3, using: &random) > 0 }
+    let types = ["echo", "http", "rare"].filter { _ in !injectsFaults || Int.random(in: 0..<3, using: &random) > 0 }
     let capacity = [1, 5, 50, 700].randomElement(using: &random)!
     nodes[name] = Node(
       report: NodeReport(name: name, capacity: capacity, taskTypes: types.isEmpty ? ["echo"] : types),
@@ -95,7 +95,7 @@ struct World {
     take(.batchClosed(id))
   }
 
-  mutating func changeTerms() {
+  mutating func changePriorityAndLimits() {
     guard let id = sizes.keys.sorted().randomElement(using: &random) else { return }
     let key = String(decoding: [UInt8.random(in: 0..<5, using: &random)], as: UTF8.self)
     let limit = [TaskLimit(), TaskLimit(concurrency: 2), TaskLimit(ratePerSecond: 300)].randomElement(using: &random)!
@@ -152,24 +152,24 @@ struct World {
     case 0: later(soon(1_000), .crash(name))
     case 1, 2:
       nodes[name]!.report.availability = [.suspect, .slow, .draining].randomElement(using: &random)!
-      if nodes[name]!.lives { take(.node(nodes[name]!.report)) }
+      if nodes[name]!.isAlive { take(.node(nodes[name]!.report)) }
     case 3: addNode("n\(Int.random(in: 0..<8, using: &random))")
     default:
       nodes[name]!.report.availability = .open
-      if nodes[name]!.lives { take(.node(nodes[name]!.report)) }
+      if nodes[name]!.isAlive { take(.node(nodes[name]!.report)) }
     }
   }
 
   /// Stops injecting failures, closes all open batches, and adds two healthy nodes that have every task type.
   mutating func heal() {
-    faults = false
+    injectsFaults = false
     while !open.isEmpty { closeOne() }
     for name in ["n0", "n1"] { addNode(name) }
   }
 
   private mutating func crash(_ name: String) {
-    guard nodes[name]?.lives == true else { return }
-    nodes[name]!.lives = false
+    guard nodes[name]?.isAlive == true else { return }
+    nodes[name]!.isAlive = false
     // Some connections break at once. The others end when gossip detects the crash.
     for shard in shards.values.filter({ $0.node == name }).sorted(by: { $0.id.slot < $1.id.slot }) {
       if Bool.random(using: &random) { later(soon(2_000), .input(.shardEnded(shard.id, .broken))) }
@@ -178,7 +178,7 @@ struct World {
     let again = Int.random(in: 1...20_000, using: &random)
     later(.milliseconds(6) + .microseconds(again), .input(.node(nodes[name]!.report)))
     // The node returns as a new process, which holds no shards.
-    nodes[name]!.lives = true
+    nodes[name]!.isAlive = true
   }
 }
 
@@ -195,27 +195,27 @@ extension World {
       case .dropShard(let id): shards[id] = nil
       case .taskEnded(let end):
         results[end.batch, default: [:]][end.index, default: 0] += 1
-        if results[end.batch]![end.index]! > 1 { complain("task \(end.index) has two results") }
+        if results[end.batch]![end.index]! > 1 { recordViolation("task \(end.index) has two results") }
       case .batchEnded(let id, let progress):
         hedged += progress.hedged
         ended.insert(id)
-        if progress.counts.total != sizes[id] { complain("a batch ended with \(progress.counts)") }
+        if progress.counts.total != sizes[id] { recordViolation("a batch ended with \(progress.counts)") }
       case .wake(let at): later(at - now, .wake)
       case .attemptFailed, .nodeLost, .keyPaused, .ignored, .recall, .batchAutoPaused, .nodeEjected, .nodeRestored,
         .nodeImpaired:
         break
       }
     }
-    if !scheduler.countersAreConsistent() { complain("the sums do not hold after \(input)") }
+    if !scheduler.countersAreConsistent() { recordViolation("the sums do not hold after \(input)") }
   }
 
-  private mutating func complain(_ what: String) { complaints.append("\(now.nanoseconds): \(what)") }
+  private mutating func recordViolation(_ message: String) { violations.append("\(now.nanoseconds): \(message)") }
 
   private mutating func send(_ shard: Shard) {
-    guard let node = nodes[shard.node] else { return complain("\(shard.node) does not exist") }
+    guard let node = nodes[shard.node] else { return recordViolation("\(shard.node) does not exist") }
     shards[shard.id] = shard
     for entry in shard.entries where acted.contains("\(shard.batch.text) \(entry.index)") {
-      complain("task \(entry.index) must not repeat and was sent again")
+      recordViolation("task \(entry.index) must not repeat and was sent again")
     }
     if chance(5) { return later(soon(500), .input(.shardEnded(shard.id, .refused(retryAfter: .milliseconds(3))))) }
     if chance(5) { return later(soon(500), .input(.shardEnded(shard.id, .notSent))) }
@@ -241,7 +241,7 @@ extension World {
   private mutating func cancel(_ id: ShardID, _ indices: [Int]? = nil) {
     guard let shard = shards[id] else { return }
     if let indices, !indices.allSatisfy({ index in shard.entries.contains { Int($0.index) == index } }) {
-      complain("\(indices) are to be cancelled where they do not run")
+      recordViolation("\(indices) are to be cancelled where they do not run")
     }
     for entry in shard.entries where indices?.contains(Int(entry.index)) ?? true && Bool.random(using: &random) {
       let end = AttemptResult(index: Int(entry.index), outcome: .cancelled(mayHaveActed: true))

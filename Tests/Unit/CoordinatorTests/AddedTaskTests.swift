@@ -47,16 +47,16 @@ import Testing
 
   @Test("a closed batch runs each task that its results add once, and keeps its counts across a restart")
   func crawl() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await TestCoordinator.run(in: directory.path) { coordinator in
       let node = try coordinator.node("n1", Self.site(Self.links))
       let path = try await coordinator.submit(Self.start)
       _ = try await coordinator.done(path)
       #expect(node.shards.flatMap(\.tasks).allSatisfy { $0["once"] == nil })
       return path
     }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       let document = try await coordinator.get(path).json
       #expect(document["ok"]?.int == 5 && document["added"]?.int == 4, "\(document)")
       #expect(document["skipped"]?.text == #"{"robots":1}"#)
@@ -67,19 +67,19 @@ import Testing
 
   @Test("a failed task adds no children, and its retry adds only tasks that the original batch lacks")
   func retry() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await TestCoordinator.run(in: directory.path) { coordinator in
       try coordinator.node("n1", Self.site(Self.links, failing: ["d"]))
       let path = try await coordinator.submit(Self.start)
       _ = try await coordinator.done(path)
       #expect(try await Self.ids(coordinator, path) == ["a", "b", "c", "d"])
       return path
     }
-    let again = try await TestCoordinator.run(in: folder.path) { coordinator in
+    let again = try await TestCoordinator.run(in: directory.path) { coordinator in
       try #require(try await coordinator.send("POST", "\(path)/retry").headers["Location"])
     }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       try coordinator.node("n1", Self.site(Self.links))
       _ = try await coordinator.done(again)
       #expect(try await Self.ids(coordinator, again) == ["d", "e"])
@@ -101,8 +101,8 @@ import Testing
 
   @Test("submitted tasks are deduplicated across requests and restarts, and the response has their first index")
   func submitted() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
     @Sendable func tasks(_ names: String...) -> String {
       "[" + names.map { #"{"task":"echo","id":"\#($0)","once":"\#($0)"}"# }.joined(separator: ",") + "]"
     }
@@ -112,14 +112,14 @@ import Testing
       let document = try response.json
       return [response.status] + ["first_index", "duplicates", "total"].map { document[$0]?.int }
     }
-    let path = try await TestCoordinator.run(in: folder.path) { coordinator in
+    let path = try await TestCoordinator.run(in: directory.path) { coordinator in
       try await coordinator.submit(tasks("a", "b", #"\u0061"#), query: "?open=true")
     }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       let response = try await add(coordinator, path)
       #expect(response == [202, 2, 2, 4])
     }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       #expect(try await add(coordinator, path) == [200, 2, 2, 4])
       try coordinator.node("n1")
       #expect(try await coordinator.send("POST", "\(path)/close").status == 200)

@@ -14,7 +14,7 @@ import Testing
 
   private static func post(
     _ coordinator: TestCoordinator, _ lines: String, key: String? = nil
-  ) async throws -> TestCoordinator.Answer {
+  ) async throws -> TestCoordinator.Response {
     try await coordinator.send(
       "POST", "/batches", body: lines, type: "application/x-ndjson",
       headers: key.map { ["Idempotency-Key": $0] } ?? [:])

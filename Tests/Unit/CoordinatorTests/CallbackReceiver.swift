@@ -23,29 +23,29 @@ final class CallbackReceiver: HTTPHandler, @unchecked Sendable {
   private var server: HTTPServer!
   private var calls: [Call] = []
   /// The statuses of the next responses. Once these are used up, every response is 204.
-  private var answers: [Int]
+  private var statuses: [Int]
   /// The `Retry-After` value of 5xx responses.
   private let retryAfter: String?
   /// Requests that get no response until `release`. Nil if the receiver responds at once.
   private var held: [HTTPExchange]?
 
-  private init(_ loop: EventLoop, _ answers: [Int], _ retryAfter: String?, holds: Bool) throws {
-    (self.loop, self.answers, self.retryAfter) = (loop, answers, retryAfter)
+  private init(_ loop: EventLoop, _ statuses: [Int], _ retryAfter: String?, holds: Bool) throws {
+    (self.loop, self.statuses, self.retryAfter) = (loop, statuses, retryAfter)
     held = holds ? [] : nil
     server = try HTTPServer(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!, handler: self)
   }
 
-  /// Runs a test body with a new receiver. `answers` lists the statuses of the first responses. If `holds` is true, the
-  /// receiver withholds all responses until `release`.
+  /// Runs a test body with a new receiver. `statuses` lists the statuses of the first responses. If `holds` is true,
+  /// the receiver withholds all responses until `release`.
   static func run(
-    _ answers: [Int] = [], retryAfter: String? = nil, holds: Bool = false,
-    _ story: (CallbackReceiver) async throws -> Void
+    _ statuses: [Int] = [], retryAfter: String? = nil, holds: Bool = false,
+    _ test: (CallbackReceiver) async throws -> Void
   ) async throws {
     let loop = try EventLoop.start(name: "receiver")
     defer { loop.stop() }
-    let receiver = try await loop.spawn { try CallbackReceiver(loop, answers, retryAfter, holds: holds) }.value
+    let receiver = try await loop.spawn { try CallbackReceiver(loop, statuses, retryAfter, holds: holds) }.value
     do {
-      try await story(receiver)
+      try await test(receiver)
       await receiver.close()
     } catch {
       await receiver.close()
@@ -80,7 +80,7 @@ final class CallbackReceiver: HTTPHandler, @unchecked Sendable {
       if held != nil {
         held?.append(exchange)
       } else {
-        let status = answers.isEmpty ? 204 : answers.removeFirst()
+        let status = statuses.isEmpty ? 204 : statuses.removeFirst()
         var headers: HTTPHeaders = status / 100 == 3 ? ["Location": "/elsewhere"] : [:]
         if status / 100 == 5, let retryAfter { headers.add("Retry-After", retryAfter) }
         exchange.respond(status: status, headers: headers)

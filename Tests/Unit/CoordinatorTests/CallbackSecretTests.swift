@@ -19,9 +19,9 @@ import Testing
       let url = receiver.url
       try await TestCoordinator.run(callbacks: signing) { coordinator in
         try coordinator.node("n1")
-        let answer = try await coordinator.send(
+        let response = try await coordinator.send(
           "POST", "/batches", body: #"{"tasks":[{"task":"echo"}],"callback_url":"\#(url)"}"#)
-        let path = try #require(answer.headers["Location"])
+        let path = try #require(response.headers["Location"])
         _ = try await coordinator.wait(for: path) { $0["callback"]?["state"]?.string == "delivered" }
       }
       let call = try #require(await receiver.received().first)
@@ -43,9 +43,9 @@ import Testing
   }
 
   private static func read(_ text: String?) throws -> CallbackSecret? {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = "\(folder.path)/secret"
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = "\(directory.path)/secret"
     if let text {
       let file = open(path, O_WRONLY | O_CREAT, 0o600)
       let bytes = Array(text.utf8)

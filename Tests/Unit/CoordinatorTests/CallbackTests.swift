@@ -19,9 +19,10 @@ import Testing
   private static func submit(
     _ coordinator: TestCoordinator, _ url: String, tasks: String = #"[{"task":"echo"}]"#
   ) async throws -> String {
-    let answer = try await coordinator.send("POST", "/batches", body: #"{"tasks":\#(tasks),"callback_url":"\#(url)"}"#)
-    #expect(answer.status == 202, "\(answer.text)")
-    return try #require(answer.headers["Location"])
+    let response = try await coordinator.send(
+      "POST", "/batches", body: #"{"tasks":\#(tasks),"callback_url":"\#(url)"}"#)
+    #expect(response.status == 202, "\(response.text)")
+    return try #require(response.headers["Location"])
   }
 
   private static func callback(
@@ -127,19 +128,19 @@ import Testing
   @Test("a callback that fails for too long is abandoned with its last error, and stays failed after a restart")
   func givenUp() async throws {
     try await CallbackReceiver.run([503, 503]) { receiver in
-      let folder = TemporaryFolder()
-      defer { folder.remove() }
+      let directory = TemporaryDirectory()
+      defer { directory.remove() }
       let url = receiver.url
       var rules = Self.rules
       rules.givesUpAfter = .zero
-      let path = try await TestCoordinator.run(in: folder.path, callbacks: rules) { coordinator in
+      let path = try await TestCoordinator.run(in: directory.path, callbacks: rules) { coordinator in
         try coordinator.node("n1")
         let path = try await Self.submit(coordinator, url)
         let callback = try await Self.callback(coordinator, path, is: "failed")
         #expect(callback["attempts"]?.int == 1 && callback["error"]?.string?.contains("503") == true)
         return path
       }
-      try await TestCoordinator.run(in: folder.path) { coordinator in
+      try await TestCoordinator.run(in: directory.path) { coordinator in
         let callback = try await Self.callback(coordinator, path, is: "failed")
         #expect(callback["error"]?.string?.contains("503") == true)
         #expect(coordinator.service.callbacks.pending == 0)
@@ -151,13 +152,13 @@ import Testing
   @Test("after a restart, undelivered callbacks are sent again and delivered ones are not")
   func restarted() async throws {
     try await CallbackReceiver.run([500]) { receiver in
-      let folder = TemporaryFolder()
-      defer { folder.remove() }
+      let directory = TemporaryDirectory()
+      defer { directory.remove() }
       let url = receiver.url
-      var patient = CallbackRules()
-      patient.initialBackoff = .seconds(3_600)
-      patient.maxBackoff = patient.initialBackoff
-      let paths = try await TestCoordinator.run(in: folder.path, callbacks: patient) { coordinator in
+      var slowRetries = CallbackRules()
+      slowRetries.initialBackoff = .seconds(3_600)
+      slowRetries.maxBackoff = slowRetries.initialBackoff
+      let paths = try await TestCoordinator.run(in: directory.path, callbacks: slowRetries) { coordinator in
         // The first batch cannot run yet. The second batch ends, and its first callback attempt fails.
         let first = try await Self.submit(coordinator, url, tasks: #"[{"task":"rare"}]"#)
         try coordinator.node("n1")
@@ -166,14 +167,14 @@ import Testing
         return [first, second]
       }
       #expect(await receiver.received().count == 1)
-      try await TestCoordinator.run(in: folder.path) { coordinator in
+      try await TestCoordinator.run(in: directory.path) { coordinator in
         let callback = try await Self.callback(coordinator, paths[1], is: "delivered")
         #expect(callback["attempts"]?.int == 2, "the call before the restart counts")
         try coordinator.node("n2", types: ["rare"])
         _ = try await Self.callback(coordinator, paths[0], is: "delivered")
       }
       #expect(await receiver.received().count == 3)
-      try await TestCoordinator.run(in: folder.path) { coordinator in
+      try await TestCoordinator.run(in: directory.path) { coordinator in
         for path in paths { _ = try await Self.callback(coordinator, path, is: "delivered") }
         #expect(coordinator.service.callbacks.pending == 0)
       }
@@ -184,20 +185,20 @@ import Testing
   @Test("a torn delivery record causes one duplicate callback and no other harm")
   func tornRecord() async throws {
     try await CallbackReceiver.run { receiver in
-      let folder = TemporaryFolder()
-      defer { folder.remove() }
+      let directory = TemporaryDirectory()
+      defer { directory.remove() }
       let url = receiver.url
-      let path = try await TestCoordinator.run(in: folder.path) { coordinator in
+      let path = try await TestCoordinator.run(in: directory.path) { coordinator in
         try coordinator.node("n1")
         let path = try await Self.submit(coordinator, url)
         _ = try await Self.callback(coordinator, path, is: "delivered")
         return path
       }
-      let log = "\(folder.path)\(path)/ended"
+      let log = "\(directory.path)\(path)/ended"
       var status = stat()
       #expect(stat(log, &status) == 0 && truncate(log, status.st_size - 3) == 0)
       for _ in 0..<2 {
-        try await TestCoordinator.run(in: folder.path) { coordinator in
+        try await TestCoordinator.run(in: directory.path) { coordinator in
           _ = try await Self.callback(coordinator, path, is: "delivered")
           #expect(try await coordinator.get(path).json["ok"]?.int == 1)
         }

@@ -11,8 +11,8 @@ import Testing
     + #""defaults":{"key":"shop.example","limit":{"rate_per_s":0.01}}}"#
 
   private static func submit(_ coordinator: TestCoordinator) async throws -> String {
-    let answer = try await coordinator.send("POST", "/batches", body: limited)
-    return try #require(answer.headers["Location"])
+    let response = try await coordinator.send("POST", "/batches", body: limited)
+    return try #require(response.headers["Location"])
   }
 
   @Test("a rate-limited task reports how many are ahead of it, and a changed limit applies and survives a restart")
@@ -36,8 +36,8 @@ import Testing
         try coordinator.node("n1")
         let batch = try await coordinator.get(path).json
         #expect(batch["limits"]?.text == #"{"shop.example":{"rate_per_s":0.02}}"# && batch["priority"]?.int == 7)
-        let answer = try await coordinator.send("PATCH", path, body: #"{"limits":{"shop.example":null}}"#)
-        #expect(answer.status == 200, "\(answer.text)")
+        let response = try await coordinator.send("PATCH", path, body: #"{"limits":{"shop.example":null}}"#)
+        #expect(response.status == 200, "\(response.text)")
         #expect(try await coordinator.done(path)["ok"]?.int == 40)
         return path
       })
@@ -55,8 +55,8 @@ import Testing
       try coordinator.node("n1")
       let path = try await Self.submit(coordinator)
       _ = try await coordinator.wait(for: path) { $0["ok"]?.int == 1 }
-      let answer = try await coordinator.send("PATCH", path, body: body)
-      #expect(answer.status == 400 && answer.text.contains(cause), "\(answer.text)")
+      let response = try await coordinator.send("PATCH", path, body: body)
+      #expect(response.status == 400 && response.text.contains(cause), "\(response.text)")
     }
   }
 }

@@ -25,7 +25,7 @@ import Testing
   /// Runs a test body with a coordinator and two nodes, `n1` and `n2`. The body gets `n2` and its membership.
   private static func run(
     behaving: @escaping @Sendable (FakeShard) -> Void = { $0.completeAll() },
-    _ story: @escaping @Sendable (Visitor, _ node: FakeNode, Membership) async throws -> Void
+    _ body: @escaping @Sendable (CoordinatorTestClient, _ node: FakeNode, Membership) async throws -> Void
   ) async throws {
     let loop = try EventLoop.start(name: "cluster")
     defer { loop.stop() }
@@ -47,11 +47,11 @@ import Testing
           options(.node, name, join: seed), role: .node, http: address, on: loop, log: .silent)
         nodes.append((node, member))
       }
-      let visitor = Visitor(loop, http)
+      let client = CoordinatorTestClient(loop, http)
       var failure: (any Error)?
-      do { try await story(visitor, nodes[1].0, nodes[1].1) } catch { failure = error }
+      do { try await body(client, nodes[1].0, nodes[1].1) } catch { failure = error }
       view.close()
-      visitor.client.close()
+      client.client.close()
       await service.close()
       for (node, member) in nodes {
         node.close()
@@ -65,22 +65,22 @@ import Testing
 
   @Test("nodes discovered by gossip get tasks, and the API reports the cluster's task types and status")
   func findsNodes() async throws {
-    try await Self.run { visitor, _, _ in
-      try await visitor.wait("/task-types") { $0["task_types"]?.elements?.count == 3 }
-      let types = try await visitor.get("/task-types")["task_types"]?.elements ?? []
+    try await Self.run { client, _, _ in
+      try await client.wait("/task-types") { $0["task_types"]?.elements?.count == 3 }
+      let types = try await client.get("/task-types")["task_types"]?.elements ?? []
       #expect(types.map { $0["name"]?.string } == ["echo", "http", "order"])
       #expect(types[0]["nodes"]?.elements?.compactMap(\.string) == ["n1", "n2"])
       #expect(types[2]["summary"]?.string == "does order")
-      let nodes = try await visitor.get("/nodes")
+      let nodes = try await client.get("/nodes")
       #expect(nodes["cluster"]?["alive"]?.int == 2 && nodes["cluster"]?["capacity"]?.int == 20)
       #expect(nodes["nodes"]?.elements?.compactMap { $0["name"]?.string } == ["c1", "n1", "n2"])
-      #expect(try await visitor.get("/nodes/n2")["state"]?.string == "alive")
-      let status = try await visitor.get("/status")
+      #expect(try await client.get("/nodes/n2")["state"]?.string == "alive")
+      let status = try await client.get("/status")
       #expect(status["role"]?.string == "coordinator" && status["nodes"]?["alive"]?.int == 2)
-      let batch = try await visitor.submit(#"{"tasks":[{"task":"order"},{"task":"http"}]}"#)
-      let done = try await visitor.wait(batch) { $0["state"]?.string == "done" }
+      let batch = try await client.submit(#"{"tasks":[{"task":"order"},{"task":"http"}]}"#)
+      let done = try await client.wait(batch) { $0["state"]?.string == "done" }
       #expect(done["nodes"]?["n1"]?.int == 1 && done["nodes"]?["n2"]?.int == 1)
-      let metrics = try await visitor.text("/metrics")
+      let metrics = try await client.text("/metrics")
       for sample in [
         #"ignareo_results_total{status="ok"} 2"#, #"ignareo_batch_tasks_waiting{reason="limit"} 0"#,
         "ignareo_dispatch_duration_seconds_count 2", #"ignareo_loop_lag_peak_seconds_count{loop="0"} "#,
@@ -90,36 +90,36 @@ import Testing
 
   @Test("a draining node gets no new tasks, and a node that leaves is removed at once")
   func drainsAndLeaves() async throws {
-    try await Self.run { visitor, _, member in
-      try await visitor.wait("/task-types") { $0["task_types"]?.elements?.count == 3 }
+    try await Self.run { client, _, member in
+      try await client.wait("/task-types") { $0["task_types"]?.elements?.count == 3 }
       member.updateMeta { $0.isDraining = true }
-      try await visitor.wait("/nodes/n2") { $0["draining"]?.bool == true }
-      let batch = try await visitor.submit(#"{"tasks":[{"task":"order"}]}"#)
-      let waiting = try await visitor.wait(batch) { $0["waiting_for"]?.string == "node_suspect" }
+      try await client.wait("/nodes/n2") { $0["draining"]?.bool == true }
+      let batch = try await client.submit(#"{"tasks":[{"task":"order"}]}"#)
+      let waiting = try await client.wait(batch) { $0["waiting_for"]?.string == "node_suspect" }
       #expect(waiting["queued"]?.int == 1)
       await member.leave()
-      try await visitor.wait(batch) { $0["waiting_for"]?.string == "task_type" }
+      try await client.wait(batch) { $0["waiting_for"]?.string == "task_type" }
     }
   }
 
   @Test("a node that leaves while a shard is running may finish the shard, and its results count")
   func leavesWithResults() async throws {
-    try await Self.run(behaving: { $0.begin() }) { visitor, node, member in
-      try await visitor.wait("/task-types") { $0["task_types"]?.elements?.count == 3 }
-      let batch = try await visitor.submit(#"{"tasks":[{"task":"order"}]}"#)
-      try await visitor.wait(batch) { $0["running"]?.int == 1 }
+    try await Self.run(behaving: { $0.begin() }) { client, node, member in
+      try await client.wait("/task-types") { $0["task_types"]?.elements?.count == 3 }
+      let batch = try await client.submit(#"{"tasks":[{"task":"order"}]}"#)
+      try await client.wait(batch) { $0["running"]?.int == 1 }
       await member.leave()
-      try await visitor.wait("/nodes/n2") { $0["state"]?.string == "left" }
-      #expect(try await visitor.get(batch)["running"]?.int == 1)
+      try await client.wait("/nodes/n2") { $0["state"]?.string == "left" }
+      #expect(try await client.get(batch)["running"]?.int == 1)
       for shard in node.shards { shard.completeAll() }
-      let done = try await visitor.wait(batch) { $0["state"]?.string == "done" }
+      let done = try await client.wait(batch) { $0["state"]?.string == "done" }
       #expect(done["ok"]?.int == 1 && done["retried"]?.int == 0 && done["nodes"]?["n2"]?.int == 1)
     }
   }
 }
 
 /// An HTTP client for a coordinator's API.
-final class Visitor: @unchecked Sendable {
+final class CoordinatorTestClient: @unchecked Sendable {
   // Guarded by: the loop's thread.
   let client: HTTPClient
   private let loop: EventLoop
@@ -133,8 +133,8 @@ final class Visitor: @unchecked Sendable {
   /// Returns the response body as JSON, and checks that the response conforms to `/openapi.json`.
   func get(_ path: String, sourceLocation: SourceLocation = #_sourceLocation) async throws -> JSONValue {
     let response = try await client.fetch(HTTPClientRequest("http://\(address)\(path)"))
-    let faults = DescribedAPI.coordinator.faults(of: response, to: "GET", path)
-    #expect(faults == [], "\(path)", sourceLocation: sourceLocation)
+    let violations = DescribedAPI.coordinator.faults(of: response, to: "GET", path)
+    #expect(violations == [], "\(path)", sourceLocation: sourceLocation)
     return try JSONValue.parse(response.body)
   }
 
@@ -151,12 +151,12 @@ final class Visitor: @unchecked Sendable {
   }
 
   @discardableResult
-  func wait(_ path: String, until isThere: (JSONValue) -> Bool) async throws -> JSONValue {
+  func wait(_ path: String, until condition: (JSONValue) -> Bool) async throws -> JSONValue {
     for _ in 0..<3_000 {
       let value = try await get(path)
-      if isThere(value) { return value }
+      if condition(value) { return value }
       try await loop.sleep(for: .milliseconds(5))
     }
-    throw Missed(text: "\(try await get(path))")
+    throw ConditionTimeout(text: "\(try await get(path))")
   }
 }

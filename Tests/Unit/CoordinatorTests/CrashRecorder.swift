@@ -13,17 +13,17 @@ import Testing
 final class CrashRecorder: @unchecked Sendable {
   var isRecording = false
   private(set) var directories: [String] = []
-  private let folder = TemporaryFolder()
+  private let snapshotRoot = TemporaryDirectory()
 
   func store(in directory: JournalDirectory, on loop: EventLoop) throws -> any JournalStore {
     SerialStore(try FileStore(directory, on: loop, log: .silent)) { [self] in record(directory.path) }
   }
 
-  func remove() { try? FileManager.default.removeItem(atPath: folder.path) }
+  func remove() { try? FileManager.default.removeItem(atPath: snapshotRoot.path) }
 
   private func record(_ path: String) {
     guard isRecording else { return }
-    let copy = "\(folder.path)/\(directories.count)"
+    let copy = "\(snapshotRoot.path)/\(directories.count)"
     directories.append(copy)
     #expect(throws: Never.self) {
       try FileManager.default.createDirectory(atPath: copy, withIntermediateDirectories: false)
@@ -72,7 +72,7 @@ private final class SerialStore: JournalStore {
   }
 
   func drop(_ owner: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {
-    enqueue({ [files] in files.drop(owner, leavesTombstone: leavesEnd, $0) }, then: then)
+    enqueue({ [files] in files.drop(owner, leavesTombstone: leavesTombstone, $0) }, then: then)
   }
 
   func save(workedTime: Int64) { files.save(workedTime: workedTime) }

@@ -8,7 +8,7 @@ import Testing
 @testable import Journals
 
 @Suite("Dead letters across crashes", .timeLimit(.minutes(5))) struct DeadLetterCrashTests {
-  private static let keep = 1_000_000
+  private static let journalBytes = 1_000_000
   /// Sized so that nine orders fill a segment (one of the batches that make up a queue), and a retry takes two or three
   /// orders at a time.
   private static let padding = String(repeating: "x", count: 7_000)
@@ -16,18 +16,19 @@ import Testing
 
   @Test("after a crash at any commit of a copy or a retry, each failed order runs once", arguments: [true, false])
   func crashes(holds: Bool) async throws {
-    let folder = TemporaryFolder()
+    let dataDirectory = TemporaryDirectory()
     let recorder = CrashRecorder()
     defer {
-      folder.remove()
+      dataDirectory.remove()
       recorder.remove()
     }
-    try await TestCoordinator.run(in: folder.path, journalBytes: Self.keep, recorder: recorder) { coordinator in
+    try await TestCoordinator.run(in: dataDirectory.path, journalBytes: Self.journalBytes, recorder: recorder) {
+      coordinator in
       try await Self.failAndRetry(coordinator, holds: holds, recorder)
     }
     #expect(recorder.directories.count > 25)
     for directory in recorder.directories {
-      let runs = try await TestCoordinator.run(in: directory, journalBytes: Self.keep, Self.finish)
+      let runs = try await TestCoordinator.run(in: directory, journalBytes: Self.journalBytes, Self.finish)
       #expect(runs.sorted() == Array(0..<Self.orders), "after \(directory)")
     }
   }

@@ -14,11 +14,11 @@ import Testing
 struct DurableVisibilityTests {
   @Test("a result that is not yet durable is invisible: the task, the counts and the results show it as running")
   func unseen() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       let path = try await coordinator.submit(#"[{"task":"echo","args":"seen"},{"task":"echo"}]"#)
-      try Self.block("\(folder.path)\(path)/results.log")
+      try Self.block("\(directory.path)\(path)/results.log")
       try coordinator.node("n1") { shard in
         shard.begin()
         for task in shard.tasks where task["index"]?.int == 0 { shard.complete(task) }
@@ -29,7 +29,7 @@ struct DurableVisibilityTests {
       #expect(task["state"]?.string == "running" && task["result"] == nil)
       let batch = try await coordinator.get(path).json
       #expect(batch["ok"]?.int == 0 && batch["running"]?.int == 2 && batch["total"]?.int == 2)
-      rmdir("\(folder.path)\(path)/results.log")
+      rmdir("\(directory.path)\(path)/results.log")
       _ = try await coordinator.wait(for: path) { $0["ok"]?.int == 1 }
       #expect(try await coordinator.get("\(path)/tasks/0").json["state"]?.string == "ok")
     }
@@ -37,46 +37,46 @@ struct DurableVisibilityTests {
 
   @Test("a request whose tasks are durable succeeds even though another log cannot be written")
   func kept() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       let open = try await coordinator.submit("[]", query: "?open=true")
       let other = try await coordinator.submit(#"[{"task":"echo"}]"#)
-      try Self.block("\(folder.path)\(other)/results.log")
-      let book = coordinator.service.registry
-      let first = try #require(book.all.first { open.hasSuffix($0.id.text) })
-      let second = try #require(book.all.first { other.hasSuffix($0.id.text) })
+      try Self.block("\(directory.path)\(other)/results.log")
+      let registry = coordinator.service.registry
+      let first = try #require(registry.all.first { open.hasSuffix($0.id.text) })
+      let second = try #require(registry.all.first { other.hasSuffix($0.id.text) })
       let spec = try TaskSpec(parsing: Array(#"{"task":"echo"}"#.utf8)[...])
-      let answers = Answers()
+      let outcomes = Outcomes()
       // Both writes go into one group commit.
       second.journal.append(.cancelled, commits: true)
-      first.intake?.add(TaskOffer([spec])) { answers.take($0) }
-      try await coordinator.until { !answers.problems.isEmpty && book.journal.engine.failure != nil }
-      #expect(answers.problems == [nil] && first.total == 1)
-      rmdir("\(folder.path)\(other)/results.log")
+      first.intake?.add(TaskOffer([spec])) { outcomes.take($0) }
+      try await coordinator.until { !outcomes.problems.isEmpty && registry.journal.engine.failure != nil }
+      #expect(outcomes.problems == [nil] && first.total == 1)
+      rmdir("\(directory.path)\(other)/results.log")
     }
   }
 
   @Test("tasks rejected because the disk is full are removed from the log before the client gets the error")
   func taken() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       let path = try await coordinator.submit("[]", query: "?open=true")
       let batch = try #require(coordinator.service.registry.all.first { path.hasSuffix($0.id.text) })
-      let log = "\(folder.path)\(path)/tasks.log"
+      let log = "\(directory.path)\(path)/tasks.log"
       let before = Self.size(log)
       let spec = try TaskSpec(parsing: Array(#"{"task":"echo"}"#.utf8)[...])
-      let answers = Answers()
+      let outcomes = Outcomes()
       batch.intake?.add(TaskOffer([spec])) { problem in
-        answers.take(problem)
-        answers.size = Self.size(log)
+        outcomes.take(problem)
+        outcomes.size = Self.size(log)
       }
       // The write is in progress, or is done but its completion has not been reported yet.
       try await coordinator.until { Self.size(log) > before }
       coordinator.journal.writer.refusePending(.full)
-      try await coordinator.until { !answers.problems.isEmpty }
-      if answers.problems == [507] { #expect(answers.size == before && batch.total == 0) }
+      try await coordinator.until { !outcomes.problems.isEmpty }
+      if outcomes.problems == [507] { #expect(outcomes.size == before && batch.total == 0) }
     }
   }
 
@@ -84,8 +84,8 @@ struct DurableVisibilityTests {
   func closings() async throws {
     try await TestCoordinator.run { coordinator in
       let pool = try coordinator.service.pools.open("p")
-      try await PoolTests.bring(coordinator, "p", ["1"])
-      let ofPool = Answers()
+      try await PoolTests.addItems(coordinator, "p", ["1"])
+      let ofPool = Outcomes()
       pool.intake.close { ofPool.take($0) }
       pool.intake.close { ofPool.take($0) }
       coordinator.journal.writer.refusePending(.full)
@@ -93,7 +93,7 @@ struct DurableVisibilityTests {
       #expect(ofPool.problems[0] == ofPool.problems[1] && pool.intake.isClosed == (ofPool.problems[0] == nil))
       let path = try await coordinator.submit("[]", query: "?open=true")
       let batch = try #require(coordinator.service.registry.all.first { path.hasSuffix($0.id.text) })
-      let ofBatch = Answers()
+      let ofBatch = Outcomes()
       batch.intake?.close { ofBatch.take($0) }
       batch.intake?.close { ofBatch.take($0) }
       coordinator.journal.writer.refusePending(.full)
@@ -103,7 +103,7 @@ struct DurableVisibilityTests {
   }
 
   /// Guarded by: the loop's thread.
-  private final class Answers: @unchecked Sendable {
+  private final class Outcomes: @unchecked Sendable {
     /// The HTTP status of each outcome's problem, or nil for a success.
     var problems: [Int?] = []
     var size = 0

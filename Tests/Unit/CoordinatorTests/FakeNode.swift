@@ -29,7 +29,7 @@ final class FakeNode: HTTPHandler, @unchecked Sendable {
   var attachRefusal: Int?
   /// If set, reattach requests get a 404 with this value in `Ignareo-Knows-Ms`: the number of milliseconds for which
   /// the node remembers every shard that it accepted.
-  var knows: Int?
+  var historyWindowMilliseconds: Int?
   /// The `after` parameter of each reattach request: the number of results that the coordinator already had.
   private(set) var attaches: [Int] = []
   /// The IDs of shards that the node may discard, from the `done` parameter of later shard requests.
@@ -91,7 +91,7 @@ final class FakeNode: HTTPHandler, @unchecked Sendable {
       }
       let indices = exchange.request.query.values("index").compactMap { Int($0) }
       for shard in shards where shard.id == parts.last {
-        if indices.isEmpty { shard.cancelRest() } else { shard.cancel(indices) }
+        if indices.isEmpty { shard.cancelRemaining() } else { shard.cancel(indices) }
       }
       exchange.respond(json: Array("{}".utf8))
     case ("GET", "status"):
@@ -111,8 +111,9 @@ extension FakeNode {
     attaches.append(after)
     epochs.append(exchange.request.query["epoch"].flatMap { Int($0) } ?? -1)
     if let attachRefusal { return refuse(exchange, attachRefusal) }
-    if let knows {
-      return exchange.respond(.notFound(exchange.request.path), headers: ["Ignareo-Knows-Ms": String(knows)])
+    if let historyWindowMilliseconds {
+      return exchange.respond(
+        .notFound(exchange.request.path), headers: ["Ignareo-Knows-Ms": String(historyWindowMilliseconds)])
     }
     if let inherited { return inherited(id, exchange) }
     guard let onAttach, let shard = shards.first(where: { $0.id == id }) else {
@@ -148,10 +149,10 @@ final class FakeShard {
 
   func write(_ text: String) {
     if text.hasPrefix("{\"index\"") { results.append(text) }
-    say(text)
+    send(text)
   }
 
-  private func say(_ text: String) {
+  private func send(_ text: String) {
     if !isOpen { exchange.startStream(status: 200, headers: ["Content-Type": "application/x-ndjson"]) }
     isOpen = true
     exchange.write(Array((text + "\n").utf8))
@@ -172,7 +173,7 @@ final class FakeShard {
     write(#"{"index":\#(index),"status":"error","error":\#(error),"started_ms":0.1,"duration_ms":1.5}"#)
   }
 
-  func cancelRest() {
+  func cancelRemaining() {
     wasCancelled = true
     cancel(tasks.compactMap { $0["index"]?.int })
     end()
@@ -197,7 +198,7 @@ final class FakeShard {
   }
 
   /// Completes the tasks that have not ended yet, and ends the response.
-  func completeRest() {
+  func completeRemaining() {
     for task in tasks where task["index"]?.int.map({ !ended.contains($0) }) == true { complete(task) }
     end()
   }
@@ -206,7 +207,7 @@ final class FakeShard {
   func resume(_ exchange: HTTPExchange, after count: Int) {
     (self.exchange, isOpen) = (exchange, false)
     begin()
-    for line in results.dropFirst(count) { say(line) }
+    for line in results.dropFirst(count) { send(line) }
   }
 
   /// Aborts the connection.

@@ -17,30 +17,30 @@ import Testing
   }
 
   /// Puts a data directory in the state that `ignareo restore` leaves, with one batch that has not started.
-  private static func restore(_ tasks: String, in folder: String, query: String = "") async throws -> String {
-    let path = try await TestCoordinator.run(in: folder) { try await $0.submit(tasks, query: query) }
-    close(open("\(folder)/restored", O_WRONLY | O_CREAT, 0o600))
+  private static func restore(_ tasks: String, in directory: String, query: String = "") async throws -> String {
+    let path = try await TestCoordinator.run(in: directory) { try await $0.submit(tasks, query: query) }
+    close(open("\(directory)/restored", O_WRONLY | O_CREAT, 0o600))
     return path
   }
 
   @Test("a restored batch stays paused across restarts, and resuming it sends only repeatable tasks")
   func restored() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await Self.restore(Self.mixed(12_000), in: folder.path)
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await Self.restore(Self.mixed(12_000), in: directory.path)
     for resumes in [false, true] {
-      try await TestCoordinator.run(in: folder.path) { coordinator in
+      try await TestCoordinator.run(in: directory.path) { coordinator in
         let batch = try await coordinator.get(path).json
         #expect(batch["paused"]?.bool == true && batch["in_doubt"]?.string == "restored")
         #expect(batch["stop_reason"]?.string?.contains("--resend") == true)
-        try await coordinator.until { access("\(folder.path)/restored", F_OK) != 0 }
+        try await coordinator.until { access("\(directory.path)/restored", F_OK) != 0 }
         guard resumes else { return }
         let resumed = try await coordinator.send("PATCH", path, body: #"{"paused":false}"#).json
         #expect(resumed["in_doubt"] == nil && resumed["stop_reason"] == nil)
       }
     }
     // No node supported the type of task 1, so the decision not to resend that task must also survive a restart.
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       let node = try coordinator.node("n1")
       let done = try await coordinator.done(path)
       #expect(done["ok"]?.int == 1 && done["unknown"]?.int == 11_999 && node.begun == [0], "\(done)")
@@ -49,10 +49,10 @@ import Testing
 
   @Test("with resend, a restored batch sends all its tasks")
   func resend() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await Self.restore(Self.mixed(4), in: folder.path)
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await Self.restore(Self.mixed(4), in: directory.path)
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       let node = try coordinator.node("n1")
       #expect(try await coordinator.done(coordinator.submit(Self.mixed(3)))["ok"]?.int == 3 && node.begun.count == 3)
       #expect(try await coordinator.send("PATCH", path, body: #"{"resend":true}"#).status == 400)
@@ -63,10 +63,10 @@ import Testing
 
   @Test("tasks added to a restored batch, and tasks in a retry of that batch, are sent normally")
   func laterTasks() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await Self.restore(Self.mixed(3), in: folder.path, query: "?open=true")
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await Self.restore(Self.mixed(3), in: directory.path, query: "?open=true")
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       let node = try coordinator.node("n1")
       _ = try await coordinator.send("POST", "\(path)/tasks", body: #"{"tasks":[{"task":"worker"}]}"#)
       _ = try await coordinator.send("PATCH", path, body: #"{"paused":false}"#)
@@ -105,15 +105,15 @@ import Testing
 
   @Test("the stored epoch increases on each start even if the clock lags, and a corrupt file does not block a start")
   func termFile() throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let file = TermFile(directory: folder.path)
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let file = TermFile(directory: directory.path)
     let ahead = JournalTerm(identity: "c", after: nil, now: Timestamp(milliseconds: 9_000_000_000_000), token: 1)
-    try AtomicFile.write(Array(ahead.text.utf8), to: "\(folder.path)/term")
+    try AtomicFile.write(Array(ahead.text.utf8), to: "\(directory.path)/term")
     let next = try file.advance(identity: "c")
     #expect(try next.epoch == ahead.epoch + 1 && next.earlier.map(\.token) == [1] && file.load() == next)
-    try AtomicFile.write([0xff, 0], to: "\(folder.path)/term")
+    try AtomicFile.write([0xff, 0], to: "\(directory.path)/term")
     #expect(try file.advance(identity: "c").earlier.isEmpty)
-    #expect(try TermFile(directory: "\(folder.path)/missing").advance(identity: "c").isUnsaved)
+    #expect(try TermFile(directory: "\(directory.path)/missing").advance(identity: "c").isUnsaved)
   }
 }

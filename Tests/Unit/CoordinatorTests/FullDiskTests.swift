@@ -62,14 +62,14 @@ import Testing
   func acknowledgement() async throws {
     let disk = try SmallDisk()
     defer { disk.remove() }
-    let keep = 1_000_000
-    try await TestCoordinator.run(in: disk.path, journalBytes: keep) { coordinator in
+    let journalBytes = 1_000_000
+    try await TestCoordinator.run(in: disk.path, journalBytes: journalBytes) { coordinator in
       try coordinator.node("n1") { shard in
         for task in shard.tasks { shard.fail(task, #"{"code":"dns","message":"no such host","retryable":false}"#) }
         shard.end()
       }
       #expect(try await coordinator.send("PUT", "/queues/q", body: #"{"hold":true}"#).status == 201)
-      for bytes in [keep / 16, keep / 16, 1] {
+      for bytes in [journalBytes / 16, journalBytes / 16, 1] {
         let task = #"[{"task":"echo","args":"\#(String(repeating: "x", count: bytes))"}]"#
         #expect(try await coordinator.send("POST", "/queues/q/tasks", body: task).status == 202)
       }
@@ -96,14 +96,14 @@ import Testing
   func rotation() async throws {
     let disk = try SmallDisk()
     defer { disk.remove() }
-    @Sendable func add(to coordinator: TestCoordinator) async throws -> TestCoordinator.Answer {
+    @Sendable func add(to coordinator: TestCoordinator) async throws -> TestCoordinator.Response {
       try await coordinator.send(
         "POST", "/queues/q/tasks", body: #"[{"task":"echo"}]"#, headers: ["Idempotency-Key": "k"])
     }
-    let keep = 1_000_000
-    try await TestCoordinator.run(in: disk.path, journalBytes: keep) { coordinator in
+    let journalBytes = 1_000_000
+    try await TestCoordinator.run(in: disk.path, journalBytes: journalBytes) { coordinator in
       #expect(try await coordinator.send("PUT", "/queues/q", body: "{}").status == 201)
-      let large = #"[{"task":"echo","args":"\#(String(repeating: "x", count: keep / 16))"}]"#
+      let large = #"[{"task":"echo","args":"\#(String(repeating: "x", count: journalBytes / 16))"}]"#
       #expect(try await coordinator.send("POST", "/queues/q/tasks", body: large).status == 202)
 
       disk.fill()
@@ -115,7 +115,7 @@ import Testing
       try await coordinator.until { coordinator.service.journal.engine.failure == nil }
       #expect(try await add(to: coordinator).status == 202)
     }
-    try await TestCoordinator.run(in: disk.path, journalBytes: keep) { coordinator in
+    try await TestCoordinator.run(in: disk.path, journalBytes: journalBytes) { coordinator in
       #expect(try await add(to: coordinator).status == 200)
       let queue = try await coordinator.get("/queues/q").json
       #expect(queue["segments"]?.elements?.map { $0["total"]?.int } == [1, 1] && queue["paused"] == nil, "\(queue)")
@@ -126,10 +126,10 @@ import Testing
 
 /// A file system that a test can fill. It is slightly larger than the space that the journal always leaves free.
 private struct SmallDisk {
-  private let folder = TemporaryFolder()
+  private let mountPoint = TemporaryDirectory()
   private static let filler = "filler"
 
-  var path: String { "\(folder.path)/data" }
+  var path: String { "\(mountPoint.path)/data" }
 
   /// The reason why a small disk cannot be mounted here, or nil if it can.
   static let refusal: String? = {
@@ -145,25 +145,25 @@ private struct SmallDisk {
   struct Failure: Error { let errno: Int32 }
 
   init() throws(Failure) {
-    guard mount("tmpfs", folder.path, "tmpfs", 0, "size=\(JournalLimits.minFreeDiskBytes + (8 << 20))") == 0 else {
+    guard mount("tmpfs", mountPoint.path, "tmpfs", 0, "size=\(JournalLimits.minFreeDiskBytes + (8 << 20))") == 0 else {
       let reason = errno
-      folder.remove()
+      mountPoint.remove()
       throw Failure(errno: reason)
     }
   }
 
   func remove() {
-    umount2(folder.path, Int32(MNT_DETACH))
-    folder.remove()
+    umount2(mountPoint.path, Int32(MNT_DETACH))
+    mountPoint.remove()
   }
 
   /// Uses up all free space.
   func fill() {
-    let file = open("\(folder.path)/\(Self.filler)", O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
+    let file = open("\(mountPoint.path)/\(Self.filler)", O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
     defer { close(file) }
     let bytes = [UInt8](repeating: 0, count: 64 << 10)
     while write(file, bytes, bytes.count) > 0 {}  // The last write may be partial, so no byte stays free.
   }
 
-  func empty() { unlink("\(folder.path)/\(Self.filler)") }
+  func empty() { unlink("\(mountPoint.path)/\(Self.filler)") }
 }

@@ -30,9 +30,9 @@ import Testing
     try await TestCoordinator.run { coordinator in
       let bytes =
         GzipWriter.stored("{\"task\":\"echo\"}\n{\"ta") + GzipWriter.stored("") + GzipWriter.stored("sk\":\"echo\"}")
-      let answer = try await coordinator.send(
+      let response = try await coordinator.send(
         "POST", "/batches", bytes: bytes, type: Self.lines, headers: ["Content-Encoding": "gzip"])
-      #expect(try answer.json["total"]?.int == 2, "\(answer.text)")
+      #expect(try response.json["total"]?.int == 2, "\(response.text)")
     }
   }
 
@@ -49,22 +49,22 @@ import Testing
     ]
     try await TestCoordinator.run { coordinator in
       for (bytes, type, word) in cases {
-        let answer = try await coordinator.send(
+        let response = try await coordinator.send(
           "POST", "/batches", bytes: bytes, type: type, headers: ["Content-Encoding": "gzip", "Idempotency-Key": "k"])
-        #expect(answer.status == 400, "\(answer.text)")
-        #expect(try answer.json["detail"]?.string?.contains(word) == true, "\(answer.text)")
+        #expect(response.status == 400, "\(response.text)")
+        #expect(try response.json["detail"]?.string?.contains(word) == true, "\(response.text)")
       }
       #expect(coordinator.journal.byteCount == 0 && coordinator.service.dispatcher.runningBatches == 0)
     }
   }
 
   @Test("errors in gzipped NDJSON are reported by their line in the decompressed text")
-  func faults() async throws {
+  func errorLines() async throws {
     try await TestCoordinator.run { coordinator in
-      let answer = try await coordinator.send(
+      let response = try await coordinator.send(
         "POST", "/batches", bytes: GzipWriter.stored("{\"task\":\"echo\"}\n\n{no\n"), type: Self.lines,
         headers: ["Content-Encoding": "gzip"])
-      #expect(try answer.status == 400 && answer.json["line"]?.int == 3, "\(answer.text)")
+      #expect(try response.status == 400 && response.json["line"]?.int == 3, "\(response.text)")
     }
   }
 
@@ -72,10 +72,10 @@ import Testing
     "other or stacked codings are rejected with Accept-Encoding: gzip", arguments: ["br", "gzip, gzip"])
   func otherCodings(_ name: String) async throws {
     try await TestCoordinator.run { coordinator in
-      let answer = try await coordinator.send(
+      let response = try await coordinator.send(
         "POST", "/batches", body: #"{"tasks":[{"task":"echo"}]}"#, headers: ["Content-Encoding": name])
-      #expect(answer.status == 415 && answer.headers["Accept-Encoding"] == "gzip")
-      #expect(try answer.json["detail"]?.string?.contains("gzip") == true)
+      #expect(response.status == 415 && response.headers["Accept-Encoding"] == "gzip")
+      #expect(try response.json["detail"]?.string?.contains("gzip") == true)
     }
   }
 
@@ -105,12 +105,12 @@ import Testing
   @Test("a document that decompresses to more than 64 MiB is rejected with 413")
   func largeDocument() async throws {
     try await TestCoordinator.run { coordinator in
-      let blanks = GzipWriter.run(of: 0x20, copies: 4_064)
-      let bytes = (0..<65).reduce(into: GzipWriter.stored("{")) { bytes, _ in bytes += blanks }
+      let whitespace = GzipWriter.run(of: 0x20, copies: 4_064)
+      let bytes = (0..<65).reduce(into: GzipWriter.stored("{")) { bytes, _ in bytes += whitespace }
       #expect(bytes.count < 1 << 20)
-      let answer = try await coordinator.send(
+      let response = try await coordinator.send(
         "POST", "/batches", bytes: bytes, headers: ["Content-Encoding": "gzip"])
-      #expect(answer.status == 413 && answer.text.contains("64 MiB"), "\(answer.text)")
+      #expect(response.status == 413 && response.text.contains("64 MiB"), "\(response.text)")
       #expect(coordinator.journal.byteCount == 0)
     }
   }
@@ -119,25 +119,25 @@ import Testing
   func slices() async throws {
     try await TestCoordinator.run { coordinator in
       // Blank lines, which the parser ignores.
-      let blanks = GzipWriter.run(of: 0x20, copies: 4_000) + GzipWriter.stored("\n")
-      let bytes = (0..<4).reduce(into: GzipWriter.stored("{\"task\":\"echo\"}\n")) { bytes, _ in bytes += blanks }
-      let end = End()
+      let whitespace = GzipWriter.run(of: 0x20, copies: 4_000) + GzipWriter.stored("\n")
+      let bytes = (0..<4).reduce(into: GzipWriter.stored("{\"task\":\"echo\"}\n")) { bytes, _ in bytes += whitespace }
+      let finished = CompletionFlag()
       let submission = coordinator.loop.spawn {
-        defer { end.hasCome = true }
+        defer { finished.isSet = true }
         return try await coordinator.send(
           "POST", "/batches", bytes: bytes, type: Self.lines,
           headers: ["Content-Encoding": "gzip", "Idempotency-Key": "k"])
       }
       try await coordinator.until { coordinator.service.registry.use(ofKey: ScopedKey("k", owner: nil)) != nil }
       #expect(try await coordinator.get("/healthz").status == 200)
-      #expect(!end.hasCome)
-      let answer = try await submission.value
-      #expect(try answer.status == 202 && answer.json["total"]?.int == 1, "\(answer.text)")
+      #expect(!finished.isSet)
+      let response = try await submission.value
+      #expect(try response.status == 202 && response.json["total"]?.int == 1, "\(response.text)")
     }
   }
 }
 
 /// Guarded by: the loop's thread.
-private final class End: @unchecked Sendable {
-  var hasCome = false
+private final class CompletionFlag: @unchecked Sendable {
+  var isSet = false
 }

@@ -12,14 +12,14 @@ import Testing
       for round in 0..<80 {
         switch UInt8.random(in: 0..<10, using: &generator) {
         case 0:
-          let place = Int.random(in: max(0, pieces.start - 3)...bytes.count, using: &generator)
-          pieces.truncate(at: place)
-          bytes.removeSubrange(place...)
+          let offset = Int.random(in: max(0, pieces.start - 3)...bytes.count, using: &generator)
+          pieces.truncate(at: offset)
+          bytes.removeSubrange(offset...)
         case 1:
-          let place = Int.random(in: pieces.start...bytes.count, using: &generator)
-          pieces.discard(before: place)
+          let offset = Int.random(in: pieces.start...bytes.count, using: &generator)
+          pieces.discard(before: offset)
           // The buffer may retain bytes before that offset: at most one piece, or one long record.
-          #expect(pieces.start <= place)
+          #expect(pieces.start <= offset)
         default:
           let longest = round % 9 == 0 ? 700_000 : 40_000
           let more = [UInt8](repeating: UInt8(round), count: .random(in: 0...longest, using: &generator))

@@ -8,13 +8,13 @@ import Testing
 
 /// Tests result values of megabytes, which are read, written and served off the event loop or in chunks.
 @Suite(.timeLimit(.minutes(2))) struct LongResultTests {
-  private static let letters = 3 << 19
+  private static let valueBytes = 3 << 19
 
   /// A fake node script that gives the shard's second task a long value.
   private static func behave(_ shard: FakeShard) {
-    for (place, task) in shard.tasks.enumerated() {
+    for (position, task) in shard.tasks.enumerated() {
       let index = task["index"]?.int ?? 0
-      let value = place == 1 ? String(repeating: "ü\\n", count: letters / 4) : "short \(index)"
+      let value = position == 1 ? String(repeating: "ü\\n", count: valueBytes / 4) : "short \(index)"
       shard.write(#"{"index":\#(index),"status":"ok","value":"\#(value)","started_ms":0.1,"duration_ms":1.5}"#)
     }
     shard.end()
@@ -30,10 +30,10 @@ import Testing
       let lines = try await coordinator.get("\(path)/results").lines
       #expect(lines.compactMap { $0["seq"]?.int } == [1, 2, 3] && lines.compactMap { $0["index"]?.int } == [0, 1, 2])
       #expect(lines.allSatisfy { $0["id"]?.string == (name.isEmpty ? nil : "mine") })
-      #expect(lines[1]["value"]?.bytes.count == Self.letters + 2 && lines[2]["value"]?.string == "short 2")
+      #expect(lines[1]["value"]?.bytes.count == Self.valueBytes + 2 && lines[2]["value"]?.string == "short 2")
       #expect(try await coordinator.get("\(path)/results?status=ok").lines.count == 3)
       let rows = try await coordinator.get("\(path)/results?format=csv").text
-      #expect(rows.hasPrefix("seq,") && rows.utf8.count > Self.letters / 4 * 3)
+      #expect(rows.hasPrefix("seq,") && rows.utf8.count > Self.valueBytes / 4 * 3)
       let shown = try await coordinator.get("\(path)/tasks/1").json
       #expect(shown["state"]?.string == "ok" && shown["result"] == lines[1])
       #expect(try await coordinator.get("\(path)/summary").json["counts"]?["ok"]?.int == 3)
@@ -49,9 +49,9 @@ import Testing
         (#"{"tasks":[{"task":"echo"}],"defaults":{"args":"\#(long)"}}"#, 413, "/defaults"),
         (#"{"tasks":[{"task":"echo","\#(long.prefix(200_000))":1}]}"#, 400, "/tasks/0/öö"),
       ] {
-        let answer = try await coordinator.send("POST", "/batches", body: body)
-        #expect(answer.status == status && answer.body.count < 2_000, "\(answer.text.prefix(300))")
-        #expect(try answer.json["pointer"]?.string?.hasPrefix(pointer) == true, "\(answer.text.prefix(300))")
+        let response = try await coordinator.send("POST", "/batches", body: body)
+        #expect(response.status == status && response.body.count < 2_000, "\(response.text.prefix(300))")
+        #expect(try response.json["pointer"]?.string?.hasPrefix(pointer) == true, "\(response.text.prefix(300))")
       }
     }
   }

@@ -13,14 +13,14 @@ import Testing
   private static let count = 20
 
   /// Runs twenty tasks, which fail with `error` or succeed if it is nil. Then stops the coordinator, applies `change`
-  /// to the batch's directory, and runs `story` against a new coordinator.
+  /// to the batch's directory, and runs `body` against a new coordinator.
   private static func restart(
     error: String? = nil, _ change: (_ path: String) throws -> Void,
-    _ story: @escaping @Sendable (TestCoordinator, _ path: String) async throws -> Void
+    _ body: @escaping @Sendable (TestCoordinator, _ path: String) async throws -> Void
   ) async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await TestCoordinator.run(in: directory.path) { coordinator in
       try coordinator.node("n1") { shard in
         guard let error else { return shard.completeAll() }
         for task in shard.tasks { shard.fail(task, error) }
@@ -31,8 +31,8 @@ import Testing
       _ = try await coordinator.done(path)
       return path
     }
-    try change(folder.path + path)
-    try await TestCoordinator.run(in: folder.path) { try await story($0, path) }
+    try change(directory.path + path)
+    try await TestCoordinator.run(in: directory.path) { try await body($0, path) }
   }
 
   private static func size(_ path: String) -> off_t {
@@ -52,10 +52,10 @@ import Testing
     try await Self.restart(error: #"{"code":"timeout","message":"it took too long","retryable":false}"#) { path in
       try RestartTests.flip("task 7.", in: "\(path)/tasks.log")
     } _: { coordinator, path in
-      let answer = try await coordinator.send("POST", "\(path)/retry")
-      let retry = try answer.json
-      #expect(answer.status == 202 && retry["total"]?.int == Self.count - 1, "\(answer.text)")
-      #expect(retry["damage"]?.string?.hasPrefix("1 of the tasks") == true, "\(answer.text)")
+      let response = try await coordinator.send("POST", "\(path)/retry")
+      let retry = try response.json
+      #expect(response.status == 202 && retry["total"]?.int == Self.count - 1, "\(response.text)")
+      #expect(retry["damage"]?.string?.hasPrefix("1 of the tasks") == true, "\(response.text)")
       let old = try await coordinator.get(path).json
       #expect(old["damage"]?.string == "1 tasks are lost, the first of them 7", "\(old)")
     }
@@ -66,8 +66,8 @@ import Testing
     try await Self.restart(error: #"{"code":"timeout","message":"it took too long","retryable":false}"#) { path in
       truncate("\(path)/tasks.log", 0)
     } _: { coordinator, path in
-      let answer = try await coordinator.send("POST", "\(path)/retry")
-      #expect(answer.status == 409 && answer.text.contains("20 of the tasks to retry are lost"))
+      let response = try await coordinator.send("POST", "\(path)/retry")
+      #expect(response.status == 409 && response.text.contains("20 of the tasks to retry are lost"))
     }
   }
 
@@ -94,14 +94,14 @@ import Testing
   }
 
   /// Reads the results without a coordinator.
-  private static func offline(_ path: String) throws -> (lines: Int, damage: String?) {
+  private static func offline(_ path: String) throws -> (lines: Int, corruption: String?) {
     let parts = path.split(separator: "/batches/").map(String.init)
     var lines = 0
-    let damage = try JournalReader.readResults(of: UUIDv7(parts[1])!, in: parts[0], after: 0) { _ in
+    let corruption = try JournalReader.readResults(of: UUIDv7(parts[1])!, in: parts[0], after: 0) { _ in
       lines += 1
       return true
     }
-    return (lines, damage)
+    return (lines, corruption)
   }
 
   @Test("reading a data directory without a coordinator reports how many results are missing")
@@ -112,7 +112,7 @@ import Testing
       truncate(log, Self.size(log) / 2)
       let half = try Self.offline(path)
       #expect(half.lines < Self.count && half.lines > 0)
-      #expect(half.damage?.hasSuffix("\(Self.count - half.lines) of 20 results are missing") == true, "\(half)")
+      #expect(half.corruption?.hasSuffix("\(Self.count - half.lines) of 20 results are missing") == true, "\(half)")
       truncate(log, 0)
       #expect(try Self.offline(path) == (0, "20 of 20 results are missing"))
       unlink(log)
@@ -123,11 +123,11 @@ import Testing
 
   @Test("an empty batch directory is removed, and the removal is reported")
   func emptied() throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let opening = try JournalOpening(folder.path)
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let opening = try JournalOpening(directory.path)
     defer { opening.close() }
-    let path = "\(folder.path)/batches/01980000-0000-7000-8000-000000000001"
+    let path = "\(directory.path)/batches/01980000-0000-7000-8000-000000000001"
     mkdir(path, 0o700)
     #expect(opening.readBatches().removed == [path])
     #expect(access(path, F_OK) != 0)

@@ -10,7 +10,7 @@ import Testing
   func replayedLate() async throws {
     let tasks = #"[{"task":"echo"},{"task":"echo"}]"#
     @Sendable func send(_ body: String, _ key: String, _ coordinator: TestCoordinator, _ path: String) async throws
-      -> TestCoordinator.Answer
+      -> TestCoordinator.Response
     {
       try await coordinator.send("POST", "\(path)/tasks", body: body, headers: ["Idempotency-Key": key])
     }
@@ -43,9 +43,9 @@ import Testing
   func followedDrain() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
-      let answer = try await coordinator.send(
+      let response = try await coordinator.send(
         "POST", "/batches?open=true", body: #"{"tasks":[{"task":"echo"},{"task":"echo"}]}"#)
-      let path = try #require(answer.headers["Location"])
+      let path = try #require(response.headers["Location"])
       _ = try await coordinator.wait(for: path) { $0["ok"]?.int == 2 }
       async let results = coordinator.get("\(path)/results?follow=true")
       async let first = coordinator.send(

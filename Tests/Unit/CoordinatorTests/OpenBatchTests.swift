@@ -12,9 +12,9 @@ import Testing
 /// Tests open batches, which accept more tasks while they run.
 @Suite(.timeLimit(.minutes(2))) struct OpenBatchTests {
   private static func open(_ coordinator: TestCoordinator, _ body: String = #"{"open":true}"#) async throws -> String {
-    let answer = try await coordinator.send("POST", "/batches", body: body)
-    #expect(answer.status == 202, "\(answer.text)")
-    return try #require(answer.headers["Location"])
+    let response = try await coordinator.send("POST", "/batches", body: body)
+    #expect(response.status == 202, "\(response.text)")
+    return try #require(response.headers["Location"])
   }
 
   private static func lines(_ numbers: Range<Int>) -> String {
@@ -51,11 +51,11 @@ import Testing
   @Test("an open batch can start and end without any tasks")
   func empty() async throws {
     try await TestCoordinator.run { coordinator in
-      let answer = try await coordinator.send(
+      let response = try await coordinator.send(
         "POST", "/batches?open=true&name=none", body: "", type: "application/x-ndjson")
-      let path = try #require(answer.headers["Location"])
-      #expect(answer.status == 202)
-      #expect(try answer.json["open"]?.bool == true && answer.json["total"]?.int == 0)
+      let path = try #require(response.headers["Location"])
+      #expect(response.status == 202)
+      #expect(try response.json["open"]?.bool == true && response.json["total"]?.int == 0)
       #expect(try await coordinator.get("\(path)/tasks/0").status == 404)
       #expect(try await coordinator.get("\(path)/results").body.isEmpty)
       _ = try await coordinator.send("POST", "\(path)/close")
@@ -101,10 +101,10 @@ import Testing
         line: Int? = nil,
         query: String = ""
       ) async throws {
-        let answer = try await coordinator.send("POST", "\(path)/tasks\(query)", body: body, type: type)
-        #expect(answer.status == status, "\(answer.text)")
-        let problem = try answer.json
-        #expect(problem["pointer"]?.string == pointer && problem["line"]?.int == line, "\(answer.text)")
+        let response = try await coordinator.send("POST", "\(path)/tasks\(query)", body: body, type: type)
+        #expect(response.status == status, "\(response.text)")
+        let problem = try response.json
+        #expect(problem["pointer"]?.string == pointer && problem["line"]?.int == line, "\(response.text)")
       }
       let lines = Self.lines(0..<5_000) + "\n" + #"{"task":"echo","priority":1e9}"#
       try await expectRefusal(lines, "application/x-ndjson", pointer: "/priority", line: 5_001)
@@ -148,9 +148,9 @@ import Testing
   func closed() async throws {
     try await TestCoordinator.run { coordinator in
       func refusal(_ path: String, _ word: String) async throws {
-        let answer = try await coordinator.send("POST", "\(path)/tasks", body: #"[{"task":"echo"}]"#)
-        #expect(answer.status == 409, "\(answer.text)")
-        let detail = try answer.json["detail"]?.string ?? ""
+        let response = try await coordinator.send("POST", "\(path)/tasks", body: #"[{"task":"echo"}]"#)
+        #expect(response.status == 409, "\(response.text)")
+        let detail = try response.json["detail"]?.string ?? ""
         #expect(detail.contains(word) && detail.contains("POST /batches"), "\(detail)")
       }
       let plain = try await coordinator.submit(#"[{"task":"echo"}]"#)
@@ -160,15 +160,16 @@ import Testing
       _ = try await coordinator.send("POST", "\(path)/close")
       try await refusal(path, "closed")
       let cancelled = try await Self.open(coordinator, #"{"open":true,"tasks":[{"task":"echo"}]}"#)
-      let answer = try await coordinator.send("DELETE", cancelled)
-      #expect(try answer.json["state"]?.string == "cancelled" && answer.json["open"]?.bool == false, "\(answer.text)")
+      let response = try await coordinator.send("DELETE", cancelled)
+      #expect(
+        try response.json["state"]?.string == "cancelled" && response.json["open"]?.bool == false, "\(response.text)")
       try await refusal(cancelled, "cancelled")
       try coordinator.node("n1")
       _ = try await coordinator.done(path)
       try await refusal(path, "closed")
-      let nobody = "/batches/0197a000-0000-7000-8000-000000000001"
+      let unknownBatch = "/batches/0197a000-0000-7000-8000-000000000001"
       for (end, allowed) in ["/tasks": "GET, HEAD, POST, DELETE", "/close": "POST"] {
-        #expect(try await coordinator.send("POST", nobody + end, body: "[]").status == 404)
+        #expect(try await coordinator.send("POST", unknownBatch + end, body: "[]").status == 404)
         #expect(try await coordinator.send("PATCH", path + end).headers["Allow"] == allowed)
       }
     }
@@ -264,13 +265,13 @@ import Testing
 
   @Test("tasks added while a new coordinator still asks nodes for their shards are accepted, and run afterward")
   func whileTakenOver() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await TestCoordinator.run(in: directory.path) { coordinator in
       try await coordinator.send("POST", "/batches?open=true", body: #"{"tasks":[{"task":"echo"}]}"#)
         .headers["Location"] ?? ""
     }
-    try await TestCoordinator.run(in: folder.path, expecting: ["n1"]) { coordinator in
+    try await TestCoordinator.run(in: directory.path, expecting: ["n1"]) { coordinator in
       let added = try await coordinator.send("POST", "\(path)/tasks", body: #"[{"task":"echo"},{"task":"echo"}]"#)
       #expect(added.status == 202)
       #expect(try added.json["queued"]?.int == 3, "\(added.text)")
@@ -282,7 +283,7 @@ import Testing
 
   @Test(
     "on a full disk, pending requests are rejected and rolled back, and the next request is accepted")
-  func noRoom() async throws {
+  func fullDisk() async throws {
     try await RestartTests.run(
       { coordinator, _ in
         let path =
@@ -314,7 +315,7 @@ import Testing
   }
 
   @Test("a batch that is cancelled while an addition is not yet durable gives each of its tasks a result")
-  func cancelledBehindACall() async throws {
+  func cancelledDuringAddition() async throws {
     try await TestCoordinator.run { coordinator in
       let path = try await coordinator.send("POST", "/batches?open=true", body: "{}").headers["Location"] ?? ""
       let batch = try #require(coordinator.service.registry.all.first { _ in true })
@@ -328,9 +329,9 @@ import Testing
 
   @Test("records that a crash left of an unaccepted request are truncated, and the next request replaces them")
   func unacceptedTail() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await TestCoordinator.run(in: directory.path) { coordinator in
       try await coordinator.send("POST", "/batches?open=true", body: #"{"tasks":[{"task":"echo","args":"first"}]}"#)
         .headers["Location"] ?? ""
     }
@@ -341,18 +342,18 @@ import Testing
           index: index, lane: 1, attempts: 1, isRepeatable: true, id: [], bytes: Array(#"{"task":"echo"}"#.utf8)[...])
       ).write(into: &tail)
     }
-    let log = Glibc.open("\(folder.path)\(path)/tasks.log", O_WRONLY | O_APPEND)
+    let log = Glibc.open("\(directory.path)\(path)/tasks.log", O_WRONLY | O_APPEND)
     #expect(Glibc.write(log, tail.bytes, tail.bytes.count - 5) == tail.bytes.count - 5)
     close(log)
     for round in 1...2 {
-      try await TestCoordinator.run(in: folder.path) { coordinator in
+      try await TestCoordinator.run(in: directory.path) { coordinator in
         let before = try await coordinator.get(path).json
         #expect(before["total"]?.int == round && before["damaged"] == nil, "\(before)")
         let added = try await coordinator.send("POST", "\(path)/tasks", body: #"[{"task":"echo","args":"later"}]"#)
         #expect(added.status == 202)
       }
     }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       try coordinator.node("n1")
       _ = try await coordinator.send("POST", "\(path)/close")
       let done = try await coordinator.done(path)

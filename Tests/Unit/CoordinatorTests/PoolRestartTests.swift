@@ -17,10 +17,10 @@ import Testing
     let key: HTTPHeaders = ["Idempotency-Key": "k"]
     try await RestartTests.run(
       { coordinator, _ in
-        try await PoolTests.bring(coordinator, "p", (0..<30).map(String.init), headers: key)
-        try await PoolTests.bring(coordinator, "q", [#""a""#, #""b""#], query: "?reuse=2")
+        try await PoolTests.addItems(coordinator, "p", (0..<30).map(String.init), headers: key)
+        try await PoolTests.addItems(coordinator, "q", [#""a""#, #""b""#], query: "?reuse=2")
         // The node completes ten tasks and leaves all others running.
-        let left = Left(10)
+        let left = Countdown(10)
         try coordinator.node("n1", capacity: 20) { shard in
           shard.begin()
           for task in shard.tasks where left.take() { shard.complete(task) }
@@ -60,7 +60,7 @@ import Testing
     try await RestartTests.run(
       { coordinator, _ in
         try coordinator.node("n1")
-        try await PoolTests.bring(coordinator, "p", (0..<20).map(String.init))
+        try await PoolTests.addItems(coordinator, "p", (0..<20).map(String.init))
         let path = try await PoolTests.take(coordinator, ["p"], args: #""{{p}}""#)
         _ = try await coordinator.wait(for: path) { $0["ok"]?.int == 20 }
         // Closing the batch stops it from taking more items, although its pool is still open.
@@ -79,9 +79,9 @@ import Testing
 
   @Test("item uses that a crash loses from the pool's log are recovered from the batch's log")
   func lostUses() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await TestCoordinator.run(in: directory.path) { coordinator in
       coordinator.service.pools.itemBackoff = .milliseconds(1)
       try coordinator.node("n1") { shard in
         for task in shard.tasks {
@@ -93,20 +93,20 @@ import Testing
         }
         shard.end()
       }
-      try await PoolTests.bring(coordinator, "p", (0..<10).map(String.init))
+      try await PoolTests.addItems(coordinator, "p", (0..<10).map(String.init))
       let path = try await PoolTests.take(coordinator, ["p"], args: #""{{p}}""#)
       _ = try await coordinator.wait(for: "/pools/p") { $0["used"]?.int == 9 && $0["failed"]?.int == 1 }
       return path
     }
-    try Self.empty("uses.log", in: folder)
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    try Self.empty("uses.log", in: directory)
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       let pool = try await PoolTests.pool(coordinator, "p")
       #expect(pool["used"]?.int == 9 && pool["failed"]?.int == 1 && pool["free"]?.int == 0, "\(pool)")
       _ = try await coordinator.send("POST", "/pools/p/close")
       _ = try await coordinator.done(path)
       #expect(try await coordinator.send("DELETE", "\(path)?purge=true").status == 204)
     }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       let pool = try await PoolTests.pool(coordinator, "p")
       #expect(pool["used"]?.int == 9 && pool["failed"]?.int == 1 && pool["free"]?.int == 0, "\(pool)")
     }
@@ -116,7 +116,7 @@ import Testing
   func returned() async throws {
     try await RestartTests.run(
       { coordinator, _ in
-        try await PoolTests.bring(coordinator, "p", (0..<4).map(String.init))
+        try await PoolTests.addItems(coordinator, "p", (0..<4).map(String.init))
         let path = try await PoolTests.take(coordinator, ["p"], args: #""{{p}}""#, more: #","repeatable":false"#)
         _ = try await coordinator.wait(for: path) { $0["queued"]?.int == 4 }
         _ = try await coordinator.send("DELETE", path)
@@ -139,54 +139,54 @@ import Testing
 
   @Test("a batch whose pool is unreadable ends with the tasks that it has, and a new pool can reuse the name")
   func unreadable() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await TestCoordinator.run(in: folder.path) { coordinator in
-      try await PoolTests.bring(coordinator, "p", ["1", "2"])
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await TestCoordinator.run(in: directory.path) { coordinator in
+      try await PoolTests.addItems(coordinator, "p", ["1", "2"])
       let path = try await PoolTests.take(coordinator, ["p"], args: #""{{p}}""#)
       _ = try await coordinator.wait(for: path) { $0["queued"]?.int == 2 }
       return path
     }
-    try Self.empty("items.log", in: folder)
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    try Self.empty("items.log", in: directory)
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       try coordinator.node("n1")
       let done = try await coordinator.done(path)
       #expect(done["ok"]?.int == 2, "\(done)")
       #expect(try await coordinator.get("/pools/p").status == 404)
-      try await PoolTests.bring(coordinator, "p", ["1"])
+      try await PoolTests.addItems(coordinator, "p", ["1"])
       #expect(try await PoolTests.pool(coordinator, "p")["free"]?.int == 1)
-      #expect(try Directory.names(in: "\(folder.path)/pools").count == 2, "what is left of the old one stays")
+      #expect(try Directory.names(in: "\(directory.path)/pools").count == 2, "what is left of the old one stays")
     }
   }
 
   @Test("items are not used twice when the record of their taking is corrupt, even if it is the last record")
   func lostTake() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await TestCoordinator.run(in: folder.path) { coordinator in
-      try await PoolTests.bring(coordinator, "p", (0..<10).map(String.init))
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await TestCoordinator.run(in: directory.path) { coordinator in
+      try await PoolTests.addItems(coordinator, "p", (0..<10).map(String.init))
       let path = try await PoolTests.take(coordinator, ["p"], args: #""{{p}}""#)
       _ = try await coordinator.wait(for: path) { $0["queued"]?.int == 10 }
       return path
     }
     let id = try #require(UUIDv7(String(path.dropFirst("/batches/".count))))
     let log = LogID(id, .tasks)
-    var places: [Int] = []
-    let logs = JournalDirectory(path: folder.path)
+    var offsets: [Int] = []
+    let logs = JournalDirectory(path: directory.path)
     _ = try logs.scan(log) { offset, payload in
-      if case .taken? = JournalRecord(payload) { places.append(offset) }
+      if case .taken? = JournalRecord(payload) { offsets.append(offset) }
       return true
     }
     let file = open(logs.path(of: log), O_RDWR)
     defer { close(file) }
-    for place in places {
+    for offset in offsets {
       var byte: UInt8 = 0
-      #expect(pread(file, &byte, 1, off_t(place + 15)) == 1)
+      #expect(pread(file, &byte, 1, off_t(offset + 15)) == 1)
       byte ^= 1
-      #expect(pwrite(file, &byte, 1, off_t(place + 15)) == 1)
+      #expect(pwrite(file, &byte, 1, off_t(offset + 15)) == 1)
     }
-    #expect(!places.isEmpty)
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    #expect(!offsets.isEmpty)
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       let pool = try await PoolTests.pool(coordinator, "p")
       #expect(pool["used"]?.int == 10 && pool["leased"]?.int == 0, "\(pool)")
     }
@@ -194,17 +194,17 @@ import Testing
 
   @Test("a task that cannot be built from its items ends once, even if its result was lost in a crash")
   func refused() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await TestCoordinator.run(in: folder.path) { coordinator in
-      try await PoolTests.bring(coordinator, "p", ["1", #"{"x":2}"#])
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await TestCoordinator.run(in: directory.path) { coordinator in
+      try await PoolTests.addItems(coordinator, "p", ["1", #"{"x":2}"#])
       let path = try await PoolTests.take(coordinator, ["p"], args: #""{{p.x}}""#)
       _ = try await coordinator.wait(for: path) { $0["error"]?.int == 1 && $0["queued"]?.int == 1 }
       return path
     }
-    let log = "\(folder.path)\(path)/results.log"
+    let log = "\(directory.path)\(path)/results.log"
     #expect(truncate(log, 0) == 0)
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       let node = try coordinator.node("n1")
       _ = try await coordinator.send("POST", "/pools/p/close")
       let done = try await coordinator.done(path)
@@ -216,19 +216,19 @@ import Testing
   }
 
   @Test("on a full disk, pending items are rejected and rolled back, along with the pool's reuse mode")
-  func noRoom() async throws {
+  func fullDisk() async throws {
     try await RestartTests.run(
       { coordinator, _ in
-        let book = coordinator.service.pools
-        let pool = try book.open("p")
-        let told = Answered()
+        let registry = coordinator.service.pools
+        let pool = try registry.open("p")
+        let outcomes = Outcomes()
         let items = (0..<3).map { Array(String($0).utf8)[...] }
-        pool.intake.add(ItemOffer(items, .lent(2), from: nil)) { told.statuses.append($0?.status) }
-        pool.intake.close { told.statuses.append($0?.status) }
+        pool.intake.add(ItemOffer(items, .lent(2), from: nil)) { outcomes.statuses.append($0?.status) }
+        pool.intake.close { outcomes.statuses.append($0?.status) }
         coordinator.journal.writer.refusePending(.full)
-        try await coordinator.until { told.statuses.count == 2 }
-        #expect(told.statuses == [507, 507] && !pool.intake.isClosed && pool.use == .undecided)
-        try await PoolTests.bring(coordinator, "p", ["7"])
+        try await coordinator.until { outcomes.statuses.count == 2 }
+        #expect(outcomes.statuses == [507, 507] && !pool.intake.isClosed && pool.use == .undecided)
+        try await PoolTests.addItems(coordinator, "p", ["7"])
         return ""
       },
       { coordinator, _ in
@@ -244,10 +244,10 @@ import Testing
   }
 
   @Test("on a full disk, tasks that are not yet durable are created again later from the same items")
-  func noRoomForTasks() async throws {
+  func fullDiskForTasks() async throws {
     try await TestCoordinator.run { coordinator in
       let path = try await PoolTests.take(coordinator, ["p"], args: #""{{p}}""#)
-      try await PoolTests.bring(coordinator, "p", (0..<5).map(String.init))
+      try await PoolTests.addItems(coordinator, "p", (0..<5).map(String.init))
       // Task creation has either begun or begins during this loop. In both cases its writes are rolled back.
       for _ in 0..<20 {
         coordinator.journal.writer.refusePending(.full)
@@ -262,20 +262,21 @@ import Testing
   }
 
   @Test("a closed and used-up pool expires like an ended batch, but a pool that is open or has items never does")
-  func makesWay() async throws {
+  func expiry() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
       for name in ["open", "closed", "lent", "done"] {
-        try await PoolTests.bring(coordinator, name, ["1"], query: name == "lent" ? "?reuse=1" : "")
+        try await PoolTests.addItems(coordinator, name, ["1"], query: name == "lent" ? "?reuse=1" : "")
       }
       for name in ["closed", "lent", "done"] { _ = try await coordinator.send("POST", "/pools/\(name)/close") }
       let path = try await PoolTests.take(coordinator, ["done", "lent"], args: #""{{done}}""#)
       _ = try await coordinator.done(path)
-      let book = coordinator.service.pools
-      book.dropOld(at: 0)
-      #expect(book["done"] != nil, "not before it has been so for long enough")
-      book.dropOld(at: 3_700_000)
-      #expect(book["done"] == nil && book["open"] != nil && book["closed"] != nil && book["lent"] != nil)
+      let registry = coordinator.service.pools
+      registry.dropOld(at: 0)
+      #expect(registry["done"] != nil, "not before it has been so for long enough")
+      registry.dropOld(at: 3_700_000)
+      #expect(
+        registry["done"] == nil && registry["open"] != nil && registry["closed"] != nil && registry["lent"] != nil)
     }
   }
 
@@ -283,9 +284,9 @@ import Testing
   func deleted() async throws {
     try await RestartTests.run(
       { coordinator, _ in
-        try await PoolTests.bring(coordinator, "p", ["1"])
+        try await PoolTests.addItems(coordinator, "p", ["1"])
         #expect(try await coordinator.send("DELETE", "/pools/p").status == 204)
-        try await PoolTests.bring(coordinator, "q", ["1"])
+        try await PoolTests.addItems(coordinator, "q", ["1"])
         return ""
       },
       { coordinator, _ in
@@ -297,19 +298,19 @@ import Testing
   }
 
   /// Truncates the named log of the only pool to zero bytes.
-  private static func empty(_ log: String, in folder: TemporaryFolder) throws {
-    let pools = "\(folder.path)/pools"
+  private static func empty(_ log: String, in directory: TemporaryDirectory) throws {
+    let pools = "\(directory.path)/pools"
     for name in try Directory.names(in: pools) { #expect(truncate("\(pools)/\(name)/\(log)", 0) == 0) }
   }
 }
 
 /// Guarded by: the loop's thread.
-private final class Answered: @unchecked Sendable {
+private final class Outcomes: @unchecked Sendable {
   var statuses: [Int?] = []
 }
 
 /// A counter whose `take` succeeds a fixed number of times. Guarded by: the loop's thread.
-final class Left: @unchecked Sendable {
+final class Countdown: @unchecked Sendable {
   private var count: Int
 
   init(_ count: Int) { self.count = count }

@@ -12,13 +12,13 @@ import Testing
 @Suite(.timeLimit(.minutes(5))) struct PoolTests {
   static let ndjson = "application/x-ndjson"
 
-  static func bring(
+  static func addItems(
     _ coordinator: TestCoordinator, _ pool: String, _ items: some Sequence<String>, query: String = "",
     headers: HTTPHeaders = [:]
   ) async throws {
-    let answer = try await coordinator.send(
+    let response = try await coordinator.send(
       "POST", "/pools/\(pool)/items\(query)", body: items.joined(separator: "\n"), type: ndjson, headers: headers)
-    #expect(answer.status == 202, "\(answer.text)")
+    #expect(response.status == 202, "\(response.text)")
   }
 
   /// Submits a batch that builds `echo` tasks from the items of `pools`, and returns the batch's path.
@@ -26,9 +26,9 @@ import Testing
     _ coordinator: TestCoordinator, _ pools: [String], args: String, more: String = ""
   ) async throws -> String {
     let body = #"{"template":{"task":"echo","args":\#(args)\#(more)},"take":\#(pools)}"#
-    let answer = try await coordinator.send("POST", "/batches", body: body)
-    #expect(answer.status == 202, "\(answer.text)")
-    return try #require(answer.headers["Location"])
+    let response = try await coordinator.send("POST", "/batches", body: body)
+    #expect(response.status == 202, "\(response.text)")
+    return try #require(response.headers["Location"])
   }
 
   static func pool(_ coordinator: TestCoordinator, _ name: String) async throws -> JSONValue {
@@ -48,9 +48,9 @@ import Testing
         args: #"{"url":"http://x/{{page}}?u={{account.user}}","page":"{{page}}","whole":"{{account}}"}"#)
       let waiting = try await coordinator.get(path).json
       #expect(waiting["take"]?.text == #"["page","account"]"# && waiting["missing_items"]?.elements?.count == 2)
-      try await Self.bring(coordinator, "page", ["1", #""a\"b""#, "[3]"])
+      try await Self.addItems(coordinator, "page", ["1", #""a\"b""#, "[3]"])
       #expect(try await Self.pool(coordinator, "page")["free"]?.int == 3, "an account is missing")
-      try await Self.bring(coordinator, "account", [#"{"user":"u1"}"#, #"{ "user" : "ü" }"#])
+      try await Self.addItems(coordinator, "account", [#"{"user":"u1"}"#, #"{ "user" : "ü" }"#])
       let two = try await coordinator.wait(for: path) { $0["ok"]?.int == 2 }
       #expect(two["state"]?.string == "running" && two["missing_items"]?.text == #"["account"]"#, "\(two)")
       var values: [String] = []
@@ -74,7 +74,7 @@ import Testing
   func refused(inMemory: Bool) async throws {
     try await TestCoordinator.run(inMemory: inMemory) { coordinator in
       let long = (0..<40).map { _ in "\"\(String(filledWith: "q", count: 600_000))\"" }
-      try await Self.bring(coordinator, "p", long)
+      try await Self.addItems(coordinator, "p", long)
       #expect(try await coordinator.send("POST", "/pools/p/close").status == 200)
       let path = try await Self.take(coordinator, ["p"], args: #""{{p}}{{p}}""#)
       let batch = try await coordinator.done(path)
@@ -86,7 +86,7 @@ import Testing
   @Test("a large pool is fully processed, each item once, and only a limited number of tasks is created in advance")
   func large() async throws {
     try await TestCoordinator.run { coordinator in
-      try await Self.bring(coordinator, "n", (0..<25_000).map(String.init))
+      try await Self.addItems(coordinator, "n", (0..<25_000).map(String.init))
       let path = try await Self.take(coordinator, ["n"], args: #""{{n}}""#)
       let window = CoordinatorLimits.maxWaitingPooledTasks
       let held = try await coordinator.wait(for: path) { $0["queued"]?.int == window }
@@ -110,8 +110,8 @@ import Testing
     try await TestCoordinator.run { coordinator in
       let shards = Shards()
       try coordinator.node("n1") { shards.list.append($0) }
-      try await Self.bring(coordinator, "account", [#""a""#, #""b""#], query: "?reuse=2")
-      try await Self.bring(coordinator, "page", (0..<10).map(String.init))
+      try await Self.addItems(coordinator, "account", [#""a""#, #""b""#], query: "?reuse=2")
+      try await Self.addItems(coordinator, "page", (0..<10).map(String.init))
       let path = try await Self.take(coordinator, ["page", "account"], args: #"["{{page}}","{{account}}"]"#)
       _ = try await coordinator.send("POST", "/pools/page/close")
       var done: [String] = []
@@ -157,7 +157,7 @@ import Testing
         }
         shard.end()
       }
-      try await Self.bring(coordinator, "p", ["down", "late", "acted", "wrong", "good"].map { "\"\($0)\"" })
+      try await Self.addItems(coordinator, "p", ["down", "late", "acted", "wrong", "good"].map { "\"\($0)\"" })
       _ = try await coordinator.send("POST", "/pools/p/close")
       let path = try await Self.take(coordinator, ["p"], args: #""{{p}}""#)
       let done = try await coordinator.done(path)
@@ -170,14 +170,14 @@ import Testing
   }
 
   @Test("an item whose task failed without effect returns after a delay, or at once when its batch is cancelled")
-  func rests() async throws {
+  func returnDelay() async throws {
     try await TestCoordinator.run { coordinator in
       coordinator.service.pools.itemBackoff = .seconds(3_600)
       try coordinator.node("n1") { shard in
         for task in shard.tasks { shard.fail(task, #"{"code":"connect","message":"refused","effect":false}"#) }
         shard.end()
       }
-      try await Self.bring(coordinator, "p", ["1", "2"])
+      try await Self.addItems(coordinator, "p", ["1", "2"])
       let path = try await Self.take(coordinator, ["p"], args: #""{{p}}""#)
       _ = try await coordinator.wait(for: path) { $0["error"]?.int == 2 }
       let before = try await Self.pool(coordinator, "p")
@@ -191,7 +191,7 @@ import Testing
   @Test("a cancelled batch returns the items of tasks that were never sent, and another batch takes them")
   func cancelled() async throws {
     try await TestCoordinator.run { coordinator in
-      try await Self.bring(coordinator, "p", (0..<50).map(String.init))
+      try await Self.addItems(coordinator, "p", (0..<50).map(String.init))
       let path = try await Self.take(coordinator, ["p"], args: #""{{p}}""#)
       _ = try await coordinator.wait(for: path) { $0["queued"]?.int == 50 }
       #expect(try await coordinator.send("DELETE", "/pools/p").status == 409)
@@ -214,8 +214,8 @@ import Testing
       try coordinator.node("n1")
       var paths: [String] = []
       for _ in 0..<3 { paths.append(try await Self.take(coordinator, ["p"], args: #""{{p}}""#)) }
-      for number in 0..<9 { try await Self.bring(coordinator, "p", [String(number)]) }
-      try await Self.bring(coordinator, "p", (9..<99).map(String.init))
+      for number in 0..<9 { try await Self.addItems(coordinator, "p", [String(number)]) }
+      try await Self.addItems(coordinator, "p", (9..<99).map(String.init))
       _ = try await coordinator.send("POST", "/pools/p/close")
       var all: [Int] = []
       for path in paths {
@@ -230,7 +230,7 @@ import Testing
   func lacking() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
-      try await Self.bring(coordinator, "a", [#"{"user":"u"}"#, "7", #"{"user":"v"}"#])
+      try await Self.addItems(coordinator, "a", [#"{"user":"u"}"#, "7", #"{"user":"v"}"#])
       let path = try await Self.take(coordinator, ["a"], args: #""{{a.user}}""#, more: #","id":"{{a.user}}""#)
       _ = try await coordinator.send("POST", "/pools/a/close")
       let done = try await coordinator.done(path)
@@ -248,9 +248,9 @@ import Testing
   func badBatches() async throws {
     try await TestCoordinator.run { coordinator in
       func expectRefusal(_ body: String, _ pointer: String?, status: Int = 400) async throws {
-        let answer = try await coordinator.send("POST", "/batches", body: body)
-        #expect(answer.status == status, "\(body) \(answer.text)")
-        #expect(try answer.json["pointer"]?.string == pointer, "\(body) \(answer.text)")
+        let response = try await coordinator.send("POST", "/batches", body: body)
+        #expect(response.status == status, "\(body) \(response.text)")
+        #expect(try response.json["pointer"]?.string == pointer, "\(body) \(response.text)")
       }
       let template = #""template":{"task":"echo","args":["{{a}}"]}"#
       try await expectRefusal("{\(template)}", "/take")
@@ -269,7 +269,7 @@ import Testing
       try await expectRefusal(#"{"template":{"task":"echo","priority":1e9},"take":["a"]}"#, "/template/priority")
       try await expectRefusal(#"{"template":{"task":"echo","args":"{{a"},"take":["a"]}"#, "/template/args")
       #expect(try await coordinator.get("/pools").text == #"{"pools":[]}"#)
-      try await Self.bring(coordinator, "a", ["1"], query: "?reuse=1")
+      try await Self.addItems(coordinator, "a", ["1"], query: "?reuse=1")
       try await expectRefusal(#"{\#(template),"take":["a"]}"#, "/take")
       let path = try await Self.take(coordinator, ["b"], args: #""{{b}}""#)
       let endless = try await coordinator.send("POST", "/pools/b/items?reuse=2", body: "1", type: Self.ndjson)
@@ -285,9 +285,9 @@ import Testing
       func refusal(
         _ body: String, query: String = "", type: String = PoolTests.ndjson, name: String = "p", status: Int = 400
       ) async throws -> JSONValue {
-        let answer = try await coordinator.send("POST", "/pools/\(name)/items\(query)", body: body, type: type)
-        #expect(answer.status == status, "\(body.prefix(80)) \(answer.text)")
-        return try answer.json
+        let response = try await coordinator.send("POST", "/pools/\(name)/items\(query)", body: body, type: type)
+        #expect(response.status == status, "\(body.prefix(80)) \(response.text)")
+        return try response.json
       }
       let lines = try await refusal((0..<30).map { $0 % 2 == 0 ? "1" : "{" }.joined(separator: "\n"))
       #expect(lines["line"]?.int == 2 && lines["errors"]?.elements?.count == 10, "\(lines)")
@@ -308,7 +308,7 @@ import Testing
       #expect(try await coordinator.send("DELETE", "/pools/p").status == 404)
       #expect(try await coordinator.send("POST", "/pools/p/close").status == 404)
       #expect(try await coordinator.get("/pools/p/items").headers["Allow"] == "POST")
-      try await Self.bring(coordinator, "p", ["1"])
+      try await Self.addItems(coordinator, "p", ["1"])
       _ = try await refusal("1", query: "?reuse=2", status: 409)
       _ = try await coordinator.send("POST", "/pools/p/close")
       #expect(try await coordinator.send("POST", "/pools/p/close").status == 200, "closing is idempotent")
@@ -320,7 +320,7 @@ import Testing
   func keys() async throws {
     try await TestCoordinator.run { coordinator in
       let key: HTTPHeaders = ["Idempotency-Key": "k"]
-      try await Self.bring(coordinator, "p", ["1", "2"], headers: key)
+      try await Self.addItems(coordinator, "p", ["1", "2"], headers: key)
       let again = try await coordinator.send(
         "POST", "/pools/p/items", body: "1\n2", type: Self.ndjson, headers: key)
       #expect(again.status == 200)
@@ -339,12 +339,12 @@ import Testing
   @Test("pools are listed by name and paginated")
   func list() async throws {
     try await TestCoordinator.run { coordinator in
-      for name in ["c", "a", "b"] { try await Self.bring(coordinator, name, ["1"]) }
+      for name in ["c", "a", "b"] { try await Self.addItems(coordinator, name, ["1"]) }
       let first = try await coordinator.get("/pools?limit=2").json
       #expect(
         first["pools"]?.elements?.compactMap { $0["name"]?.string } == ["a", "b"] && first["next"]?.string == "b")
-      let rest = try await coordinator.get("/pools?limit=2&after=b").json
-      #expect(rest["pools"]?.elements?.compactMap { $0["name"]?.string } == ["c"] && rest["next"] == nil)
+      let secondPage = try await coordinator.get("/pools?limit=2&after=b").json
+      #expect(secondPage["pools"]?.elements?.compactMap { $0["name"]?.string } == ["c"] && secondPage["next"] == nil)
       #expect(try await coordinator.get("/pools?limit=0").status == 400)
     }
   }
@@ -357,11 +357,11 @@ import Testing
         {"template":{"task":"flow","args":{"vars":{"t":"\\{{x}}"},"steps":[{"get":"{{page}}/{{ token }}?{{t}}"}],
         "all":"{{page}}","own":"{{token}}"}},"take":["page"]}
         """#
-      let answer = try await coordinator.send("POST", "/batches", body: body)
-      #expect(answer.status == 202, "\(answer.text)")
-      try await Self.bring(coordinator, "page", [#""http://x/{{y}}""#])
+      let response = try await coordinator.send("POST", "/batches", body: body)
+      #expect(response.status == 202, "\(response.text)")
+      try await Self.addItems(coordinator, "page", [#""http://x/{{y}}""#])
       _ = try await coordinator.send("POST", "/pools/page/close")
-      _ = try await coordinator.done(try #require(answer.headers["Location"]))
+      _ = try await coordinator.done(try #require(response.headers["Location"]))
       let args = node.shards.first?.tasks.first?["args"]
       #expect(args?["vars"]?["t"]?.string == #"\{{x}}"#)
       #expect(args?["steps"]?.elements?.first?["get"]?.string == #"http://x/\{{y}}/{{token}}?{{t}}"#)

@@ -43,10 +43,10 @@ import Testing
 
   @Test("a day-old segment rotates, unless the queue already has 100 unfinished segments")
   func unfinishedSegments() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let ids = try store(Array(repeating: 1, count: 100), in: folder.path)
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let ids = try store(Array(repeating: 1, count: 100), in: directory.path)
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       let refusal = try await coordinator.send("POST", "/queues/q/tasks", body: Self.task)
       #expect(refusal.status == 503 && refusal.text.contains(ids[0]) && refusal.headers["Retry-After"] != nil)
       coordinator.service.problems.refresh(at: coordinator.loop.now)
@@ -61,11 +61,11 @@ import Testing
 
   @Test("an interrupted rotation completes: the new segment inherits the changes and pause, and the old one closes")
   func interruptedRotation() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
     let records: [JournalRecord] = [.changed(BatchChange(priority: 5).bytes[...]), .suspended(true)]
-    let ids = try store([1, 0], in: folder.path, firstResults: records)
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    let ids = try store([1, 0], in: directory.path, firstResults: records)
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       #expect(try await coordinator.send("POST", "/queues/q/tasks", body: Self.task).json["batch"]?.string == ids[1])
       #expect(try await coordinator.get("/batches/\(ids[0])").json["open"]?.bool == false)
       let successor = try await coordinator.get("/batches/\(ids[1])").json
@@ -75,11 +75,11 @@ import Testing
 
   @Test("the first segment of a kind inherits the settings of the other kind's open segment", arguments: [1, 2])
   func interruptedCreation(delayed: Int) async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
     let records: [JournalRecord] = [.changed(BatchChange(priority: 5).bytes[...]), .suspended(true)]
-    let ids = try store([1, 0], in: folder.path, firstResults: records, delayed: [delayed])
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    let ids = try store([1, 0], in: directory.path, firstResults: records, delayed: [delayed])
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       for (query, id) in [("?delay_s=600", ids[delayed - 1]), ("", ids[2 - delayed])] {
         let receipt = try await coordinator.send("POST", "/queues/q/tasks\(query)", body: Self.task).json
         let segment = try await coordinator.get("/batches/\(id)").json
@@ -91,11 +91,11 @@ import Testing
   @Test(
     "a queue deletion holds only if both open segments were cancelled", arguments: [[1], [2], [1, 2]] as [Set<Int>])
   func interruptedDrop(cancelled: Set<Int>) async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    _ = try store([1, 1], in: folder.path, delayed: [2], cancelled: cancelled)
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    _ = try store([1, 1], in: directory.path, delayed: [2], cancelled: cancelled)
     for _ in 0..<2 {
-      try await TestCoordinator.run(in: folder.path) { coordinator in
+      try await TestCoordinator.run(in: directory.path) { coordinator in
         for query in ["?delay_s=600", ""] {
           let response = try await coordinator.send("POST", "/queues/q/tasks\(query)", body: Self.task)
           #expect(response.status == (cancelled.count == 2 ? 404 : 202))

@@ -36,7 +36,7 @@ import Testing
       var attached = 0
       node.onAttach = { shard in
         attached += 1
-        if attached == 1 { shard.complete(shard.tasks[2]) } else { shard.completeRest() }
+        if attached == 1 { shard.complete(shard.tasks[2]) } else { shard.completeRemaining() }
       }
       let path = try await coordinator.submit(tasks(10))
       _ = try await coordinator.wait(for: path) { $0["ok"]?.int == 2 }
@@ -79,13 +79,13 @@ import Testing
   }
 
   @Test("a node gets no new shards until the coordinator has reattached to its interrupted shard")
-  func rest() async throws {
+  func noNewShardsWhileReattaching() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1") { shard in
         if shard.tasks.count == 3 { shard.begin() } else { shard.completeAll() }
       }
       node.attachRefusal = 503
-      node.onAttach = { $0.completeRest() }
+      node.onAttach = { $0.completeRemaining() }
       let first = try await coordinator.submit(tasks(3))
       try await coordinator.until { node.begun.count == 3 }
       node.shards[0].cut()
@@ -119,7 +119,7 @@ import Testing
   }
 
   @Test("a refused connection means that the node's process is gone and its shards are lost")
-  func nobodyListens() async throws {
+  func connectionRefused() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1") { $0.begin() }
       let (once, again) = (try await coordinator.submit(tasks(3)), try await coordinator.submit(tasks(3, type: "echo")))
@@ -159,21 +159,21 @@ import Testing
         drops -= 1
         shard.cut()
       }
-      node.knows = 1_000_000
+      node.historyWindowMilliseconds = 1_000_000
       let once = try await coordinator.submit(tasks(3))
       let done = try await coordinator.done(once)
       #expect(done["ok"]?.int == 3 && done["retried"]?.int == 0 && node.begun.count == 6)
       // The node's history is too short to cover the shard: the node started while the shard was in flight, or has
       // forgotten shards since.
-      (drops, node.knows) = (1, 50)
+      (drops, node.historyWindowMilliseconds) = (1, 50)
       #expect(try await coordinator.done(try await coordinator.submit(tasks(3)))["unknown"]?.int == 3)
       for knows in [-1, .min, .max] {
-        (drops, node.knows) = (1, knows)
+        (drops, node.historyWindowMilliseconds) = (1, knows)
         let lost = try await coordinator.done(try await coordinator.submit(tasks(3)))
         #expect(lost["unknown"]?.int == (knows == .max ? 0 : 3))
       }
       let taken = try coordinator.node("n2", types: ["taken"]) { $0.complete($0.tasks[0]) }
-      taken.knows = 1_000_000
+      taken.historyWindowMilliseconds = 1_000_000
       let begun = try await coordinator.submit(tasks(3, type: "taken"))
       _ = try await coordinator.wait(for: begun) { $0["ok"]?.int == 1 }
       taken.shards[0].cut()
@@ -183,17 +183,17 @@ import Testing
 
   @Test("a non-repeatable task whose node is gone before the task was sent runs on another node")
   func goneBeforeSent() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       let dispatcher = coordinator.service.dispatcher
       let path = try await coordinator.submit(#"[{"task":"worker"}]"#)
       // Blocking the log keeps the intent to send the task from becoming durable, so the task is not sent.
-      try DurableVisibilityTests.block("\(folder.path)\(path)/results.log")
+      try DurableVisibilityTests.block("\(directory.path)\(path)/results.log")
       let gone = try coordinator.node("n1")
       try await coordinator.until { coordinator.service.transport.hasShards }
       dispatcher.nodeGone("n1")
-      rmdir("\(folder.path)\(path)/results.log")
+      rmdir("\(directory.path)\(path)/results.log")
       let other = try coordinator.node("n2")
       let done = try await coordinator.done(path)
       #expect(done["ok"]?.int == 1 && done["unknown"]?.int == 0, "\(done)")
@@ -226,11 +226,11 @@ import Testing
       try await coordinator.until { node.begun.count == 3 }
       node.shards[0].cut()
       try await coordinator.until { !node.attaches.isEmpty }
-      async let answer = coordinator.send("DELETE", path)
+      async let response = coordinator.send("DELETE", path)
       try await coordinator.until { node.shards[0].wasCancelled }
       node.attachRefusal = nil
       node.onAttach = { $0.end() }
-      _ = try await answer
+      _ = try await response
       #expect(try await coordinator.done(path)["cancelled"]?.int == 3)
     }
   }

@@ -52,10 +52,10 @@ import Testing
 
   @Test("restored tasks are not dispatched until a node is discovered, because that node may still hold them")
   func noNodeYet() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let sent = Answers()
-    let path = try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let sent = CapturedTexts()
+    let path = try await TestCoordinator.run(in: directory.path) { coordinator in
       try coordinator.node("n1") { shard in
         shard.begin()
         sent.texts = [shard.id]
@@ -65,7 +65,7 @@ import Testing
       try await coordinator.until { !sent.texts.isEmpty }
       return path
     }
-    try await TestCoordinator.run(in: folder.path, expecting: nil) { coordinator in
+    try await TestCoordinator.run(in: directory.path, expecting: nil) { coordinator in
       let dispatcher = coordinator.service.dispatcher
       let before = try await coordinator.get(path).json
       #expect(dispatcher.recoveringBatches == 1 && before["waiting_for"]?.string == "capacity", "\(before)")
@@ -82,14 +82,14 @@ import Testing
 
   @Test("a restored batch that is cancelled before any node is discovered ends at once, and other batches keep waiting")
   func cancelledEarly() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let paths = try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let paths = try await TestCoordinator.run(in: directory.path) { coordinator in
       var paths: [String] = []
       for _ in 0..<2 { paths.append(try await coordinator.submit(#"[{"task":"echo"}]"#)) }
       return paths
     }
-    try await TestCoordinator.run(in: folder.path, expecting: nil) { coordinator in
+    try await TestCoordinator.run(in: directory.path, expecting: nil) { coordinator in
       _ = try await coordinator.send("DELETE", paths[0])
       #expect(try await coordinator.done(paths[0])["state"]?.string == "cancelled")
       #expect(coordinator.service.dispatcher.recoveringBatches == 1)

@@ -13,18 +13,18 @@ import Testing
 @Suite struct RestartTests {
   /// The part of a test that runs on one coordinator. It receives the string that the previous scenario returned,
   /// usually a batch's URL path.
-  typealias Story = @Sendable (TestCoordinator, _ path: String) async throws -> String
+  typealias Scenario = @Sendable (TestCoordinator, _ path: String) async throws -> String
 
   /// Runs each scenario on a new coordinator, in order. All of the coordinators use the same data directory.
   static func run(
-    _ stories: Story...
+    _ scenarios: Scenario...
   ) async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
     var path = ""
-    for story in stories {
+    for scenario in scenarios {
       let earlier = path
-      path = try await TestCoordinator.run(in: folder.path) { try await story($0, earlier) }
+      path = try await TestCoordinator.run(in: directory.path) { try await scenario($0, earlier) }
     }
   }
 
@@ -48,18 +48,18 @@ import Testing
   }
 
   @Test("a cancelled batch stays cancelled after a restart, even if its only task had not stopped yet")
-  func cancelWish() async throws {
+  func pendingCancellation() async throws {
     try await Self.run(
       { coordinator, _ in
         // The node accepts the shard and never responds.
         try coordinator.node("n1") { _ in }
         let path = try await coordinator.submit(#"[{"task":"echo","args":1}]"#)
         _ = try await coordinator.wait(for: path) { $0["running"]?.int == 1 }
-        let book = coordinator.service.registry
-        let batch = try #require(book.all.first { path.hasSuffix($0.id.text) })
-        let told = Told()
-        coordinator.service.controller.cancel(batch) { told.count += 1 }
-        try await coordinator.until { told.count == 1 }
+        let registry = coordinator.service.registry
+        let batch = try #require(registry.all.first { path.hasSuffix($0.id.text) })
+        let callbacks = Notifications()
+        coordinator.service.controller.cancel(batch) { callbacks.count += 1 }
+        try await coordinator.until { callbacks.count == 1 }
         return path
       },
       { coordinator, path in
@@ -71,16 +71,16 @@ import Testing
 
   @Test("an ended batch returns the same statistics, results, tasks and summary after a restart")
   func ended() async throws {
-    let before = Answers()
+    let before = CapturedTexts()
     @Sendable func ask(_ coordinator: TestCoordinator, _ path: String) async throws -> [String] {
-      var answers: [String] = []
+      var responses: [String] = []
       for query in [
         "", "/results", "/results?after=2", "/results?order=index", "/results?format=csv", "/tasks/1",
         "/tasks/3", "/summary?by=status",
       ] {
-        answers.append(try await coordinator.get(path + query).text)
+        responses.append(try await coordinator.get(path + query).text)
       }
-      return answers
+      return responses
     }
     try await Self.run(
       { coordinator, _ in
@@ -110,7 +110,7 @@ import Testing
 
   @Test("after a restart, in-flight tasks run again if repeatable or else end as unknown, and earlier results stay")
   func underWay() async throws {
-    let seen = Answers()
+    let seen = CapturedTexts()
     try await Self.run(
       { coordinator, _ in
         try coordinator.node("n1") { shard in
@@ -137,11 +137,11 @@ import Testing
   }
 
   @Test("a restarted coordinator reattaches to a shard that a node holds, so no task runs twice or ends as unknown")
-  func takenUp() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let sent = Answers()
-    let path = try await TestCoordinator.run(in: folder.path) { coordinator in
+  func reattached() async throws {
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let sent = CapturedTexts()
+    let path = try await TestCoordinator.run(in: directory.path) { coordinator in
       try coordinator.node("n1") { shard in
         shard.begin()
         sent.texts = [shard.id]
@@ -152,7 +152,7 @@ import Testing
       _ = try await coordinator.wait(for: path) { $0["ok"]?.int == 1 }
       return path
     }
-    try await TestCoordinator.run(in: folder.path, expecting: ["n1"]) { coordinator in
+    try await TestCoordinator.run(in: directory.path, expecting: ["n1"]) { coordinator in
       let before = try await coordinator.get(path).json
       #expect(before["ok"]?.int == 1 && before["queued"]?.int == 3, "\(before)")
       let batch = path.split(separator: "/").last ?? ""
@@ -185,10 +185,10 @@ import Testing
 
   @Test("after a restart, a non-repeatable task waits for its undiscovered node, while a repeatable one runs elsewhere")
   func unseen() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let sent = Answers()
-    let path = try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let sent = CapturedTexts()
+    let path = try await TestCoordinator.run(in: directory.path) { coordinator in
       try coordinator.node("n1") { shard in
         shard.begin()
         sent.texts = [shard.id]
@@ -198,7 +198,7 @@ import Testing
       try await coordinator.until { !sent.texts.isEmpty }
       return path
     }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       let other = try coordinator.node("n2")
       let half = try await coordinator.wait(for: path) { $0["ok"]?.int == 1 }
       #expect(half["running"]?.int == 1 && other.begun == [1], "\(half)")
@@ -237,8 +237,8 @@ import Testing
     let headers: HTTPHeaders = ["Idempotency-Key": "k"]
     try await Self.run(
       { coordinator, _ in
-        let answer = try await coordinator.send("POST", "/batches", body: body, headers: headers)
-        return answer.headers["Location"] ?? ""
+        let response = try await coordinator.send("POST", "/batches", body: body, headers: headers)
+        return response.headers["Location"] ?? ""
       },
       { coordinator, path in
         let again = try await coordinator.send("POST", "/batches", body: body, headers: headers)
@@ -258,8 +258,8 @@ import Testing
         _ = try await coordinator.send("DELETE", path)
         let purged = try await coordinator.submit(#"[{"task":"echo"}]"#)
         _ = try await coordinator.send("DELETE", purged)
-        let answer = try await coordinator.send("DELETE", "\(purged)?purge=true")
-        #expect(answer.status == 204)
+        let response = try await coordinator.send("DELETE", "\(purged)?purge=true")
+        #expect(response.status == 204)
         return path
       },
       { coordinator, path in
@@ -275,7 +275,7 @@ import Testing
   func attempts() async throws {
     try await Self.run(
       { coordinator, _ in
-        let failed = Told()
+        let failed = Notifications()
         try coordinator.node("n1") { shard in
           // The second attempt may arrive before this coordinator stops. Leave that attempt unfinished.
           guard failed.count == 0 else { return shard.begin() }
@@ -304,23 +304,23 @@ import Testing
   }
 
   @Test("a corrupt batch reports the corruption, loses only the corrupt task and ends, and another batch is intact")
-  func damaged() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let paths = try await TestCoordinator.run(in: folder.path) { coordinator in
+  func corruptBatch() async throws {
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let paths = try await TestCoordinator.run(in: directory.path) { coordinator in
       let tasks = (0..<4).map { #"{"task":"echo","args":"task number \#($0)"}"# }.joined(separator: ",")
       return [try await coordinator.submit("[\(tasks)]"), try await coordinator.submit("[\(tasks)]")]
     }
-    let log = "\(folder.path)\(paths[0])/tasks.log"
+    let log = "\(directory.path)\(paths[0])/tasks.log"
     try Self.flip("number 2", in: log)
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       try coordinator.node("n1")
-      let damaged = try await coordinator.done(paths[0])
-      #expect(damaged["damaged"]?.bool == true && damaged["ok"]?.int == 3 && damaged["error"]?.int == 1, "\(damaged)")
+      let corrupt = try await coordinator.done(paths[0])
+      #expect(corrupt["damaged"]?.bool == true && corrupt["ok"]?.int == 3 && corrupt["error"]?.int == 1, "\(corrupt)")
       let lost = try await coordinator.get("\(paths[0])/tasks/2").json
       #expect(lost["result"]?["error"]?["code"]?.string == "internal" && lost["task"] == nil, "\(lost)")
-      let whole = try await coordinator.done(paths[1])
-      #expect(whole["damaged"] == nil && whole["ok"]?.int == 4)
+      let intact = try await coordinator.done(paths[1])
+      #expect(intact["damaged"] == nil && intact["ok"]?.int == 4)
     }
   }
 
@@ -343,15 +343,15 @@ import Testing
     var bytes = [UInt8](repeating: 0, count: 1 << 16)
     let count = read(file, &bytes, bytes.count)
     let wanted = Array(text.utf8)
-    let place = try #require((0..<count - wanted.count).first { bytes[$0..<$0 + wanted.count].elementsEqual(wanted) })
-    var changed = bytes[place] ^ 1
-    #expect(pwrite(file, &changed, 1, off_t(place)) == 1)
+    let offset = try #require((0..<count - wanted.count).first { bytes[$0..<$0 + wanted.count].elementsEqual(wanted) })
+    var changed = bytes[offset] ^ 1
+    #expect(pwrite(file, &changed, 1, off_t(offset)) == 1)
   }
 }
 
 /// Carries strings from one scenario of a test to the next.
 ///
 /// Guarded by: the scenarios run one after another, never concurrently.
-final class Answers: @unchecked Sendable {
+final class CapturedTexts: @unchecked Sendable {
   var texts: [String] = []
 }

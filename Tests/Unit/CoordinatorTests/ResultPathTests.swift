@@ -54,9 +54,9 @@ import Testing
       let lines = try stored.lines
       #expect(lines.map { $0["id"]?.string } == ["t3", "t0", "t1", "t2"])
       #expect(lines.map { $0["status"]?.string } == ["ok", "ok", "error", "ok"])
-      let kept = try await coordinator.get("\(path)/summary").json
+      let incremental = try await coordinator.get("\(path)/summary").json
       for batch in coordinator.service.registry.all { batch.summary = ResultSummary(by: []) }
-      #expect(try await coordinator.get("\(path)/summary").json == kept)
+      #expect(try await coordinator.get("\(path)/summary").json == incremental)
     }
   }
 

@@ -13,9 +13,9 @@ import Testing
     let lines = (0..<count).map {
       "{\"task\":\"echo\",\"args\":{\"i\":\($0),\"text\":\"a,b \\\"c\\\"\"},\"id\":\"t\($0)\"}"
     }
-    let answer = try await coordinator.send(
+    let response = try await coordinator.send(
       "POST", "/batches\(query)", body: lines.joined(separator: "\n"), type: "application/x-ndjson")
-    return try #require(answer.headers["Location"])
+    return try #require(response.headers["Location"])
   }
 
   @Test("reading results resumes after a given sequence number")
@@ -119,7 +119,7 @@ import Testing
   }
 
   @Test("a batch keeps running when its submitter disconnects while following it")
-  func submitterGoes() async throws {
+  func submitterDisconnects() async throws {
     try await TestCoordinator.run { coordinator in
       let peer = try await coordinator.connect()
       let body = #"{"tasks":[{"task":"echo"},{"task":"echo"}]}"#
@@ -157,13 +157,13 @@ import Testing
 extension String {
   fileprivate func components(separatedBy separator: String) -> [String] {
     var parts: [String] = [""]
-    var rest = Substring(self)
-    while let range = rest.firstRange(of: separator) {
-      parts[parts.count - 1] += rest[..<range.lowerBound]
+    var remainder = Substring(self)
+    while let range = remainder.firstRange(of: separator) {
+      parts[parts.count - 1] += remainder[..<range.lowerBound]
       parts.append("")
-      rest = rest[range.upperBound...]
+      remainder = remainder[range.upperBound...]
     }
-    parts[parts.count - 1] += rest
+    parts[parts.count - 1] += remainder
     return parts
   }
 }

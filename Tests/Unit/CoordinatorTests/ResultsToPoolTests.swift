@@ -11,10 +11,10 @@ import Testing
     _ coordinator: TestCoordinator, _ tasks: some Sequence<Int>, to pool: String
   ) async throws -> String {
     let list = tasks.map { #"{"task":"echo","args":{"n":\#($0)}}"# }.joined(separator: ",")
-    let answer = try await coordinator.send(
+    let response = try await coordinator.send(
       "POST", "/batches", body: #"{"tasks":[\#(list)],"results_to":"\#(pool)"}"#)
-    #expect(answer.status == 202, "\(answer.text)")
-    return try #require(answer.headers["Location"])
+    #expect(response.status == 202, "\(response.text)")
+    return try #require(response.headers["Location"])
   }
 
   @Test("each successful result's value is added to the pool once, and the pool closes when the batch ends")
@@ -47,7 +47,7 @@ import Testing
   func restart() async throws {
     try await RestartTests.run(
       { coordinator, _ in
-        let left = Left(10)
+        let left = Countdown(10)
         try coordinator.node("n1", capacity: 20) { shard in
           shard.begin()
           for task in shard.tasks where left.take() { shard.complete(task) }
@@ -124,17 +124,17 @@ import Testing
   }
 
   @Test("a batch that would feed itself, directly or through other batches, is refused, and so is an invalid pool name")
-  func circles() async throws {
+  func cycles() async throws {
     try await TestCoordinator.run { coordinator in
-      func submit(_ take: String, _ to: String) async throws -> TestCoordinator.Answer {
+      func submit(_ take: String, _ to: String) async throws -> TestCoordinator.Response {
         try await coordinator.send(
           "POST", "/batches", body: #"{"template":{"task":"echo"},"take":["\#(take)"],"results_to":"\#(to)"}"#)
       }
       #expect(try await submit("a", "a").text.contains("never_ends"))
       #expect(try await submit("a", "b").status == 202)
       #expect(try await submit("b", "c").status == 202)
-      let circle = try await submit("c", "a")
-      #expect(circle.status == 409 && circle.text.contains("never_ends"), "\(circle.text)")
+      let cycle = try await submit("c", "a")
+      #expect(cycle.status == 409 && cycle.text.contains("never_ends"), "\(cycle.text)")
       #expect(try await submit("c", "d").status == 202)
       #expect(try await submit("c", "not a name").status == 400)
     }

@@ -31,8 +31,8 @@ import Testing
       #expect(held.map(\.id.text) == [id, id] && held.map(\.batch?.text) == [batch, nil])
       #expect(held[0].indexes == [3, 9] && held[0].finishedCount == 1 && held[0].epoch == 7 && held[0].isAttached)
       node.held = "[]"
-      let answer = await list(coordinator, node)
-      #expect(throws: RetainedShard.ListError.self) { try answer.get() }
+      let malformed = await list(coordinator, node)
+      #expect(throws: RetainedShard.ListError.self) { try malformed.get() }
       node.close()
       let unreachable = await list(coordinator, node)
       #expect(throws: RetainedShard.ListError.self) { try unreachable.get() }
@@ -40,14 +40,14 @@ import Testing
   }
 
   /// A fake node that records each request and passes it, with its 1-based number, to the test's closure.
-  private final class Script: HTTPHandler, @unchecked Sendable {
+  private final class ScriptedNode: HTTPHandler, @unchecked Sendable {
     // Guarded by: the loop's thread.
     private var server: HTTPServer!
-    private let answer: (Int, HTTPExchange) -> Void
+    private let respond: (Int, HTTPExchange) -> Void
     private(set) var targets: [String] = []
 
-    init(_ loop: EventLoop, _ answer: @escaping (Int, HTTPExchange) -> Void) throws {
-      self.answer = answer
+    init(_ loop: EventLoop, _ respond: @escaping (Int, HTTPExchange) -> Void) throws {
+      self.respond = respond
       server = try HTTPServer(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!, handler: self)
     }
 
@@ -56,14 +56,14 @@ import Testing
 
     func handle(_ exchange: HTTPExchange) {
       targets.append("\(exchange.request.method) \(exchange.request.target)")
-      answer(targets.count, exchange)
+      respond(targets.count, exchange)
     }
   }
 
   @Test("acknowledgements that no shard request carries are sent separately, in order, and dropped if sending fails")
   func acknowledgements() async throws {
     try await TestCoordinator.run { coordinator in
-      let script = try Script(coordinator.loop) { number, exchange in
+      let script = try ScriptedNode(coordinator.loop) { number, exchange in
         if number >= 3 { exchange.abort() } else { exchange.respond(.notFound("")) }
       }
       defer { script.close() }
@@ -78,13 +78,13 @@ import Testing
       #expect(Set(script.targets) == Set(expected))
       #expect(Array(script.targets.prefix(3)) == expected)
       let many = (0..<2_000).map { _ in WallClock.newIdentifier() }
-      let patient = Acknowledgements(client: coordinator.client)
-      patient.add(many, of: "n", at: script.authority)
-      let first = patient.take(for: "n")
+      let delayed = Acknowledgements(client: coordinator.client)
+      delayed.add(many, of: "n", at: script.authority)
+      let first = delayed.take(for: "n")
       #expect(first == Array(many[976..<1_040]))
-      patient.forget("n")
-      #expect(patient.take(for: "n") == [] && patient.isIdle)
-      patient.close()
+      delayed.forget("n")
+      #expect(delayed.take(for: "n") == [] && delayed.isIdle)
+      delayed.close()
     }
   }
 }

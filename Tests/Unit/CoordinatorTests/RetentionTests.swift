@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct RetentionTests {
   @Test("retention is parsed from an age, a size, or both")
-  func said() throws {
+  func parsing() throws {
     let size = Retention.standard.bytes
     #expect(try Retention("90m") == Retention(age: .seconds(5_400), bytes: size))
     #expect(try Retention("2MB") == Retention(age: Retention.standard.age, bytes: 2_000_000))

@@ -91,8 +91,8 @@ import Testing
     try await RestartTests.run(
       { coordinator, _ in
         let path = try await coordinator.submit(#"[{"task":"echo"},{"task":"echo"}]"#)
-        let answer = try await coordinator.send("PATCH", path, body: #"{"paused":true}"#)
-        #expect(try answer.json["paused"]?.bool == true, "\(answer.text)")
+        let response = try await coordinator.send("PATCH", path, body: #"{"paused":true}"#)
+        #expect(try response.json["paused"]?.bool == true, "\(response.text)")
         return path
       },
       { coordinator, path in
@@ -112,11 +112,11 @@ import Testing
       { coordinator, _ in try await Self.fail(coordinator) },
       { coordinator, path in
         try coordinator.node("n2")
-        let answer = try await coordinator.send("POST", "\(path)/retry")
-        #expect(answer.status == 202, "\(answer.text)")
+        let response = try await coordinator.send("POST", "\(path)/retry")
+        #expect(response.status == 202, "\(response.text)")
         let old = path.split(separator: "/").last.map(String.init)
-        #expect(try answer.json["retry_of"]?.string == old)
-        let again = try #require(answer.headers["Location"])
+        #expect(try response.json["retry_of"]?.string == old)
+        let again = try #require(response.headers["Location"])
         #expect(try await coordinator.done(again)["ok"]?.int == 3)
         let ids = try await coordinator.get("\(again)/results").lines.compactMap { $0["id"]?.string }
         #expect(ids.sorted() == ["t1", "t3", "t5"])
@@ -125,8 +125,8 @@ import Testing
         let shop = try await coordinator.send("POST", "\(path)/retry?host=Shop.example")
         #expect(try shop.json["total"]?.int == 1, "\(shop.text)")
         #expect(try shop.json["retry_host"]?.elements?.compactMap(\.string) == ["shop.example"])
-        let rest = try await coordinator.send("POST", "\(path)/retry?host=shop.example&new=true")
-        #expect(rest.status == 409 && rest.text.contains("at shop.example"), "\(rest.text)")
+        let remaining = try await coordinator.send("POST", "\(path)/retry?host=shop.example&new=true")
+        #expect(remaining.status == 409 && remaining.text.contains("at shop.example"), "\(remaining.text)")
         let none = try await coordinator.send("POST", "\(again)/retry")
         #expect(none.status == 409 && none.text.contains("nothing_to_retry"))
         return path
@@ -157,16 +157,16 @@ import Testing
         #expect(try some.json["total"]?.int == 2 && some.json["retry_code"]?.elements?.count == 1, "\(some.text)")
         async let one = coordinator.send("POST", "\(path)/retry?new=true")
         async let other = coordinator.send("POST", "\(path)/retry?new=true")
-        let answers = try await [one, other].sorted { $0.status < $1.status }
-        #expect(answers.map(\.status) == [202, 409], "\(answers.map(\.text))")
-        #expect(try answers[0].json["total"]?.int == 1)
+        let responses = try await [one, other].sorted { $0.status < $1.status }
+        #expect(responses.map(\.status) == [202, 409], "\(responses.map(\.text))")
+        #expect(try responses[0].json["total"]?.int == 1)
         #expect(try await coordinator.send("POST", "\(path)/retry").json["total"]?.int == 3)
         return path
       })
   }
 
   @Test("a retry inherits the latest priority and limits of the original batch")
-  func terms() async throws {
+  func inheritedSettings() async throws {
     try await RestartTests.run(
       { coordinator, _ in
         let path = try await coordinator.submit(#"[{"task":"echo","key":"shop","limit":{"rate_per_s":50}}]"#)

@@ -26,24 +26,24 @@ import Testing
 
   @Test("a closed service is freed, with its unfinished batches, pools and journal")
   func freed() async throws {
-    let (folder, loop) = (TemporaryFolder(), try EventLoop.start(name: "lifetime"))
+    let (directory, loop) = (TemporaryDirectory(), try EventLoop.start(name: "lifetime"))
     defer {
       loop.stop()
-      folder.remove()
+      directory.remove()
     }
-    let left = try await loop.spawn { () async throws -> [String] in
+    let leaked = try await loop.spawn { () async throws -> [String] in
       var options = MembershipOptions(role: .coordinator)
       (options.name, options.gossip) = ("c1", Authority(host: "127.0.0.1", port: 0))
       let address = SocketAddress(ip: "127.0.0.1", port: 0)!
       let membership = try await Membership.start(options, role: .coordinator, http: address, on: loop, log: .silent)
       defer { membership.close() }
-      let watched = try await Self.serve(in: folder.path, at: address, membership)
+      let watched = try await Self.serve(in: directory.path, at: address, membership)
       for _ in 0..<2_000 where watched.contains(where: { $0.object != nil }) {
         try await loop.sleep(for: .milliseconds(10))
       }
       return watched.filter { $0.object != nil }.map(\.name)
     }.value
-    #expect(left == [])
+    #expect(leaked == [])
   }
 
   private static func serve(

@@ -184,7 +184,7 @@ import Testing
   }
 
   @Test("non-repeatable tasks run on another node if their node refuses connections")
-  func nobodyListens() async throws {
+  func connectionRefused() async throws {
     try await TestCoordinator.run { coordinator in
       let dead = try coordinator.node("n1", types: ["worker"])
       dead.close()
@@ -221,11 +221,11 @@ import Testing
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1")
       let big = #"{"task":"echo","args":"\#(String(repeating: "x", count: 900_000))"}"#
-      let answer = try await coordinator.send(
+      let response = try await coordinator.send(
         "POST", "/batches", body: Array(repeating: big, count: 12).joined(separator: "\n"),
         type: "application/x-ndjson")
-      #expect(answer.status == 202)
-      let path = try #require(answer.headers["Location"])
+      #expect(response.status == 202)
+      let path = try #require(response.headers["Location"])
       #expect(try await coordinator.done(path)["ok"]?.int == 12)
       #expect(node.shards.count >= 2)
       #expect(node.begun.count == 12)

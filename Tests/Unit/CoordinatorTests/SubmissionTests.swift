@@ -9,22 +9,22 @@ import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct SubmissionTests {
   /// Checks that the coordinator has stored nothing, as it must after a refused submission.
-  private func expectNothingKept(_ coordinator: TestCoordinator) async throws {
+  private func expectNothingStored(_ coordinator: TestCoordinator) async throws {
     #expect(try await coordinator.get("/batches").json["batches"]?.elements?.isEmpty == true)
     #expect(coordinator.service.dispatcher.runningBatches == 0)
     #expect(coordinator.journal.byteCount == 0)
   }
 
   @Test("cross-origin requests cannot submit or cancel batches")
-  func foreignPage() async throws {
+  func crossOrigin() async throws {
     try await TestCoordinator.run { coordinator in
       for method in ["POST", "DELETE"] {
-        let answer = try await coordinator.send(
+        let response = try await coordinator.send(
           method, "/batches", body: #"{"tasks":[{"task":"echo"}]}"#, headers: ["Origin": "http://evil.example"])
-        #expect(answer.status == 403)
-        #expect(try answer.json["detail"]?.string?.contains("http://evil.example") == true)
+        #expect(response.status == 403)
+        #expect(try response.json["detail"]?.string?.contains("http://evil.example") == true)
       }
-      try await expectNothingKept(coordinator)
+      try await expectNothingStored(coordinator)
     }
   }
 
@@ -46,14 +46,14 @@ import Testing
     ])
   func badDocument(body: String, pointer: String?, word: String) async throws {
     try await TestCoordinator.run { coordinator in
-      let answer = try await coordinator.send("POST", "/batches", body: body)
-      #expect(answer.status == 400, "\(answer.text)")
-      #expect(answer.headers["Content-Type"] == "application/problem+json")
-      let problem = try answer.json
+      let response = try await coordinator.send("POST", "/batches", body: body)
+      #expect(response.status == 400, "\(response.text)")
+      #expect(response.headers["Content-Type"] == "application/problem+json")
+      let problem = try response.json
       #expect(problem["status"]?.int == 400 && problem["title"]?.string != nil && problem["type"]?.string != nil)
-      #expect(problem["pointer"]?.string == pointer, "\(answer.text)")
-      #expect(problem["detail"]?.string?.contains(word) == true, "\(answer.text)")
-      try await expectNothingKept(coordinator)
+      #expect(problem["pointer"]?.string == pointer, "\(response.text)")
+      #expect(problem["detail"]?.string?.contains(word) == true, "\(response.text)")
+      try await expectNothingStored(coordinator)
     }
   }
 
@@ -61,8 +61,8 @@ import Testing
   func millions() async throws {
     try await TestCoordinator.run { coordinator in
       let body = #"{"tasks":["# + String(repeating: "1,", count: 3_000_000) + "1]}"
-      let answer = try await coordinator.send("POST", "/batches", body: body)
-      #expect(try answer.status == 400 && answer.json["errors"]?.elements?.count == 10)
+      let response = try await coordinator.send("POST", "/batches", body: body)
+      #expect(try response.status == 400 && response.json["errors"]?.elements?.count == 10)
     }
   }
 
@@ -72,15 +72,15 @@ import Testing
       var lines = Array(repeating: #"{"task":"echo"}"#, count: 40)
       for line in stride(from: 2, to: 40, by: 3) { lines[line] = #"{"task":"echo","priority":1e9}"# }
       lines[5] = "{not json"
-      let answer = try await coordinator.send(
+      let response = try await coordinator.send(
         "POST", "/batches", body: lines.joined(separator: "\n"), type: "application/x-ndjson")
-      #expect(answer.status == 400)
-      let problem = try answer.json
+      #expect(response.status == 400)
+      let problem = try response.json
       let errors = try #require(problem["errors"]?.elements)
       #expect(errors.compactMap { $0["line"]?.int } == Array(stride(from: 3, through: 30, by: 3)))
       #expect(errors[0]["pointer"]?.string == "/priority" && errors[1]["detail"]?.string?.contains("JSON") == true)
       #expect(problem["line"]?.int == 3 && problem["pointer"]?.string == "/priority")
-      try await expectNothingKept(coordinator)
+      try await expectNothingStored(coordinator)
     }
   }
 
@@ -93,10 +93,10 @@ import Testing
     ])
   func badParameter(query: String, word: String) async throws {
     try await TestCoordinator.run { coordinator in
-      let answer = try await coordinator.send("POST", "/batches\(query)", body: #"{"tasks":[{"task":"echo"}]}"#)
-      #expect(answer.status == 400, "\(answer.text)")
-      #expect(try answer.json["detail"]?.string?.contains(word) == true, "\(answer.text)")
-      try await expectNothingKept(coordinator)
+      let response = try await coordinator.send("POST", "/batches\(query)", body: #"{"tasks":[{"task":"echo"}]}"#)
+      #expect(response.status == 400, "\(response.text)")
+      #expect(try response.json["detail"]?.string?.contains(word) == true, "\(response.text)")
+      try await expectNothingStored(coordinator)
     }
   }
 
@@ -111,7 +111,7 @@ import Testing
         "POST", "/batches", body: "{\"task\":\"echo\"}\n\(task)\n", type: "application/x-ndjson")
       #expect(lines.status == 413)
       #expect(try lines.json["line"]?.int == 2)
-      try await expectNothingKept(coordinator)
+      try await expectNothingStored(coordinator)
     }
   }
 
@@ -125,7 +125,7 @@ import Testing
       try await coordinator.until { peer.text.contains("x-ndjson") }
       #expect(peer.text.hasPrefix("HTTP/1.1 413"))
       peer.close()
-      try await expectNothingKept(coordinator)
+      try await expectNothingStored(coordinator)
     }
   }
 
@@ -133,13 +133,13 @@ import Testing
   func mediaTypes() async throws {
     try await TestCoordinator.run { coordinator in
       for type in ["text/plain", "application/xml", nil] {
-        let answer = try await coordinator.send("POST", "/batches", body: "x", type: type)
-        #expect(answer.status == 415, "\(answer.text)")
-        #expect(try answer.json["detail"]?.string?.contains("application/x-ndjson") == true)
+        let response = try await coordinator.send("POST", "/batches", body: "x", type: type)
+        #expect(response.status == 415, "\(response.text)")
+        #expect(try response.json["detail"]?.string?.contains("application/x-ndjson") == true)
       }
-      let answer = try await coordinator.send(
+      let response = try await coordinator.send(
         "POST", "/batches", body: "x", headers: ["Content-Encoding": "br"])
-      #expect(answer.status == 415)
+      #expect(response.status == 415)
     }
   }
 
@@ -162,7 +162,7 @@ import Testing
       #expect(busy.status == 409 && busy.headers["Retry-After"] != nil)
       peer.close()
       try await coordinator.until { coordinator.service.registry.use(ofKey: ScopedKey("k", owner: nil)) == nil }
-      try await expectNothingKept(coordinator)
+      try await expectNothingStored(coordinator)
     }
   }
 
@@ -181,8 +181,8 @@ import Testing
       let otherQuery = try await coordinator.send("POST", "/batches?name=x", body: body, headers: key)
       #expect(otherQuery.status == 422)
       let bad = try await coordinator.send("POST", "/batches", body: "{", headers: ["Idempotency-Key": "k2"])
-      let mended = try await coordinator.send("POST", "/batches", body: body, headers: ["Idempotency-Key": "k2"])
-      #expect(bad.status == 400 && mended.status == 202)
+      let corrected = try await coordinator.send("POST", "/batches", body: body, headers: ["Idempotency-Key": "k2"])
+      #expect(bad.status == 400 && corrected.status == 202)
       #expect(try await coordinator.get("/batches").json["batches"]?.elements?.count == 2)
     }
   }
@@ -193,8 +193,8 @@ import Testing
       for path in [
         "/nothing", "/batches/1", "/batches/1/results", "/batches/1/tasks/0", "/batches/1/elsewhere", "/metrics/1",
       ] {
-        let answer = try await coordinator.get(path)
-        #expect(answer.status == 404 && answer.headers["Content-Type"] == "application/problem+json", "\(path)")
+        let response = try await coordinator.get(path)
+        #expect(response.status == 404 && response.headers["Content-Type"] == "application/problem+json", "\(path)")
       }
       let put = try await coordinator.send("PUT", "/batches")
       #expect(put.status == 405 && put.headers["Allow"] == "GET, HEAD, POST")
@@ -229,14 +229,14 @@ import Testing
       let peer = try await coordinator.connect()
       peer.send("GET \(path)/results HTTP/1.1\r\nHost: c\r\n\r\n")
       try await coordinator.until { coordinator.service.keeper.readers == 1 }
-      let ending = Ending()
+      let drainState = DrainState()
       let drained = coordinator.loop.spawn {
         await coordinator.service.drain()
-        ending.hasCome = true
+        drainState.isFinished = true
       }
       try await coordinator.until { coordinator.service.isDraining }
       for _ in 0..<20 { _ = try await coordinator.get("/healthz") }
-      #expect(!ending.hasCome && coordinator.service.keeper.readers == 1)
+      #expect(!drainState.isFinished && coordinator.service.keeper.readers == 1)
       peer.read()
       await drained.value
       try await coordinator.until { peer.received.suffix(5).elementsEqual("0\r\n\r\n".utf8) }
@@ -278,6 +278,6 @@ import Testing
 }
 
 /// Guarded by: the loop's thread.
-private final class Ending: @unchecked Sendable {
-  var hasCome = false
+private final class DrainState: @unchecked Sendable {
+  var isFinished = false
 }

@@ -27,11 +27,11 @@ final class TestCoordinator: @unchecked Sendable {
   var journal: Journal { service.journal }
 
   private init(
-    _ loop: EventLoop, _ folder: String, inMemory: Bool, keepBytes: Int, callbacks: CallbackRules,
+    _ loop: EventLoop, _ directory: String, inMemory: Bool, keepBytes: Int, callbacks: CallbackRules,
     expecting nodes: [String]?, recorder: CrashRecorder?
   ) throws {
     self.loop = loop
-    opening = try JournalOpening(folder)
+    opening = try JournalOpening(directory)
     let engine: any JournalEngine =
       if inMemory {
         try MemoryEngine(on: loop)
@@ -62,28 +62,30 @@ final class TestCoordinator: @unchecked Sendable {
   /// Runs a test scenario on the event loop of a new coordinator with an empty data directory.
   static func run<Value: Sendable>(
     inMemory: Bool = false, journalBytes: Int = 1 << 30, callbacks: CallbackRules = CallbackRules(),
-    _ story: @escaping @Sendable (TestCoordinator) async throws -> Value
+    _ scenario: @escaping @Sendable (TestCoordinator) async throws -> Value
   ) async throws -> Value {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    return try await run(in: folder.path, inMemory: inMemory, journalBytes: journalBytes, callbacks: callbacks, story)
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    return try await run(
+      in: directory.path, inMemory: inMemory, journalBytes: journalBytes, callbacks: callbacks, scenario)
   }
 
   /// Runs a test scenario on a new coordinator whose data directory may hold an earlier coordinator's journal. `nodes`
   /// names the nodes that restored batches wait for; nil means that no node has been discovered yet.
   static func run<Value: Sendable>(
-    in folder: String, inMemory: Bool = false, journalBytes: Int = 1 << 30, callbacks: CallbackRules = CallbackRules(),
+    in directory: String, inMemory: Bool = false, journalBytes: Int = 1 << 30,
+    callbacks: CallbackRules = CallbackRules(),
     expecting nodes: [String]? = [], recorder: CrashRecorder? = nil,
-    _ story: @escaping @Sendable (TestCoordinator) async throws -> Value
+    _ scenario: @escaping @Sendable (TestCoordinator) async throws -> Value
   ) async throws -> Value {
     let loop = try EventLoop.start(name: "coordinator")
     defer { loop.stop() }
     return try await loop.spawn { () async throws -> Value in
       let coordinator = try TestCoordinator(
-        loop, folder, inMemory: inMemory, keepBytes: journalBytes, callbacks: callbacks, expecting: nodes,
+        loop, directory, inMemory: inMemory, keepBytes: journalBytes, callbacks: callbacks, expecting: nodes,
         recorder: recorder)
       do {
-        let value = try await story(coordinator)
+        let value = try await scenario(coordinator)
         await coordinator.close()
         return value
       } catch {
@@ -113,12 +115,12 @@ final class TestCoordinator: @unchecked Sendable {
     return node
   }
 
-  /// Adds a fake node that still holds shards from an earlier coordinator. `answer` responds when this coordinator
+  /// Adds a fake node that still holds shards from an earlier coordinator. `respond` responds when this coordinator
   /// reattaches to one of those shards.
   @discardableResult
   func node(
     _ name: String, held: [(id: String, batch: String, indexes: [Int])],
-    _ answer: @escaping (_ id: String, HTTPExchange) -> Void
+    _ respond: @escaping (_ id: String, HTTPExchange) -> Void
   ) throws -> FakeNode {
     let node = try FakeNode(loop, name: name, capacity: 100, types: ["echo", "http", "worker"]) { $0.completeAll() }
     nodes.append(node)
@@ -126,14 +128,14 @@ final class TestCoordinator: @unchecked Sendable {
       #"{"id":"\#($0.id)","batch":"\#($0.batch)","epoch":1,"ended":0,"indexes":\#($0.indexes),"attached":false}"#
     }
     node.held = #"{"shards":[\#(list.joined(separator: ","))]}"#
-    node.inherited = answer
+    node.inherited = respond
     service.dispatcher.nodeSeen(node.report, at: node.authority)
     return node
   }
 
   // MARK: Requests
 
-  struct Answer: Sendable {
+  struct Response: Sendable {
     let status: Int
     let headers: HTTPHeaders
     let body: [UInt8]
@@ -146,7 +148,7 @@ final class TestCoordinator: @unchecked Sendable {
   func send(
     _ method: String, _ path: String, body: String? = nil, type: String? = "application/json",
     headers: HTTPHeaders = [:], sourceLocation: SourceLocation = #_sourceLocation
-  ) async throws -> Answer {
+  ) async throws -> Response {
     try await send(
       method, path, bytes: body.map { Array($0.utf8) }, type: type, headers: headers, sourceLocation: sourceLocation)
   }
@@ -155,39 +157,39 @@ final class TestCoordinator: @unchecked Sendable {
   func send(
     _ method: String, _ path: String, bytes: [UInt8]?, type: String? = "application/json", headers: HTTPHeaders = [:],
     sourceLocation: SourceLocation = #_sourceLocation
-  ) async throws -> Answer {
+  ) async throws -> Response {
     var headers = headers
     if bytes != nil, let type { headers.add("Content-Type", type) }
     var request = HTTPClientRequest(
       "http://\(address)\(path)", method: method, headers: headers, body: bytes.map { .bytes($0) } ?? .none)
     request.timeout = .seconds(20)
     let response = try await client.fetch(request)
-    let isCoded = headers["Content-Encoding"] != nil
-    let faults = DescribedAPI.coordinator.faults(
-      of: response, to: method, path, isCoded ? [] : bytes ?? [], as: type)
-    #expect(faults == [], "\(method) \(path)", sourceLocation: sourceLocation)
-    return Answer(status: response.status, headers: response.headers, body: response.body)
+    let isEncoded = headers["Content-Encoding"] != nil
+    let violations = DescribedAPI.coordinator.faults(
+      of: response, to: method, path, isEncoded ? [] : bytes ?? [], as: type)
+    #expect(violations == [], "\(method) \(path)", sourceLocation: sourceLocation)
+    return Response(status: response.status, headers: response.headers, body: response.body)
   }
 
-  func get(_ path: String, sourceLocation: SourceLocation = #_sourceLocation) async throws -> Answer {
+  func get(_ path: String, sourceLocation: SourceLocation = #_sourceLocation) async throws -> Response {
     try await send("GET", path, sourceLocation: sourceLocation)
   }
 
   /// Submits a batch and returns its URL path.
   func submit(_ tasks: String, query: String = "") async throws -> String {
-    let answer = try await send("POST", "/batches\(query)", body: "{\"tasks\":\(tasks)}")
-    #expect(answer.status == 202, "\(answer.text)")
-    return try #require(answer.headers["Location"])
+    let response = try await send("POST", "/batches\(query)", body: "{\"tasks\":\(tasks)}")
+    #expect(response.status == 202, "\(response.text)")
+    return try #require(response.headers["Location"])
   }
 
   /// Polls `path` until its JSON document satisfies the condition, and returns that document.
-  func wait(for path: String, until isThere: (JSONValue) -> Bool) async throws -> JSONValue {
+  func wait(for path: String, until condition: (JSONValue) -> Bool) async throws -> JSONValue {
     for _ in 0..<2_000 {
       let document = try await get(path).json
-      if isThere(document) { return document }
+      if condition(document) { return document }
       try await loop.sleep(for: .milliseconds(5))
     }
-    throw Missed(text: try await get(path).text)
+    throw ConditionTimeout(text: try await get(path).text)
   }
 
   /// Waits until the batch has ended, and returns its JSON document.
@@ -195,12 +197,12 @@ final class TestCoordinator: @unchecked Sendable {
     try await wait(for: path) { $0["finished_at"]?.isNull == false }
   }
 
-  func until(_ isThere: () -> Bool) async throws {
+  func until(_ condition: () -> Bool) async throws {
     for _ in 0..<2_000 {
-      if isThere() { return }
+      if condition() { return }
       try await loop.sleep(for: .milliseconds(5))
     }
-    throw Missed(text: "a condition")
+    throw ConditionTimeout(text: "a condition")
   }
 
   func connect() async throws -> RawPeer {

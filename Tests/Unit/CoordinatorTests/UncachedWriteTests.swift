@@ -26,7 +26,7 @@ import Testing
 
     func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) { files.truncate(log, at: offset, then) }
     func drop(_ owner: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {
-      files.drop(owner, leavesTombstone: leavesEnd, then)
+      files.drop(owner, leavesTombstone: leavesTombstone, then)
     }
     func save(workedTime: Int64) {}
     func close(_ then: @escaping () -> Void) { files.close(then) }
@@ -34,13 +34,13 @@ import Testing
 
   @Test("large writes to a long log bypass the page cache until its file is read, and lose no byte")
   func longLog() async throws {
-    let (folder, loop) = (TemporaryFolder(), try EventLoop.start(name: "journal"))
+    let (directory, loop) = (TemporaryDirectory(), try EventLoop.start(name: "journal"))
     defer {
       loop.stop()
-      folder.remove()
+      directory.remove()
     }
     try await loop.spawn { () async throws -> Void in
-      let (opening, log) = (try JournalOpening(folder.path), JournalEngineTests.log)
+      let (opening, log) = (try JournalOpening(directory.path), JournalEngineTests.log)
       let store = RecordingStore(try FileStore(opening.directory, on: loop, log: .silent))
       let test = TestEngine(try DurableEngine(store, on: loop, log: .silent), loop)
       func append(_ bytes: [UInt8]) async -> Bool? {

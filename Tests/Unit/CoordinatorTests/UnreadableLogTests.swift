@@ -37,16 +37,16 @@ import Testing
 
   @Test("pool items that are temporarily unreadable are not lost, nor are the items of the batch's other pool")
   func items() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
-      try await PoolTests.bring(coordinator, "p", (0..<50).map(String.init))
-      try await PoolTests.bring(coordinator, "q", (0..<50).map(String.init))
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    try await TestCoordinator.run(in: directory.path) { coordinator in
+      try await PoolTests.addItems(coordinator, "p", (0..<50).map(String.init))
+      try await PoolTests.addItems(coordinator, "q", (0..<50).map(String.init))
     }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       try coordinator.node("n1")
       let pool = try #require(coordinator.service.pools["p"])
-      let log = "\(folder.path)/pools/\(pool.id.text)/items.log"
+      let log = "\(directory.path)/pools/\(pool.id.text)/items.log"
       Self.block(log)
       let path = try await PoolTests.take(coordinator, ["p", "q"], args: #"["{{p}}","{{q}}"]"#)
       // Long enough for more than three failed reads.
@@ -60,19 +60,19 @@ import Testing
 
   @Test("a result includes its task's ID even if the task log was temporarily unreadable")
   func names() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await TestCoordinator.run(in: directory.path) { coordinator in
       try await coordinator.submit(#"[{"id":"a","task":"echo"}]"#)
     }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
-      let begun = Begun()
+    try await TestCoordinator.run(in: directory.path) { coordinator in
+      let begun = StartedShard()
       try coordinator.node("n1") { shard in
         shard.begin()
         begun.shard = shard
       }
       try await coordinator.until { begun.shard != nil }
-      let log = "\(folder.path)\(path)/tasks.log"
+      let log = "\(directory.path)\(path)/tasks.log"
       Self.block(log)
       // With the id in the cache, the log would not be read.
       coordinator.service.keeper.ids.forget(try #require(UUIDv7(String(path.dropFirst("/batches/".count)))))
@@ -88,22 +88,22 @@ import Testing
 
   @Test("an unreadable log is never reported as empty, and is returned in full once it is readable")
   func readers() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await TestCoordinator.run(in: folder.path) { try await Self.ended($0) }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
-      func add() async throws -> TestCoordinator.Answer {
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await TestCoordinator.run(in: directory.path) { try await Self.ended($0) }
+    try await TestCoordinator.run(in: directory.path) { coordinator in
+      func add() async throws -> TestCoordinator.Response {
         try await coordinator.send("POST", "\(path)/tasks", body: #"[{"id":"b","task":"echo"}]"#, headers: Self.key)
       }
       // Load the batch first. The dashboard loads batches in the background, and could find a log missing while `block`
       // is replacing it.
       #expect(try await coordinator.get(path).status == 200)
-      for log in ["tasks", "results"].map({ "\(folder.path)\(path)/\($0).log" }) {
+      for log in ["tasks", "results"].map({ "\(directory.path)\(path)/\($0).log" }) {
         for batch in coordinator.service.registry.all { batch.journal.forgetIndex() }
         Self.block(log)
         for page in ["\(path)/tasks/0", "\(path)/summary"] {
-          let answer = try await coordinator.get(page)
-          #expect(answer.status == 503 && answer.headers["Retry-After"] != nil, "\(log) \(page): \(answer.text)")
+          let response = try await coordinator.get(page)
+          #expect(response.status == 503 && response.headers["Retry-After"] != nil, "\(log) \(page): \(response.text)")
         }
         if log.hasSuffix("tasks.log") { #expect(try await add().status == 503) }
         let loop = coordinator.loop
@@ -122,9 +122,9 @@ import Testing
 
   @Test("a directory at a log's path is an error, whatever size the file system reports for it")
   func directory() throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let opening = try JournalOpening(folder.path)
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let opening = try JournalOpening(directory.path)
     defer { opening.close() }
     let log = LogID(JournalEngineTests.log.owner, .tasks)
     for path in [opening.directory.path(of: log.owner), opening.directory.path(of: log)] {
@@ -162,12 +162,12 @@ import Testing
 
   @Test("a read that spans disk and memory is complete, even if the buffered part is flushed meanwhile")
   func acrossMemory() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
     let loop = try EventLoop.start(name: "journal")
     defer { loop.stop() }
     try await loop.spawn { () async throws in
-      let opening = try JournalOpening(folder.path)
+      let opening = try JournalOpening(directory.path)
       let engine = try DurableEngine(directory: opening.directory, on: loop, log: .silent)
       let test = TestEngine(engine, loop)
       let (log, pipe) = (JournalEngineTests.log, LogID(JournalEngineTests.log.owner, .ended))
@@ -179,15 +179,15 @@ import Testing
       let path = opening.directory.path(of: pipe)
       #expect(mkfifo(path, 0o600) == 0)
       engine.adopt(pipe, bytes: 10)
-      let told = Told()
-      engine.read(pipe, from: 0, count: 10) { _ in told.count += 1 }
+      let callbacks = Notifications()
+      engine.read(pipe, from: 0, count: 10) { _ in callbacks.count += 1 }
       _ = engine.append(part, to: log)
       var found: [UInt8]?
       engine.read(log, from: 0, count: 2 << 20) { found = $0 }
       await test.makeDurable(log)
-      #expect(told.count == 0 && found == nil)
+      #expect(callbacks.count == 0 && found == nil)
       let writer = open(path, O_RDWR | O_CLOEXEC)
-      try await test.until { told.count == 1 && found != nil }
+      try await test.until { callbacks.count == 1 && found != nil }
       close(writer)
       #expect(found?.count == 2 << 20)
       await test.close()
@@ -197,7 +197,7 @@ import Testing
 }
 
 /// Guarded by: the loop's thread.
-private final class Begun: @unchecked Sendable {
+private final class StartedShard: @unchecked Sendable {
   var shard: FakeShard?
 }
 
@@ -228,7 +228,7 @@ private final class CountingEngine: JournalEngine {
   func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) { memory.truncate(log, at: offset, then) }
   func close(_ then: @escaping () -> Void) { then() }
   func drop(_ batch: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {
-    memory.drop(batch, leavesTombstone: leavesEnd, then)
+    memory.drop(batch, leavesTombstone: leavesTombstone, then)
   }
   func release(_ batch: UUIDv7) -> [LogID.Kind: Int]? { memory.release(batch) }
   func readEnded(_ batch: UUIDv7, _ then: @escaping (StoredEndedBatch?) -> Void) { memory.readEnded(batch, then) }
@@ -240,7 +240,7 @@ private final class CountingEngine: JournalEngine {
   ) {
     readBytes += ranges.reduce(0) { $0 + $1.clamped(to: 0..<memory.end(of: log)).count }
     largestRead = max(largestRead, ranges.reduce(0) { $0 + $1.count })
-    memory.read(log, ranges, transform: look) { [self] found in
+    memory.read(log, ranges, transform: transform) { [self] found in
       onRead()
       then(found)
     }

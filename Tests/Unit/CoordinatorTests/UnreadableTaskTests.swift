@@ -11,12 +11,12 @@ import Testing
     #"[{"task":"echo","args":"first task","id":"a"},{"task":"worker","args":"second task"},{"task":"echo","args":3}]"#
 
   @Test("a task whose record is corrupted at run time fails and is reported, and the other tasks of its shard run")
-  func damaged() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await TestCoordinator.run(in: folder.path) { try await $0.submit(Self.three) }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
-      try RestartTests.flip("second task", in: "\(folder.path)\(path)/tasks.log")
+  func corruptTask() async throws {
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await TestCoordinator.run(in: directory.path) { try await $0.submit(Self.three) }
+    try await TestCoordinator.run(in: directory.path) { coordinator in
+      try RestartTests.flip("second task", in: "\(directory.path)\(path)/tasks.log")
       let node = try coordinator.node("n1")
       let document = try await coordinator.done(path)
       #expect(document["ok"]?.int == 2 && document["error"]?.int == 1 && document["retried"]?.int == 0, "\(document)")
@@ -28,14 +28,16 @@ import Testing
   }
 
   @Test("a batch ends even if all of its tasks are corrupt")
-  func allDamaged() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await TestCoordinator.run(in: folder.path) {
+  func allCorrupt() async throws {
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await TestCoordinator.run(in: directory.path) {
       try await $0.submit(#"[{"task":"echo","args":"first task"},{"task":"echo","args":"second task"}]"#)
     }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
-      for text in ["first task", "second task"] { try RestartTests.flip(text, in: "\(folder.path)\(path)/tasks.log") }
+    try await TestCoordinator.run(in: directory.path) { coordinator in
+      for text in ["first task", "second task"] {
+        try RestartTests.flip(text, in: "\(directory.path)\(path)/tasks.log")
+      }
       let node = try coordinator.node("n1")
       #expect(try await coordinator.done(path)["error"]?.int == 2)
       #expect(node.begun.isEmpty)
@@ -44,11 +46,11 @@ import Testing
 
   @Test("temporarily unreadable tasks are reported and tried again, while their node serves other batches")
   func unreadable() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = try await TestCoordinator.run(in: folder.path) { try await $0.submit(Self.three) }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
-      let log = "\(folder.path)\(path)/tasks.log"
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = try await TestCoordinator.run(in: directory.path) { try await $0.submit(Self.three) }
+    try await TestCoordinator.run(in: directory.path) { coordinator in
+      let log = "\(directory.path)\(path)/tasks.log"
       #expect(rename(log, log + ".away") == 0)
       let node = try coordinator.node("n1")
       let waiting = try await coordinator.wait(for: path) { $0["detail"]?.string?.contains("its journal") == true }

@@ -16,20 +16,20 @@ import Testing
 
   @Test("the latest worked time is on disk after the journal is closed")
   func closing() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    try await JournalEngineTests.run(.files, in: folder.path) { test in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    try await JournalEngineTests.run(.files, in: directory.path) { test in
       for time in 1...40 { test.engine.save(workedTime: Int64(time)) }
     }
-    #expect(JournalDirectory(path: folder.path).worked.workedTime == 40)
-    #expect(try Self.names(folder.path) == ["worked"])
+    #expect(JournalDirectory(path: directory.path).worked.workedTime == 40)
+    #expect(try Self.names(directory.path) == ["worked"])
   }
 
   @Test("a coordinator that fails to start leaves the worked time unchanged")
   func failedStart() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let opening = try JournalOpening(folder.path)
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let opening = try JournalOpening(directory.path)
     defer { opening.close() }
     opening.directory.save(workedTime: 5_000_000)
     let loop = try EventLoop.start(name: "coordinator")
@@ -43,13 +43,13 @@ import Testing
 
   @Test("startup removes leftover temporary files, and no other files")
   func leftovers() throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    for name in ["worked.a1B2c3", "worked.copy-of-mine", "worked.zzzzzz"] { creat("\(folder.path)/\(name)", 0o600) }
-    let opening = try JournalOpening(folder.path)
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    for name in ["worked.a1B2c3", "worked.copy-of-mine", "worked.zzzzzz"] { creat("\(directory.path)/\(name)", 0o600) }
+    let opening = try JournalOpening(directory.path)
     defer { opening.close() }
     _ = opening.readBatches()
-    #expect(try Self.names(folder.path).sorted() == ["worked", "worked.copy-of-mine"])
+    #expect(try Self.names(directory.path).sorted() == ["worked", "worked.copy-of-mine"])
   }
 
   @Test("a retention of a few seconds is checked at an equally short interval")
@@ -96,16 +96,16 @@ import Testing
 
   @Test("a coordinator that starts with its clock ten days ahead computes the true age of its batches")
   func wrongClock() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    try JournalOpening(folder.path).close()
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    try JournalOpening(directory.path).close()
     let now = try #require(ClockHistory.Reading.now)
     // Write the files of a coordinator that has just stopped and whose clock was correct.
     var then = now
     then.wallClock -= 10 * Self.day
     var clock = ClockHistory()
     clock.note(then)
-    Self.write(Array("7\n\(clock.text)".utf8), to: "\(folder.path)/worked")
+    Self.write(Array("7\n\(clock.text)".utf8), to: "\(directory.path)/worked")
     let manifest = BatchManifest(
       id: JournalEngineTests.batch, createdAt: Timestamp(milliseconds: then.wallClock - 1_000))
     var writer = RecordWriter()
@@ -114,10 +114,10 @@ import Testing
     JournalRecord.task(.init(index: 0, lane: 1, attempts: 1, isRepeatable: true, id: [], bytes: [0x7b, 0x7d]))
       .write(into: &writer)
     JournalRecord.accepted(total: 1, manifest: manifest.bytes[...]).write(into: &writer)
-    let path = "\(folder.path)/batches/\(manifest.id.text)"
+    let path = "\(directory.path)/batches/\(manifest.id.text)"
     mkdir(path, 0o700)
     Self.write(writer.bytes, to: "\(path)/tasks.log")
-    try await TestCoordinator.run(in: folder.path) { coordinator in
+    try await TestCoordinator.run(in: directory.path) { coordinator in
       let batch = try #require(coordinator.service.registry[manifest.id])
       let age = coordinator.loop.now - batch.createdInstant
       #expect(age >= .seconds(1) && age < .seconds(3_600), "\(age)")

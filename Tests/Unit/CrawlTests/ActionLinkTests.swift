@@ -21,12 +21,12 @@ import Testing
   ])
   func pages(path: String) throws { #expect(!ActionLink.matches(try url(path))) }
 
-  @Test func aKeyInEveryLinkIsNoNonce() throws {
+  @Test func aTokenThatThePageURLAlsoHasIsNotANonce() throws {
     #expect(!ActionLink.matches(try url("/b?token=k"), on: try url("/a?token=k")))
     #expect(ActionLink.matches(try url("/b?token=k&do=delete"), on: try url("/a?token=k")))
   }
 
-  @Test func aNameHasNoCredentials() throws {
+  @Test func theReportedNameOfALinkOmitsCredentials() throws {
     #expect(ActionLink.name(of: try url("/p;sid=1?key=k&action=trash&_wpnonce=4bb5")) == "/p?action=trash&_wpnonce=…")
   }
 }

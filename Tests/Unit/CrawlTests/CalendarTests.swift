@@ -82,7 +82,7 @@ struct CalendarTests {
     #expect(crawl.paths.contains("/archive/1900/1") && crawl.skipped.isEmpty)
   }
 
-  @Test mutating func anArchiveThatLeadsOnToEmptyMonthsEndsAfterItsArticles() throws {
+  @Test mutating func anArchiveThatLinksToEmptyMonthsEndsAfterItsArticles() throws {
     try crawl.run(from: "/archive/1960/1") { path in
       guard path.hasPrefix("/archive/"), case let month = Self.month(of: path) else { return .links([]) }
       return .links((month >= 1950 * 12 ? ["/article/\(month)"] : []) + ["/archive/\(Self.date(month - 1))"])
@@ -90,12 +90,12 @@ struct CalendarTests {
     #expect(years.lowerBound == 1944 && crawl.skipped == [.calendar: 1])
   }
 
-  @Test mutating func anOldArchiveIsNoCalendar() throws {
+  @Test mutating func anOldArchiveIsNotACalendar() throws {
     try crawl.run { $0 == "/" ? .links(["/1950/1/a"]) : .links(["/\(min(Self.numbers(in: $0)[0] + 1, 2026))/1/a"]) }
     #expect(crawl.paths.count == 78 && crawl.skipped.isEmpty)
   }
 
-  @Test mutating func idsThatLookLikeDatesAreNoCalendar() throws {
+  @Test mutating func idsThatLookLikeDatesAreNotACalendar() throws {
     let ids = [20_100_101, 20_150_101, 19_050_312, 20_750_101, 21_001_130, 18_120_101, 21_991_231, 18_010_101]
     try crawl.run(from: "/category/20100101") { path in
       let next = path.hasPrefix("/category/") ? 0 : (ids.firstIndex(of: Self.numbers(in: path)[0]) ?? 0) + 1
@@ -104,7 +104,7 @@ struct CalendarTests {
     #expect(crawl.paths.count == 1 + ids.count && crawl.skipped.isEmpty)
   }
 
-  @Test mutating func includeContinuesAChain() throws {
+  @Test mutating func anIncludePatternOverridesTheCalendarLimit() throws {
     crawl.options.include = [try Pattern("/weather/19[5-9]")]
     try crawl.run(from: "/weather/2000/1") { .links(["/weather/\(Self.date(Self.month(of: $0) - 1))"]) }
     #expect(years == 1950...2000 && crawl.skipped == [.calendar: 1])

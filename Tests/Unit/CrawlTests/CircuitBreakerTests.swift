@@ -2,7 +2,7 @@ import Crawl
 import Testing
 
 @Suite struct CircuitBreakerTests {
-  @Test func noRequestStartsWhileTheOthersMayOpenIt() {
+  @Test func noRequestStartsWhileThoseInFlightCouldOpenTheBreaker() {
     var breaker = CircuitBreaker()
     #expect((0..<4).map { _ in breaker.admit() } == [.granted, .granted, .granted, .busy])
     for _ in 0..<2 {
@@ -22,7 +22,7 @@ import Testing
     #expect(breaker.cause == nil)
   }
 
-  @Test func oneRateLimitOpensItForGood() {
+  @Test func oneRateLimitResponseOpensTheBreakerPermanently() {
     var breaker = CircuitBreaker()
     #expect([breaker.admit(), breaker.admit()] == [.granted, .granted])
     breaker.finish(.rateLimited)

@@ -14,7 +14,7 @@ struct LinkFilterTests {
     ("/a?x=1", "/a?PHPSESSID=3&x=1&utm_source=b"), ("/a", "/a?sid=0123abcd"), ("/a", "/(S(x1))/a"), ("/a|", "/a%7c"),
     ("/a'", "/a%27"),
   ])
-  func oneKeyForOnePage(first: String, second: String) {
+  func equivalentURLsHaveTheSameKey(first: String, second: String) {
     for revision in [CrawlRevision.first, .second] {
       #expect(CrawlURL(ModelCrawl.origin + first)?.key(revision) == CrawlURL(ModelCrawl.origin + second)?.key(revision))
     }
@@ -24,13 +24,13 @@ struct LinkFilterTests {
     ("/a", "/A"), ("/a", "/a/"), ("/a/b", "/a%2Fb"), ("/?sid=1", "/?sid=2"), ("/?x=1&x=2", "/?x=2&x=1"),
     ("/a;1", "/a;2"),
   ])
-  func otherKeysForOtherPages(first: String, second: String) {
+  func differentPagesHaveDifferentKeys(first: String, second: String) {
     for revision in [CrawlRevision.first, .second] {
       #expect(CrawlURL(ModelCrawl.origin + first)?.key(revision) != CrawlURL(ModelCrawl.origin + second)?.key(revision))
     }
   }
 
-  @Test mutating func linksAreResolvedAndJudged() throws {
+  @Test mutating func linksAreResolvedAndFiltered() throws {
     crawl.options.exclude = [try Pattern(#"\.zip$"#)]
     crawl.sites[0].rules = RobotsRules(text: "-/d/private")
     let page = """
@@ -145,18 +145,18 @@ struct LinkFilterTests {
   }
 
   @Test(arguments: [("a/", 4, .repeatingPath), ("a/b/", 4, .repeatingPath)] as [(String, Int, SkipReason)])
-  mutating func aRelativeLinkOnEveryPageEnds(link: String, pages: Int, reason: SkipReason) throws {
+  mutating func aCrawlEndsDespiteARelativeLinkOnEveryPage(link: String, pages: Int, reason: SkipReason) throws {
     try crawl.run { _ in .links([link]) }
     #expect(crawl.paths.count == pages && crawl.skipped == [reason: 1])
   }
 
-  @Test mutating func growingURLsEnd() throws {
+  @Test mutating func aCrawlEndsDespiteEverGrowingURLs() throws {
     let padding = String(repeating: "x", count: 500)
     try crawl.run { .links($0 == "/" ? ["/d/", "/?q"] : [$0 + ($0.contains("?") ? padding : "\($0.count)/")]) }
     #expect(crawl.paths.count == 1 + 20 + 5 && crawl.skipped == [.deepPath: 1, .longURL: 1])
   }
 
-  @Test mutating func emptyPagesEnd() throws {
+  @Test mutating func aCrawlEndsDespiteEndlessEmptyPages() throws {
     try crawl.run(from: "/p/0") { .links($0 == "/" ? [] : ["/", "/p/\(Self.numbers(in: $0)[0] + 1)"]) }
     #expect(crawl.paths.last == "/p/1000" && crawl.skipped == [.emptyPages: 1])
   }
@@ -172,7 +172,7 @@ struct LinkFilterTests {
   }
 
   @Test(arguments: ["items", "links", "equal items", "nothing"])
-  mutating func selectedLinksRunWhileThePagesDiffer(content: String) throws {
+  mutating func selectedLinksAreFollowedWhileThePagesDiffer(content: String) throws {
     try crawl.run(from: "/p/0") { path in
       let page = Self.numbers(in: path)[0]
       let hash = ["items": UInt64(page + 1) << 32, "equal items": 1 << 32][content]
@@ -189,7 +189,7 @@ struct LinkFilterTests {
     #expect(crawl.paths.count == 1_001 && crawl.skipped == [.emptyPages: 1])
   }
 
-  @Test mutating func datedPagesWithItemsAreNoCalendar() throws {
+  @Test mutating func datedPagesWithItemsAreNotACalendar() throws {
     try crawl.run(from: "/1995/01") { path in
       let year = Self.numbers(in: path)[0]
       return .listing(next: year > 1950 ? "/\(year - 1)/01" : nil, itemsHash: UInt64(year) << 32)

@@ -43,7 +43,7 @@ import Testing
     #expect(try verdicts(of: ["/a"], after: [], isComplete: false) == ["fine"])
   }
 
-  @Test func aRedirectThatDropsATrackingParameterIsNoLoop() throws {
+  @Test func aRedirectThatDropsATrackingParameterIsNotALoop() throws {
     let redirect = Self.redirect("/a?utm_source=x", to: "/a")
     #expect(try verdicts(of: ["/a?utm_source=x"], after: [redirect]) == ["unchecked"])
     let both = [redirect, Self.result("/a", #"{"status":200}"#)]
@@ -62,12 +62,12 @@ import Testing
     #expect(try verdicts(of: ["/a"], after: [Self.result("/a", #"{"crawl":"skipped"}"#)]) == ["fine"])
   }
 
-  @Test func chainsThatJoinEndToo() throws {
+  @Test func theRedirectLimitAppliesToEachLinkOfASharedChain() throws {
     let chain = (0..<30).map { Self.redirect("/\($0)", to: "/\($0 + 1)") } + [Self.result("/30", #"{"status":200}"#)]
     #expect(try verdicts(of: ["/0", "/15"], after: chain) == ["dead", "fine"])
   }
 
-  @Test func onlyAFailureOfTheSiteIsEvidence() throws {
+  @Test func onlyAFailureOfTheSiteMakesALinkDead() throws {
     let results = [
       Self.failure("/a", #"{"code":"http_status","http":{"status":500}}"#),
       Self.failure("/b", #"{"code":"http_status","http":{"status":429}}"#),

@@ -47,7 +47,7 @@ import Testing
     ("/b", "store=ca; lang=fr"), ("?lang=fr#top", "store=ca; lang=fr"), ("//b.example/ca/fr", "store=ca; lang=fr"),
     ("/stores/us?lang=en", "store=ca; lang=fr"), ("/b?l=FR", "store=ca"), ("/ca/b", "lang=fr"), ("/ca/fr/", nil),
   ])
-  func childrenWaitWithTheChoicesThatNoOtherPageSpells(link: String, mark: String?) throws {
+  func childrenWaitAndInheritTheChoicesThatNoOtherLinkedPageNames(link: String, mark: String?) throws {
     let page = PageLinks(Array("<a href=/a><a href='\(link)'>".utf8))
     var first = try filter()
     first.follow(page, isNofollow: false) { _ in false }
@@ -60,7 +60,7 @@ import Testing
   }
 
   @Test(arguments: [("/home", "store=ca; lang=fr"), ("/fr/ca/home", nil)])
-  func soDoesTheTargetOfARedirect(path: String, mark: String?) throws {
+  func aRedirectTargetWaitsAndInheritsTheChoicesThatItsURLDoesNotName(path: String, mark: String?) throws {
     var filter = try filter()
     filter.redirect(to: try #require(CrawlURL(ModelCrawl.origin + path)))
     #expect(marks(of: filter.children) == [mark] && filter.children.mustWait == (mark != nil))
@@ -75,7 +75,7 @@ import Testing
   }
 
   @Test(arguments: ["", "A", "=fr", "size=large", "lang=fr; x", "a\r\nHost: b=fr", "lang=fr\n"])
-  func aMetaOfTheUsersIsNoMark(text: String) {
+  func userSuppliedMetaIsNotAChoiceMark(text: String) {
     #expect(ChoiceMark(meta: .object { $0.member("choice", text) }) == nil)
   }
 }

@@ -46,11 +46,11 @@ struct ModelCrawl {
       var complete = filter
       complete.follow(PageLinks(Array(html.utf8)), isNofollow: false) { _ in false }
       filter.follow(PageLinks(Array(html.utf8)), isNofollow: false, isTaken: received.contains)
-      func news(_ found: CrawlChildren) -> ([JSONValue], [OnceKey]) {
+      func newEntries(_ found: CrawlChildren) -> ([JSONValue], [OnceKey]) {
         let tasks = found.tasks.filter { $0.once.map(taken.contains) == false }
         return (tasks.map(\.json), found.skipped.map(\.key).filter { !taken.contains($0) })
       }
-      #expect(news(filter.children) == news(complete.children))
+      #expect(newEntries(filter.children) == newEntries(complete.children))
     }
     func commit(_ filter: LinkFilter) {
       for task in filter.children.tasks where task.once.map({ taken.insert($0).inserted }) == true {

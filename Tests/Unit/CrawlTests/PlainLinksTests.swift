@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct PlainLinksTests {
   @Test(arguments: ["/", "/d/p.html?q=/x", "/d//", "/%7Ed/p", "/d;jsessionid=1/p", "/(S(x))/p"])
-  func aKeyIsThatOfTheResolvedLink(path: String) throws {
+  func aPlainLinkHasTheSameKeyAsItsResolvedURL(path: String) throws {
     let base = try #require(ParsedURL(ModelCrawl.origin + path))
     let links = PlainLinks(base: try #require(CrawlURL(base)))
     let parts = ["", "a", "B_1.html", "/", ".", "..", "#", "?", ":", "%2e", "\\", " "]

@@ -59,11 +59,11 @@ struct RobotsTests {
     #expect(["ignareo", "slow", "odd"].map { file(text, agents: [$0]).delay } == [0.5, 300, nil])
   }
 
-  @Test func aLineThatWasCutIsIgnored() {
+  @Test func aTruncatedLineIsIgnored() {
     #expect(allowed(file("User-agent: *\nDisallow: /a\nAllow: /a", isTruncated: true), "/a") == "")
   }
 
-  @Test func aURLThatExhaustsTheStepsIsNotAllowed() throws {
+  @Test func aURLThatExhaustsTheWorkBudgetIsNotAllowed() throws {
     let many = String(repeating: "a", count: 1_000)
     let url = try #require(CrawlURL("http://a.example/\(many)\(many)"))
     var steps = 10_000

@@ -13,13 +13,13 @@ struct SessionIDTests {
       "1", "20260314", "S2026001", "spring2026", "keynote", "day1-room2-opening-keynote", "Day1-Room2-Talk3-Swift",
       "2026-03-14-0930-1015", "%E7%BB%BF%E8%8C%B6%E7%BB%BF%E8%8C%B6",
     ])
-  func aReadableValueNamesAPage(name: String, value: String) { #expect(!isDropped("\(name)=\(value)")) }
+  func aReadableValueIdentifiesAPage(name: String, value: String) { #expect(!isDropped("\(name)=\(value)")) }
 
   @Test(arguments: [
     "session_id=9f86d081884c7d659a2feaa0c55ad015", "sid=550e8400-e29b-41d4-a716-446655440000", "sessid=k3j9x2m7q1",
     "session=Zx_3kQ-9fTb2-LpW8a_Yc1", "sid=1000000001", "sessionid=lkjhqwemnbzxcoiuytrpas", "CFID=17&CFTOKEN=4711",
   ])
-  func aRandomValueNamesTheVisit(parameter: String) { #expect(isDropped(parameter)) }
+  func aRandomValueIsDroppedAsASessionID(parameter: String) { #expect(isDropped(parameter)) }
 
   /// If a site generates a new session ID for each response, mistaking even a few of them for page IDs makes the crawl
   /// endless.

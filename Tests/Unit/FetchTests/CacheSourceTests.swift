@@ -26,7 +26,7 @@ import Testing
 
   /// All versions have the same `Last-Modified` date. The reference model records only which body the server sends to
   /// each source.
-  @Test(arguments: 1...30) func noSourceIsListedWithAnotherOnesBody(seed: UInt64) {
+  @Test(arguments: 1...30) func noSourceIsListedWithAnotherSourcesBody(seed: UInt64) {
     var random = SplitMix64(seed: seed)
     let bodies = ["ann": "a", "bob": "b", "cy": "a"]
     var entry = CacheEntry(current: version("a", job: 0, by: "ann"))
@@ -72,7 +72,7 @@ import Testing
     }
   }
 
-  @Test func aVersionThatHasDisplacedAnotherSourcesInOneJobIsDoubtful() throws {
+  @Test func aReplayIsDoubtfulIfAnotherSourceReplacedTheVersionInTheSameJob() throws {
     let entry = try #require(CacheEntry(current: version("a", job: 1, by: "de")).adding(version("b", job: 1, by: "us")))
     #expect(["de", "us"].map { replay(entry, for: $0) } == ["b?", "b"])
   }
@@ -84,7 +84,7 @@ import Testing
     ("Mon, 31 Dec 1990 23:59:59 GMT", #"W/"2a-3e8""#, ["If-None-Match"]),
     ("Tue, 01 Jan 1991 00:00:00 GMT", #""1-2a""#, ["If-None-Match", "If-Modified-Since"]),
   ])
-  func theTimeOfAReproducibleBuildIsNoValidator(date: String, tag: String, sent: [String]) {
+  func theTimestampOfAReproducibleBuildIsNotAValidator(date: String, tag: String, sent: [String]) {
     var request = HTTPHeaders()
     Validators(["Last-Modified": date, "ETag": tag])?.add(to: &request)
     #expect(request.all.map(\.name) == sent)

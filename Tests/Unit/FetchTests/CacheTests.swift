@@ -46,7 +46,7 @@ import Testing
   }
 
   /// The reference model remembers only the page's state at the end of the previous job.
-  @Test(arguments: 1...20) func everyAttemptOfAJobIsComparedWithTheEndOfTheLastOne(seed: UInt64) {
+  @Test(arguments: 1...20) func everyAttemptIsComparedWithTheFinalVersionOfThePreviousJob(seed: UInt64) {
     var random = SplitMix64(seed: seed)
     var entry = CacheEntry(current: version("a", job: 0))
     var last = (body: "a", status: 200)

@@ -25,7 +25,7 @@ import Testing
     #expect(compilations == 2)
   }
 
-  @Test func aTaskGetsNothingOfTheOneBefore() throws {
+  @Test func aTaskInheritsNothingFromThePreviousTask() throws {
     _ = try plan(#""headers":{"A":"1"},"auth":{"bearer":"t"},"json":1,"save":{"store":"s"}"#)
     #expect(try plan(#""headers":{"A":"1"}"#).request.headers == ["A": "1"])
   }
@@ -60,7 +60,7 @@ import Testing
     ("flow", #"{"steps":[{"get":"http://h/"}]}"#, 1), ("flow", #"{"steps":[],"overrides":{}}"#, 7),
     ("flow", #"{"steps":[{"get":"http://h/","save":{"store":"s"}}]}"#, 7),
   ])
-  func olderNodesGetOnlyWhatTheyKnow(type: String, args: String, version: Int) throws {
+  func argumentsDetermineTheMinimumNodeVersion(type: String, args: String, version: Int) throws {
     #expect(FetchOutline(type: type, args: try JSONValue.parse(args))?.version == version)
   }
 

@@ -15,7 +15,7 @@ private func request(cookies: String, method: String = "GET") throws -> FetchReq
 }
 
 @Suite struct LoginCookiesTests {
-  @Test func readsAFileOfCurl() throws {
+  @Test func readsACurlCookieFile() throws {
     let file =
       "# Netscape\r\n\r\n#HttpOnly_.Shop.test\tTRUE\t/a\tTRUE\t1\tid\tx\ty\r\nh\tFALSE\t/\tFALSE\t0\te\t\n"
     let login = try #require(try request(cookies: file).login)

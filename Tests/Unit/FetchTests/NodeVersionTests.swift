@@ -25,7 +25,7 @@ import Testing
     #expect(outline.readStores == ["s"] && outline.stores.isEmpty && outline.forbidsHedging)
   }
 
-  @Test func onlyNewNodesKnowTheWantHTML() throws {
+  @Test func wantingHTMLNeedsANewNode() throws {
     #expect(FetchOutline(type: "http", args: try JSONValue.parse(#"{"want":["body"]}"#))?.version == 1)
     #expect(FetchOutline(type: "http", args: try JSONValue.parse(#"{"want":["html"]}"#))?.version == 8)
   }

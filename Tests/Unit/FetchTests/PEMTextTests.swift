@@ -49,20 +49,20 @@ struct PEMTextTests {
       ("-----BEGIN CERTIFICATE-----\nMAMCAQE=", "without an -----END"), (block("CERTIFICATE", "MAMC*"), "corrupt"),
       (block("CERTIFICATE", "AAAA"), "corrupt"), (certificate + block("CERTIFICATE", ""), "block 2"),
     ])
-  func refused(text: String, why: String) {
+  func refused(text: String, reason: String) {
     let failure = #expect(throws: ArgumentError.self) { try PEMText.caCertificates(argument(text)) }
-    #expect(failure?.message.contains(why) == true, "\(failure?.message ?? "")")
+    #expect(failure?.message.contains(reason) == true, "\(failure?.message ?? "")")
   }
 
   @Test("a key that is missing or has a passphrase is refused")
   func keys() {
-    for (text, why) in [
+    for (text, reason) in [
       (Self.certificate, "private key"), (Self.key, "certificate"),
       (Self.certificate + Self.block("ENCRYPTED PRIVATE KEY"), "passphrase"),
       (Self.certificate + Self.block("RSA PRIVATE KEY", "Proc-Type: 4,ENCRYPTED\n\nMAMCAQE="), "passphrase"),
     ] {
       let failure = #expect(throws: ArgumentError.self) { try PEMText.clientCertificate(argument(text)) }
-      #expect(failure?.message.contains(why) == true)
+      #expect(failure?.message.contains(reason) == true)
     }
   }
 }

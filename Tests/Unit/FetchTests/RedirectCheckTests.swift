@@ -32,7 +32,7 @@ import Testing
   ])
   func otherPages(_ target: String) throws { #expect(try login(to: target) == "ok") }
 
-  @Test func aGuessOnlyWarns() throws { #expect(try login(to: "/user-login") == "warns") }
+  @Test func aPathThatOnlyResemblesALoginPageWarns() throws { #expect(try login(to: "/user-login") == "warns") }
 
   @Test func aPostWithoutABodyMayReturnToItsOwnURL() throws {
     let redirect = WriteRedirect(

@@ -30,7 +30,7 @@ func plan(step: String, returning value: String = "null") throws -> FlowPlan {
 
 /// Runs a flow's state machine in virtual time with scripted responses, without an event loop, sockets or a real clock.
 struct FlowRun {
-  enum Answer {
+  enum Response {
     case body(String, status: Int = 200, type: String? = nil)
     case failure(FlowFailure)
     /// The attempt times out while the request is in flight.
@@ -47,30 +47,30 @@ struct FlowRun {
   private(set) var failure: FlowFailure?
   private var now = Instant.zero
   /// The wall-clock time when the flow starts: 2026-01-02T03:04:05.678Z.
-  private static let birth = Timestamp(milliseconds: 1_767_323_045_678)
+  private static let startDate = Timestamp(milliseconds: 1_767_323_045_678)
 
-  /// Runs `plan` to its end. Each request takes `took` seconds. The closure returns the response for a request and its
-  /// zero-based index.
-  init(_ plan: FlowPlan, took: Double = 0, _ answer: (FlowRequest, Int) -> Answer = { _, _ in .body("") }) {
+  /// Runs `plan` to its end. Each request takes `latency` seconds. The closure returns the response for a request and
+  /// its zero-based index.
+  init(_ plan: FlowPlan, latency: Double = 0, _ response: (FlowRequest, Int) -> Response = { _, _ in .body("") }) {
     var machine = FlowMachine(plan, seed: 7)
-    switch run(&machine, took, answer) {
+    switch run(&machine, latency, response) {
     case .success(let done): value = done
     case .failure(let failed): failure = failed
     }
   }
 
   private mutating func run(
-    _ machine: inout FlowMachine, _ took: Double, _ answer: (FlowRequest, Int) -> Answer
+    _ machine: inout FlowMachine, _ latency: Double, _ response: (FlowRequest, Int) -> Response
   ) -> Result<JSONValue, FlowFailure> {
     var input = FlowMachine.Input.start
     while true {
-      let date = Timestamp(milliseconds: Self.birth.milliseconds + (now - .zero).inNanoseconds / 1_000_000)
+      let date = Timestamp(milliseconds: Self.startDate.milliseconds + (now - .zero).inNanoseconds / 1_000_000)
       switch machine.handle(input, at: now, date: date) {
       case .request(let request):
         requests.append(request)
         times.append((now - .zero).inSeconds)
-        now += .nanoseconds(Int64(took * 1e9))
-        input = Self.input(answer(request, requests.count - 1), to: request)
+        now += .nanoseconds(Int64(latency * 1e9))
+        input = Self.input(response(request, requests.count - 1), to: request)
       case .sleep(let end):
         sleeps.append((end - now).inSeconds)
         now = max(now, end)
@@ -81,7 +81,7 @@ struct FlowRun {
       case .add(let child):
         children.append(child)
         input = .woke
-      case .rounds(let rounds): input = .joined(run(rounds, took, answer))
+      case .rounds(let rounds): input = .joined(run(rounds, latency, response))
       case .done(let done): return .success(done)
       case .failed(let failed): return .failure(failed)
       }
@@ -90,13 +90,14 @@ struct FlowRun {
 
   /// Runs the iterations ("rounds") of a concurrent loop. Starts as many as may run at once, and runs each such group
   /// in reverse order.
-  private mutating func run(_ rounds: FlowRounds, _ took: Double, _ answer: (FlowRequest, Int) -> Answer) -> FlowRounds
+  private mutating func run(_ rounds: FlowRounds, _ latency: Double, _ response: (FlowRequest, Int) -> Response)
+    -> FlowRounds
   {
     var rounds = rounds
     while case let started = (0..<rounds.concurrency).compactMap({ _ in rounds.next() }), !started.isEmpty {
       for var round in started.reversed() {
         var failure: FlowFailure?
-        if case .failure(let failed) = run(&round.machine, took, answer) { failure = failed }
+        if case .failure(let failed) = run(&round.machine, latency, response) { failure = failed }
         rounds.finish(round, failure: failure)
       }
     }
@@ -105,8 +106,8 @@ struct FlowRun {
 
   var urls: [String] { requests.map { "\($0.arguments["method"]!.string!) \($0.arguments["url"]!.string!)" } }
 
-  private static func input(_ answer: Answer, to request: FlowRequest) -> FlowMachine.Input {
-    switch answer {
+  private static func input(_ response: Response, to request: FlowRequest) -> FlowMachine.Input {
+    switch response {
     case .outOfTime: return .outOfTime("time was up")
     case .failure(let failure): return .failed(failure)
     case .body(let body, let status, let type):

@@ -16,7 +16,7 @@ private let shop = #"""
    "return":{"order":"{{order.json/id}}"}}
   """#
 
-private func shopAnswer(_ request: FlowRequest, _ number: Int) -> FlowRun.Answer {
+private func shopResponse(_ request: FlowRequest, _ number: Int) -> FlowRun.Response {
   switch request.arguments["url"]!.string! {
   case let url where url.hasSuffix("/login"): .body(#"<input name="token" value="s3cret">"#)
   case let url where url.hasSuffix("/order"): .body(#"{"id":77}"#, status: 201)
@@ -28,7 +28,7 @@ private func shopAnswer(_ request: FlowRequest, _ number: Int) -> FlowRun.Answer
 struct FlowTests {
   @Test("the example flow logs in, polls until the item is available, and orders it")
   func example() throws {
-    let run = FlowRun(try plan(shop), shopAnswer)
+    let run = FlowRun(try plan(shop), shopResponse)
     #expect(run.value?.text == #"{"order":77}"#)
     #expect(run.urls.first == "GET http://127.0.0.1:8000/login")
     #expect(run.urls.last == "POST http://127.0.0.1:8000/order")
@@ -38,7 +38,7 @@ struct FlowTests {
 
   @Test("a request asks only for the parts of the response that the flow refers to")
   func wants() throws {
-    let run = FlowRun(try plan(shop), shopAnswer)
+    let run = FlowRun(try plan(shop), shopResponse)
     #expect(run.requests.map { $0.arguments["want"]?.text } == Array(repeating: "[]", count: 7) + [#"["status"]"#])
     let all = FlowRun(try plan(#"{"steps":[{"get":"http://h/","as":"a"}],"return":"{{a}}"}"#)) { _, _ in .body("hi") }
     #expect(

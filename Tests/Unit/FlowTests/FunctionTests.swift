@@ -103,7 +103,7 @@ struct FunctionTests {
 }
 
 @Suite("Placeholders in URLs")
-struct URLPlaceTests {
+struct URLPlaceholderTests {
   private func url(_ template: String, _ value: String) throws -> String? {
     let q = JSONValue.string(value).text
     let known = FlowRun(try plan(#"{"vars":{"q":\#(q)},"steps":[{"get":"\#(template)"}]}"#))

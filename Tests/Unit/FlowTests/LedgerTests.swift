@@ -5,9 +5,9 @@ import Testing
 @testable import Flow
 
 private func effect(
-  _ steps: String, failing number: Int, _ answer: FlowRun.Answer
+  _ steps: String, failing number: Int, _ response: FlowRun.Response
 ) throws -> Bool? {
-  let run = FlowRun(try plan(#"{"steps":[\#(steps)]}"#)) { _, place in place == number ? answer : .body("{}") }
+  let run = FlowRun(try plan(#"{"steps":[\#(steps)]}"#)) { _, index in index == number ? response : .body("{}") }
   return run.failure?.mayHaveTakenEffect
 }
 
@@ -15,8 +15,8 @@ private func effect(
 struct LedgerTests {
   private let get = #"{"get":"http://h/"}"#
   private let post = #"{"post":"http://h/"}"#
-  private let refused = FlowRun.Answer.failure(FlowFailure(.connect, "no"))
-  private let broken = FlowRun.Answer.failure(FlowFailure(.timeout, "no", mayHaveTakenEffect: true))
+  private let refused = FlowRun.Response.failure(FlowFailure(.connect, "no"))
+  private let broken = FlowRun.Response.failure(FlowFailure(.timeout, "no", mayHaveTakenEffect: true))
 
   @Test("a flow that has sent only safe requests fails without side effects")
   func safe() throws {

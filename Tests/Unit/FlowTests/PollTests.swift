@@ -12,7 +12,7 @@ private func poll(_ fields: String) throws -> FlowPlan { try plan(#"{"steps":[\#
 struct PollTests {
   @Test("a poll's requests start every_s apart, regardless of response time")
   func rhythm() throws {
-    let run = FlowRun(try poll(#""every_s":0.5"#), took: 0.2) { _, number in
+    let run = FlowRun(try poll(#""every_s":0.5"#), latency: 0.2) { _, number in
       .body("", status: number < 3 ? 204 : 200)
     }
     #expect(run.times == [0, 0.5, 1, 1.5])
@@ -21,7 +21,7 @@ struct PollTests {
 
   @Test("a poll never sends a request before the previous response has arrived")
   func slow() throws {
-    let run = FlowRun(try poll(#""every_s":0.5"#), took: 0.7) { _, number in
+    let run = FlowRun(try poll(#""every_s":0.5"#), latency: 0.7) { _, number in
       .body("", status: number < 2 ? 204 : 200)
     }
     #expect(run.times == [0, 0.7, 1.4])
@@ -78,20 +78,20 @@ struct PollTests {
 }
 
 @Suite("Polls with transient failures")
-struct HiccupTests {
+struct TransientFailureTests {
   private static let busy = FlowFailure(.httpStatus, "h answered 503", isRetryable: true)
-  private static let hiccups = [
+  private static let transientFailures = [
     busy, FlowFailure(.connect, "h refused"), FlowFailure(.lost, "h broke off", mayHaveTakenEffect: true),
     FlowFailure(.timeout, "h was silent"),
   ]
 
   @Test("a poll continues at its usual interval after a transient failure, even on its first request")
-  func hiccup() throws {
-    for hiccup in Self.hiccups {
+  func transientFailure() throws {
+    for failure in Self.transientFailures {
       let run = FlowRun(try poll(#""every_s":0.5,"for_s":60"#)) { _, number in
-        [0, 1, 3].contains(number) ? .failure(hiccup) : .body("", status: number < 4 ? 204 : 200)
+        [0, 1, 3].contains(number) ? .failure(failure) : .body("", status: number < 4 ? 204 : 200)
       }
-      #expect(run.times == [0, 0.5, 1, 1.5, 2] && run.value?.isNull == true, "\(hiccup)")
+      #expect(run.times == [0, 0.5, 1, 1.5, 2] && run.value?.isNull == true, "\(failure)")
     }
   }
 
@@ -124,8 +124,8 @@ struct HiccupTests {
 
   @Test("a poll that times out reports the outcome of its last request")
   func last() throws {
-    func message(_ answer: (Int) -> FlowRun.Answer) throws -> String? {
-      let run = FlowRun(try poll(#""every_s":1,"for_s":3"#)) { _, number in answer(number) }
+    func message(_ response: (Int) -> FlowRun.Response) throws -> String? {
+      let run = FlowRun(try poll(#""every_s":1,"for_s":3"#)) { _, number in response(number) }
       #expect(run.failure?.code == .timeout && run.times == [0, 1, 2])
       return run.failure?.message
     }
@@ -138,7 +138,7 @@ struct HiccupTests {
 
   @Test("a poll whose deadline cuts off its last request reports the previous outcome")
   func cutOff() throws {
-    let run = FlowRun(try poll(#""every_s":1,"for_s":3"#), took: 1.5) { _, number in
+    let run = FlowRun(try poll(#""every_s":1,"for_s":3"#), latency: 1.5) { _, number in
       .failure(number == 0 ? Self.busy : FlowFailure(.timeout, "h was silent"))
     }
     #expect(run.times == [0, 1.5])
@@ -166,8 +166,9 @@ struct HiccupTests {
   @Test("a poll that sends POST requests may have had a side effect, even if the response was lost")
   func ledger() throws {
     let flow = #"{"steps":[{"poll":{"post":"http://h/","as":"i"},"until":{"from":"i.status","equals":200},"for_s":1}]}"#
-    #expect(FlowRun(try plan(flow)) { _, _ in .failure(Self.hiccups[1]) }.failure?.mayHaveTakenEffect == false)
-    #expect(FlowRun(try plan(flow)) { _, _ in .failure(Self.hiccups[2]) }.failure?.mayHaveTakenEffect == true)
+    #expect(
+      FlowRun(try plan(flow)) { _, _ in .failure(Self.transientFailures[1]) }.failure?.mayHaveTakenEffect == false)
+    #expect(FlowRun(try plan(flow)) { _, _ in .failure(Self.transientFailures[2]) }.failure?.mayHaveTakenEffect == true)
   }
 
   @Test("the timeout message names the conditions that were not met")

@@ -30,7 +30,7 @@ final class GateWorld {
   private(set) var table = LeaseTable()
   private(set) var now = origin
   private(set) var arrivals: [Arrival] = []
-  private(set) var mostInFlight = 0
+  private(set) var peakInFlight = 0
   /// The number of lease reports that nodes have sent to the coordinator.
   private(set) var messages = 0
   var random: SplitMix64
@@ -102,7 +102,7 @@ final class GateWorld {
         start(claim, on: node) { [self] in
           arrivals.append(Arrival(seconds: seconds, node: node, tag: tag))
           inFlight += 1
-          mostInFlight = max(mostInFlight, inFlight)
+          peakInFlight = max(peakInFlight, inFlight)
           let time = responseTime()
           after(time) { [self] in inFlight -= 1 }
           after(time, on: node) { [self] in
@@ -212,7 +212,7 @@ final class GateWorld {
   }
 
   /// Returns the highest number of arrivals in any period of `window` seconds.
-  func most(within window: Double, tag: Int? = nil) -> Double {
+  func peakCount(within window: Double, tag: Int? = nil) -> Double {
     let times = arrivals.filter { $0.tag == tag ?? $0.tag }.map(\.seconds)
     var (first, most) = (0, 0)
     for last in times.indices {

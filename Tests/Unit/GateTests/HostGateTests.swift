@@ -4,13 +4,13 @@ import Messages
 import Testing
 
 struct HostGateTests {
-  @Test(arguments: [2.0, 7, 20, 35, 200, 5_000]) func rateHoldsBothWaysWithLateTimers(rate: Double) {
+  @Test(arguments: [2.0, 7, 20, 35, 200, 5_000]) func rateIsReachedButNotExceededWithLateTimers(rate: Double) {
     let (world, seconds) = (GateWorld(), rate > 1_000 ? 2.0 : 10)
     world.timerLateness = 0.015
     world.submit(Int(rate * (seconds + 1.2)), TaskLimit(ratePerSecond: rate))
     world.run(for: seconds + 1)
     #expect(abs(world.count(0.7..<seconds + 0.7) / seconds - rate) <= rate * 0.03)
-    if rate <= 20 { #expect(world.most(within: 1) <= rate + 1) }
+    if rate <= 20 { #expect(world.peakCount(within: 1) <= rate + 1) }
     #expect(world.messages <= 2)
   }
 
@@ -19,7 +19,7 @@ struct HostGateTests {
     world.connectTime = { [unowned world] in 4 - world.seconds }
     world.submit(200, TaskLimit(ratePerSecond: 10))
     world.run(for: 15)
-    #expect(world.most(within: 1) <= 11)
+    #expect(world.peakCount(within: 1) <= 11)
     #expect(world.count(4.5..<14.5) >= 98)
   }
 
@@ -28,7 +28,7 @@ struct HostGateTests {
     world.connectTime = { [unowned world] in .random(in: 0.2...0.4, using: &world.random) }
     world.submit(300, TaskLimit(ratePerSecond: 20))
     world.run(for: 12)
-    #expect(world.most(within: 1) <= 21)
+    #expect(world.peakCount(within: 1) <= 21)
     #expect(world.count(1..<11) >= 190)
   }
 
@@ -37,7 +37,7 @@ struct HostGateTests {
     world.submit(50, TaskLimit(ratePerSecond: 10, concurrency: 3), steps: 4)
     world.run(for: 21)
     #expect(world.arrivals.count == 200)
-    #expect(world.most(within: 1) <= 11)
+    #expect(world.peakCount(within: 1) <= 11)
   }
 
   @Test func differentRatesStayWithinTheirOwnAndTheHighest() {
@@ -45,8 +45,8 @@ struct HostGateTests {
     world.submit(100, TaskLimit(ratePerSecond: 4), tag: 1)
     world.submit(200, TaskLimit(ratePerSecond: 10), tag: 2)
     world.run(for: 11)
-    #expect(world.most(within: 1) <= 11)
-    #expect(world.most(within: 1, tag: 1) <= 5)
+    #expect(world.peakCount(within: 1) <= 11)
+    #expect(world.peakCount(within: 1, tag: 1) <= 5)
     #expect(world.count(1..<11) >= 98)
   }
 
@@ -55,8 +55,8 @@ struct HostGateTests {
     world.submit(50, TaskLimit(concurrency: 2), tag: 1)
     world.submit(50, TaskLimit(concurrency: 5), tag: 2)
     world.run(for: 1)
-    #expect(world.mostInFlight == 5)
-    #expect(world.most(within: 0.009, tag: 1) == 2)
+    #expect(world.peakInFlight == 5)
+    #expect(world.peakCount(within: 0.009, tag: 1) == 2)
   }
 
   @Test func tasksStartByPriorityAndThenByArrival() {
@@ -68,7 +68,7 @@ struct HostGateTests {
     #expect(world.arrivals.map(\.tag) == [1, 4, 0, 2, 3])
   }
 
-  @Test func cancelledClaimsSpendNothing() {
+  @Test func cancelledClaimsDoNotCountAgainstTheRate() {
     let world = GateWorld()
     world.submit(300, TaskLimit(ratePerSecond: 10))
     for claim in world.nodes[0].waiting.keys where claim.id % 30 != 0 {
@@ -109,7 +109,7 @@ struct HostGateTests {
     #expect(world.count(0..<30) == 0 && world.count(30..<40) == 10)
   }
 
-  @Test func idleKeysAreForgottenOnBothSides() {
+  @Test func idleKeysAreRemovedFromTheGateAndTheLeaseTable() {
     let world = GateWorld()
     for key in 0..<500 { world.submit(1, TaskLimit(ratePerSecond: 2), key: TaskKey(hash: UInt64(key)), steps: 0) }
     world.run(for: 1)

@@ -13,7 +13,7 @@ struct LeaseTests {
     for node in 0..<4 { world.redirect(Int(rate * 8), TaskLimit(ratePerSecond: rate), on: node) }
     world.run(for: 15)
     #expect(abs(world.count(4..<14) - rate * 10) <= rate * 0.5)
-    if rate <= 20 { #expect(world.most(within: 1) <= rate + 1) }
+    if rate <= 20 { #expect(world.peakCount(within: 1) <= rate + 1) }
     #expect(Set(world.arrivals.map(\.node)).count == 4)
   }
 
@@ -22,7 +22,7 @@ struct LeaseTests {
     world.responseTime = { 0.1 }
     for node in 0..<3 { world.redirect(slots * 60, TaskLimit(concurrency: slots), on: node) }
     world.run(for: 5)
-    #expect(world.mostInFlight == slots)
+    #expect(world.peakInFlight == slots)
     #expect(world.arrivals.count >= slots * 48)
     #expect(Set(world.arrivals.map(\.node)).count == 3)
   }
@@ -34,7 +34,7 @@ struct LeaseTests {
       world.run(for: 97)
       world.restartCoordinator()
     }
-    #expect(world.most(within: 59.8) == 1)
+    #expect(world.peakCount(within: 59.8) == 1)
     #expect(world.arrivals.count == 20)
     #expect(Set(world.arrivals.map(\.node)).count == 3)
   }
@@ -49,7 +49,7 @@ struct LeaseTests {
     world.redirect(1, TaskLimit(ratePerSecond: 0.1), on: 1)
     world.run(for: 10)
     #expect(world.arrivals.count == 2)
-    #expect(world.most(within: 9.8) == 1)
+    #expect(world.peakCount(within: 9.8) == 1)
   }
 
   @Test func debtOfManyUnusedLeasesIsKeptUntilItIsSettled() throws {
@@ -72,7 +72,7 @@ struct LeaseTests {
     #expect(table.keyCount == 1)
   }
 
-  @Test func silentHolderIsNamedWhileAnotherNodeWaits() {
+  @Test func unresponsiveLeaseHolderIsReportedWhileAnotherNodeWaits() {
     var (table, effects, key) = (LeaseTable(), [LeaseTable.Effect](), TaskKey(hash: 1))
     let sessions = [1, 2].map { table.open(node: $0, at: .zero, into: &effects) }
     func receive(_ reports: [LeaseReport], from node: Int, at second: Int) {
@@ -117,16 +117,16 @@ struct LeaseTests {
     world.run(for: 80)
     #expect(world.count(9..<69, tag: 0) >= 119)
     #expect(world.count(75..<85, tag: 1) >= 19)
-    #expect(world.most(within: 1) <= 3)
+    #expect(world.peakCount(within: 1) <= 3)
   }
 
-  @Test func nodeStalledBeyondTheTermDoesNotUseItsOldLease() {
+  @Test func nodeStalledPastExpiryDoesNotUseItsOldLease() {
     let world = GateWorld(nodes: 2)
     for node in 0..<2 { world.submit(300, TaskLimit(ratePerSecond: 10), on: node) }
     world.run(for: 0.2)
     world.nodes[0].stalledUntil = world.now + .seconds(70)
     world.run(for: 140)
-    #expect(world.most(within: 1) <= 11)
+    #expect(world.peakCount(within: 1) <= 11)
     #expect(world.arrivals.count == 600)
   }
 
@@ -164,8 +164,8 @@ struct LeaseTests {
       world.run(for: .random(in: 0.01...1, using: &random))
     }
     world.run(for: 300)
-    #expect(world.most(within: 1) <= rate + 1)
-    #expect(world.mostInFlight <= slots)
+    #expect(world.peakCount(within: 1) <= rate + 1)
+    #expect(world.peakInFlight <= slots)
     #expect(world.arrivals.count == expected)
     #expect(world.table.keyCount == 0)
     #expect(world.nodes.allSatisfy { $0.gate.keyCount == 0 })

@@ -155,8 +155,8 @@ import Testing
     func give(_ expected: [KeyFingerprint]) async -> KeyResponse {
       await party.loop.spawn { [membership = party.membership] in
         await withUnsafeContinuation { (continuation: UnsafeContinuation<KeyResponse, Never>) in
-          membership.keyringService.handle(.list) { answer in
-            guard case .success(_, let challenge) = answer else { return continuation.resume(returning: answer) }
+          membership.keyringService.handle(.list) { response in
+            guard case .success(_, let challenge) = response else { return continuation.resume(returning: response) }
             let order = KeyRequest.change(.install(.generate()), challenge: challenge, expected: expected)
             membership.keyringService.handle(order) { continuation.resume(returning: $0) }
           }

@@ -5,8 +5,9 @@ import Glibc
 /// The encrypted test vectors in `Vectors/encrypted.txt`.
 enum EncryptedVectors {
   static let all: [KeyringTests.Vector] = {
-    let folder = #filePath.split(separator: "/").dropLast().joined(separator: "/")
-    return read("/\(folder)/Vectors/encrypted.txt").split(separator: "\n").filter { !$0.hasPrefix("#") }.map { line in
+    let directory = #filePath.split(separator: "/").dropLast().joined(separator: "/")
+    return read("/\(directory)/Vectors/encrypted.txt").split(separator: "\n").filter { !$0.hasPrefix("#") }.map {
+      line in
       let fields = line.split(separator: "|", omittingEmptySubsequences: false)
       return KeyringTests.Vector(
         testDescription: String(fields[0]), isStream: fields[1] == "tcp", key: GossipKey(bytes: bytes(fields[2]))!,

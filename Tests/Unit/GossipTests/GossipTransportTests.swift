@@ -32,10 +32,10 @@ import Testing
   }
 
   private func start(
-    heldLimit: Int, answer: StreamMessage? = nil
+    heldLimit: Int, response: StreamMessage? = nil
   ) async throws -> (EventLoop, Arrivals, GossipTransport, SocketAddress) {
     let loop = try EventLoop.start(name: "transport")
-    let arrivals = Arrivals(answer)
+    let arrivals = Arrivals(response)
     let (transport, address) = try await loop.spawn {
       let transport = GossipTransport(
         loop: loop, timeout: .seconds(60), maxBufferedBytes: heldLimit, log: .silent
@@ -49,11 +49,11 @@ import Testing
   }
 
   @Test("unread responses buffer a bounded number of bytes, and a peer that reads gets its whole response")
-  func unreadAnswers() async throws {
-    let answer = StreamMessage.pushPull(
+  func unreadResponses() async throws {
+    let response = StreamMessage.pushPull(
       PushPull(isJoin: false, states: [], userState: [UInt8](repeating: 7, count: 12 << 20)))
     let limit = 30 << 20
-    let (loop, arrivals, transport, address) = try await start(heldLimit: limit, answer: answer)
+    let (loop, arrivals, transport, address) = try await start(heldLimit: limit, response: response)
     let question = Self.pushPull(userBytes: 1)
     let crowd = try EventLoop.start(name: "strangers")
     for number in 1...20 {
@@ -65,7 +65,7 @@ import Testing
     #expect(await loop.spawn { transport.drops.counts["streams_too_large"] ?? 0 }.value > 10)
     let reader = try await Stranger.connect(to: address, sending: question)
     await reader.waitForEnd()
-    #expect(await reader.receivedBytes() == answer.encoded.count)
+    #expect(await reader.receivedBytes() == response.encoded.count)
     await loop.spawn { transport.close() }.value
     reader.stop()
     for loop in [crowd, loop] { loop.stop() }
@@ -73,7 +73,7 @@ import Testing
 
   @Test("peers that never close their stream after the response hold a bounded number of file descriptors")
   func lingering() async throws {
-    let (loop, arrivals, transport, address) = try await start(heldLimit: 1 << 20, answer: .error("no"))
+    let (loop, arrivals, transport, address) = try await start(heldLimit: 1 << 20, response: .error("no"))
     let crowd = try EventLoop.start(name: "strangers")
     for number in 1...300 {
       _ = try await Stranger.connect(to: address, on: crowd, sending: Self.pushPull(userBytes: 1))
@@ -87,7 +87,7 @@ import Testing
 
   @Test("a connection flood evicts idle streams, not a member that is in the middle of its request")
   func storm() async throws {
-    let (loop, arrivals, transport, address) = try await start(heldLimit: 1 << 20, answer: .error("no"))
+    let (loop, arrivals, transport, address) = try await start(heldLimit: 1 << 20, response: .error("no"))
     let message = Self.pushPull(userBytes: 9000)
     let member = try await Stranger.connect(to: address, sending: Array(message.prefix(8000)))
     try await holds(loop, transport, 8000)
@@ -119,18 +119,18 @@ import Testing
   }
 }
 
-/// Counts incoming requests and responds to each with `answer`, or closes the stream if `answer` is nil.
+/// Counts incoming requests and responds to each with `response`, or closes the stream if `response` is nil.
 private final class Arrivals: @unchecked Sendable {
   // Guarded by: the loop's thread.
   var transport: GossipTransport?
   var requests = 0
-  private let answer: StreamMessage?
+  private let response: StreamMessage?
 
-  init(_ answer: StreamMessage?) { self.answer = answer }
+  init(_ response: StreamMessage?) { self.response = response }
 
   func take(_ arrival: GossipTransport.Arrival) {
     guard case .request(_, let exchange) = arrival else { return }
     requests += 1
-    if let answer { transport?.reply(answer, to: exchange) } else { transport?.close(exchange) }
+    if let response { transport?.reply(response, to: exchange) } else { transport?.close(exchange) }
   }
 }

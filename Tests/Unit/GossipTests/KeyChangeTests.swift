@@ -48,11 +48,11 @@ import Testing
       .change(.remove(first.fingerprint), challenge: challenge, expected: []),
     ]
     for order in orders { #expect(KeyRequest(order.bytes) == order) }
-    let answers: [KeyResponse] = [
+    let responses: [KeyResponse] = [
       .success(keys: [first.fingerprint, second.fingerprint], challenge: challenge), .refused("why"),
       .conflict,
     ]
-    for answer in answers { #expect(KeyResponse(answer.bytes) == answer) }
+    for response in responses { #expect(KeyResponse(response.bytes) == response) }
     for text in [
       "", "x", "{}", #"{"ignareo":"keys"}"#, #"{"ignareo":"keys","order":"burn"}"#,
       #"{"ignareo":"keys","order":"use","fingerprint":"0","challenge":"AAAA"}"#,

@@ -74,10 +74,10 @@ import Testing
   func budget() {
     let label = [UInt8](repeating: 65, count: 255)
     let overhead = Envelope.overheadBytes(isEncrypted: true, label: label)
-    let figures = GossipProfile.lan.configuration(overheadBytes: overhead)
-    #expect(figures.isValid)
-    let message = Message.user([UInt8](repeating: 1, count: figures.payloadBytes - 1))
+    let statistics = GossipProfile.lan.configuration(overheadBytes: overhead)
+    #expect(statistics.isValid)
+    let message = Message.user([UInt8](repeating: 1, count: statistics.payloadBytes - 1))
     let datagram = Envelope(keyring: Keyring(keys: [.generate()]), label: label).datagram([message])
-    #expect(datagram.count == figures.packetBytes)
+    #expect(datagram.count == statistics.packetBytes)
   }
 }

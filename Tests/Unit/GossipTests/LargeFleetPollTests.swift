@@ -47,11 +47,11 @@ import Testing
     }
   }
 
-  private func withFleet(_ story: @escaping @Sendable (Fleet) -> Void) async throws {
+  private func withFleet(_ body: @escaping @Sendable (Fleet) -> Void) async throws {
     let coordinator = try await Party.start("c", role: .coordinator)
     await coordinator.on { membership in
       let fleet = Fleet(membership)
-      story(fleet)
+      body(fleet)
       fleet.board.close()
     }
     await coordinator.kill()

@@ -78,9 +78,9 @@ import Testing
       ("nobody", 404, "No member is named 'nobody'"), ("boss", 409, "SIGTERM"), ("odd", 502, "returned 500"),
       ("nowhere", 502, "connection refused"),
     ] {
-      let answer = try await ask(name)
-      let detail = answer.value["detail"]?.string ?? ""
-      #expect(answer.status == status && detail.contains(words), "\(name): \(answer.status) \(detail)")
+      let response = try await ask(name)
+      let detail = response.value["detail"]?.string ?? ""
+      #expect(response.status == status && detail.contains(words), "\(name): \(response.status) \(detail)")
     }
     await second.leave()
     try await first.waits("b has left") { $0.contains { $0.name == "b" && $0.state == .left } }

@@ -11,7 +11,7 @@ import Testing
 
 @Suite("Load board and nodes view", .timeLimit(.minutes(2))) struct NodesEndpointTests {
   /// A stub that responds to load polls like a node, and counts them.
-  private final class Answers: Sendable {
+  private final class Responses: Sendable {
     let count = Atomic<Int>(0)
 
     func ask(on loop: EventLoop) -> LoadPoller.FetchStatus {
@@ -36,13 +36,13 @@ import Testing
   @Test("in follow mode, a node is polled repeatedly after it joins, and its load is dropped when it leaves")
   func follow() async throws {
     let coordinator = try await Party.start("c", role: .coordinator)
-    let answers = Answers()
+    let responses = Responses()
     let board = await coordinator.on {
-      LoadPoller(membership: $0, mode: .continuous, fetchStatus: answers.ask(on: $0.loop))
+      LoadPoller(membership: $0, mode: .continuous, fetchStatus: responses.ask(on: $0.loop))
     }
     let node = try await Party.start("n", join: [coordinator.gossip])
     try await coordinator.waits("n was asked twice") { _ in
-      answers.count.load(ordering: .relaxed) >= 2 && board.loads["n"]?.capacity == 100
+      responses.count.load(ordering: .relaxed) >= 2 && board.loads["n"]?.capacity == 100
     }
     await node.leave()
     try await coordinator.waits("the load of n is forgotten") { _ in board.loads["n"] == nil }
@@ -55,8 +55,8 @@ import Testing
     let first = try await Party.start("a")
     let second = try await Party.start("b", join: [first.gossip])
     try await first.sees("a", "b")
-    let answers = Answers()
-    let board = await first.on { LoadPoller(membership: $0, mode: .onDemand, fetchStatus: answers.ask(on: $0.loop)) }
+    let responses = Responses()
+    let board = await first.on { LoadPoller(membership: $0, mode: .onDemand, fetchStatus: responses.ask(on: $0.loop)) }
     let seen = Lock(0)
     await first.loop.spawn {
       for _ in 0..<10 {
@@ -68,7 +68,7 @@ import Testing
       }
     }.value
     try await first.waits("all are answered") { _ in seen.withLock { $0 } == 20 }
-    #expect(answers.count.load(ordering: .relaxed) == 1)
+    #expect(responses.count.load(ordering: .relaxed) == 1)
     await first.on { _ in board.close() }
     await first.kill()
     await second.kill()
@@ -84,9 +84,9 @@ import Testing
         membership.loop.schedule(after: .seconds(20)) { then(.failure(reason: "too late")) }
       }
     }
-    let isAnswered = Lock(false)
-    await first.on { _ in board.refresh { isAnswered.withLock { $0 = true } } }
-    try await first.waits("the page is answered", within: .seconds(10)) { _ in isAnswered.withLock { $0 } }
+    let isResponded = Lock(false)
+    await first.on { _ in board.refresh { isResponded.withLock { $0 = true } } }
+    try await first.waits("the page is answered", within: .seconds(10)) { _ in isResponded.withLock { $0 } }
     await first.on { _ in board.close() }
     await first.kill()
     await second.kill()
@@ -133,10 +133,10 @@ import Testing
     let first = try await Party.start("a")
     let second = try await Party.start("b", join: [first.gossip])
     try await first.sees("a", "b")
-    let answers = Answers()
+    let responses = Responses()
     let own = Array(#"{"capacity":7,"running":1}"#.utf8)
     let server = try await first.loop.spawn { [membership = first.membership, loop = first.loop] in
-      let board = LoadPoller(membership: membership, mode: .onDemand, fetchStatus: answers.ask(on: loop))
+      let board = LoadPoller(membership: membership, mode: .onDemand, fetchStatus: responses.ask(on: loop))
       let api = API(NodesEndpoint(membership: membership, poller: board) { own })
       return try HTTPServer(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!, handler: api)
     }.value

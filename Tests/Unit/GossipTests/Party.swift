@@ -36,7 +36,7 @@ struct Party: Sendable {
 
   static func start(
     _ options: MembershipOptions, role: MemberRole = .node, tags: [String: String] = [:],
-    http: SocketAddress? = nil, dataFolder: String? = nil
+    http: SocketAddress? = nil, dataDirectory: String? = nil
   ) async throws -> Party {
     let loop = try EventLoop.start(name: options.name ?? "member")
     let lines = LogLines()
@@ -44,7 +44,7 @@ struct Party: Sendable {
     let http = try #require(http ?? SocketAddress(ip: "127.0.0.1", port: 55568))
     let start = loop.spawn {
       try await Membership.start(
-        options, role: role, http: http, tags: tags, dataDirectory: dataFolder, on: loop, log: log)
+        options, role: role, http: http, tags: tags, dataDirectory: dataDirectory, on: loop, log: log)
     }
     do {
       return Party(loop: loop, membership: try await start.value, lines: lines)

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Members with outdated gossip keys", .timeLimit(.minutes(2))) struct StrayKeyTests {
   @Test("a member that missed a key rotation rejoins once the old key is reinstalled, and can receive the new key")
-  func strayIsMended() async throws {
+  func strayIsRepaired() async throws {
     let (old, new) = (GossipKey.generate(), GossipKey.generate())
     let files = try (0..<3).map { _ in try KeyFile([old]) }
     let first = try await Party.start("a", keyFile: files[0].path)

@@ -36,11 +36,11 @@ import Testing
       Stream(number: 1, bufferedBytes: 5), Stream(number: 2, bufferedBytes: 90), Stream(number: 3, bufferedBytes: 7),
     ]
     #expect(StreamEviction.victimForBufferLimit(among: asking)?.number == 2)
-    let answered = [
+    let responded = [
       Stream(number: 4, bufferedBytes: 0, hasResponded: true),
       Stream(number: 6, bufferedBytes: 100, hasResponded: true),
       Stream(number: 5, bufferedBytes: 60, hasResponded: true),
     ]
-    #expect(StreamEviction.victimForBufferLimit(among: asking + answered)?.number == 5)
+    #expect(StreamEviction.victimForBufferLimit(among: asking + responded)?.number == 5)
   }
 }

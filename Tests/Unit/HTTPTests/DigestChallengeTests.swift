@@ -12,7 +12,7 @@ struct DigestChallengeTests {
 
   /// Returns the `Authorization` value and each hash's algorithm and input. The stub hash returns the number of the
   /// call, because the hash functions themselves are not under test here.
-  private func answer(_ challenge: DigestChallenge?, user: String = "me") -> (field: String, hashed: [String])? {
+  private func respond(_ challenge: DigestChallenge?, user: String = "me") -> (field: String, hashed: [String])? {
     var hashed: [String] = []
     let field = challenge?.authorization(
       user: user, password: "secret", method: "GET", target: "/a?b", clientNonce: "mine"
@@ -26,7 +26,7 @@ struct DigestChallengeTests {
   @Test("the Digest response is computed as specified in RFC 7616, section 3.4")
   func proof() throws {
     let asked = challenge(#"Digest realm="shop", qop="auth, auth-int", algorithm=SHA-256, nonce="n/1", opaque="o""#)
-    let (field, hashed) = try #require(answer(asked))
+    let (field, hashed) = try #require(respond(asked))
     #expect(hashed == ["sha-256 me:shop:secret", "sha-256 GET:/a?b", "sha-256 01:n/1:00000001:mine:auth:02"])
     #expect(
       field == #"Digest username="me", realm="shop", nonce="n/1", uri="/a?b", cnonce="mine", nc=00000001, qop=auth, "#
@@ -36,13 +36,13 @@ struct DigestChallengeTests {
   @Test("challenges without qop, -sess algorithms, userhash and quotes in user names are supported")
   func kinds() throws {
     #expect(
-      try #require(answer(challenge(#"Digest realm="shop", nonce="n""#))).hashed
+      try #require(respond(challenge(#"Digest realm="shop", nonce="n""#))).hashed
         == ["md5 me:shop:secret", "md5 GET:/a?b", "md5 01:n:02"])
-    let session = try #require(answer(challenge(#"Digest nonce=n,algorithm=MD5-sess"#)))
+    let session = try #require(respond(challenge(#"Digest nonce=n,algorithm=MD5-sess"#)))
     #expect(session.hashed[1] == "md5 01:n:mine" && session.field.contains("cnonce"))
-    let hidden = try #require(answer(challenge(#"Digest realm="r", nonce="n", userhash=true"#)))
+    let hidden = try #require(respond(challenge(#"Digest realm="r", nonce="n", userhash=true"#)))
     #expect(hidden.hashed.last == "md5 me:r" && hidden.field.hasSuffix("userhash=true"))
-    #expect(try #require(answer(challenge("Digest nonce=n"), user: #"a"b"#)).field.contains(#"username="a\"b""#))
+    #expect(try #require(respond(challenge("Digest nonce=n"), user: #"a"b"#)).field.contains(#"username="a\"b""#))
   }
 
   @Test("the first supported Digest challenge is chosen, in whichever field or position it is")

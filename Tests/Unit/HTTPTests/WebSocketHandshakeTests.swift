@@ -4,7 +4,7 @@ import Testing
 
 @Suite("The WebSocket opening handshake")
 struct WebSocketHandshakeTests {
-  private func answer(
+  private func respond(
     _ method: String = "GET", version: String = "1.1", without: String = "", adding more: [String] = []
   ) throws -> Result<HTTPHeaders, WebSocketHandshake.Rejection> {
     let fields = [
@@ -19,7 +19,7 @@ struct WebSocketHandshakeTests {
   private func refusal(
     _ method: String = "GET", version: String = "1.1", without: String = "", adding more: [String] = []
   ) throws -> WebSocketHandshake.Rejection? {
-    switch try answer(method, version: version, without: without, adding: more) {
+    switch try respond(method, version: version, without: without, adding: more) {
     case .success: nil
     case .failure(let refusal): refusal
     }
@@ -27,7 +27,7 @@ struct WebSocketHandshakeTests {
 
   @Test("the RFC's example is accepted with the RFC's accept key")
   func example() throws {
-    let headers = try answer().get()
+    let headers = try respond().get()
     #expect(headers["Sec-WebSocket-Accept"] == "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=")
     var bytes: [UInt8] = []
     HTTPWire.appendResponseHead(status: 101, headers: headers, framing: .none, keepsAlive: true, to: &bytes)
@@ -40,9 +40,9 @@ struct WebSocketHandshakeTests {
   @Test("Upgrade and Connection tokens are matched case-insensitively, also in lists")
   func tokens() throws {
     let more = ["upgrade: h2c, WebSocket", "connection: UPGRADE"]
-    #expect(throws: Never.self) { try answer(without: "Upgrade", adding: ["Upgrade: h2c, WebSocket"]).get() }
-    #expect(throws: Never.self) { try answer(without: "Connection", adding: ["Connection: UPGRADE"]).get() }
-    #expect(throws: Never.self) { try answer(adding: more).get() }
+    #expect(throws: Never.self) { try respond(without: "Upgrade", adding: ["Upgrade: h2c, WebSocket"]).get() }
+    #expect(throws: Never.self) { try respond(without: "Connection", adding: ["Connection: UPGRADE"]).get() }
+    #expect(throws: Never.self) { try respond(adding: more).get() }
   }
 
   @Test("a request that is not an HTTP/1.1 WebSocket upgrade gets 426 Upgrade Required")

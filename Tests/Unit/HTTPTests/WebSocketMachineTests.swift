@@ -13,16 +13,16 @@ struct WebSocketMachineTests {
 
     /// Delivers bytes in both directions until none are in flight, and returns the events of each side.
     mutating func settle() -> (server: [WebSocketMachine.Event], client: [WebSocketMachine.Event]) {
-      var heard: (server: [WebSocketMachine.Event], client: [WebSocketMachine.Event]) = ([], [])
+      var received: (server: [WebSocketMachine.Event], client: [WebSocketMachine.Event]) = ([], [])
       while !toServer.isEmpty || !toClient.isEmpty {
         var (input, place) = (toServer, 0)
         toServer = []
-        while let event = server.next(in: input.span, at: &place, output: &toClient) { heard.server.append(event) }
+        while let event = server.next(in: input.span, at: &place, output: &toClient) { received.server.append(event) }
         (input, place) = (toClient, 0)
         toClient = []
-        while let event = client.next(in: input.span, at: &place, output: &toServer) { heard.client.append(event) }
+        while let event = client.next(in: input.span, at: &place, output: &toServer) { received.client.append(event) }
       }
-      return heard
+      return received
     }
   }
 
@@ -35,9 +35,9 @@ struct WebSocketMachineTests {
       pair.server.send(text: "ho".utf8, output: &pair.toClient),
     ]
     #expect(sent == [true, true, true])
-    let heard = pair.settle()
-    #expect(heard.server == [.text(Array("hi".utf8)), .binary([0, 1])])
-    #expect(heard.client == [.text(Array("ho".utf8))])
+    let received = pair.settle()
+    #expect(received.server == [.text(Array("hi".utf8)), .binary([0, 1])])
+    #expect(received.client == [.text(Array("ho".utf8))])
   }
 
   @Test("a client masks each frame with a different key")
@@ -56,9 +56,9 @@ struct WebSocketMachineTests {
   func ping() {
     var pair = Pair()
     pair.server.ping("are you there".utf8, output: &pair.toClient)
-    let heard = pair.settle()
-    #expect(heard.client.isEmpty)
-    #expect(heard.server == [.pong(Array("are you there".utf8))])
+    let received = pair.settle()
+    #expect(received.client.isEmpty)
+    #expect(received.server == [.pong(Array("are you there".utf8))])
   }
 
   @Test("a close frame is echoed, both sides report it, and later sends fail")
@@ -72,9 +72,9 @@ struct WebSocketMachineTests {
     ]
     #expect(sent == [false, false, false])
     pair.server.close(WebSocketClose(code: .normal), output: &pair.toClient)
-    let heard = pair.settle()
-    #expect(heard.client == [.closed(.goingAway, reason: "draining")])
-    #expect(heard.server == [.closed(.goingAway, reason: "draining")])
+    let received = pair.settle()
+    #expect(received.client == [.closed(.goingAway, reason: "draining")])
+    #expect(received.server == [.closed(.goingAway, reason: "draining")])
     let isSent = pair.client.send(text: "late".utf8, output: &pair.toServer)
     #expect(!isSent && pair.toServer.isEmpty)
   }
@@ -86,9 +86,9 @@ struct WebSocketMachineTests {
     pair.client.ping("p".utf8, output: &pair.toServer)
     pair.server.close(WebSocketClose(code: .normal), output: &pair.toClient)
     pair.toClient = []
-    let heard = pair.settle()
-    #expect(heard.server == [.text(Array("on its way".utf8))])
-    #expect(heard.client == [.pong(Array("p".utf8))])
+    let received = pair.settle()
+    #expect(received.server == [.text(Array("on its way".utf8))])
+    #expect(received.client == [.pong(Array("p".utf8))])
     #expect(!pair.server.isOpen)
   }
 
@@ -97,9 +97,9 @@ struct WebSocketMachineTests {
     var pair = Pair()
     pair.server.close(WebSocketClose(code: .goingAway), output: &pair.toClient)
     pair.client.close(WebSocketClose(code: .normal, reason: "done"), output: &pair.toServer)
-    let heard = pair.settle()
-    #expect(heard.server == [.closed(.normal, reason: "done")])
-    #expect(heard.client == [.closed(.goingAway, reason: "")])
+    let received = pair.settle()
+    #expect(received.server == [.closed(.normal, reason: "done")])
+    #expect(received.client == [.closed(.goingAway, reason: "")])
   }
 
   @Test("an empty close gets an empty close in reply and is reported as 1005")

@@ -32,14 +32,14 @@ struct WebSocketReaderTests {
     let bytes =
       frame(.text, "a", isFinal: false) + frame(.ping, "p") + frame(.continuation, "b", isFinal: false)
       + frame(.pong, "q") + frame(.ping) + frame(.continuation, "c") + frame(.text, "d")
-    let controls: [Heard] = [.event(.ping(Array("p".utf8))), .event(.pong(Array("q".utf8))), .event(.ping([]))]
+    let controls: [Received] = [.event(.ping(Array("p".utf8))), .event(.pong(Array("q".utf8))), .event(.ping([]))]
     #expect(readFrames(bytes) == controls + [text("abc"), text("d")])
   }
 
   @Test("a close frame discards an unfinished message, and input after it is ignored")
   func close() throws {
     let close = frame(.close, [0x03, 0xe8] + "bye".utf8)
-    let said = Heard.event(.close(WebSocketClose(code: .normal, reason: "bye")))
+    let said = Received.event(.close(WebSocketClose(code: .normal, reason: "bye")))
     #expect(readFrames(close + [0xff, 0xff]) == [said])
     #expect(readFrames(frame(.text, "a", isFinal: false) + close + frame(.continuation, "b")) == [said])
     #expect(readFrames(frame(.close)) == [.event(.close(try WebSocketClose(payload: [])))])
@@ -49,8 +49,8 @@ struct WebSocketReaderTests {
   func closeCodes() {
     for code in 0...UInt16(5100) {
       let isValid = [1000...1003, 1007...1014, 3000...4999].contains { $0.contains(code) }
-      let heard = readFrames(frame(.close, [UInt8(code >> 8), UInt8(code & 0xff)]))
-      #expect(heard == [isValid ? .event(.close(.init(code: .init(rawValue: code)))) : .failed(.protocolError)])
+      let received = readFrames(frame(.close, [UInt8(code >> 8), UInt8(code & 0xff)]))
+      #expect(received == [isValid ? .event(.close(.init(code: .init(rawValue: code)))) : .failed(.protocolError)])
     }
   }
 
@@ -128,7 +128,7 @@ struct WebSocketReaderTests {
   func limits() {
     var limits = WebSocketLimits()
     (limits.maxFrameBytes, limits.maxMessageBytes, limits.maxMessageFragments) = (10, 15, 4)
-    func said(_ bytes: [UInt8]) -> [Heard] { readFrames(bytes, limits: limits) }
+    func said(_ bytes: [UInt8]) -> [Received] { readFrames(bytes, limits: limits) }
     #expect(said(frame(.text, "0123456789")) == [text("0123456789")])
     #expect(said([0x81, 0x80 | 11]) == [.failed(.messageTooBig)])
     let ten = frame(.text, "0123456789", isFinal: false)

@@ -3,7 +3,7 @@ import Clockwork
 @testable import HTTP
 
 /// An event or error from a `WebSocketReader`, in a form that tests can compare.
-enum Heard: Equatable {
+enum Received: Equatable {
   case event(WebSocketEvent)
   case failed(WebSocketCloseCode)
   /// The reader broke its contract: it left input unconsumed, or did not throw the same error on the next call.
@@ -12,24 +12,24 @@ enum Heard: Equatable {
 
 func readFrames(
   _ bytes: [UInt8], _ pieces: Pieces = .whole, role: WebSocketRole = .server, limits: WebSocketLimits = .standard
-) -> [Heard] {
+) -> [Received] {
   var reader = WebSocketReader(role: role, limits: limits)
-  var heard: [Heard] = []
+  var received: [Received] = []
   for piece in pieces.cut(bytes) {
     var place = 0
     do {
-      while let event = try reader.next(in: piece.span, at: &place) { heard.append(.event(event)) }
+      while let event = try reader.next(in: piece.span, at: &place) { received.append(.event(event)) }
     } catch {
       do {
         _ = try reader.next(in: piece.span, at: &place)
-        return heard + [.confused]
+        return received + [.confused]
       } catch let again {
-        return heard + [again == error ? .failed(error.code) : .confused]
+        return received + [again == error ? .failed(error.code) : .confused]
       }
     }
-    if place != piece.count { return heard + [.confused] }
+    if place != piece.count { return received + [.confused] }
   }
-  return heard
+  return received
 }
 
 let clientRole = WebSocketRole.client(maskingKeys: SplitMix64(seed: 7))
@@ -47,4 +47,4 @@ func frame(_ opcode: WebSocketFrameHeader.Opcode, _ text: String, isFinal: Bool 
   frame(opcode, Array(text.utf8), isFinal: isFinal)
 }
 
-func text(_ text: String) -> Heard { .event(.text(Array(text.utf8))) }
+func text(_ text: String) -> Received { .event(.text(Array(text.utf8))) }

@@ -118,10 +118,10 @@ struct ArgumentTests {
       ("qurey", "query"), ("header", "headers"), ("max_body", "max_body_bytes"), ("timeout", "timeout_s"),
       ("URL2", nil), ("session", nil), ("formdata", nil),
     ])
-  func nearest(name: String, meant: String?) {
+  func nearest(name: String, suggestion: String?) {
     let message = Self.prepare("http", #"{"url":"http://h","\#(name)":1}"#)?.message ?? ""
     #expect(message.hasPrefix("/\(name) is not a known field"))
-    #expect(message.contains("did you mean \(meant ?? "")?") == (meant != nil), "\(message)")
+    #expect(message.contains("did you mean \(suggestion ?? "")?") == (suggestion != nil), "\(message)")
     #expect(message.contains("url, method, query"))
   }
 

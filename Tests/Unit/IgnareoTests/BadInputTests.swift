@@ -12,11 +12,11 @@ struct BadInputTests {
   func notJSON() async throws {
     try await withNode { node async throws in
       for (body, line) in [("{\"task\":\n\"echo\",}", 2), ("", 1), ("[{\"task\":\"echo\"}", 1)] {
-        let answer = try await node.ask("POST", "/tasks", body)
-        #expect(answer.status == 400)
-        #expect(answer.headers["content-type"] == "application/problem+json")
-        #expect(answer.json["line"]?.int == line)
-        #expect(answer.json["status"]?.int == 400)
+        let response = try await node.ask("POST", "/tasks", body)
+        #expect(response.status == 400)
+        #expect(response.headers["content-type"] == "application/problem+json")
+        #expect(response.json["line"]?.int == line)
+        #expect(response.json["status"]?.int == 400)
       }
       #expect(node.pool.registry.running + node.pool.registry.retained == 0)
     }
@@ -25,14 +25,14 @@ struct BadInputTests {
   @Test("a long document is parsed like a short one")
   func longDocuments() async throws {
     try await withNode { node async throws in
-      let blanks = String(repeating: " \n", count: 100_000)
-      let tasks = repeatElement(#"{"task":"echo"}"# + blanks.prefix(2_000), count: 150).joined(separator: ",")
+      let whitespace = String(repeating: " \n", count: 100_000)
+      let tasks = repeatElement(#"{"task":"echo"}"# + whitespace.prefix(2_000), count: 150).joined(separator: ",")
       for (body, status, line) in [
-        (blanks + "x", 400, 100_001), ("[\(tasks),{]", 400, 150_001), ("\u{feff}[\(tasks)]", 202, nil),
-        ("[\(tasks),7]", 400, nil), (#"{"task":"echo","args":"\#(blanks.filter { $0 == " " })"}"#, 202, nil),
+        (whitespace + "x", 400, 100_001), ("[\(tasks),{]", 400, 150_001), ("\u{feff}[\(tasks)]", 202, nil),
+        ("[\(tasks),7]", 400, nil), (#"{"task":"echo","args":"\#(whitespace.filter { $0 == " " })"}"#, 202, nil),
       ] {
-        let answer = try await node.ask("POST", "/tasks", body)
-        #expect(answer.status == status && answer.json["line"]?.int == line, "\(answer.json.text.prefix(300))")
+        let response = try await node.ask("POST", "/tasks", body)
+        #expect(response.status == status && response.json["line"]?.int == line, "\(response.json.text.prefix(300))")
       }
       #expect(node.pool.registry.running + node.pool.registry.retained == 151)
     }
@@ -41,11 +41,11 @@ struct BadInputTests {
   @Test("one invalid task causes the whole array to be rejected, with a JSON pointer to the error")
   func badTask() async throws {
     try await withNode { node async throws in
-      let answer = try await node.ask(
+      let response = try await node.ask(
         "POST", "/tasks", #"[{"task":"echo"},{"task":"sleep","args":{"seconds":"x"}},{"task":"nope"}]"#)
-      #expect(answer.status == 400)
-      #expect(answer.json["pointer"]?.string == "/1/args/seconds")
-      #expect(answer.json["errors"]?.elements?.map { $0["pointer"]?.string } == ["/1/args/seconds", "/2/task"])
+      #expect(response.status == 400)
+      #expect(response.json["pointer"]?.string == "/1/args/seconds")
+      #expect(response.json["errors"]?.elements?.map { $0["pointer"]?.string } == ["/1/args/seconds", "/2/task"])
       #expect(node.pool.registry.running + node.pool.registry.retained == 0)
       let single = try await node.ask("POST", "/tasks", #"{"task":"nope"}"#)
       #expect(single.json["pointer"]?.string == "/task")
@@ -59,13 +59,13 @@ struct BadInputTests {
   func badLines() async throws {
     try await withNode { node async throws in
       let lines = ["{\"task\":\"echo\"}"] + (0..<50).map { $0 % 2 == 0 ? "{" : "{\"task\":\"echo\",\"attempts\":0}" }
-      let answer = try await node.ask(
+      let response = try await node.ask(
         "POST", "/tasks", lines.joined(separator: "\n"), type: "application/x-ndjson")
-      #expect(answer.status == 400)
-      #expect(answer.json["line"]?.int == 2)
-      #expect(answer.json["errors"]?.elements?.map { $0["line"]?.int ?? 0 } == Array(2...11))
-      #expect(answer.json.at(pointer: "/errors/1/pointer")?.string == "/attempts")
-      #expect(answer.json["registered"]?.int == 1 && answer.json["tasks"]?.elements?.count == 1)
+      #expect(response.status == 400)
+      #expect(response.json["line"]?.int == 2)
+      #expect(response.json["errors"]?.elements?.map { $0["line"]?.int ?? 0 } == Array(2...11))
+      #expect(response.json.at(pointer: "/errors/1/pointer")?.string == "/attempts")
+      #expect(response.json["registered"]?.int == 1 && response.json["tasks"]?.elements?.count == 1)
       #expect(node.pool.registry.running + node.pool.registry.retained == 1)
       let bad = try await node.ask("POST", "/tasks", lines[1], type: "application/x-ndjson")
       #expect(bad.status == 400 && bad.json["registered"] == nil && bad.json["line"]?.int == 1)
@@ -82,12 +82,12 @@ struct BadInputTests {
       #expect(try await node.ask("POST", "/tasks", large).status == 413)
       #expect(try await node.ask("POST", "/tasks", "[{\"task\":\"echo\"},\(large)]").status == 413)
       let stream = "{\"task\":\"echo\"}\n\(large)\n"
-      let answer = try await node.ask("POST", "/tasks", stream, type: "application/x-ndjson")
-      #expect(answer.status == 413)
-      #expect(answer.json["type"]?.string == "urn:ignareo:problem:too_large")
-      #expect(answer.json["line"]?.int == 2)
+      let response = try await node.ask("POST", "/tasks", stream, type: "application/x-ndjson")
+      #expect(response.status == 413)
+      #expect(response.json["type"]?.string == "urn:ignareo:problem:too_large")
+      #expect(response.json["line"]?.int == 2)
       // Only the task that precedes the oversized line is registered.
-      #expect(answer.json["registered"]?.int == 1)
+      #expect(response.json["registered"]?.int == 1)
       #expect(node.pool.registry.running + node.pool.registry.retained == 1)
     }
   }
@@ -97,8 +97,8 @@ struct BadInputTests {
     try await withNode { node async throws in
       var request = HTTPClientRequest(node.url + "/tasks", method: "POST")
       request.body = .bytes([UInt8](repeating: 0x20, count: Limits.maxRequestBodyBytes + 1))
-      let answer = try await node.client.fetch(request)
-      #expect(answer.status == 413)
+      let response = try await node.client.fetch(request)
+      #expect(response.status == 413)
     }
   }
 
@@ -107,9 +107,9 @@ struct BadInputTests {
     try await withNode { node async throws in
       let types = ["application/x-www-form-urlencoded", "text/plain", "multipart/form-data; boundary=x", "odd"]
       for type in types {
-        let answer = try await node.ask("POST", "/tasks", #"{"task":"echo"}"#, type: type)
-        #expect(answer.status == 415)
-        #expect(answer.json["detail"]?.string?.contains("application/x-ndjson") == true)
+        let response = try await node.ask("POST", "/tasks", #"{"task":"echo"}"#, type: type)
+        #expect(response.status == 415)
+        #expect(response.json["detail"]?.string?.contains("application/x-ndjson") == true)
       }
     }
   }
@@ -132,9 +132,9 @@ struct BadInputTests {
         var request = HTTPClientRequest(node.url + path, method: method)
         request.headers.add("Origin", "http://evil.example")
         request.body = .bytes(Array(#"{"task":"echo"}"#.utf8))
-        let answer = try await node.client.fetch(request)
-        #expect(answer.status == 403)
-        #expect(try JSONValue.parse(answer.body)["detail"]?.string?.contains("http://evil.example") == true)
+        let response = try await node.client.fetch(request)
+        #expect(response.status == 403)
+        #expect(try JSONValue.parse(response.body)["detail"]?.string?.contains("http://evil.example") == true)
       }
       #expect(node.pool.registry.running == 1 && node.pool.registry.retained == 0 && node.drainRequests == 0)
     }
@@ -154,9 +154,9 @@ struct BadInputTests {
   func slices() async throws {
     try await withNode(capacity: 5_000) { node async throws in
       var tasks = (0..<2_500).map { #"{"task":"echo","args":\#($0)}"# }
-      let answer = try await node.ask("POST", "/tasks?wait=60", "[\(tasks.joined(separator: ","))]")
-      #expect(answer.status == 200)
-      #expect(answer.json["tasks"]?.elements?.map { $0["value"]?.int } == Array(0..<2_500))
+      let response = try await node.ask("POST", "/tasks?wait=60", "[\(tasks.joined(separator: ","))]")
+      #expect(response.status == 200)
+      #expect(response.json["tasks"]?.elements?.map { $0["value"]?.int } == Array(0..<2_500))
       tasks[2_300] = #"{"task":"nope"}"#
       let refused = try await node.ask("POST", "/tasks", "[\(tasks.joined(separator: ","))]")
       #expect(refused.status == 400 && refused.json["pointer"]?.string == "/2300/task")
@@ -178,9 +178,9 @@ struct BadInputTests {
         ("PUT", "/shards", "GET, HEAD, POST, PATCH"),
         ("GET", "/drain", "POST"), ("POST", "/healthz", "GET, HEAD"), ("POST", "/shards/x", "GET, DELETE"),
       ] {
-        let answer = try await node.ask(method, path)
-        #expect(answer.status == 405)
-        #expect(answer.headers["allow"] == allow)
+        let response = try await node.ask(method, path)
+        #expect(response.status == 405)
+        #expect(response.headers["allow"] == allow)
       }
     }
   }
@@ -189,8 +189,8 @@ struct BadInputTests {
   func badWait() async throws {
     try await withNode { node async throws in
       for wait in ["x", "-1", "nan", "inf", ""] {
-        let answer = try await node.ask("POST", "/tasks?wait=\(wait)", #"{"task":"echo"}"#)
-        #expect(answer.status == 400)
+        let response = try await node.ask("POST", "/tasks?wait=\(wait)", #"{"task":"echo"}"#)
+        #expect(response.status == 400)
       }
       #expect(node.pool.registry.retained == 0)
     }

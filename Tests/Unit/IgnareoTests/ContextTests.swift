@@ -23,10 +23,10 @@ struct ContextTests {
   @Test("a function spawned from the retained context of a finished task is cancelled immediately")
   func startedTooLate() async throws {
     let value = try await outcome { context in
-      let kept = try await context.spawn { child in child }.value
-      let late = kept.spawn { child in
+      let finishedContext = try await context.spawn { child in child }.value
+      let late = finishedContext.spawn { child in
         try await child.sleep(.seconds(600))
-        return kept.timeLeft
+        return finishedContext.timeLeft
       }
       return await #expect(throws: CancellationError.self) { _ = try await late.value } != nil
     }.value
@@ -47,7 +47,7 @@ struct ContextTests {
 
   @Test("a task that returns cancels its remaining children, whose cleanup runs before the result is reported")
   func leave() async throws {
-    let notebook = Notebook()
+    let notebook = MessageRecorder()
     let value = try await outcome { context in
       context.spawn { child in
         do { try await child.sleep(.seconds(60)) } catch {
@@ -64,7 +64,7 @@ struct ContextTests {
 
   @Test("a task's timeout also cancels its grandchildren")
   func timeoutReachesGrandchildren() async throws {
-    let notebook = Notebook()
+    let notebook = MessageRecorder()
     let outcome = try await outcome(timeout: "0.02") { context in
       try await context.spawn { child in
         try await child.spawn { grandchild in

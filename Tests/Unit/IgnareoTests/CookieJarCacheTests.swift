@@ -5,14 +5,14 @@ import Testing
 @testable import Ignareo
 
 @Suite struct CookieJarCacheTests {
-  private let place = CookieOrigin(url: "http://h/", host: "h", isTLS: false)
+  private let origin = CookieOrigin(url: "http://h/", host: "h", isTLS: false)
 
   private func set(_ value: String, in scope: CookieJarCache.Scope, listing: UInt64? = nil) async {
-    await scope.withJar(listing: listing, login: nil) { $0.storeCookies(["Set-Cookie": "a=\(value)"], from: place) }
+    await scope.withJar(listing: listing, login: nil) { $0.storeCookies(["Set-Cookie": "a=\(value)"], from: origin) }
   }
 
   private func field(in scope: CookieJarCache.Scope, listing: UInt64? = nil) async -> String? {
-    await scope.withJar(listing: listing, login: nil) { $0.cookieHeader(for: place) }
+    await scope.withJar(listing: listing, login: nil) { $0.cookieHeader(for: origin) }
       .map { String(decoding: $0, as: UTF8.self) }
   }
 

@@ -47,9 +47,9 @@ struct CookieTests {
     try await withSite { context, site async throws in
       let first = context.session()
       _ = try await first.get(site.url("/"), query: [("set", "id=42"), ("set", "b=\"x,y\"; HttpOnly")])
-      let kept = try AnyJSON(encoding: first.cookies)
+      let encoded = try AnyJSON(encoding: first.cookies)
       let second = context.session()
-      try second.setCookies(try kept.decode())
+      try second.setCookies(try encoded.decode())
       #expect(Set(second.cookies) == Set(first.cookies) && second.cookies.count == 2)
       #expect(try await second.get(site.url("/")).text.split(separator: "; ").sorted() == ["b=\"x,y\"", "id=42"])
       // A cookie with the same name, domain and path replaces the old one. An expiry in the past deletes it.

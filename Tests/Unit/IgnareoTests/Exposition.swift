@@ -54,11 +54,11 @@ struct Exposition {
     guard let match = line.wholeMatch(of: pattern), let value = Double(match.value) else {
       return bad(line, "no sample")
     }
-    var rest = match.labels ?? ""
-    while !rest.isEmpty {
-      guard let found = rest.prefixMatch(of: label) else { return bad(line, "bad labels") }
-      rest = rest[found.range.upperBound...]
-      if rest.first == "," { rest = rest.dropFirst() }
+    var remaining = match.labels ?? ""
+    while !remaining.isEmpty {
+      guard let found = remaining.prefixMatch(of: label) else { return bad(line, "bad labels") }
+      remaining = remaining[found.range.upperBound...]
+      if remaining.first == "," { remaining = remaining.dropFirst() }
     }
     if family(of: String(match.name)) == nil { bad(line, "a sample of no family") }
     let key = match.labels.map { "\(match.name){\($0)}" } ?? String(match.name)
@@ -72,10 +72,10 @@ struct Exposition {
       .first { types[$0] == "histogram" }
   }
 
-  private func bad(_ line: Substring, _ why: String) { Issue.record("\(why): \(line)") }
+  private func bad(_ line: Substring, _ reason: String) { Issue.record("\(reason): \(line)") }
 
   /// Returns the counter and histogram samples that have decreased or disappeared since `earlier`.
-  func fallen(since earlier: Exposition) -> [String] {
+  func decreased(since earlier: Exposition) -> [String] {
     earlier.samples.filter { sample, value in
       guard let family = earlier.family(of: String(sample.prefix { $0 != "{" })) else { return false }
       return earlier.types[family] != "gauge" && (samples[sample] ?? -1) < value

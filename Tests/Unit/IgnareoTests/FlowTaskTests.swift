@@ -14,10 +14,10 @@ private final class Shop: @unchecked Sendable {
   private(set) var site: Website!
   private(set) var orders: [String] = []
   /// The number of times that each session has requested the item.
-  private var looks: [String: Int] = [:]
+  private var pollCounts: [String: Int] = [:]
   private var sessions = 0
 
-  init(_ loop: EventLoop, looksUntilSale: Int = 3) throws {
+  init(_ loop: EventLoop, pollsUntilAvailable: Int = 3) throws {
     site = try Website(loop) { [unowned self] _, exchange in
       let session = exchange.request.headers["Cookie"]?.split(separator: "=").last.map(String.init) ?? ""
       switch exchange.request.path {
@@ -27,8 +27,8 @@ private final class Shop: @unchecked Sendable {
           status: 200, headers: ["Set-Cookie": "session=s\(sessions); Path=/"],
           body: Array(#"<form><input name="token" value="t-s\#(sessions)"></form>"#.utf8))
       case "/items/42":
-        looks[session, default: 0] += 1
-        let isAvailable = session != "" && looks[session]! > looksUntilSale
+        pollCounts[session, default: 0] += 1
+        let isAvailable = session != "" && pollCounts[session]! > pollsUntilAvailable
         exchange.respond(json: Array(#"{"available":\#(isAvailable),"sku":"sku of \#(session)"}"#.utf8))
       case "/order":
         exchange.collectBody(upTo: 1000) { [unowned self] body in
@@ -60,9 +60,9 @@ private final class Shop: @unchecked Sendable {
 
 /// Runs one flow on a node and returns the finished task as JSON.
 private func run(_ node: NodeBench, _ args: String, extra: String = "") async throws -> JSONValue {
-  let answer = try await node.ask("POST", "/tasks?wait=30", #"{"task":"flow","args":\#(args)\#(extra)}"#)
-  #expect(answer.status == 200, "\(answer.json)")
-  return try #require(answer.json.at(pointer: "/tasks/0"))
+  let response = try await node.ask("POST", "/tasks?wait=30", #"{"task":"flow","args":\#(args)\#(extra)}"#)
+  #expect(response.status == 200, "\(response.json)")
+  return try #require(response.json.at(pointer: "/tasks/0"))
 }
 
 @Suite("The flow task")
@@ -85,9 +85,9 @@ struct FlowTaskTests {
       let shop = try Shop(node.loop)
       defer { shop.site.close() }
       let task = #"{"task":"flow","args":\#(shop.flow().filter { $0 != "\n" })}"# + "\n"
-      let answer = try await node.ask(
+      let response = try await node.ask(
         "POST", "/tasks?wait=60", String(repeating: task, count: 100), type: "application/x-ndjson")
-      let orders = answer.json["tasks"]?.elements?.compactMap { $0.at(pointer: "/value/order")?.string } ?? []
+      let orders = response.json["tasks"]?.elements?.compactMap { $0.at(pointer: "/value/order")?.string } ?? []
       #expect(Set(orders) == Set((1...100).map { "order of s\($0)" }))
       #expect(Set(shop.orders).count == 100)
     }
@@ -114,10 +114,10 @@ struct FlowTaskTests {
       ]
       for (step, pointer, message) in cases {
         let args = #"{"steps":[{"get":"\#(site.url())","as":"p"},\#(step)]}"#
-        let answer = try await node.ask("POST", "/tasks", #"{"task":"flow","args":\#(args)}"#)
-        #expect(answer.status == 400)
-        #expect("\(answer.json)".contains(#""pointer":"\#(pointer)"#), "\(answer.json)")
-        #expect("\(answer.json)".contains(message), "\(answer.json)")
+        let response = try await node.ask("POST", "/tasks", #"{"task":"flow","args":\#(args)}"#)
+        #expect(response.status == 400)
+        #expect("\(response.json)".contains(#""pointer":"\#(pointer)"#), "\(response.json)")
+        #expect("\(response.json)".contains(message), "\(response.json)")
       }
       #expect(site.requests.isEmpty)
     }

@@ -10,9 +10,9 @@ import Testing
 /// Runs one flow on a node and returns the finished task as JSON.
 private func run(_ node: NodeBench, _ steps: String, returning value: String = "null") async throws -> JSONValue {
   let task = #"{"task":"flow","args":{"vars":{"q":"R&B #1 50%"},"steps":[\#(steps)],"return":\#(value)}}"#
-  let answer = try await node.ask("POST", "/tasks?wait=30", task)
-  #expect(answer.status == 200, "\(answer.json)")
-  return try #require(answer.json.at(pointer: "/tasks/0"))
+  let response = try await node.ask("POST", "/tasks?wait=30", task)
+  #expect(response.status == 200, "\(response.json)")
+  return try #require(response.json.at(pointer: "/tasks/0"))
 }
 
 @Suite("Flows against real-world server behavior")
@@ -72,8 +72,8 @@ struct FlowWebTests {
       let steps = #"{"get":"\#(site.url())find?q={{q}}&page=2"},{"get":"\#(site.url()){{q|url}}"}"#
       #expect(try await run(node, steps)["status"]?.string == "ok")
       #expect(site.requests == ["GET /find?q=R%26B%20%231%2050%25&page=2", "GET /R%26B%20%231%2050%25"])
-      let beside = #"{"get":"\#(site.url())","query":{"q":"{{q}}","page":2}}"#
-      #expect(try await run(node, beside)["status"]?.string == "ok")
+      let stepWithQueryField = #"{"get":"\#(site.url())","query":{"q":"{{q}}","page":2}}"#
+      #expect(try await run(node, stepWithQueryField)["status"]?.string == "ok")
       let sent = site.requests.last?.replacing("+", with: "%20").split(separator: "?").last ?? ""
       #expect(Set(sent.split(separator: "&")) == ["q=R%26B%20%231%2050%25", "page=2"], "\(sent)")
     }

@@ -9,9 +9,9 @@ import Testing
 
 /// Runs one `http` task on a node and returns the finished task as JSON.
 private func run(_ node: NodeBench, _ args: String, extra: String = "") async throws -> JSONValue {
-  let answer = try await node.ask("POST", "/tasks?wait=30", #"{"task":"http","args":\#(args)\#(extra)}"#)
-  #expect(answer.status == 200)
-  return try #require(answer.json.at(pointer: "/tasks/0"))
+  let response = try await node.ask("POST", "/tasks?wait=30", #"{"task":"http","args":\#(args)\#(extra)}"#)
+  #expect(response.status == 200)
+  return try #require(response.json.at(pointer: "/tasks/0"))
 }
 
 @Suite("The http task", .timeLimit(.minutes(2)))
@@ -82,9 +82,9 @@ struct HTTPTaskTests {
       let site = try Website(node.loop) { _, exchange in
         exchange.collectBody(upTo: 1000) { body in
           let request = exchange.request
-          let said = ["x-a", "content-type"].map { request.headers[$0] ?? "-" }.joined(separator: " ")
+          let headerValues = ["x-a", "content-type"].map { request.headers[$0] ?? "-" }.joined(separator: " ")
           let text = String(decoding: (try? body.get()) ?? [], as: UTF8.self)
-          exchange.respond(status: 200, body: Array("\(request.method) \(said) \(text)".utf8))
+          exchange.respond(status: 200, body: Array("\(request.method) \(headerValues) \(text)".utf8))
         }
       }
       defer { site.close() }
@@ -257,7 +257,9 @@ struct HTTPTaskTests {
     arguments: ["GET", "PUT", "DELETE"])
   func notSentTwice(method: String) async throws {
     try await withNode { node async throws in
-      for (said, code) in [("", "connect"), (#","repeatable":true"#, "connect"), (#","repeatable":false"#, "lost")] {
+      for (repeatableField, code) in [
+        ("", "connect"), (#","repeatable":true"#, "connect"), (#","repeatable":false"#, "lost"),
+      ] {
         var site: Website?
         var requests = 0
         site = try Website(node.loop) { _, exchange in
@@ -267,8 +269,8 @@ struct HTTPTaskTests {
         }
         let url = try #require(site).url()
         _ = try await run(node, #"{"url":"\#(url)"}"#)
-        let task = try await run(node, #"{"url":"\#(url)","method":"\#(method)"}"#, extra: said)
-        #expect(task["error"]?["code"]?.string == code, "\(said): \(task)")
+        let task = try await run(node, #"{"url":"\#(url)","method":"\#(method)"}"#, extra: repeatableField)
+        #expect(task["error"]?["code"]?.string == code, "\(repeatableField): \(task)")
         #expect(requests == 2)
       }
     }
@@ -291,10 +293,10 @@ struct HTTPTaskTests {
       let site = try Website(node.loop) { _, exchange in exchange.respond(status: 200, body: Array("hello".utf8)) }
       defer { site.close() }
       let line = #"{"task":"http","args":{"url":"\#(site.url())"}}"# + "\n"
-      let answer = try await node.ask(
+      let response = try await node.ask(
         "POST", "/tasks?wait=60", String(repeating: line, count: 2000), type: "application/x-ndjson")
-      #expect(answer.status == 200)
-      let tasks = answer.json["tasks"]?.elements ?? []
+      #expect(response.status == 200)
+      let tasks = response.json["tasks"]?.elements ?? []
       #expect(tasks.count == 2000)
       #expect(tasks.allSatisfy { $0.at(pointer: "/value/body")?.string == "hello" })
     }

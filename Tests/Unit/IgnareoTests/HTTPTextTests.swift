@@ -17,8 +17,8 @@ private func site(_ loop: EventLoop, _ pages: [String: (type: String?, body: [UI
 @Suite("Decoding responses as text", .timeLimit(.minutes(2)))
 struct HTTPTextTests {
   private func value(_ node: NodeBench, _ args: String) async throws -> JSONValue {
-    let answer = try await node.ask("POST", "/tasks?wait=30", #"{"task":"http","args":\#(args)}"#)
-    let task = try #require(answer.json.at(pointer: "/tasks/0"))
+    let response = try await node.ask("POST", "/tasks?wait=30", #"{"task":"http","args":\#(args)}"#)
+    let task = try #require(response.json.at(pointer: "/tasks/0"))
     return try #require(task["value"], "\(task)")
   }
 
@@ -47,19 +47,19 @@ struct HTTPTextTests {
   }
 
   @Test("a large response that is decoded off the event loop gives the same result as a small one")
-  func beside() async throws {
+  func offLoop() async throws {
     try await withNode { node async throws in
-      let letters = Limits.maxBytesOnLoop + 1
+      let length = Limits.maxBytesOnLoop + 1
       let site = try site(
         node.loop,
         [
-          "/old": ("text/plain; charset=latin1", Array(repeating: 0xe9, count: letters)),
-          "/list": ("application/json", Array("[\(String(repeating: " ", count: letters))7]".utf8)),
-          "/page": ("text/html", Array("<p>\(String(repeating: " ", count: letters))".utf8)),
+          "/old": ("text/plain; charset=latin1", Array(repeating: 0xe9, count: length)),
+          "/list": ("application/json", Array("[\(String(repeating: " ", count: length))7]".utf8)),
+          "/page": ("text/html", Array("<p>\(String(repeating: " ", count: length))".utf8)),
         ])
       defer { site.close() }
       let old = try await value(node, #"{"url":"\#(site.url("/old"))","max_body_bytes":2000000}"#)
-      #expect(old["body"]?.string == String(repeating: "é", count: letters))
+      #expect(old["body"]?.string == String(repeating: "é", count: length))
       let list = try await value(node, #"{"url":"\#(site.url("/list"))","max_body_bytes":2000000,"want":["json"]}"#)
       #expect(list["json"]?.elements?.map(\.int) == [7])
       let page = #"{"task":"http","args":{"url":"\#(site.url("/page"))","max_body_bytes":2000000,"want":["json"]}}"#

@@ -10,11 +10,11 @@ private struct SoldOut: Error {}
 /// task returns its own index.
 private func chain(_ order: [Int], in context: TaskContext) -> [TaskHandle<Int>] {
   var handles = [TaskHandle<Int>?](repeating: nil, count: order.count)
-  for (position, place) in order.enumerated() {
+  for (position, index) in order.enumerated() {
     let before = position == 0 ? nil : handles[order[position - 1]]
-    handles[place] = context.spawn { _ in
+    handles[index] = context.spawn { _ in
       _ = try await before?.value
-      return place
+      return index
     }
   }
   return handles.compactMap { $0 }
@@ -135,13 +135,13 @@ struct JoinTests {
         _ = try await handles[2].value
         throw SoldOut()
       }
-      var places: [Int] = []
+      var indexes: [Int] = []
       var failures = 0
       for try await ended in context.joinAsCompleted(handles + [failing]) {
-        places.append(ended.index)
+        indexes.append(ended.index)
         do { #expect(try ended.value == ended.index) } catch { failures += 1 }
       }
-      #expect(places == order + [5] && failures == 1)
+      #expect(indexes == order + [5] && failures == 1)
       // Tasks that had already finished are yielded in list order.
       var again: [Int] = []
       for try await ended in context.joinAsCompleted(handles + [handles[0]]) { again.append(ended.index) }
@@ -154,12 +154,12 @@ struct JoinTests {
     try await TaskContext.run { context in
       let order = [1, 2, 0]
       let handles = chain(order, in: context)
-      var places: [Int] = []
+      var indexes: [Int] = []
       for try await ended in context.joinAsCompleted(handles) {
-        places.append(ended.index)
+        indexes.append(ended.index)
         _ = try await context.join(handles)
       }
-      #expect(places == order)
+      #expect(indexes == order)
     }
   }
 

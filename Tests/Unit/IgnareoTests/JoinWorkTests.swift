@@ -6,16 +6,16 @@ import Testing
 /// A wait that counts how often `isOver` is read.
 private final class CountingWait: AnyTaskWait {
   var isEnded = false
-  var timesAsked = 0
+  var readCount = 0
 
   override var isOver: Bool {
-    timesAsked += 1
+    readCount += 1
     return isEnded
   }
 }
 
 /// An object that counts its live instances in a shared `Counter`.
-private final class Parcel: Sendable {
+private final class CountedValue: Sendable {
   private let counter: Counter
   init(_ counter: Counter) {
     self.counter = counter
@@ -45,7 +45,7 @@ struct JoinWorkTests {
   }
 
   private static func parked(_ count: Int, in context: TaskContext) async throws -> [TaskHandle<Void>] {
-    let parked = Parcel.Counter()
+    let parked = CountedValue.Counter()
     let handles = (0..<count).map { _ in
       context.spawn { child in
         parked.value += 1
@@ -155,7 +155,7 @@ struct JoinWorkTests {
       let counting = CountingWait()
       counting.isEnded = areOver
       for tag in 0..<100_000 { waits.add(counting, tag: tag) }
-      #expect(counting.timesAsked <= 2 * 100_000)
+      #expect(counting.readCount <= 2 * 100_000)
       #expect(areOver ? waits.waits.count <= 16 : waits.waits.count == 100_000)
     }
   }
@@ -174,26 +174,26 @@ struct JoinWorkTests {
 
   @Test("a yielded value is freed when the consumer releases it, and leaving the loop early frees the remaining values")
   func freed() async throws {
-    let there = Parcel.Counter()
+    let liveValues = CountedValue.Counter()
     try await TaskContext.run { context in
       let forever = try await Self.parked(1, in: context)[0]
       let stopped = context.spawn { _ in
         try await forever.value
-        return Parcel(there)
+        return CountedValue(liveValues)
       }
-      func parcels(_ count: Int) -> [TaskHandle<Parcel>] {
-        (0..<count).map { _ in context.spawn { _ in Parcel(there) } } + [stopped]
+      func parcels(_ count: Int) -> [TaskHandle<CountedValue>] {
+        (0..<count).map { _ in context.spawn { _ in CountedValue(liveValues) } } + [stopped]
       }
       var taken = 0
       for try await ended in context.joinAsCompleted(parcels(100)) {
         _ = try ended.value
         taken += 1
         // The caller keeps no reference to the array of handles, so the values consumed earlier have been freed.
-        #expect(there.value <= 101 - taken)
+        #expect(liveValues.value <= 101 - taken)
         if taken == 100 { break }
       }
       for try await _ in context.joinAsCompleted(parcels(100)) { break }
-      #expect(there.value == 0)
+      #expect(liveValues.value == 0)
       // The task that is still running retains only the entries of waits that have ended.
       #expect(try #require(stopped.task.waits).waits.allSatisfy { $0.wait.isOver })
     }

@@ -31,8 +31,8 @@ private func shopping() -> TaskTypes {
       if page.text.contains("in stock") { break }
       try await context.sleep(.milliseconds(5))
     }
-    let answer = try await session.post("\(order.shop)/orders", json: order)
-    return Receipt(number: try answer.json()["number"]?.int ?? 0, polls: polls)
+    let response = try await session.post("\(order.shop)/orders", json: order)
+    return Receipt(number: try response.json()["number"]?.int ?? 0, polls: polls)
   }
   return tasks
 }
@@ -41,26 +41,26 @@ private func shopping() -> TaskTypes {
 /// request.
 private final class Shop: @unchecked Sendable {
   // Guarded by: the loop's thread.
-  private var looks: [String: Int] = [:]
+  private var pollCounts: [String: Int] = [:]
   private var orders = 0
 
-  func answer(_ site: Website, _ exchange: HTTPExchange) {
+  func handle(_ site: Website, _ exchange: HTTPExchange) {
     let cookie = exchange.request.headers["cookie"]
     if exchange.request.method == "POST" {
       return exchange.collectBody(upTo: 1000) { [self] body in
         let order = try? JSONValue.parse((try? body.get()) ?? []).decode(Order.self)
-        guard order?.count == 2, looks[cookie ?? ""] == 3 else { return exchange.respond(status: 400) }
+        guard order?.count == 2, pollCounts[cookie ?? ""] == 3 else { return exchange.respond(status: 400) }
         orders += 1
         exchange.respond(json: Array(#"{"number":\#(orders)}"#.utf8))
       }
     }
     guard let cookie else {
-      let name = "visitor=\(looks.count)"
-      looks[name] = 1
+      let name = "visitor=\(pollCounts.count)"
+      pollCounts[name] = 1
       return exchange.respond(status: 200, headers: ["Set-Cookie": name + "; Path=/"], body: Array("sold out".utf8))
     }
-    looks[cookie, default: 0] += 1
-    exchange.respond(status: 200, body: Array((looks[cookie] == 3 ? "in stock" : "sold out").utf8))
+    pollCounts[cookie, default: 0] += 1
+    exchange.respond(status: 200, body: Array((pollCounts[cookie] == 3 ? "in stock" : "sold out").utf8))
   }
 }
 
@@ -70,14 +70,14 @@ struct LibraryTests {
   func order() async throws {
     try await withNode(loops: 2, types: shopping()) { node async throws in
       let shop = Shop()
-      let site = try Website(node.loop, shop.answer)
+      let site = try Website(node.loop, shop.handle)
       defer { site.close() }
       let args = #"{"shop":"http://\#(site.authority)","sku":"42","count":2}"#
       let tasks = Array(repeating: #"{"task":"order","args":\#(args)}"#, count: 10).joined(separator: ",")
-      let answer = try await node.ask("POST", "/tasks?wait=30", "[\(tasks)]")
-      #expect(answer.status == 200)
-      let results = try #require(answer.json["tasks"]?.elements)
-      #expect(results.allSatisfy { $0.at(pointer: "/value/polls")?.int == 3 }, "\(answer.json)")
+      let response = try await node.ask("POST", "/tasks?wait=30", "[\(tasks)]")
+      #expect(response.status == 200)
+      let results = try #require(response.json["tasks"]?.elements)
+      #expect(results.allSatisfy { $0.at(pointer: "/value/polls")?.int == 3 }, "\(response.json)")
       #expect(Set(results.compactMap { $0.at(pointer: "/value/number")?.int }) == Set(1...10))
     }
   }
@@ -85,10 +85,10 @@ struct LibraryTests {
   @Test("a custom type's arguments are validated before the task is registered, and their schema is published")
   func arguments() async throws {
     try await withNode(types: shopping()) { node async throws in
-      let answer = try await node.ask(
+      let response = try await node.ask(
         "POST", "/tasks", #"{"task":"order","args":{"shop":"http://s","sku":"1","count":"two"}}"#)
-      #expect(answer.status == 400)
-      #expect(answer.json["pointer"]?.string == "/args/count")
+      #expect(response.status == 400)
+      #expect(response.json["pointer"]?.string == "/args/count")
       let types = try await node.ask("GET", "/task-types").json["task_types"]?.elements
       let order = try #require(types?.first { $0["name"]?.string == "order" })
       #expect(
@@ -100,7 +100,7 @@ struct LibraryTests {
 
   @Test("cancelling a custom task runs its cleanup and aborts its request")
   func cleanUp() async throws {
-    let notebook = Notebook()
+    let notebook = MessageRecorder()
     var types = TaskTypes()
     types.register("visit", repeatable: true, summary: "never comes back") { (url: String, context) in
       do { return try await context.session().get(url).text } catch {
@@ -134,8 +134,8 @@ struct LibraryTests {
       let site = try Website(node.loop) { _, _ in }
       defer { site.close() }
       for (url, code) in [(site.url(), "timeout"), ("gopher://x", "bad_arguments")] {
-        let answer = try await node.ask("POST", "/tasks?wait=30", #"{"task":"visit","args":"\#(url)"}"#)
-        #expect(answer.json.at(pointer: "/tasks/0/error/code")?.string == code)
+        let response = try await node.ask("POST", "/tasks?wait=30", #"{"task":"visit","args":"\#(url)"}"#)
+        #expect(response.json.at(pointer: "/tasks/0/error/code")?.string == code)
       }
     }
   }

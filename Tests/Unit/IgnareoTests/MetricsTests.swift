@@ -10,10 +10,10 @@ import Testing
 extension NodeBench {
   /// Fetches and parses `GET /metrics`.
   func metrics() async throws -> Exposition {
-    let answer = try await client.fetch(HTTPClientRequest(url + "/metrics"))
-    #expect(answer.status == 200)
-    #expect(answer.headers["content-type"] == "text/plain; version=0.0.4; charset=utf-8")
-    return Exposition(String(decoding: answer.body, as: UTF8.self))
+    let response = try await client.fetch(HTTPClientRequest(url + "/metrics"))
+    #expect(response.status == 200)
+    #expect(response.headers["content-type"] == "text/plain; version=0.0.4; charset=utf-8")
+    return Exposition(String(decoding: response.body, as: UTF8.self))
   }
 }
 
@@ -112,7 +112,7 @@ struct MetricsTests {
       var earlier = try await node.metrics()
       func scrape() async throws {
         let metrics = try await node.metrics()
-        #expect(metrics.fallen(since: earlier) == [])
+        #expect(metrics.decreased(since: earlier) == [])
         earlier = metrics
       }
       for round in 0..<20 {

@@ -45,7 +45,7 @@ final class NodeBench: @unchecked Sendable {
         drain: { [unowned self] in drainRequests += 1 }))
   }
 
-  struct Answer {
+  struct Response {
     let status: Int
     let headers: HTTPHeaders
     let json: JSONValue
@@ -55,28 +55,28 @@ final class NodeBench: @unchecked Sendable {
   func ask(
     _ method: String = "GET", _ path: String, _ body: String? = nil, type: String? = "application/json",
     sourceLocation: SourceLocation = #_sourceLocation
-  ) async throws -> Answer {
+  ) async throws -> Response {
     var request = HTTPClientRequest(url + path, method: method)
     if let body {
       request.body = .bytes(Array(body.utf8))
       if let type { request.headers.add("Content-Type", type) }
     }
     let response = try await client.fetch(request)
-    let answer = DescribedAPI.Answer(
+    let observed = DescribedAPI.Response(
       method: method, path: path, status: response.status, headers: response.headers, body: response.body)
-    let faults =
-      described.faults(of: answer)
-      + described.faults(inRequest: Array((body ?? "").utf8), as: type, of: answer)
-    #expect(faults == [], "\(method) \(path)", sourceLocation: sourceLocation)
+    let violations =
+      described.violations(of: observed)
+      + described.faults(inRequest: Array((body ?? "").utf8), as: type, of: observed)
+    #expect(violations == [], "\(method) \(path)", sourceLocation: sourceLocation)
     let json = method == "HEAD" || response.status == 204 ? JSONValue.null : try JSONValue.parse(response.body)
-    return Answer(status: response.status, headers: response.headers, json: json)
+    return Response(status: response.status, headers: response.headers, json: json)
   }
 
   /// Submits one task and returns its URL path.
   func add(_ task: String) async throws -> String {
-    let answer = try await ask("POST", "/tasks", task)
-    #expect(answer.status == 202)
-    return try #require(answer.json.at(pointer: "/tasks/0/href")?.string)
+    let response = try await ask("POST", "/tasks", task)
+    #expect(response.status == 202)
+    return try #require(response.json.at(pointer: "/tasks/0/href")?.string)
   }
 }
 
@@ -119,12 +119,12 @@ func withNode(
 final class Website: HTTPHandler, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private var server: HTTPServer!
-  private let answer: (Website, HTTPExchange) -> Void
+  private let handler: (Website, HTTPExchange) -> Void
   private(set) var requests: [String] = []
   private(set) var aborted = 0
 
-  init(_ loop: EventLoop, _ answer: @escaping (Website, HTTPExchange) -> Void) throws {
-    self.answer = answer
+  init(_ loop: EventLoop, _ handler: @escaping (Website, HTTPExchange) -> Void) throws {
+    self.handler = handler
     server = try HTTPServer(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!, handler: self)
   }
 
@@ -135,6 +135,6 @@ final class Website: HTTPHandler, @unchecked Sendable {
   func handle(_ exchange: HTTPExchange) {
     requests.append("\(exchange.request.method) \(exchange.request.target)")
     exchange.onAbort { [self] in aborted += 1 }
-    answer(self, exchange)
+    handler(self, exchange)
   }
 }

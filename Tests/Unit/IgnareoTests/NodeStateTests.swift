@@ -12,8 +12,8 @@ struct NodeStateTests {
   @Test("task types are listed with their arguments' schemas")
   func taskTypes() async throws {
     try await withNode { node async throws in
-      let answer = try await node.ask("/task-types")
-      let types = try #require(answer.json["task_types"]?.elements)
+      let response = try await node.ask("/task-types")
+      let types = try #require(response.json["task_types"]?.elements)
       #expect(types.map { $0["name"]?.string } == ["echo", "fail", "flow", "http", "sleep"])
       #expect(types[3].at(pointer: "/arguments/properties/url/type")?.string == "string")
       #expect(types.allSatisfy { $0["summary"]?.string?.isEmpty == false })
@@ -23,14 +23,14 @@ struct NodeStateTests {
   @Test("a node whose event loop stalls immediately reports that it is slow, so that gossip can spread the state")
   func slowness() async throws {
     try await withNode { node async throws in
-      let told = await withUnsafeContinuation { (continuation: UnsafeContinuation<Bool, Never>) in
+      let reportedSlow = await withUnsafeContinuation { (continuation: UnsafeContinuation<Bool, Never>) in
         node.service.onSlownessChange = { isSlow in
           node.service.onSlownessChange = nil
           continuation.resume(returning: isSlow)
         }
         node.loop.execute { usleep(800_000) }
       }
-      #expect(told)
+      #expect(reportedSlow)
       #expect(try await node.ask("/status").json["slow"]?.bool == true)
     }
   }
@@ -114,13 +114,13 @@ struct NodeStateTests {
   func head() async throws {
     try await withNode { node async throws in
       for path in ["/tasks", "/status", "/healthz"] {
-        let answer = try await node.ask("HEAD", path)
-        #expect(answer.status == 200)
+        let response = try await node.ask("HEAD", path)
+        #expect(response.status == 200)
       }
     }
   }
 }
 
 extension NodeBench {
-  fileprivate func ask(_ path: String) async throws -> Answer { try await ask("GET", path) }
+  fileprivate func ask(_ path: String) async throws -> Response { try await ask("GET", path) }
 }

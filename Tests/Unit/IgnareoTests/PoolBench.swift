@@ -7,13 +7,13 @@ import Testing
 
 /// Runs `body` with a task pool that has its own event loops and no HTTP API. `body` runs on the pool's loop.
 func withPool(
-  loops: Int = 1, capacity: Int = 100, types: TaskTypes = .builtIn, patience: Duration = .seconds(5),
+  loops: Int = 1, capacity: Int = 100, types: TaskTypes = .builtIn, cleanupTimeout: Duration = .seconds(5),
   _ body: @escaping @Sendable (TaskPool) async throws -> Void
 ) async throws {
   let loops = try (0..<loops).map { try EventLoop.start(name: "pool-test-\($0)") }
   defer { for loop in loops { loop.stop() } }
   try await loops[0].spawn {
-    let runners = loops.map { LoopRunner(loop: $0, types: types, log: .silent, cleanupTimeout: patience) }
+    let runners = loops.map { LoopRunner(loop: $0, types: types, log: .silent, cleanupTimeout: cleanupTimeout) }
     let pool = TaskPool(runners: runners, capacity: capacity, types: types, log: .silent)
     try await body(pool)
     pool.cancelAll()
@@ -62,19 +62,19 @@ extension TaskOutcome {
   var isCancelled: Bool { if case .cancelled = self { true } else { false } }
 }
 
-/// Polls `holds` on the event loop until it returns true. The test fails after 30 seconds.
+/// Polls `condition` on the event loop until it returns true. The test fails after 30 seconds.
 func eventually(
-  _ loop: EventLoop, _ what: Comment, sourceLocation: SourceLocation = #_sourceLocation, _ holds: () -> Bool
+  _ loop: EventLoop, _ comment: Comment, sourceLocation: SourceLocation = #_sourceLocation, _ condition: () -> Bool
 ) async throws {
   let deadline = MonotonicClock.now + .seconds(30)
-  while !holds() {
-    try #require(MonotonicClock.now < deadline, what, sourceLocation: sourceLocation)
+  while !condition() {
+    try #require(MonotonicClock.now < deadline, comment, sourceLocation: sourceLocation)
     try await loop.sleep(for: .milliseconds(2))
   }
 }
 
 /// Collects messages from tasks on any event loop, for a test to check.
-actor Notebook {
+actor MessageRecorder {
   private(set) var lines: [String] = []
   func note(_ line: String) { lines.append(line) }
 }

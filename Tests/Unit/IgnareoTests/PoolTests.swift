@@ -36,7 +36,7 @@ struct PoolTests {
   @Test("each task is assigned to the event loop with the fewest tasks")
   func spread() async throws {
     var types = TaskTypes()
-    let notebook = Notebook()
+    let notebook = MessageRecorder()
     types.register("where", repeatable: true, summary: "says on which loop it runs") { (_: Int, context) in
       await notebook.note(context.runner.loop.name)
       try await context.sleep(.seconds(60))
@@ -45,8 +45,8 @@ struct PoolTests {
     try await withPool(loops: 3, capacity: 9, types: types) { pool in
       let records = try (0..<9).map { _ in try pool.add(#"{"task":"where","args":1}"#) }
       for _ in 0..<5000 where await notebook.lines.count < 9 { try await pool.loop.sleep(for: .milliseconds(2)) }
-      let places = Dictionary(grouping: await notebook.lines) { $0 }.mapValues(\.count)
-      #expect(places == ["pool-test-0": 3, "pool-test-1": 3, "pool-test-2": 3])
+      let tasksPerLoop = Dictionary(grouping: await notebook.lines) { $0 }.mapValues(\.count)
+      #expect(tasksPerLoop == ["pool-test-0": 3, "pool-test-1": 3, "pool-test-2": 3])
       for record in records { pool.cancel(record) }
       for record in records { #expect(try await pool.end(of: record).isCancelled) }
     }
@@ -67,9 +67,9 @@ struct PoolTests {
       let record = try pool.add(#"{"task":"fail","args":{"times":2},"attempts":3}"#)
       #expect(try await pool.end(of: record).value?.text == #"{"attempt":3}"#)
       #expect(record.attemptsBegun == 3)
-      let hopeless = try pool.add(#"{"task":"fail","args":{"code":"assertion"},"attempts":2}"#)
-      #expect(try await pool.end(of: hopeless).failure?.code == .assertion)
-      #expect(hopeless.attemptsBegun == 2)
+      let alwaysFailing = try pool.add(#"{"task":"fail","args":{"code":"assertion"},"attempts":2}"#)
+      #expect(try await pool.end(of: alwaysFailing).failure?.code == .assertion)
+      #expect(alwaysFailing.attemptsBegun == 2)
     }
   }
 
@@ -102,13 +102,13 @@ struct PoolTests {
   func ignoresCancellation() async throws {
     var types = TaskTypes()
     let gate = Gate()
-    let notebook = Notebook()
+    let notebook = MessageRecorder()
     types.register("stubborn", repeatable: true, summary: "cannot be stopped") { (number: Int, _) in
       await notebook.note("\(number) runs")
       await gate.wait()
       return 1
     }
-    try await withPool(capacity: 1, types: types, patience: .milliseconds(20)) { pool in
+    try await withPool(capacity: 1, types: types, cleanupTimeout: .milliseconds(20)) { pool in
       let record = try pool.add(#"{"task":"stubborn","args":1}"#)
       while await notebook.lines.isEmpty { try await pool.loop.sleep(for: .milliseconds(2)) }
       pool.cancel(record)

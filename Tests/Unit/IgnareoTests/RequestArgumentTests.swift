@@ -118,9 +118,9 @@ struct RequestArgumentTests {
       ("gzip;q=0, br", true), ("identity", false), ("", false), (" , ", false), ("gzip;q=0.000", false),
       ("identity;q=1, *;q=0", false),
     ])
-  func packing(field: String?, isUnpacked: Bool) throws {
+  func decompression(field: String?, isDecompressed: Bool) throws {
     let headers = field.map { #","headers":{"accept-encoding":"\#($0)"}"# } ?? ""
-    #expect(try arguments(#"{"url":"http://h"\#(headers)}"#).request.headers.acceptCompression == isUnpacked)
+    #expect(try arguments(#"{"url":"http://h"\#(headers)}"#).request.headers.acceptCompression == isDecompressed)
   }
 
   @Test("the HTTP version is chosen automatically unless http_version is set")

@@ -19,13 +19,15 @@ import Testing
     let retry = Retry(tries: 10, delay: .seconds(1), maxDelay: .seconds(60), jitter: jitter)
     var generator = SplitMix64(seed: 7)
     for failures in 1...10 {
-      let whole = min(Duration.seconds(60), .seconds(1 << (failures - 1)))
+      let unjittered = min(Duration.seconds(60), .seconds(1 << (failures - 1)))
       let pauses = (0..<500).map { _ in retry.pause(afterFailures: failures, using: &generator) }
       guard let (least, most) = pauses.min().flatMap({ least in pauses.max().map { (least, $0) } }) else { return }
       switch jitter {
-      case .full: #expect(least >= .zero && least < whole / 10 && most > whole * 9 / 10 && most <= whole)
-      case .equal: #expect(least >= whole / 2 && least < whole * 6 / 10 && most > whole * 9 / 10 && most <= whole)
-      case .none: #expect(least == whole && most == whole)
+      case .full: #expect(least >= .zero && least < unjittered / 10 && most > unjittered * 9 / 10 && most <= unjittered)
+      case .equal:
+        #expect(
+          least >= unjittered / 2 && least < unjittered * 6 / 10 && most > unjittered * 9 / 10 && most <= unjittered)
+      case .none: #expect(least == unjittered && most == unjittered)
       }
     }
   }
@@ -106,7 +108,7 @@ struct RetryTests {
       TaskFailure(.assertion, "sold out"), TaskFailure(.timeout, "for good", isRetryable: false), SoldOut(),
       CancellationError(),
     ] as [any Error])
-  func hopeless(_ error: any Error) async throws {
+  func notRetryable(_ error: any Error) async throws {
     try await TaskContext.run { context in
       var tries = 0
       do {

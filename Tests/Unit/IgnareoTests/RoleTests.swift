@@ -68,11 +68,11 @@ struct RoleTests {
       let api = try DescribedAPI.of(.builtIn)
       func ask(_ method: String, _ path: String, accept: String = "*/*") async throws -> HTTPClientResponse {
         let url = "http://\(address.withLock { $0 })\(path)"
-        let answer = try await client.fetch(HTTPClientRequest(url, method: method, headers: ["Accept": accept]))
-        let described = DescribedAPI.Answer(
-          method: method, path: path, status: answer.status, headers: answer.headers, body: answer.body)
-        #expect(api.faults(of: described) == [], "\(method) \(path)")
-        return answer
+        let response = try await client.fetch(HTTPClientRequest(url, method: method, headers: ["Accept": accept]))
+        let described = DescribedAPI.Response(
+          method: method, path: path, status: response.status, headers: response.headers, body: response.body)
+        #expect(api.violations(of: described) == [], "\(method) \(path)")
+        return response
       }
       let nodes = try JSONValue.parse(try await ask("GET", "/nodes").body)
       let name = try #require(nodes.at(pointer: "/nodes/0/name")?.string)
@@ -133,7 +133,7 @@ struct RoleTests {
 
   @Test("closing a node cancels its remaining tasks, runs their cleanup and notifies waiting clients")
   func closing() async throws {
-    let notebook = Notebook()
+    let notebook = MessageRecorder()
     var types = TaskTypes()
     types.register("tidy", repeatable: true, summary: "cleans up") { (_: Int, context) in
       do { try await context.sleep(.seconds(60)) } catch {
@@ -146,8 +146,8 @@ struct RoleTests {
       let waiting = node.loop.spawn { try await node.ask("POST", "/tasks?wait=60", #"{"task":"tidy","args":1}"#) }
       try await eventually(node.loop, "it runs") { node.pool.registry.running == 1 }
       await node.service.close()
-      let answer = try await waiting.value
-      #expect(answer.json.at(pointer: "/tasks/0/state")?.string == "cancelled")
+      let response = try await waiting.value
+      #expect(response.json.at(pointer: "/tasks/0/state")?.string == "cancelled")
       #expect(await notebook.lines == ["cleaned up"])
     }
   }

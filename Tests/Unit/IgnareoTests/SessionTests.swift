@@ -9,11 +9,11 @@ import Testing
 
 /// Runs `body` as a task, with a test server on the same event loop.
 private func withSite(
-  _ answer: @escaping @Sendable (Website, HTTPExchange) -> Void,
+  _ handler: @escaping @Sendable (Website, HTTPExchange) -> Void,
   _ body: @escaping @Sendable (TaskContext, Website) async throws -> Void
 ) async throws {
   try await TaskContext.run { context in
-    let site = try Website(context.runner.loop, answer)
+    let site = try Website(context.runner.loop, handler)
     defer { site.close() }
     try await body(context, site)
   }
@@ -39,13 +39,13 @@ struct SessionTests {
   func methods() async throws {
     try await withSite(mirror) { context, site async throws in
       let session = context.session(Session.Options(baseURL: site.url()))
-      let answers = [
+      let responses = [
         try await session.get("/a"), try await session.delete("/a"), try await session.post("/a", body: .text("x")),
         try await session.put("/a", body: .bytes([0x78])), try await session.patch("/a", body: .form([("k", "v w")])),
         try await session.post("/a", json: ["n": 1]), try await session.put("/a", json: [1]),
         try await session.patch("/a", json: "s"), try await session.request("PURGE", "/a"),
       ]
-      let seen = try answers.map { try $0.json() }
+      let seen = try responses.map { try $0.json() }
       #expect(
         seen.map { $0["method"]?.string } == [
           "GET", "DELETE", "POST", "PUT", "PATCH", "POST", "PUT", "PATCH", "PURGE",
@@ -53,7 +53,7 @@ struct SessionTests {
       #expect(seen.map { $0["body"]?.string } == ["", "", "x", "x", "k=v+w", #"{"n":1}"#, "[1]", #""s""#, ""])
       let types = seen.map { $0.at(pointer: "/headers/content-type")?.string }
       #expect(types[4] == "application/x-www-form-urlencoded" && types[5] == "application/json" && types[2] == nil)
-      #expect(answers.allSatisfy { $0.httpVersion == "1.1" && $0.isOK && $0.url == site.url("/a") })
+      #expect(responses.allSatisfy { $0.httpVersion == "1.1" && $0.isOK && $0.url == site.url("/a") })
       #expect(try await session.head("/a").body.isEmpty)
     }
   }
@@ -169,7 +169,7 @@ struct SessionTests {
   }
 
   @Test("requests go through the session's proxy, and its TLS and connect options are passed to the client")
-  func wayOut() async throws {
+  func connectionOptions() async throws {
     try await withSite(mirror) { context, site async throws in
       let session = context.session()
       session.options.proxy = "http://\(site.authority)"
@@ -189,20 +189,20 @@ struct SessionTests {
 
   @Test("checked() throws for a status of 400 or above, and the error is retryable if the status is transient")
   func checked() async throws {
-    let teller: @Sendable (Website, HTTPExchange) -> Void = { _, exchange in
+    let respondWithStatus: @Sendable (Website, HTTPExchange) -> Void = { _, exchange in
       let status = Int(exchange.request.target.dropFirst().prefix { $0 != "?" }) ?? 0
       exchange.respond(status: status, body: Array("no JSON".utf8))
     }
-    try await withSite(teller) { context, site async throws in
+    try await withSite(respondWithStatus) { context, site async throws in
       let session = context.session(Session.Options(baseURL: "http://ann:secret@\(site.authority)"))
       for status in [200, 302, 399] { #expect(try await session.get("/\(status)").checked().status == status) }
       for (status, isRetryable) in [(400, false), (404, false), (429, true), (500, true), (503, true)] {
-        let answer = try await session.get("/\(status)?token=7")
-        #expect(!answer.isOK)
-        let failure = #expect(throws: TaskFailure.self) { try answer.checked() }
+        let response = try await session.get("/\(status)?token=7")
+        #expect(!response.isOK)
+        let failure = #expect(throws: TaskFailure.self) { try response.checked() }
         #expect(failure?.code == .httpStatus && failure?.isRetryable == isRetryable)
         #expect(failure?.message == "http://\(site.authority)/\(status) responded \(status)")
-        let other = #expect(throws: TaskFailure.self) { try answer.json() }
+        let other = #expect(throws: TaskFailure.self) { try response.json() }
         #expect(other?.message.hasPrefix("http://\(site.authority)/\(status) responded \(status)") == true)
       }
     }

@@ -20,7 +20,7 @@ final class Shard: @unchecked Sendable {
   private(set) var lines: [JSONValue] = []
   private(set) var end: Result<HTTPClientTiming, HTTPClientError>?
   /// Received bytes that do not yet form a complete line.
-  private var rest: [UInt8] = []
+  private var partialLine: [UInt8] = []
   private(set) var transfer: HTTPTransfer!
 
   /// Sends a new shard to the node.
@@ -49,11 +49,11 @@ final class Shard: @unchecked Sendable {
         start = $0.headers["Ignareo-After"].flatMap { Int($0) }
       },
       onBody: { [self] bytes in
-        rest += bytes
-        while let place = rest[...].firstMatch(of: [0x0a]) {
-          #expect(node.described.faults(of: Array(rest[..<place]), as: "ShardLine") == [])
-          if let line = try? JSONValue.parse(rest[..<place]) { lines.append(line) }
-          rest.removeFirst(place + 1)
+        partialLine += bytes
+        while let newline = partialLine[...].firstMatch(of: [0x0a]) {
+          #expect(node.described.faults(of: Array(partialLine[..<newline]), as: "ShardLine") == [])
+          if let line = try? JSONValue.parse(partialLine[..<newline]) { lines.append(line) }
+          partialLine.removeFirst(newline + 1)
         }
       }, onEnd: { [self] in end = $0 })
   }

@@ -53,7 +53,7 @@ struct ShardReattachTests {
   }
 
   @Test("results produced while a shard is detached can be read starting after any line")
-  func behindAny() async throws {
+  func resumeAfterAnyLine() async throws {
     try await withNode(types: gate.types) { [gate] node async throws in
       let shard = Shard(node, gated(0..<5))
       try await eventually(node.loop, "it runs") { shard.status == 200 }
@@ -224,8 +224,8 @@ struct ShardReattachTests {
 
   /// Returns the `Ignareo-Knows-Ms` header: how many milliseconds back the node remembers every shard that it accepted.
   private func known(_ node: NodeBench) async throws -> Int {
-    let answer = try await node.ask("GET", "/shards/\(WallClock.newIdentifier().text)?coordinator=c&epoch=1")
-    return try #require(answer.headers["Ignareo-Knows-Ms"].flatMap { Int($0) })
+    let response = try await node.ask("GET", "/shards/\(WallClock.newIdentifier().text)?coordinator=c&epoch=1")
+    return try #require(response.headers["Ignareo-Knows-Ms"].flatMap { Int($0) })
   }
 }
 
@@ -233,9 +233,9 @@ struct ShardReattachTests {
 struct DeniedShardTests {
   @Test("the oldest denied shard ID is evicted when the limit is exceeded")
   func bound() {
-    let shelf = ShardRegistry(ShardRegistry.Bounds())
+    let registry = ShardRegistry(ShardRegistry.Bounds())
     let ids = (0...Limits.maxDeniedShards).map { _ in WallClock.newIdentifier() }
-    for id in ids + ids.dropFirst() { shelf.deny(id) }
-    #expect(!shelf.isDenied(ids[0]) && ids.dropFirst().allSatisfy(shelf.isDenied))
+    for id in ids + ids.dropFirst() { registry.deny(id) }
+    #expect(!registry.isDenied(ids[0]) && ids.dropFirst().allSatisfy(registry.isDenied))
   }
 }

@@ -42,13 +42,13 @@ struct ShardRetentionTests {
       let stranger = Shard(node, [], query: "&coordinator=d&done=\(shards[0].id)")
       try await eventually(node.loop, "the end") { stranger.end != nil }
       #expect(try await heldIDs(node).count == 3)
-      let nobody = "0197a000-0000-7000-8000-000000000000"
-      let done = "&done=\(shards[0].id),\(nobody)&done=\(shards[1].id)"
+      let unknownID = "0197a000-0000-7000-8000-000000000000"
+      let done = "&done=\(shards[0].id),\(unknownID)&done=\(shards[1].id)"
       let next = Shard(node, [], query: "&coordinator=c&epoch=1" + done)
       try await eventually(node.loop, "the end") { next.end != nil }
       #expect(next.status == 200)
       #expect(try await heldIDs(node) == [shards[2].id])
-      let last = "/shards?id=\(nobody)&coordinator=c&epoch=0&done=\(shards[2].id)"
+      let last = "/shards?id=\(unknownID)&coordinator=c&epoch=0&done=\(shards[2].id)"
       #expect(try await node.ask("POST", last, "", type: "application/x-ndjson").status == 409)
       #expect(try await heldIDs(node) == [shards[2].id])
       #expect(try await node.ask("DELETE", "/shards/\(shards[2].id)").json["cancelled"]?.int == 0)
@@ -90,9 +90,9 @@ struct ShardRetentionTests {
       // A restarted coordinator gets the unacknowledged lines, and does not wait for the task that was handed back.
       let kept = try await node.ask("GET", "/shards").json["shards"]?.elements?.first
       #expect(kept?["indexes"]?.text == "[0,1,2,3]" && kept?["ended"]?.int == 4)
-      let rest = Shard(again: shard.id, node, after: 0)
-      try await eventually(node.loop, "the end") { rest.end != nil }
-      #expect(rest.isComplete && rest.start == 4 && rest.indexes.count == 1)
+      let resumed = Shard(again: shard.id, node, after: 0)
+      try await eventually(node.loop, "the end") { resumed.end != nil }
+      #expect(resumed.isComplete && resumed.start == 4 && resumed.indexes.count == 1)
     }
   }
 
@@ -149,10 +149,10 @@ struct ShardRetentionTests {
       let huge = try await ended(node, large(40))
       #expect(huge.indexes.count == 40)
       #expect(try await heldIDs(node) == [huge.id])
-      let rest = Shard(again: huge.id, node, after: 0)
-      try await eventually(node.loop, "the end") { rest.end != nil }
-      let start = try #require(rest.start)
-      #expect(rest.isComplete && rest.indexes.count == 40 - start && rest.indexes.count < 20)
+      let resumed = Shard(again: huge.id, node, after: 0)
+      try await eventually(node.loop, "the end") { resumed.end != nil }
+      let start = try #require(resumed.start)
+      #expect(resumed.isComplete && resumed.indexes.count == 40 - start && resumed.indexes.count < 20)
       #expect(try await node.metrics()["ignareo_shards_held_bytes"] ?? .infinity < Double(20 << 16))
     }
   }
@@ -258,7 +258,7 @@ struct KeptLinesTests {
   }
 
   @Test("the lines after any given line can be read until they are released, however they were chunked")
-  func behind() {
+  func linesAfter() {
     var kept = RetainedLines()
     #expect(kept.next(after: 0) == nil && kept.lastDiscardedLine == 0)
     for piece in [1...1, 2...4, 5...5, 6...9] {

@@ -12,10 +12,10 @@ struct ShardTests {
   @Test("outgoing requests propagate the trace context of the submission, each with its own span ID")
   func trace() async throws {
     let parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
-    let steps = Lock<[String]>([])
+    let receivedTraceparents = Lock<[String]>([])
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in
-        steps.withLock { $0.append(exchange.request.headers["traceparent"] ?? "none") }
+        receivedTraceparents.withLock { $0.append(exchange.request.headers["traceparent"] ?? "none") }
         exchange.respond(status: 200)
       }
       defer { site.close() }
@@ -23,9 +23,9 @@ struct ShardTests {
       let shard = Shard(node, tasks, query: "&batch=b&coordinator=c&epoch=1&traceparent=\(parent)")
       try await eventually(node.loop, "the end") { shard.end != nil }
     }
-    let told = steps.withLock { $0 }
-    #expect(told.count == 2 && Set(told).count == 2 && !told.contains(parent))
-    #expect(told.allSatisfy { $0.hasPrefix(parent.prefix(36)) && $0.hasSuffix("-01") }, "\(told)")
+    let traceparents = receivedTraceparents.withLock { $0 }
+    #expect(traceparents.count == 2 && Set(traceparents).count == 2 && !traceparents.contains(parent))
+    #expect(traceparents.allSatisfy { $0.hasPrefix(parent.prefix(36)) && $0.hasSuffix("-01") }, "\(traceparents)")
   }
 
   @Test("results are streamed as the tasks finish, and the last line marks the end")

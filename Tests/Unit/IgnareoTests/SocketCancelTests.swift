@@ -51,8 +51,8 @@ struct SocketCancelTests {
       let owned = try await owner.register(#"{"task":"sleep","args":{"seconds":60}}"#)
       let posted = try await node.add(#"{"task":"sleep","args":{"seconds":60}}"#)
       for id in [owned, String(posted.dropFirst("/tasks/".count))] {
-        let answer = try await client.ask("{\"cancel\":\"\(id)\"}")
-        #expect(answer["cancelled"]?["id"]?.string == id)
+        let response = try await client.ask("{\"cancel\":\"\(id)\"}")
+        #expect(response["cancelled"]?["id"]?.string == id)
       }
       #expect(try await owner.result()["status"]?.string == "cancelled")
       #expect(try await node.ask("GET", posted + "?wait=30").json["state"]?.string == "cancelled")

@@ -21,9 +21,9 @@ final class SocketClient: TCPConnectionDelegate, @unchecked Sendable {
   private(set) var close: (code: WebSocketCloseCode, reason: String)?
   private(set) var isEnded = false
   /// The number of `texts` that `next` has returned.
-  private var taken = 0
+  private var consumedCount = 0
   /// Called after each text message is received.
-  var whenTold: (() -> Void)?
+  var onMessage: (() -> Void)?
 
   private init(_ connection: TCPConnection, _ described: DescribedAPI) {
     (self.connection, self.described) = (connection, described)
@@ -58,7 +58,7 @@ final class SocketClient: TCPConnectionDelegate, @unchecked Sendable {
   func end() { connection.write { machine.close(WebSocketClose(code: .normal), output: &$0) } }
   func disconnect() { connection.close() }
   func stopReading() { connection.pauseReading() }
-  func goOnReading() { connection.startReading() }
+  func resumeReading() { connection.startReading() }
   var queuedBytes: Int { connection.queuedBytes }
   var loop: EventLoop { connection.loop }
 
@@ -66,16 +66,18 @@ final class SocketClient: TCPConnectionDelegate, @unchecked Sendable {
 
   /// Waits for the next unconsumed message, and validates it against the OpenAPI description.
   func next(sourceLocation: SourceLocation = #_sourceLocation) async throws -> JSONValue {
-    try await eventually(loop, "a message comes", sourceLocation: sourceLocation) { texts.count > taken || isEnded }
+    try await eventually(loop, "a message comes", sourceLocation: sourceLocation) {
+      texts.count > consumedCount || isEnded
+    }
     try #require(
-      texts.count > taken, "the socket ended: \(close.map { "\($0)" } ?? "")", sourceLocation: sourceLocation)
-    taken += 1
-    #expect(described.faults(of: texts[taken - 1], as: "SocketAnswer") == [], sourceLocation: sourceLocation)
-    return try JSONValue.parse(texts[taken - 1])
+      texts.count > consumedCount, "the socket ended: \(close.map { "\($0)" } ?? "")", sourceLocation: sourceLocation)
+    consumedCount += 1
+    #expect(described.faults(of: texts[consumedCount - 1], as: "SocketAnswer") == [], sourceLocation: sourceLocation)
+    return try JSONValue.parse(texts[consumedCount - 1])
   }
 
   /// Returns the next response, skipping task results.
-  func answer(sourceLocation: SourceLocation = #_sourceLocation) async throws -> JSONValue {
+  func nextResponse(sourceLocation: SourceLocation = #_sourceLocation) async throws -> JSONValue {
     while true {
       let message = try await next(sourceLocation: sourceLocation)
       if message["result"] == nil { return message }
@@ -92,28 +94,28 @@ final class SocketClient: TCPConnectionDelegate, @unchecked Sendable {
   /// Sends a text message and returns the response.
   func ask(_ text: String, sourceLocation: SourceLocation = #_sourceLocation) async throws -> JSONValue {
     say(text)
-    return try await answer(sourceLocation: sourceLocation)
+    return try await nextResponse(sourceLocation: sourceLocation)
   }
 
   /// Registers one task and returns its ID.
   func register(_ task: String, sourceLocation: SourceLocation = #_sourceLocation) async throws -> String {
-    let answer = try await ask("{\"register\":\(task)}", sourceLocation: sourceLocation)
-    return try #require(answer["registered"]?["id"]?.string, "\(answer.text)", sourceLocation: sourceLocation)
+    let response = try await ask("{\"register\":\(task)}", sourceLocation: sourceLocation)
+    return try #require(response["registered"]?["id"]?.string, "\(response.text)", sourceLocation: sourceLocation)
   }
 
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
-    var place = 0
-    while !hasHead, place < bytes.count {
-      head.append(bytes[place])
-      place += 1
+    var offset = 0
+    while !hasHead, offset < bytes.count {
+      head.append(bytes[offset])
+      offset += 1
     }
     guard status == 101 else { return }
     var output: [UInt8] = []
-    while let event = machine.next(in: bytes, at: &place, output: &output) {
+    while let event = machine.next(in: bytes, at: &offset, output: &output) {
       switch event {
       case .text(let text):
         texts.append(text)
-        whenTold?()
+        onMessage?()
       case .binary: Issue.record("a binary message came")
       case .pong: break
       case .closed(let code, let reason): close = (code, reason)

@@ -43,7 +43,7 @@ struct SocketDrainTests {
       }
       for _ in 0..<100 { await node.loop.yield() }
       #expect(!isDrained.withLock { $0 })
-      client.goOnReading()
+      client.resumeReading()
       await drained.value
       try await eventually(node.loop, "the end") { client.isEnded }
       #expect(client.close?.code == .goingAway)

@@ -9,7 +9,7 @@ import Testing
 @Suite("WebSocket input validation and origin checks", .timeLimit(.minutes(2)))
 struct SocketInputTests {
   /// An invalid message, and the fields that the error response must contain.
-  struct Bad: CustomTestStringConvertible {
+  struct InvalidMessage: CustomTestStringConvertible {
     let message: String
     let code: String
     var pointer: String?
@@ -18,43 +18,46 @@ struct SocketInputTests {
     var testDescription: String { String(message.prefix(60)) }
 
     static let all = [
-      Bad(message: "", code: "invalid_json"), Bad(message: "{\"register\":", code: "invalid_json"),
-      Bad(message: "nonsense", code: "invalid_json"),
-      Bad(message: #"{"register":{"task":"echo"}}{}"#, code: "invalid_json"),
-      Bad(message: "7", code: "bad_message", pointer: ""), Bad(message: "[]", code: "bad_message", pointer: ""),
-      Bad(message: "{}", code: "bad_message", pointer: ""),
-      Bad(message: #"{"submit":{"task":"echo"}}"#, code: "bad_message", pointer: "/submit"),
-      Bad(message: #"{"a/b~c":1}"#, code: "bad_message", pointer: "/a~1b~0c"),
-      Bad(
+      InvalidMessage(message: "", code: "invalid_json"),
+      InvalidMessage(message: "{\"register\":", code: "invalid_json"),
+      InvalidMessage(message: "nonsense", code: "invalid_json"),
+      InvalidMessage(message: #"{"register":{"task":"echo"}}{}"#, code: "invalid_json"),
+      InvalidMessage(message: "7", code: "bad_message", pointer: ""),
+      InvalidMessage(message: "[]", code: "bad_message", pointer: ""),
+      InvalidMessage(message: "{}", code: "bad_message", pointer: ""),
+      InvalidMessage(message: #"{"submit":{"task":"echo"}}"#, code: "bad_message", pointer: "/submit"),
+      InvalidMessage(message: #"{"a/b~c":1}"#, code: "bad_message", pointer: "/a~1b~0c"),
+      InvalidMessage(
         message: #"{"register":{"task":"echo","id":"x"},"more":1}"#, code: "bad_message", pointer: "/more",
         submittedID: "x"),
-      Bad(
+      InvalidMessage(
         message: #"{"register":{"task":"echo","id":"x"},"cancel":"y"}"#, code: "bad_message", pointer: "/cancel",
         submittedID: "x"),
-      Bad(
+      InvalidMessage(
         message: #"{"register":{"task":"echo"},"register":{"task":"echo"}}"#, code: "bad_message",
         pointer: "/register"),
-      Bad(message: #"{"register":null}"#, code: "bad_arguments", pointer: "/register"),
-      Bad(message: #"{"register":"echo"}"#, code: "bad_arguments", pointer: "/register"),
-      Bad(message: #"{"register":{}}"#, code: "bad_arguments", pointer: "/register/task"),
-      Bad(
+      InvalidMessage(message: #"{"register":null}"#, code: "bad_arguments", pointer: "/register"),
+      InvalidMessage(message: #"{"register":"echo"}"#, code: "bad_arguments", pointer: "/register"),
+      InvalidMessage(message: #"{"register":{}}"#, code: "bad_arguments", pointer: "/register/task"),
+      InvalidMessage(
         message: #"{"register":{"task":"nope","id":"x"}}"#, code: "unknown_task", pointer: "/register/task",
         submittedID: "x"),
-      Bad(
+      InvalidMessage(
         message: #"{"register":{"task":"echo","id":"x","odd":1}}"#, code: "bad_arguments", pointer: "/register/odd",
         submittedID: "x"),
-      Bad(message: #"{"register":{"task":"echo","id":7}}"#, code: "bad_arguments", pointer: "/register/id"),
-      Bad(message: #"{"register":[{"task":"echo"},7]}"#, code: "bad_arguments", pointer: "/register/1"),
-      Bad(
+      InvalidMessage(message: #"{"register":{"task":"echo","id":7}}"#, code: "bad_arguments", pointer: "/register/id"),
+      InvalidMessage(message: #"{"register":[{"task":"echo"},7]}"#, code: "bad_arguments", pointer: "/register/1"),
+      InvalidMessage(
         message: #"{"register":{"task":"echo","id":"x","args":""# + String(repeating: "a", count: 1 << 20) + "\"}}",
         code: "too_large", pointer: "/register", submittedID: "x"),
-      Bad(
+      InvalidMessage(
         message: #"{"register":[{"task":"echo","id":"x","args":""# + String(repeating: "a", count: 1 << 20) + "\"}]}",
         code: "too_large", pointer: "/register/0", submittedID: "x"),
-      Bad(message: #"{"cancel":7}"#, code: "bad_message", pointer: "/cancel"),
-      Bad(message: #"{"cancel":""}"#, code: "not_found", pointer: "/cancel"),
-      Bad(message: #"{"cancel":"mine"}"#, code: "not_found", pointer: "/cancel"),
-      Bad(message: #"{"cancel":"0197a000-0000-7000-8000-000000000000"}"#, code: "not_found", pointer: "/cancel"),
+      InvalidMessage(message: #"{"cancel":7}"#, code: "bad_message", pointer: "/cancel"),
+      InvalidMessage(message: #"{"cancel":""}"#, code: "not_found", pointer: "/cancel"),
+      InvalidMessage(message: #"{"cancel":"mine"}"#, code: "not_found", pointer: "/cancel"),
+      InvalidMessage(
+        message: #"{"cancel":"0197a000-0000-7000-8000-000000000000"}"#, code: "not_found", pointer: "/cancel"),
     ]
   }
 
@@ -62,22 +65,23 @@ struct SocketInputTests {
   func bad() async throws {
     try await withNode { node async throws in
       let client = try await SocketClient.open(node)
-      for bad in Bad.all {
-        let answer = try await client.ask(bad.message)
-        let error = try #require(answer["error"], "\(bad.testDescription)")
+      for bad in InvalidMessage.all {
+        let response = try await client.ask(bad.message)
+        let error = try #require(response["error"], "\(bad.testDescription)")
         #expect(error["type"]?.string == "urn:ignareo:problem:\(bad.code)", "\(bad.testDescription): \(error)")
         #expect(error["pointer"]?.string == bad.pointer, "\(bad.testDescription)")
         #expect(error["submitted_id"]?.string == bad.submittedID, "\(bad.testDescription)")
         #expect(error["detail"]?.string?.isEmpty == false && error["title"]?.string?.isEmpty == false)
         #expect((400..<500).contains(error["status"]?.int ?? 0))
       }
-      #expect(client.texts.count == Bad.all.count && node.pool.registry.running + node.pool.registry.retained == 0)
+      #expect(
+        client.texts.count == InvalidMessage.all.count && node.pool.registry.running + node.pool.registry.retained == 0)
       #expect(try await client.register(#"{"task":"echo"}"#).isEmpty == false)
     }
   }
 
   @Test("errors give the position of invalid JSON, the valid message types, and the kind of ID that cancel needs")
-  func wayOut() async throws {
+  func errorDetails() async throws {
     try await withNode { node async throws in
       let client = try await SocketClient.open(node)
       let torn = try await client.ask("{\"register\":\n{\"task\":}}")["error"]
@@ -96,7 +100,7 @@ struct SocketInputTests {
     try await withNode { node async throws in
       let client = try await SocketClient.open(node)
       client.say(binary: Array(#"{"register":{"task":"echo"}}"#.utf8))
-      #expect(try await client.answer()["error"]?["status"]?.int == 415)
+      #expect(try await client.nextResponse()["error"]?["status"]?.int == 415)
       #expect(try await client.register(#"{"task":"echo"}"#).isEmpty == false)
     }
   }
@@ -139,9 +143,9 @@ struct SocketInputTests {
         #expect(page.status == 403)
         var request = HTTPClientRequest(node.url + "/socket")
         request.headers.add("Origin", origin)
-        let answer = try await node.client.fetch(request)
-        #expect(answer.status == 403 && answer.headers["content-type"] == "application/problem+json")
-        #expect(try JSONValue.parse(answer.body)["detail"]?.string?.contains(origin) == true)
+        let response = try await node.client.fetch(request)
+        #expect(response.status == 403 && response.headers["content-type"] == "application/problem+json")
+        #expect(try JSONValue.parse(response.body)["detail"]?.string?.contains(origin) == true)
       }
       for origin in [node.url, nil] {
         let client = try await SocketClient.open(node, origin: origin)
@@ -155,8 +159,8 @@ struct SocketInputTests {
   func methods() async throws {
     try await withNode { node async throws in
       for method in ["HEAD", "POST", "PUT", "DELETE"] {
-        let answer = try await node.ask(method, "/socket")
-        #expect(answer.status == 405 && answer.headers["allow"] == "GET")
+        let response = try await node.ask(method, "/socket")
+        #expect(response.status == 405 && response.headers["allow"] == "GET")
       }
       let plain = try await node.ask("GET", "/socket")
       #expect(plain.status == 426 && plain.headers["upgrade"] == "websocket")

@@ -24,7 +24,7 @@ struct SocketPressureTests {
       try await eventually(node.loop, "the others have ended") { node.pool.meter.done == 1 + 24 + 80 }
       #expect(node.pool.registry.retained < 80)
       #expect(try await node.ask("GET", "/tasks/\(first)").status == 404)
-      client.goOnReading()
+      client.resumeReading()
       try await eventually(node.loop, "all is told") { client.texts.count == 2 + 1 + 24 + questions }
       let results = try client.messages.compactMap { $0["result"]?["id"]?.string }
       let registered = try client.messages.compactMap { $0["registered"]?.elements }.joined()
@@ -42,8 +42,8 @@ struct SocketPressureTests {
         client.say("{\"register\":\(blocks(count, of: 4 * mebibyte))}")
         try await eventually(node.loop, "they have ended") { node.pool.meter.done == before + count }
       }
-      slow.goOnReading()
-      slowest.goOnReading()
+      slow.resumeReading()
+      slowest.resumeReading()
       try await eventually(node.loop, "the slow one has all") { slow.texts.count == 7 }
       try await eventually(node.loop, "the slowest one is closed") { slowest.isEnded }
       #expect(slow.close == nil && slowest.close?.code == .policyViolation)

@@ -87,10 +87,10 @@ struct SocketTests {
       client.say(#"{"cancel":"behind"}"#)
       other.say(#"{"cancel":"meanwhile"}"#)
       nonisolated(unsafe) var wasServedMeanwhile = false
-      other.whenTold = { wasServedMeanwhile = client.texts.isEmpty }
-      #expect(try await other.answer()["error"] != nil)
-      #expect(try await client.answer()["registered"]?.elements?.count == 4_000)
-      #expect(try await client.answer()["error"]?["pointer"]?.string == "/cancel")
+      other.onMessage = { wasServedMeanwhile = client.texts.isEmpty }
+      #expect(try await other.nextResponse()["error"] != nil)
+      #expect(try await client.nextResponse()["registered"]?.elements?.count == 4_000)
+      #expect(try await client.nextResponse()["error"]?["pointer"]?.string == "/cancel")
       try await eventually(node.loop, "every result is there") { client.texts.count == 4_002 }
       let values = try client.messages.compactMap { $0["result"]?["value"]?.int }
       #expect(values.sorted() == Array(0..<4_000) && wasServedMeanwhile)
@@ -105,15 +105,15 @@ struct SocketTests {
   func order() async throws {
     try await withNode(capacity: 1_000) { node async throws in
       let client = try await SocketClient.open(node)
-      let kinds: [(said: String, answered: String)] = [
+      let kinds: [(said: String, response: String)] = [
         (#"{"register":{"task":"sleep","args":{"seconds":0}}}"#, "registered"), ("[", "error"),
         (#"{"register":[{"task":"echo"},{"task":"echo"}]}"#, "registered"), (#"{"cancel":"nobody"}"#, "error"),
         (#"{"register":{"task":"nope"}}"#, "error"), (#"{"odd":1}"#, "error"), (#"{"register":[]}"#, "registered"),
       ]
       for _ in 0..<40 { for (said, _) in kinds { client.say(said) } }
       for number in 0..<(40 * kinds.count) {
-        let answer = try await client.answer()
-        #expect(answer.members?.map(\.key.string) == [kinds[number % kinds.count].answered])
+        let response = try await client.nextResponse()
+        #expect(response.members?.map(\.key.string) == [kinds[number % kinds.count].response])
       }
       try await eventually(node.loop, "every result is there") { client.texts.count == 40 * kinds.count + 120 }
       var registered: Set<String> = []
@@ -136,10 +136,10 @@ struct SocketTests {
       for number in 0..<600 {
         clients[number % 3].say(#"{"register":{"task":"echo","args":\#(number)}}"#)
       }
-      for (place, client) in clients.enumerated() {
+      for (clientIndex, client) in clients.enumerated() {
         try await eventually(node.loop, "all is told") { client.texts.count == 400 }
         let values = try client.messages.compactMap { $0["result"]?["value"]?.int }.sorted()
-        #expect(values == Array(stride(from: place, to: 600, by: 3)))
+        #expect(values == Array(stride(from: clientIndex, to: 600, by: 3)))
       }
       _ = try await node.ask("POST", "/tasks?wait=9", #"{"task":"echo"}"#)
       #expect(clients.allSatisfy { $0.texts.count == 400 })
@@ -163,7 +163,7 @@ struct SocketTests {
   }
 
   @Test("messages that start no task enqueue no Swift task or continuation on the node's event loop")
-  func thrift() async throws {
+  func noEnqueuedJobs() async throws {
     let clients = try EventLoop.start(name: "socket-clients")
     defer { clients.stop() }
     try await withNode { node async throws in

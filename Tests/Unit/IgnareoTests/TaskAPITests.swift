@@ -29,11 +29,11 @@ struct TaskAPITests {
   @Test("a POST with wait returns the results once all tasks have finished")
   func wait() async throws {
     try await withNode { node async throws in
-      let answer = try await node.ask(
+      let response = try await node.ask(
         "POST", "/tasks?wait=30",
         #"[{"task":"echo","args":{"a":1},"id":"mine"},{"task":"sleep","args":{"seconds":0.01}},{"task":"fail"}]"#)
-      #expect(answer.status == 200)
-      let tasks = try #require(answer.json["tasks"]?.elements)
+      #expect(response.status == 200)
+      let tasks = try #require(response.json["tasks"]?.elements)
       #expect(tasks.map { $0["status"]?.string } == ["ok", "ok", "error"])
       #expect(tasks[0]["value"]?.text == #"{"a":1}"#)
       #expect(tasks[0]["submitted_id"]?.string == "mine")
@@ -48,9 +48,9 @@ struct TaskAPITests {
     let gate = TaskGate()
     try await withNode(types: gate.types) { node async throws in
       let body = #"[{"task":"gated"},{"task":"sleep","args":{"seconds":60}}]"#
-      let answer = try await node.ask("POST", "/tasks?wait=0.05", body)
-      #expect(answer.status == 202)
-      #expect(answer.json["tasks"]?.elements?.map { $0["state"]?.string } == ["running", "running"])
+      let response = try await node.ask("POST", "/tasks?wait=0.05", body)
+      #expect(response.status == 202)
+      #expect(response.json["tasks"]?.elements?.map { $0["state"]?.string } == ["running", "running"])
       let now = try await node.ask("POST", "/tasks?wait=0", #"{"task":"sleep","args":{"seconds":60}}"#)
       #expect(now.status == 202)
       #expect(now.json.at(pointer: "/tasks/0/state")?.string == "running")
@@ -105,8 +105,8 @@ struct TaskAPITests {
       #expect(sleepers.json["tasks"]?.elements?.count == 10_000)
       #expect(try await node.ask("GET", "/tasks?limit=0").json["counts"]?["running"]?.int == 10_000)
       for number in 0..<50 {
-        let answer = try await node.ask("POST", "/tasks?wait=30", #"{"task":"echo","args":\#(number)}"#)
-        #expect(answer.json.at(pointer: "/tasks/0/value")?.int == number)
+        let response = try await node.ask("POST", "/tasks?wait=30", #"{"task":"echo","args":\#(number)}"#)
+        #expect(response.json.at(pointer: "/tasks/0/value")?.int == number)
       }
       let last = try #require(sleepers.json.at(pointer: "/tasks/9999/href")?.string)
       #expect(try await node.ask("DELETE", last).json["state"]?.string == "cancelled")

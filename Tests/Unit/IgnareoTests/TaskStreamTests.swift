@@ -33,7 +33,7 @@ final class OpenStream: @unchecked Sendable {
 
   /// Waits for the complete response body. If the response arrives before the request body has ended, the transfer may
   /// still be running, so this method cancels it.
-  func answer(sourceLocation: SourceLocation = #_sourceLocation) async throws -> JSONValue {
+  func response(sourceLocation: SourceLocation = #_sourceLocation) async throws -> JSONValue {
     try await eventually(node.loop, "the answer", sourceLocation: sourceLocation) {
       isOver || status != nil && (try? JSONValue.parse(body)) != nil
     }
@@ -60,18 +60,18 @@ struct TaskStreamTests {
       #expect(stream.status == nil && node.pool.registry.retained == 1)
       stream.upload.write(Array(#""args":2}"#.utf8))
       stream.upload.finish()
-      let answer = try await stream.answer()
-      #expect(stream.status == 202 && answer["registered"] == nil)
-      let hrefs = try #require(answer["tasks"]?.elements?.compactMap { $0["href"]?.string })
+      let response = try await stream.response()
+      #expect(stream.status == 202 && response["registered"] == nil)
+      let hrefs = try #require(response["tasks"]?.elements?.compactMap { $0["href"]?.string })
       #expect(hrefs.count == 2)
-      for (place, href) in hrefs.enumerated() {
-        #expect(try await node.ask("GET", href + "?wait=30").json["value"]?.int == place + 1)
+      for (index, href) in hrefs.enumerated() {
+        #expect(try await node.ask("GET", href + "?wait=30").json["value"]?.int == index + 1)
       }
     }
   }
 
   @Test("a stream that exceeds the node's capacity is slowed by TCP backpressure, and all its tasks eventually run")
-  func longerThanTheRoom() async throws {
+  func exceedsCapacity() async throws {
     let gate = TaskGate()
     try await withNode(capacity: 2, types: gate.types) { node async throws in
       let stream = OpenStream(node, "/tasks")
@@ -84,8 +84,8 @@ struct TaskStreamTests {
       #expect(node.pool.registry.running == 2 && node.pool.registry.queued == 2)
       #expect(try await node.ask("POST", "/tasks", #"{"task":"echo"}"#).status == 503)
       gate.open()
-      let answer = try await stream.answer()
-      #expect(stream.status == 202 && answer["tasks"]?.elements?.count == count)
+      let response = try await stream.response()
+      #expect(stream.status == 202 && response["tasks"]?.elements?.count == count)
       try await eventually(node.loop, "all have run") { node.pool.registry[.ok].count == count }
     }
   }
@@ -99,7 +99,7 @@ struct TaskStreamTests {
       stream.upload.finish()
       try await eventually(node.loop, "the last one waits") { node.pool.hasCapacityWaiters }
       gate.open()
-      let tasks = try #require(try await stream.answer()["tasks"]?.elements)
+      let tasks = try #require(try await stream.response()["tasks"]?.elements)
       #expect(stream.status == 200)
       #expect(tasks.map { $0["submitted_id"]?.string } == ["0", "1", "2"])
       #expect(tasks.allSatisfy { $0["value"]?.bool == true })
@@ -113,13 +113,13 @@ struct TaskStreamTests {
       stream.say(Self.sleep)
       try await eventually(node.loop, "it runs") { node.pool.registry.running == 1 }
       stream.say(Self.sleep, #"{"task":"nope"}"#, #"{"task":"echo"}"#, "{")
-      let answer = try await stream.answer()
+      let response = try await stream.response()
       #expect(stream.status == 400)
-      #expect(answer["line"]?.int == 3 && answer["pointer"]?.string == "/task")
-      #expect(answer["errors"]?.elements?.compactMap { $0["line"]?.int } == [3, 5])
-      #expect(answer["registered"]?.int == 2)
+      #expect(response["line"]?.int == 3 && response["pointer"]?.string == "/task")
+      #expect(response["errors"]?.elements?.compactMap { $0["line"]?.int } == [3, 5])
+      #expect(response["registered"]?.int == 2)
       #expect(node.pool.registry.running == 2 && node.pool.registry.retained == 0)
-      for task in try #require(answer["tasks"]?.elements) {
+      for task in try #require(response["tasks"]?.elements) {
         let href = try #require(task["href"]?.string)
         #expect(try await node.ask("DELETE", href).json["state"]?.string == "cancelled")
       }
@@ -136,9 +136,9 @@ struct TaskStreamTests {
       try await eventually(node.loop, "one waits for room") { node.pool.hasCapacityWaiters }
       let drain = node.loop.spawn { await node.service.drain() }
       for stream in [resting, waiting] {
-        let answer = try await stream.answer()
-        #expect(stream.status == 503 && answer["type"]?.string == "urn:ignareo:problem:draining")
-        #expect(answer["registered"]?.int == 1)
+        let response = try await stream.response()
+        #expect(stream.status == 503 && response["type"]?.string == "urn:ignareo:problem:draining")
+        #expect(response["registered"]?.int == 1)
       }
       node.pool.cancelAll()
       await drain.value
@@ -163,7 +163,7 @@ struct TaskStreamTests {
   }
 
   @Test("the response to a very long stream lists only the tasks still retained, and gives the total count")
-  func longerThanWhatIsKept() async throws {
+  func outlastsRetention() async throws {
     try await withNode(capacity: 5_000) { node async throws in
       let stream = OpenStream(node)
       let many = Array(repeating: #"{"task":"echo"}"#, count: Limits.identifiersBeforeSweep).joined(separator: "\n")
@@ -173,10 +173,10 @@ struct TaskStreamTests {
       #expect(node.pool.registry.retained == 0)
       stream.say(#"{"task":"echo","args":"last"}"#)
       stream.upload.finish()
-      let answer = try await stream.answer()
-      #expect(stream.status == 202 && answer["registered"]?.int == Limits.identifiersBeforeSweep + 1)
-      #expect(answer["tasks"]?.elements?.count == 1)
-      let last = try #require(answer.at(pointer: "/tasks/0/href")?.string)
+      let response = try await stream.response()
+      #expect(stream.status == 202 && response["registered"]?.int == Limits.identifiersBeforeSweep + 1)
+      #expect(response["tasks"]?.elements?.count == 1)
+      let last = try #require(response.at(pointer: "/tasks/0/href")?.string)
       #expect(try await node.ask("GET", last + "?wait=30").json["value"]?.string == "last")
     }
   }
@@ -193,9 +193,9 @@ struct TaskStreamTests {
       try await eventually(node.loop, "it is registered") { node.pool.registry.running == 1 }
       let second = OpenStream(node, at: url)
       second.say(Self.sleep)
-      #expect(try await second.answer()["type"]?.string == "urn:ignareo:problem:too_many_streams")
+      #expect(try await second.response()["type"]?.string == "urn:ignareo:problem:too_many_streams")
       first.upload.finish()
-      #expect(try await first.answer()["tasks"]?.elements?.count == 1)
+      #expect(try await first.response()["tasks"]?.elements?.count == 1)
       let third = OpenStream(node, at: url)
       third.say(Self.sleep)
       try await eventually(node.loop, "it is taken") { node.pool.registry.running == 2 }

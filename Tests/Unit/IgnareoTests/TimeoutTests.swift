@@ -24,7 +24,7 @@ struct TimeoutTests {
 
   @Test("an operation that times out is cancelled with its children, and the error states the limit")
   func tooLong() async throws {
-    let notebook = Notebook()
+    let notebook = MessageRecorder()
     try await TaskContext.run { context in
       let failure = await #expect(throws: TaskFailure.self) {
         try await context.withTimeout(.milliseconds(20)) { child in
@@ -136,7 +136,7 @@ struct TimeoutTests {
 
   @Test("cancelling the caller cancels the operation inside withTimeout, and the operation cleans up first")
   func cancel() async throws {
-    let notebook = Notebook()
+    let notebook = MessageRecorder()
     try await TaskContext.run { context in
       let waiting = context.spawn { outer in
         do {

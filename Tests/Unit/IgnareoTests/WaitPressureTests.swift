@@ -16,13 +16,13 @@ struct WaitPressureTests {
   @Test("a wait whose results exceed the node's limit returns task IDs at once, and a small wait continues")
   func tooMuch() async throws {
     try await withNode(capacity: 1_000, types: .withBlocks) { node async throws in
-      let small = Self.answer(node, Self.endless(2))
+      let small = Self.startWait(node, Self.endless(2))
       try await eventually(node.loop, "two have ended") { node.pool.meter.done == 2 }
-      let answer = try await node.ask("POST", "/tasks?wait=3600", Self.endless(80))
-      #expect(answer.status == 202)
-      let tasks = try #require(answer.json["tasks"]?.elements)
+      let response = try await node.ask("POST", "/tasks?wait=3600", Self.endless(80))
+      #expect(response.status == 202)
+      let tasks = try #require(response.json["tasks"]?.elements)
       #expect(tasks.count == 81 && tasks.allSatisfy { $0["id"] != nil && $0["state"] == nil })
-      #expect(answer.json["detail"]?.string?.contains("GET /tasks/{id}") == true)
+      #expect(response.json["detail"]?.string?.contains("GET /tasks/{id}") == true)
       #expect(small.status == nil)
       let metrics = try await node.metrics()
       #expect(metrics["ignareo_task_values_waiting_bytes"] ?? 0 < Double(9 * mebibyte))
@@ -35,9 +35,9 @@ struct WaitPressureTests {
   @Test("the client with the largest unread response is disconnected, and sees that the response is incomplete")
   func slowReader() async throws {
     try await withNode(capacity: 1_000, types: .withBlocks) { node async throws in
-      let slow = Self.answer(node, blocks(55, of: 4 * mebibyte), isSlow: true)
+      let slow = Self.startWait(node, blocks(55, of: 4 * mebibyte), isSlow: true)
       try await eventually(node.loop, "its answer has begun") { slow.status == 200 }
-      let other = Self.answer(node, Self.endless(20))
+      let other = Self.startWait(node, Self.endless(20))
       try await eventually(node.loop, "all have ended") { node.pool.meter.done == 75 }
       slow.transfer.resume()
       try await eventually(node.loop, "it is cut off") { slow.end != nil }
@@ -47,13 +47,13 @@ struct WaitPressureTests {
     }
   }
 
-  private static func answer(_ node: NodeBench, _ tasks: String, isSlow: Bool = false) -> WaitingAnswer {
-    WaitingAnswer(node, tasks, isSlow: isSlow)
+  private static func startWait(_ node: NodeBench, _ tasks: String, isSlow: Bool = false) -> PendingResponse {
+    PendingResponse(node, tasks, isSlow: isSlow)
   }
 }
 
 /// Sends `POST /tasks?wait=` and tracks the response as it arrives.
-private final class WaitingAnswer: @unchecked Sendable {
+private final class PendingResponse: @unchecked Sendable {
   // Guarded by: the loop's thread.
   private(set) var status: Int?
   private(set) var end: Result<HTTPClientTiming, HTTPClientError>?

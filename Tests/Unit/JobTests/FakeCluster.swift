@@ -22,7 +22,7 @@ final class FakeCluster: JobBackend {
 
   /// When the job's process ends: the number of backend operations that it still survives, and whether it is then
   /// interrupted gracefully or killed. If nil, the process runs to completion.
-  var fate: (steps: Int, isGraceful: Bool)?
+  var plannedExit: (steps: Int, isGraceful: Bool)?
   /// If true, the shop accepts every order. If false, it randomly responds with 201, 422 or 500.
   var isShopHealthy = false
   /// The orders that the shop has created or may have created.
@@ -87,8 +87,8 @@ final class FakeCluster: JobBackend {
   }
 
   private func step() throws {
-    fate?.steps -= 1
-    if let fate, fate.steps < 0, !fate.isGraceful { throw Killed() }
+    plannedExit?.steps -= 1
+    if let plannedExit, plannedExit.steps < 0, !plannedExit.isGraceful { throw Killed() }
   }
 
   private func batch(_ id: String) throws -> StoredBatch {
@@ -118,7 +118,7 @@ final class FakeCluster: JobBackend {
     for result in batches[id]?.results ?? [] { sink?.add(result.bytes) }
     while let result = runNext(id) {
       try step()
-      if fate?.steps ?? 0 < 0 { return .suspended(cause: Interrupted(), isDrained: true) }
+      if plannedExit?.steps ?? 0 < 0 { return .suspended(cause: Interrupted(), isDrained: true) }
       try received?.add(result.bytes)
       try received?.flush()
       sink?.add(result.bytes)

@@ -78,7 +78,7 @@ import Testing
     func oneIn(_ count: Int) -> Bool { Int.random(in: 0..<count, using: &random) == 0 }
     (user.job.stateDirectory, user.job.coordinator, user.job.emitsResults) = (directory + "/state", "fake", true)
     for _ in 0..<12 {
-      cluster.fate = oneIn(3) ? nil : (Int.random(in: 0..<12, using: &random), oneIn(2))
+      cluster.plannedExit = oneIn(3) ? nil : (Int.random(in: 0..<12, using: &random), oneIn(2))
       let before = user.output.receipts
       if try await user.run(on: cluster) {
         try #require(user.output.receipts.isSuperset(of: before.union(cluster.delivered)))
@@ -98,7 +98,7 @@ import Testing
   }
 
   @Test("no row is sent twice when it is edited and its id is also reformatted", arguments: UInt64(0)..<40)
-  func editsBesideRespelledIDs(seed: UInt64) async throws {
+  func editsWithReformattedIDs(seed: UInt64) async throws {
     let (directory, cluster) = (try ScratchDirectory.create(), FakeCluster(seed: seed))
     defer { Directory.removeTree(directory) }
     var (user, random) = (User(), SplitMix64(seed: ~seed))
@@ -108,7 +108,7 @@ import Testing
     user.job.emitsResults = true
     user.job.idColumn = "n"
     for step in 0..<12 {
-      cluster.fate = oneIn(2) ? nil : (Int.random(in: 0..<12, using: &random), oneIn(2))
+      cluster.plannedExit = oneIn(2) ? nil : (Int.random(in: 0..<12, using: &random), oneIn(2))
       _ = try await user.run(on: cluster)
       try #require(Set(cluster.effects).count == cluster.effects.count)
       if oneIn(4) { cluster.loseBatches() } else if oneIn(2) { cluster.restoreBatches() }
@@ -118,7 +118,7 @@ import Testing
       user.job.sendsOnlyNew = oneIn(2)
     }
     // If the run is rejected, the error advises restoring the IDs, so switch to the other of the two ID formats.
-    cluster.fate = nil
+    cluster.plannedExit = nil
     if try await !user.run(on: cluster) { user.padding = user.padding.isEmpty ? "00" : "" }
     try await finish(&user, on: cluster)
   }
@@ -126,7 +126,9 @@ import Testing
   /// Runs the job to completion, and checks that every order was created exactly once and has its own result.
   private func finish(_ user: inout User, on cluster: FakeCluster) async throws {
     cluster.restoreBatches()
-    (cluster.fate, cluster.isShopHealthy, user.job.sendsOnlyNew, user.job.resend.safeFailures) = (nil, true, true, true)
+    (cluster.plannedExit, cluster.isShopHealthy, user.job.sendsOnlyNew, user.job.resend.safeFailures) = (
+      nil, true, true, true
+    )
     // The first run may only finish an interrupted round.
     for _ in 0..<2 { _ = try await user.run(on: cluster) }
     #expect(cluster.effects.sorted() == user.orders.sorted())

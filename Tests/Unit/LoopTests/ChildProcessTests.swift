@@ -182,7 +182,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
   }
 
   @Test("a killed process is reported at once, even if a process that left its group still holds its stdout")
-  func killedBesideStranger() async throws {
+  func killedNextToStranger() async throws {
     try await onLoop { loop in
       let line = "trap '' TERM; setsid sh -c 'echo $$; exec sleep 600' & while :; do sleep 0.01; done"
       let (child, listener) = try shell(line, loop)

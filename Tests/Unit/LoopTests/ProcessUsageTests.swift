@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Process resource usage") struct ProcessUsageTests {
   @Test("resident memory, the descriptor limit and a stable start time in the past are reported")
-  func figures() {
+  func statistics() {
     let (first, second) = (ProcessUsage(), ProcessUsage())
     #expect(first.residentBytes > 1 << 20)
     #expect(first.descriptorLimit == ProcessSetup.openFileLimit)

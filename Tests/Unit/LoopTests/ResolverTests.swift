@@ -71,7 +71,7 @@ private final class LocalNameServer: TCPConnectionDelegate {
       for (index, host) in hosts.enumerated() {
         resolver.lookUp(host) { result in
           switch result {
-          case .success(let answer): texts[index] = answer.addresses(port: 1)[0].ip
+          case .success(let response): texts[index] = response.addresses(port: 1)[0].ip
           case .failure(let error): texts[index] = error.context
           }
           left -= 1

@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct CompletionTests {
   @Test("each completion script contains every command and every flag", arguments: CompletionShell.allCases)
-  func whole(_ shell: CompletionShell) {
+  func coversAllCommands(_ shell: CompletionShell) {
     let script = shell.script
     for command in Command.all {
       #expect(script.contains(command.name))
@@ -15,7 +15,7 @@ import Testing
   }
 
   @Test("the completions for each operand are derived from the command's usage line")
-  func places() {
+  func operandCompletions() {
     #expect(Command.submit.operandCompletions == [.files])
     #expect(Command.add.operandCompletions == [.column(of: "batches"), .files])
     #expect(Command.pool.operandCompletions == [.column(of: "pools"), .words(["add", "close", "drop"]), .files])

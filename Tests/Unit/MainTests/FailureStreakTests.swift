@@ -5,12 +5,12 @@ import Testing
 
 @Suite struct FailureStreakTests {
   /// Each character stands for one result, and is the initial of its status. A result's error message is its index.
-  private func verdicts(_ letters: String, limit: Int?) throws -> [FailureStreak.Verdict] {
+  private func verdicts(_ initials: String, limit: Int?) throws -> [FailureStreak.Verdict] {
     let statuses: [Character: String] = ["o": "ok", "e": "error", "u": "unknown", "c": "cancelled"]
     var streak = FailureStreak(limit: limit)
-    return try letters.enumerated().compactMap { position, letter in
+    return try initials.enumerated().compactMap { position, initial in
       streak.observe(
-        try JSONValue.parse(#"{"status":"\#(statuses[letter] ?? "")","error":{"message":"\#(position)"}}"#))
+        try JSONValue.parse(#"{"status":"\#(statuses[initial] ?? "")","error":{"message":"\#(position)"}}"#))
     }
   }
 

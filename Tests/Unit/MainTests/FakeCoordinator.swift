@@ -8,16 +8,16 @@ import Net
 /// An HTTP server that acts as a coordinator, with responses that the test provides.
 final class FakeCoordinator: HTTPHandler, @unchecked Sendable {
   // Guarded by: the loop's thread, which runs both the server's callbacks and the test's body.
-  private let answer: (HTTPExchange) -> Void
+  private let respond: (HTTPExchange) -> Void
   /// The request targets (path and query) received so far, in order.
   private(set) var targets: [String] = []
   private var server: HTTPServer?
 
-  private init(_ answer: @escaping (HTTPExchange) -> Void) { self.answer = answer }
+  private init(_ respond: @escaping (HTTPExchange) -> Void) { self.respond = respond }
 
   func handle(_ exchange: HTTPExchange) {
     targets.append(exchange.request.target)
-    answer(exchange)
+    respond(exchange)
   }
 
   /// Closes all connections abruptly, and listens again on the same address.
@@ -30,14 +30,14 @@ final class FakeCoordinator: HTTPHandler, @unchecked Sendable {
   }
 
   /// Runs `body` on an event loop on this thread, with a client for a fake coordinator that responds by calling
-  /// `answer`.
+  /// `respond`.
   static func serve<Value: Sendable>(
-    _ answer: @escaping @Sendable (HTTPExchange, FakeCoordinator) -> Void,
+    _ respond: @escaping @Sendable (HTTPExchange, FakeCoordinator) -> Void,
     _ body: @escaping @Sendable (ClusterClient, FakeCoordinator) async throws -> Value
   ) throws -> Value {
     try runOnLoop { loop in
       weak var itself: FakeCoordinator?
-      let fake = FakeCoordinator { answer($0, itself!) }
+      let fake = FakeCoordinator { respond($0, itself!) }
       itself = fake
       let server = try HTTPServer(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!, handler: fake)
       fake.server = server

@@ -65,27 +65,27 @@ import Testing
   func body() throws {
     let stranger = GossipKey.generate()
     let challenge = Base64.encode([1, 2, 3])
-    let answer = try JSONValue.parse(
+    let response = try JSONValue.parse(
       #"{"keys":[{"fingerprint":"\#(key.fingerprint)"}],"challenge":"\#(challenge)"}"#)
     let change = KeyChange.use(key.fingerprint)
     let held = try #require(Keyring(keys: [stranger, key]))
-    #expect(try !KeysCommand.body(change, isForced: false, held, "f", answer).isEmpty)
+    #expect(try !KeysCommand.body(change, isForced: false, held, "f", response).isEmpty)
     let error = #expect(throws: Failure.self) {
-      try KeysCommand.body(change, isForced: false, try #require(Keyring(keys: [stranger])), "f", answer)
+      try KeysCommand.body(change, isForced: false, try #require(Keyring(keys: [stranger])), "f", response)
     }
     #expect(error?.text.contains("ignareo keys list") == true)
   }
 
   @Test("the table shows each key, each member, and why a member was skipped")
   func table() throws {
-    let answer = try JSONValue.parse(
+    let response = try JSONValue.parse(
       #"""
       {"ok":true,"keys":[{"fingerprint":"0123456789abcdef","members":2,"primary_on":1}],"members":[
       {"name":"n1","state":"alive","outcome":"done","primary":"0123456789abcdef","keys":["0123456789abcdef","f"]},
       {"name":"x","state":"alive","outcome":"not_asked","detail":"not an Ignareo member"}]}
       """#)
-    let text = KeysCommand.table(answer)
+    let text = KeysCommand.table(response)
     for word in ["0123456789abcdef", "n1", "done", "not asked: not an Ignareo member"] { #expect(text.contains(word)) }
-    #expect(KeysCommand.exitCode(answer) == .success)
+    #expect(KeysCommand.exitCode(response) == .success)
   }
 }

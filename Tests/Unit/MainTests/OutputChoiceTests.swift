@@ -23,9 +23,9 @@ import Testing
   @Test(
     "the extension of an unsupported format is rejected with an alternative",
     arguments: [("r.xlsx", "use .csv"), ("r.ods", "use .csv"), ("r.ndjson.gz", "gzip >"), ("r.csv.zip", "gzip >")])
-  func refused(_ file: String, _ wayOut: String) {
+  func refused(_ file: String, _ hint: String) {
     let error = #expect(throws: UsageError.self) { try choose(["--output", file]) }
-    #expect(error?.text.hasPrefix("flag --output: ") == true && error?.text.contains(wayOut) == true)
+    #expect(error?.text.hasPrefix("flag --output: ") == true && error?.text.contains(hint) == true)
   }
 
   @Test(
@@ -41,7 +41,7 @@ import Testing
   }
 
   @Test("whitespace around the commas is not part of the column names")
-  func blanks() throws {
+  func whitespace() throws {
     #expect(
       try choose(["--columns", "id, value.First name ,error.code"]).columns
         == ["id", "value.First name", "error.code"])

@@ -49,7 +49,7 @@ import Testing
       try PoolPlan(scan(.pool, ["p"])), try PoolPlan(scan(.pool, ["p", "close"])), try PoolPlan(flags),
       try PoolPlan(scan(.pool, ["p", "drop"])),
     ]
-    let asked = Asked()
+    let asked = RequestLog()
     try FakeCoordinator.serve { exchange, _ in
       let key = exchange.request.headers["Idempotency-Key"] ?? "-"
       asked.lines.append("\(exchange.request.method) \(exchange.request.target) \(key)")
@@ -88,6 +88,6 @@ import Testing
 }
 
 /// Guarded by: the loop's thread.
-private final class Asked: @unchecked Sendable {
+private final class RequestLog: @unchecked Sendable {
   var lines: [String] = []
 }

@@ -95,7 +95,7 @@ import Testing
   }
 
   @Test("a gzipped URL list is decompressed, because the tasks made from it are sent uncompressed")
-  func packed() throws {
+  func compressed() throws {
     // The gzipped lines `http://a/` and `http://b/`.
     let list: [UInt8] = [
       0x1f, 0x8b, 0x08, 0x00, 0x00, 0x00, 0x00, 0x00, 0x02, 0x03, 0xcb, 0x28, 0x29, 0x29, 0xb0, 0xd2, 0xd7, 0x4f,

@@ -17,14 +17,14 @@ import Testing
       ShardParameters(id: Self.ids[0], batch: nil, sender: Self.sender, trace: TraceParentTests.example, version: 1),
       ShardParameters(id: Self.ids[0], batch: "b", sender: Self.sender, beginWithin: .milliseconds(1_500)),
     ] { #expect(try ShardParameters(Self.sent(heading.queryItems)) == heading) }
-    for wish in [
+    for cancellation in [
       ShardResumption(after: 0, sender: Self.sender), ShardResumption(after: 12, sender: Self.sender, version: 1),
-    ] { #expect(try ShardResumption(Self.sent(wish.queryItems)) == wish) }
-    for wish in [
+    ] { #expect(try ShardResumption(Self.sent(cancellation.queryItems)) == cancellation) }
+    for cancellation in [
       ShardCancellation(keepsResults: false), ShardCancellation(keepsResults: true),
       ShardCancellation(indexes: [0, 9], keepsResults: true),
       ShardCancellation(indexes: [3], keepsResults: true, returnsUnstarted: true),
-    ] { #expect(try ShardCancellation(Self.sent(wish.queryItems)) == wish) }
+    ] { #expect(try ShardCancellation(Self.sent(cancellation.queryItems)) == cancellation) }
   }
 
   @Test("the error for an invalid query parameter has its name, its value and the expected format")

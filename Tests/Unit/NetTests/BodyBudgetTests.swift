@@ -30,8 +30,8 @@ import Testing
       for index in 0..<count {
         let letter = UInt8(ascii: "a") + UInt8(index)
         loop.spawn {
-          let answer = try await client.fetch(HTTPClientRequest(server.url("/\(Character(UnicodeScalar(letter)))")))
-          if answer.body == [UInt8](count: size, value: { _ in Int(letter) }) { ended.whole += 1 }
+          let response = try await client.fetch(HTTPClientRequest(server.url("/\(Character(UnicodeScalar(letter)))")))
+          if response.body == [UInt8](count: size, value: { _ in Int(letter) }) { ended.whole += 1 }
         }
       }
       try await eventually(loop, "all are whole") {
@@ -56,11 +56,11 @@ import Testing
         connection.send(body: String(filledWith: "a", count: size))
       }
       defer { server.close() }
-      var answers: [HTTPClientResponse] = []
-      for _ in 0..<3 { answers.append(try await client.fetch(HTTPClientRequest(server.url("/")))) }
+      var responses: [HTTPClientResponse] = []
+      for _ in 0..<3 { responses.append(try await client.fetch(HTTPClientRequest(server.url("/")))) }
       // Up to 64 KiB of each body may be uncounted.
       #expect(3 * (size - 64 << 10)...3 * size ~= bodies.reservedBytes, "\(bodies.reservedBytes)")
-      let shares = answers.compactMap(\.reservation)
+      let shares = responses.compactMap(\.reservation)
       #expect(shares.count == 3 && shares[0].tryResize(2 * size))
       // One reservation may exceed the limit; otherwise none might ever complete.
       #expect(shares[1].tryResize(7 * size) && !shares[2].tryResize(7 * size))
@@ -68,7 +68,7 @@ import Testing
       #expect(shares[1].tryResize(8 * size))
       shares[1].resize(0)
       #expect(bodies.reservedBytes <= 3 * size)
-      answers = []
+      responses = []
     }
     #expect(bodies.reservedBytes == 0)
   }

@@ -14,18 +14,18 @@ struct ClientConcurrencyTests {
       var held: [(ScriptedConnection, String)] = []
       let server = try ScriptedServer(loop) { connection, request in held.append((connection, request.target)) }
       defer { server.close() }
-      var answers: [Int: String] = [:]
+      var responses: [Int: String] = [:]
       for index in 0..<1000 {
         var body: [UInt8] = []
         client.start(
           HTTPClientRequest(server.url("/\(index)")), onBody: { body += $0 },
-          onEnd: { _ in answers[index] = String(decoding: body, as: UTF8.self) })
+          onEnd: { _ in responses[index] = String(decoding: body, as: UTF8.self) })
       }
       try await eventually(loop, "all are under way at once") { held.count == 1000 }
       #expect(server.connections.count == 1000)
       for (connection, target) in held { connection.send(body: target) }
-      try await eventually(loop, "all are answered") { answers.count == 1000 }
-      #expect(answers.allSatisfy { $0.value == "/\($0.key)" })
+      try await eventually(loop, "all are answered") { responses.count == 1000 }
+      #expect(responses.allSatisfy { $0.value == "/\($0.key)" })
       #expect(client.transferCount == 0)
     }
   }

@@ -8,12 +8,12 @@ import Testing
 struct ClientDigestTests {
   /// The expected digests by method, for the challenge in `server`, the user `me` and the password `secret` (RFC 7616,
   /// section 3.4). The challenge has no `qop`, so the digests are deterministic.
-  private static let answers = [
+  private static let responses = [
     "GET": "97a1e59ec0667a9f77b096d390454801", "POST": "5dfae501ddcee275f02c2a53ea0d3729",
   ]
 
   @Test("a challenge leads to a second request, and both requests carry the body")
-  func answered() async throws {
+  func responded() async throws {
     try await withClient { loop, client in
       let server = try Self.server(loop)
       defer { server.close() }
@@ -86,9 +86,9 @@ struct ClientDigestTests {
       var request = HTTPClientRequest(server.url("/a?b=c#d"))
       request.digestCredentials = HTTPClientRequest.Credentials(user: "me", password: "secret")
       #expect(try await client.fetch(request).status == 200)
-      let told = server.requests.map { $0.header("Authorization") ?? "" }
-      #expect(told[0].isEmpty && told[1].contains("\"n1\"") && told[2].contains("\"n2\""))
-      #expect(told[2].contains("uri=\"/a?b=c\""))
+      let authorizations = server.requests.map { $0.header("Authorization") ?? "" }
+      #expect(authorizations[0].isEmpty && authorizations[1].contains("\"n1\"") && authorizations[2].contains("\"n2\""))
+      #expect(authorizations[2].contains("uri=\"/a?b=c\""))
     }
   }
 
@@ -143,7 +143,7 @@ struct ClientDigestTests {
 
   private static func server(_ loop: EventLoop) throws -> ScriptedServer {
     try ScriptedServer(loop) { connection, request in
-      if let answer = answers[request.method], request.header("Authorization")?.contains(answer) == true {
+      if let response = responses[request.method], request.header("Authorization")?.contains(response) == true {
         connection.send(body: "welcome")
       } else {
         connection.send(

@@ -103,7 +103,7 @@ struct ClientEngineTests {
   }
 
   @Test("a request whose response is relayed is sent once, even if libcurl has an idle connection to the server")
-  func besideIdle() async throws {
+  func withIdleConnections() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
         connection.send(headers: request.method == "POST" ? Self.manyFields : "", body: "x")
@@ -150,7 +150,7 @@ struct ClientEngineTests {
         guard request.method != "HEAD" else {
           return connection.send("HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 25\r\n\r\n")
         }
-        Self.send(Self.answer(framing), in: pieceBytes, on: connection, closes: framing == "close")
+        Self.send(Self.respond(framing), in: pieceBytes, on: connection, closes: framing == "close")
       }
       defer { server.close() }
       var request = HTTPClientRequest(server.url())
@@ -165,7 +165,7 @@ struct ClientEngineTests {
     }
   }
 
-  private static func answer(_ framing: String) -> [UInt8] {
+  private static func respond(_ framing: String) -> [UInt8] {
     let head = "HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\n"
     switch framing {
     case "length": return Array("\(head)Content-Length: \(gzip.count)\r\n\r\n".utf8) + gzip
@@ -252,7 +252,7 @@ struct ClientEngineTests {
       client.trustConnections(to: server.url())
       let request = HTTPClientRequest(server.url("/order"), method: "POST")
       // One file descriptor is left: the relay can listen, but libcurl cannot connect to it.
-      let error = try await Descriptors.withRoom(for: 1) { try await failure(of: request, on: client) }
+      let error = try await Descriptors.withFreeDescriptors(for: 1) { try await failure(of: request, on: client) }
       #expect(error.code == .closed && !error.isKnownUnprocessed, "\(error)")
       #expect(error.message.contains("too many open files"))
     }
@@ -277,8 +277,10 @@ struct ClientEngineTests {
       try await eventually(loop, "eight connections are open") { held.count == 8 }
       for connection in held { connection.send(body: "x") }
       try await eventually(loop, "nobody uses them") { ends == 8 }
-      let answer = try await Descriptors.withRoom(for: 0) { try await client.fetch(HTTPClientRequest(other.url("/"))) }
-      #expect(answer.body == Array("y".utf8))
+      let response = try await Descriptors.withFreeDescriptors(for: 0) {
+        try await client.fetch(HTTPClientRequest(other.url("/")))
+      }
+      #expect(response.body == Array("y".utf8))
       #expect(client.own.opened == 9 && client.own.open < 9)
     }
   }

@@ -72,10 +72,10 @@ struct ClientFailureTests {
       "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nab",
       "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n",
     ], Engines.allCases)
-  func brokenOff(answer: String, engines: Engines) async throws {
+  func brokenOff(response: String, engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
-        connection.send(answer)
+        connection.send(response)
         connection.tcp.closeAfterFlush()
       }
       defer { server.close() }
@@ -92,10 +92,10 @@ struct ClientFailureTests {
       "garbage\r\n\r\n", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\nab\r\n0\r\n\r\n",
       "HTTP/1.1 2x0 OK\r\n\r\n", "\u{1}\u{2}\u{3}\r\n\r\n",
     ], Engines.allCases)
-  func notHTTP(answer: String, engines: Engines) async throws {
+  func notHTTP(response: String, engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
-        connection.send(answer)
+        connection.send(response)
         connection.tcp.closeAfterFlush()
       }
       defer { server.close() }

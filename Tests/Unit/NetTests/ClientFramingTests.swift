@@ -35,7 +35,7 @@ struct ClientFramingTests {
     ], Engines.allCases)
   func framings(_ framing: Framing, engines: Engines) async throws {
     try await withClient(engines) { loop, client in
-      let server = try ScriptedServer(loop) { connection, _ in connection.send(framing.answer) }
+      let server = try ScriptedServer(loop) { connection, _ in connection.send(framing.rawResponse) }
       defer { server.close() }
       for _ in 0..<2 {
         let response = try await client.fetch(HTTPClientRequest(server.url()))
@@ -47,16 +47,16 @@ struct ClientFramingTests {
   }
 
   struct Framing: Sendable, CustomTestStringConvertible {
-    let answer: String
+    let rawResponse: String
     let body: String
     let status: Int
     let isKept: Bool
 
-    init(_ answer: String, _ body: String, status: Int = 200, isKept: Bool) {
-      (self.answer, self.body, self.status, self.isKept) = (answer, body, status, isKept)
+    init(_ rawResponse: String, _ body: String, status: Int = 200, isKept: Bool) {
+      (self.rawResponse, self.body, self.status, self.isKept) = (rawResponse, body, status, isKept)
     }
 
-    var testDescription: String { answer.split(whereSeparator: \.isNewline).prefix(2).joined(separator: " ") }
+    var testDescription: String { rawResponse.split(whereSeparator: \.isNewline).prefix(2).joined(separator: " ") }
   }
 
   @Test(
@@ -114,16 +114,16 @@ struct ClientFramingTests {
       "HTTP/1.1 200 OK\r\nTransfer-Encoding: identity\r\n\r\nabc", "ICY 200 OK\r\n\r\nabc",
       "HTTP/1.1 200 OK\r\nX : y\r\nX(y): z\r\n\r\nabc", "HTTP/1.1  200  OK\r\n\r\nabc",
     ], Engines.allCases)
-  func oddAnswers(answer: String, engines: Engines) async throws {
+  func oddResponses(rawResponse: String, engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
-        connection.send(answer)
+        connection.send(rawResponse)
         connection.tcp.closeAfterFlush()
       }
       defer { server.close() }
       let response = try await client.fetch(HTTPClientRequest(server.url()))
       #expect(response.status == 200 && response.body == Array("abc".utf8))
-      #expect(response.headers["X"] == (answer.contains("X :") ? "y" : nil) && response.headers["X(y)"] == nil)
+      #expect(response.headers["X"] == (rawResponse.contains("X :") ? "y" : nil) && response.headers["X(y)"] == nil)
     }
   }
 
@@ -210,7 +210,7 @@ struct ClientFramingTests {
   }
 
   @Test("a response that arrives before the whole request body is sent is delivered", arguments: Engines.allCases)
-  func earlyAnswer(engines: Engines) async throws {
+  func earlyResponse(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try EarlyServer(loop)
       defer { server.close() }
@@ -227,7 +227,7 @@ struct ClientFramingTests {
   @Test(
     "a response that arrives while a streamed upload is unfinished is delivered", arguments: Engines.allCases,
     [nil, 100])
-  func earlyAnswerToUpload(engines: Engines, byteCount: Int?) async throws {
+  func earlyResponseToUpload(engines: Engines, byteCount: Int?) async throws {
     try await withClient(engines) { loop, client in
       let server = try EarlyServer(loop)
       defer { server.close() }

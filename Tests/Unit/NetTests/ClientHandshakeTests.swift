@@ -118,7 +118,7 @@ struct ClientHandshakeTests {
   func missingCertificate(engines: Engines) async throws {
     let (authority, clients) = (TestAuthority(), TestAuthority("clients"))
     try await withClient(engines) { loop, client in
-      let server = try TLSServer(loop, authority.issue(), believing: TLSTrustStore(pem: clients.certificate))
+      let server = try TLSServer(loop, authority.issue(), trusting: TLSTrustStore(pem: clients.certificate))
       defer { server.close() }
       var request = HTTPClientRequest(server.url(), method: "POST", body: .bytes([1]))
       request.caBundle = authority.certificate
@@ -187,7 +187,7 @@ private final class TLSServer: TCPConnectionDelegate, @unchecked Sendable {
   private var listener: TCPListener!
 
   init(
-    _ loop: EventLoop, _ issued: TestAuthority.Issued, believing clients: TLSTrustStore? = nil,
+    _ loop: EventLoop, _ issued: TestAuthority.Issued, trusting clients: TLSTrustStore? = nil,
     protocols: [String] = ["http/1.1"]
   ) throws {
     let context = try TLSContext.server(as: TLSIdentity(pem: issued.text), trusting: clients, protocols: protocols)

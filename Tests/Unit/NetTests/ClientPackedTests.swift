@@ -11,7 +11,7 @@ import Testing
     [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3, 0xed, 0xc1, 0x31, 1, 0, 0, 0, 0xc2, 0xa0, 0xf5, 0x4f, 0x6d, 8, 0x5f, 0xa0]
     + [UInt8](repeating: 0, count: 1_016) + [0x3e, 3, 0x1c, 0xea, 0x38, 0xa7, 0, 0, 0x10, 0]
 
-  private func answer(_ body: [UInt8], _ coding: String = "gzip") -> [UInt8] {
+  private func respond(_ body: [UInt8], _ coding: String = "gzip") -> [UInt8] {
     Array("HTTP/1.1 200 OK\r\nContent-Encoding: \(coding)\r\nContent-Length: \(body.count)\r\n\r\n".utf8) + body
   }
 
@@ -20,7 +20,7 @@ import Testing
     let members = 8
     let body = (0..<members).flatMap { _ in Self.zeros }
     try await withClient { loop, client in
-      let server = try ScriptedServer(loop) { connection, _ in connection.tcp.write(answer(body)) }
+      let server = try ScriptedServer(loop) { connection, _ in connection.tcp.write(respond(body)) }
       defer { server.close() }
       for pauses in [false, true] {
         var request = HTTPClientRequest(server.url())
@@ -47,7 +47,7 @@ import Testing
   func faults() async throws {
     try await withClient { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
-        connection.tcp.write(answer(request.target == "/torn" ? Array(Self.zeros.dropLast(40)) : Self.zeros))
+        connection.tcp.write(respond(request.target == "/torn" ? Array(Self.zeros.dropLast(40)) : Self.zeros))
       }
       defer { server.close() }
       var request = HTTPClientRequest(server.url("/large"))

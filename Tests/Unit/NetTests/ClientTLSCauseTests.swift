@@ -22,7 +22,7 @@ struct ClientTLSCauseTests {
       case .early: return root.issue(from: 3600).text
       case .otherName: return root.issue(["DNS:shop.example", "DNS:*.shop.example", "IP:192.0.2.7"]).text
       case .unknownAuthority: return TestAuthority("stranger").issue().text
-      case .missingLink: return TestAuthority("between", under: root).issue(showsIssuers: false).text
+      case .missingLink: return TestAuthority("between", under: root).issue(includesIntermediates: false).text
       case .selfSigned:
         let files = try TestCertificate()
         return try [files.certificate, files.key].map { try String(contentsOfFile: $0, encoding: .utf8) }.joined()
@@ -43,7 +43,7 @@ struct ClientTLSCauseTests {
   @Test("each kind of certificate verification failure is reported with its cause", arguments: Flaw.allCases)
   func flaws(flaw: Flaw) async throws {
     try await withClient(.libcurl) { loop, client in
-      let server = try TLSAnswers(loop, flaw.identity())
+      let server = try TLSResponses(loop, flaw.identity())
       defer { server.close() }
       var request = HTTPClientRequest(server.url, method: "POST")
       request.caBundle = Self.root.certificate
@@ -56,7 +56,7 @@ struct ClientTLSCauseTests {
   @Test("a request's CA bundle is trusted, and its client certificate is presented")
   func ownCertificates() async throws {
     try await withClient(.libcurl) { loop, client in
-      let server = try TLSAnswers(loop, Self.root.issue().text, believing: Self.root)
+      let server = try TLSResponses(loop, Self.root.issue().text, trusting: Self.root)
       defer { server.close() }
       var request = HTTPClientRequest(server.url)
       #expect(try await failure(of: request, on: client).code == .tls)
@@ -71,7 +71,7 @@ struct ClientTLSCauseTests {
   @Test("an invalid CA bundle or a client certificate without a key is a request error, not a TLS error")
   func badTexts() async throws {
     try await withClient(.libcurl) { loop, client in
-      let server = try TLSAnswers(loop, Self.root.issue().text)
+      let server = try TLSResponses(loop, Self.root.issue().text)
       defer { server.close() }
       var request = HTTPClientRequest(server.url)
       request.caBundle = "ca.pem"
@@ -97,12 +97,12 @@ struct ClientTLSCauseTests {
 }
 
 /// An HTTPS server that responds with 200 to any data.
-private final class TLSAnswers: TCPConnectionDelegate, @unchecked Sendable {
+private final class TLSResponses: TCPConnectionDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private var connections: [TCPConnection] = []
   private var listener: TCPListener!
 
-  init(_ loop: EventLoop, _ identity: String, believing clients: TestAuthority? = nil) throws {
+  init(_ loop: EventLoop, _ identity: String, trusting clients: TestAuthority? = nil) throws {
     let authorities = try clients.map { try TLSTrustStore(pem: $0.certificate) }
     let context = try TLSContext.server(as: TLSIdentity(pem: identity), trusting: authorities)
     listener = try TCPListener(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!) { [unowned self] in

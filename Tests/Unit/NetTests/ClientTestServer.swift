@@ -31,13 +31,13 @@ final class ScriptedServer: @unchecked Sendable {
   private var listener: TCPListener!
   var onAccept: ((ScriptedConnection) -> Void)?
   /// The callback for each complete request. The default sends no response.
-  fileprivate let answer: (ScriptedConnection, Request) -> Void
+  fileprivate let response: (ScriptedConnection, Request) -> Void
 
   init(
     _ loop: EventLoop, ip: String = "127.0.0.1", port: UInt16 = 0,
-    answer: @escaping (ScriptedConnection, Request) -> Void = { _, _ in }
+    response: @escaping (ScriptedConnection, Request) -> Void = { _, _ in }
   ) throws {
-    (self.loop, self.answer) = (loop, answer)
+    (self.loop, self.response) = (loop, response)
     listener = try TCPListener(loop: loop, address: SocketAddress(ip: ip, port: port)!) { [unowned self] in
       let connection = ScriptedConnection(self, $0)
       connections.append(connection)
@@ -51,7 +51,7 @@ final class ScriptedServer: @unchecked Sendable {
 
   fileprivate func received(_ request: Request, on connection: ScriptedConnection) {
     requests.append(request)
-    answer(connection, request)
+    response(connection, request)
   }
 
   func close() {

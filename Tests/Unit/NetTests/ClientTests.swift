@@ -10,7 +10,7 @@ import Testing
 @Suite("HTTP client")
 struct ClientTests {
   @Test("a response includes its status, version, headers in order, body and timing", arguments: Engines.allCases)
-  func wholeAnswer(engines: Engines) async throws {
+  func wholeResponse(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
         connection.send("HTTP/1.1 404 Nope\r\nX-A: 1\r\nset-cookie: a=b\r\nX-A:  2 \r\nContent-Length: 4\r\n\r\nbody")
@@ -118,9 +118,9 @@ struct ClientTests {
       }
       var request = HTTPClientRequest(server.url(), method: "POST", body: .upload(upload))
       request.timeout = .seconds(10)
-      var answer: [UInt8] = []
+      var response: [UInt8] = []
       var result: Result<HTTPClientTiming, HTTPClientError>?
-      client.start(request, onBody: { answer += $0 }, onEnd: { result = $0 })
+      client.start(request, onBody: { response += $0 }, onEnd: { result = $0 })
       try await eventually(loop, "the head is sent before the body is there") {
         server.connections.first?.awaited != nil
       }
@@ -132,7 +132,7 @@ struct ClientTests {
       try await eventually(loop, "the answer has come") { result != nil }
       #expect(throws: Never.self) { try result!.get() }
       #expect(drained == 1)
-      #expect(answer == Array("1000010".utf8))
+      #expect(response == Array("1000010".utf8))
     }
   }
 
@@ -270,9 +270,9 @@ struct ClientTests {
     arguments: Engines.allCases)
   func refusedTunnel(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
-      for answer in ["HTTP/1.1 403 No\r\nContent-Length: 0\r\n\r\n", ""] {
+      for response in ["HTTP/1.1 403 No\r\nContent-Length: 0\r\n\r\n", ""] {
         let server = try ScriptedServer(loop) { connection, _ in
-          connection.send(answer)
+          connection.send(response)
           connection.tcp.closeAfterFlush()
         }
         defer { server.close() }
@@ -281,7 +281,7 @@ struct ClientTests {
         let error = try await failure(of: request, on: client)
         #expect(error.code == .connect && error.isKnownUnprocessed, "\(error)")
         #expect(error.host == "shop.invalid:443 through the proxy 127.0.0.1:\(server.port)")
-        #expect(answer.isEmpty || error.message.contains("403"), "\(error)")
+        #expect(response.isEmpty || error.message.contains("403"), "\(error)")
         #expect(!error.message.contains("refused"))
         #expect(server.requests.map(\.method) == ["CONNECT"])
       }

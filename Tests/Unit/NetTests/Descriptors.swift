@@ -4,7 +4,7 @@ import Glibc
 enum Descriptors {
   /// Runs `body` with `RLIMIT_NOFILE` lowered so that only `count` more file descriptors can be opened, plus any that
   /// are closed meanwhile.
-  static func withRoom<Value>(
+  static func withFreeDescriptors<Value>(
     for count: Int, isolation: isolated (any Actor)? = #isolation, _ body: () async throws -> Value
   ) async rethrows -> Value {
     let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)

@@ -17,7 +17,7 @@ struct HTTP2ResendTests {
       case .refusedByFarewell, .refusedByFarewellAndEnd: connection.goAway(last: 1)
       case .secondRefused, .secondRefusedAndEnd:
         connection.goAway(last: streams[0])
-        connection.answer(streams[0])
+        connection.respond(streams[0])
       }
       if self == .refusedByFarewellAndEnd || self == .secondRefusedAndEnd { connection.tcp.closeAfterFlush() }
     }
@@ -73,7 +73,7 @@ struct HTTP2ResendTests {
     try await withServer { server in
       for farewell in [false, true] {
         let before = server.requests
-        server.answer = { farewell ? $0.goAway(last: 0, error: 11) : $0.reset($1, error: 7) }
+        server.response = { farewell ? $0.goAway(last: 0, error: 11) : $0.reset($1, error: 7) }
         let client = HTTPClient(loop: server.loop)
         defer { client.close() }
         let error = try await failure(of: server.request("POST"), on: client)
@@ -84,10 +84,10 @@ struct HTTP2ResendTests {
   }
 
   @Test("a response that arrives before the body is sent is delivered, even if flow control blocks the rest")
-  func earlyAnswer() async throws {
+  func earlyResponse() async throws {
     try await withServer { server in
       server.isHasty = true
-      server.answer = { $0.answer($1, "too much", status: 0x8c) }
+      server.response = { $0.respond($1, "too much", status: 0x8c) }
       let client = HTTPClient(loop: server.loop)
       defer { client.close() }
       var request = server.request("POST")
@@ -102,8 +102,8 @@ struct HTTP2ResendTests {
   func bodyCutOff() async throws {
     try await withServer { server in
       server.isHasty = true
-      server.answer = { connection, stream in
-        connection.answer(stream)
+      server.response = { connection, stream in
+        connection.respond(stream)
         connection.reset(stream, error: 0)
       }
       let client = HTTPClient(loop: server.loop)
@@ -116,15 +116,15 @@ struct HTTP2ResendTests {
   }
 
   @Test("a response followed by RST_STREAM with NO_ERROR succeeds, even if it precedes a small request body")
-  func answerBeforeBody() async throws {
+  func responseBeforeBody() async throws {
     // The server runs on its own event loop, so that it can respond while the client is still sending.
     let serverLoop = try EventLoop.start(name: "server-test")
     defer { serverLoop.stop() }
     let (server, request) = try await serverLoop.spawn {
       let server = try ScriptedHTTP2Server(serverLoop)
       server.isHasty = true
-      server.answer = { connection, stream in
-        connection.answer(stream)
+      server.response = { connection, stream in
+        connection.respond(stream)
         connection.reset(stream, error: 0)
       }
       return (server, server.request("POST"))
@@ -151,7 +151,7 @@ struct HTTP2ResendTests {
       defer { client.close() }
       _ = try await client.fetch(server.request())
       let dead = server.connections[0]
-      server.answer = { if $0 !== dead { $0.answer($1) } }
+      server.response = { if $0 !== dead { $0.respond($1) } }
       var request = server.request("POST")
       request.connectTimeout = .milliseconds(20)
       client.start(request, onBody: { _ in }, onEnd: { _ in })
@@ -181,7 +181,7 @@ extension ScriptedHTTP2Server {
     defer { client.close() }
     var first: ScriptedHTTP2Connection?
     var waiting: [Int] = []
-    answer = { connection, stream in
+    response = { connection, stream in
       if first == nil {
         first = connection
       } else if first === connection {
@@ -189,7 +189,7 @@ extension ScriptedHTTP2Server {
         if waiting.count == 2 { meet(connection, waiting) }
         return
       }
-      connection.answer(stream)
+      connection.respond(stream)
     }
     _ = try await client.fetch(request())
     var outcomes: [Result<HTTPClientResponse.Head, HTTPClientError>] = []

@@ -7,7 +7,7 @@ import Testing
 @Suite("HTTP client and idle keep-alive connections")
 struct KeptConnectionTests {
   @Test("unsolicited data on an idle connection is discarded and closes the connection", arguments: Engines.allCases)
-  func lateAnswer(engines: Engines) async throws {
+  func lateResponse(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
         connection.send(body: request.target)

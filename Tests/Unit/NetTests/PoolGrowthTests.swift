@@ -9,22 +9,22 @@ struct PoolGrowthTests {
 
   /// Returns the size that the pool grows to after one response with the given `latency`, followed by no response for
   /// `silence`.
-  private func size(requests: Int, latency: Duration, patience: Duration, silence: Duration = .zero) -> Int {
+  private func size(requests: Int, latency: Duration, timeout: Duration, silence: Duration = .zero) -> Int {
     var growth = PoolGrowth()
     growth.responseDidEnd(latency: latency, at: now)
-    let isEnough = { growth.nextDial(queued: requests - $0, connections: $0, maxWait: patience) > now + silence }
+    let isEnough = { growth.nextDial(queued: requests - $0, connections: $0, maxWait: timeout) > now + silence }
     return (1..<requests).first(where: isEnough) ?? requests
   }
 
   @Test("a fast host gets few connections, and a slow one gets one per request")
   func latency() {
-    #expect(size(requests: 100, latency: .milliseconds(50), patience: .seconds(2)) <= 4)
-    #expect(size(requests: 100, latency: .seconds(1), patience: .milliseconds(200)) == 100)
+    #expect(size(requests: 100, latency: .milliseconds(50), timeout: .seconds(2)) <= 4)
+    #expect(size(requests: 100, latency: .seconds(1), timeout: .milliseconds(200)) == 100)
   }
 
   @Test("requests never wait long for connections that have stopped responding")
   func stalled() {
-    #expect(size(requests: 100, latency: .milliseconds(1), patience: .seconds(4), silence: .seconds(4)) == 100)
+    #expect(size(requests: 100, latency: .milliseconds(1), timeout: .seconds(4), silence: .seconds(4)) == 100)
   }
 
   @Test("while handshakes inflate the latency, only a stall makes a pool grow")

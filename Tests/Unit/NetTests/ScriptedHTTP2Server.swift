@@ -17,7 +17,7 @@ final class ScriptedHTTP2Server: @unchecked Sendable {
   var isHasty = false
   /// The callback for each request, which receives the stream ID. It runs when the request is complete, unless
   /// `isHasty` is set.
-  var answer: (ScriptedHTTP2Connection, Int) -> Void = { $0.answer($1) }
+  var response: (ScriptedHTTP2Connection, Int) -> Void = { $0.respond($1) }
 
   /// - Parameter isOverTLS: whether to use TLS. libcurl multiplexes requests on one connection only over TLS.
   init(_ loop: EventLoop, isOverTLS: Bool = true) throws {
@@ -40,7 +40,7 @@ final class ScriptedHTTP2Server: @unchecked Sendable {
 
   fileprivate func received(on connection: ScriptedHTTP2Connection, stream: Int) {
     requests += 1
-    answer(connection, stream)
+    response(connection, stream)
   }
 
   func close() {
@@ -77,7 +77,7 @@ final class ScriptedHTTP2Connection: TCPConnectionDelegate, @unchecked Sendable 
   // MARK: Sending frames
 
   /// - Parameter status: the `:status` field as an index into the HPACK static table: 0x88 is 200, 0x8c is 400.
-  func answer(_ stream: Int, _ body: String = "ok", status: UInt8 = 0x88) {
+  func respond(_ stream: Int, _ body: String = "ok", status: UInt8 = 0x88) {
     // 0x0f 0x0d encodes index 28 of the static table, which is the name `content-length`.
     let length = Array(String(body.utf8.count).utf8)
     send(Frame.headers, flags: 4, stream, [status, 0x0f, 0x0d, UInt8(length.count)] + length)

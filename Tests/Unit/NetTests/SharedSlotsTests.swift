@@ -39,11 +39,11 @@ struct SharedSlotsTests {
           running += 1
           peak = max(peak, running)
           order.append(request.target)
-          let answer = { [unowned self] in
+          let response = { [unowned self] in
             running -= 1
             connection.send(body: "x")
           }
-          if heldBack == nil { home.schedule(after: holding, answer) } else { heldBack?.append(answer) }
+          if heldBack == nil { home.schedule(after: holding, response) } else { heldBack?.append(response) }
         }
       }.value
     }
@@ -51,9 +51,9 @@ struct SharedSlotsTests {
     func holdBack() { heldBack = [] }
 
     func letGo() {
-      let answers = heldBack ?? []
+      let responses = heldBack ?? []
       heldBack = nil
-      for answer in answers { answer() }
+      for response in responses { response() }
     }
 
     func fetch(_ count: Int, by number: Int) -> Task<Int, Never> {

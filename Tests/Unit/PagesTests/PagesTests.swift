@@ -4,15 +4,15 @@ import Testing
 
 /// Checks the dashboard's HTML, CSS and JavaScript files, which no compiler checks.
 @Suite struct PagesTests {
-  private static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+  private static let directory = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .deletingLastPathComponent().deletingLastPathComponent().appending(path: "Sources/Members/Pages/Files")
 
   private let files: [String: Data]
 
   init() throws {
-    let names = try FileManager.default.contentsOfDirectory(atPath: Self.folder.path)
+    let names = try FileManager.default.contentsOfDirectory(atPath: Self.directory.path)
     files = try Dictionary(
-      uniqueKeysWithValues: names.map { ($0, try Data(contentsOf: Self.folder.appending(path: $0))) })
+      uniqueKeysWithValues: names.map { ($0, try Data(contentsOf: Self.directory.appending(path: $0))) })
   }
 
   private func lines(_ ending: String) -> [(file: String, text: String)] {
@@ -25,10 +25,10 @@ import Testing
   @Test("every file in the directory is embedded in the executable unchanged")
   func embedded() {
     var found: [String: Data] = [:]
-    var place = 0
-    while case let file = page_file(place), let name = file.name {
+    var index = 0
+    while case let file = page_file(index), let name = file.name {
       found[String(cString: name)] = Data(bytes: file.bytes, count: file.count)
-      place += 1
+      index += 1
     }
     #expect(found == files, "name each file in Pages.c, and build again")
   }

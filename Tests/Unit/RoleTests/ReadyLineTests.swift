@@ -36,9 +36,9 @@ import Testing
     try #require(bound == 0)
 
     ReadyNotification.send(socket: path, log: Log(level: .error, format: .text))
-    var heard = [UInt8](repeating: 0, count: 64)
-    let count = recv(manager, &heard, heard.count, 0)
+    var received = [UInt8](repeating: 0, count: 64)
+    let count = recv(manager, &received, received.count, 0)
     try #require(count > 0)
-    #expect(String(decoding: heard.prefix(count), as: UTF8.self) == "READY=1")
+    #expect(String(decoding: received.prefix(count), as: UTF8.self) == "READY=1")
   }
 }

@@ -12,9 +12,9 @@ import Testing
 
 @Suite("Role lifecycle", .timeLimit(.minutes(2))) struct RoleLifecycleTests {
   /// A thread-safe, ordered record of lifecycle events.
-  private final class Story: Sendable {
+  private final class EventLog: Sendable {
     private let lines = Lock<[String]>([])
-    func tell(_ line: String) { lines.withLock { $0.append(line) } }
+    func record(_ line: String) { lines.withLock { $0.append(line) } }
     var all: [String] { lines.withLock { $0 } }
   }
 
@@ -35,19 +35,19 @@ import Testing
   /// Runs a role on its own thread and returns its exit status. It handles no signals, because those belong to the test
   /// process.
   private func run(
-    _ options: ClusterOptions, _ story: Story,
+    _ options: ClusterOptions, _ events: EventLog,
     start: @escaping @Sendable (RoleLifecycle) async throws -> RoleLifecycle.Running
   ) async throws -> Int32 {
     let loop = try EventLoop(name: "role")
     let lifecycle = RoleLifecycle(options, .node, loop, .silent) { line in
-      story.tell(((try? JSONValue.parse(line.bytes.dropLast()))?["event"]?.string) ?? "no ready line")
+      events.record(((try? JSONValue.parse(line.bytes.dropLast()))?["event"]?.string) ?? "no ready line")
     }
-    return try await beside { lifecycle.run(signals: [], start) }
+    return try await onThread { lifecycle.run(signals: [], start) }
   }
 
   /// Runs the blocking `body` on its own thread. The result is awaited on an event loop, because Thread Sanitizer does
   /// not track a continuation across threads.
-  private func beside(_ body: @escaping @Sendable () -> Int32) async throws -> Int32 {
+  private func onThread(_ body: @escaping @Sendable () -> Int32) async throws -> Int32 {
     let waiting = try EventLoop.start(name: "role-end")
     defer { waiting.stop() }
     return await waiting.spawn {
@@ -61,7 +61,7 @@ import Testing
   }
 
   private static func serve(
-    _ lifecycle: RoleLifecycle, _ story: Story, drain: @escaping @Sendable () async -> Void = {}
+    _ lifecycle: RoleLifecycle, _ events: EventLog, drain: @escaping @Sendable () async -> Void = {}
   ) async throws -> RoleLifecycle.Running {
     let http = SocketAddress(ip: "127.0.0.1", port: 55568)!
     let membership = try await Membership.start(
@@ -69,20 +69,20 @@ import Testing
     return RoleLifecycle.Running(
       membership: membership, http: http,
       drain: {
-        story.tell("drain")
+        events.record("drain")
         await drain()
-      }, close: { story.tell("close") })
+      }, close: { events.record("close") })
   }
 
   @Test("a drain request during startup cancels the startup and exits with status 0")
   func stoppedWhileStarting() async throws {
-    let story = Story()
-    let status = try await run(Self.options(), story) { lifecycle in
+    let events = EventLog()
+    let status = try await run(Self.options(), events) { lifecycle in
       lifecycle.requestDrain()
       try await lifecycle.loop.sleep(for: .seconds(600))
-      return try await Self.serve(lifecycle, story)
+      return try await Self.serve(lifecycle, events)
     }
-    #expect(status == 0 && story.all.isEmpty)
+    #expect(status == 0 && events.all.isEmpty)
   }
 
   @Test("a role reports ready, drains on request, leaves the cluster, closes, and exits with status 0")
@@ -90,34 +90,34 @@ import Testing
     let witness = try await Witness(Self.member("w"))
     var options = Self.options()
     options.membership.join = [witness.gossip]
-    let story = Story()
-    let status = try await run(options, story) { lifecycle in
-      let running = try await Self.serve(lifecycle, story) {
-        if await witness.sees("n", { $0.meta.isDraining }) { story.tell("seen draining") }
+    let events = EventLog()
+    let status = try await run(options, events) { lifecycle in
+      let running = try await Self.serve(lifecycle, events) {
+        if await witness.sees("n", { $0.meta.isDraining }) { events.record("seen draining") }
       }
       lifecycle.requestDrain()
       lifecycle.requestDrain()
       return running
     }
-    #expect(status == 0 && story.all == ["ready", "drain", "seen draining", "close"])
+    #expect(status == 0 && events.all == ["ready", "drain", "seen draining", "close"])
     #expect(await witness.sees("n") { $0.state == .left })
     await witness.end()
   }
 
   @Test("a burst of signals during a requested drain does not abort the process, but a later signal does")
   func signalAfterRequest() async throws {
-    let story = Story()
+    let events = EventLog()
     let loop = try EventLoop(name: "role")
     let lifecycle = RoleLifecycle(
       Self.options(), .node, loop, .silent, announceReady: { _ in },
-      exitImmediately: { story.tell("aborted with \($0)") })
-    let status = try await beside {
+      exitImmediately: { events.record("aborted with \($0)") })
+    let status = try await onThread {
       lifecycle.run(signals: []) { lifecycle in
-        let running = try await Self.serve(lifecycle, story) {
+        let running = try await Self.serve(lifecycle, events) {
           lifecycle.received(signal: 15)
           lifecycle.received(signal: 15)
-          story.tell("signalled")
-          for _ in 0..<600 where !story.all.contains("aborted with 143") {
+          events.record("signalled")
+          for _ in 0..<600 where !events.all.contains("aborted with 143") {
             try? await loop.sleep(for: .milliseconds(100))
             lifecycle.received(signal: 15)
           }
@@ -127,30 +127,30 @@ import Testing
       }
     }
     #expect(status == 0)
-    #expect(story.all == ["drain", "signalled", "aborted with 143", "close"])
+    #expect(events.all == ["drain", "signalled", "aborted with 143", "close"])
   }
 
   @Test("unfinished work is canceled at the drain timeout")
   func drainTimeout() async throws {
-    let story = Story()
-    let status = try await run(Self.options(drainTimeout: .milliseconds(50)), story) { lifecycle in
+    let events = EventLog()
+    let status = try await run(Self.options(drainTimeout: .milliseconds(50)), events) { lifecycle in
       let loop = lifecycle.loop
-      let running = try await Self.serve(lifecycle, story) {
-        do { try await loop.sleep(for: .seconds(1000)) } catch { story.tell("cancelled") }
+      let running = try await Self.serve(lifecycle, events) {
+        do { try await loop.sleep(for: .seconds(1000)) } catch { events.record("cancelled") }
       }
       lifecycle.requestDrain()
       return running
     }
-    #expect(status == 0 && story.all.prefix(2) == ["ready", "drain"] && story.all.last == "close")
-    #expect(story.all.contains("cancelled"))
+    #expect(status == 0 && events.all.prefix(2) == ["ready", "drain"] && events.all.last == "close")
+    #expect(events.all.contains("cancelled"))
   }
 
   @Test("a failed startup exits with the error's status and prints no ready line")
   func failedStart() async throws {
-    let story = Story()
-    #expect(try await run(Self.options(), story) { _ in throw StartError("taken") } == 1)
-    #expect(try await run(Self.options(), story) { _ in throw UsageError("flag --x: why") } == 2)
-    #expect(story.all.isEmpty)
+    let events = EventLog()
+    #expect(try await run(Self.options(), events) { _ in throw StartError("taken") } == 1)
+    #expect(try await run(Self.options(), events) { _ in throw UsageError("flag --x: why") } == 2)
+    #expect(events.all.isEmpty)
   }
 }
 

@@ -104,7 +104,7 @@ struct BatchCheckerTests {
   }
 
   @Test("`wishes`: the scheduler does not receive the node tags that tasks require")
-  func wishes() throws { try expect("wishes", .ignoresConstraints, in: "calm", nodes: 5) }
+  func tagConstraints() throws { try expect("wishes", .ignoresConstraints, in: "calm", nodes: 5) }
 
   @Test("takeovers: nodes identify a coordinator by a name that changes at a restart")
   func takeovers() throws {

@@ -85,25 +85,25 @@ struct BatchSimulationTests {
 
   @Test("the named scenarios cause the events that they are meant to test")
   func worlds() throws {
-    func figures(_ name: String) throws -> BatchRunStatistics {
+    func statistics(_ name: String) throws -> BatchRunStatistics {
       var sum = BatchRunStatistics()
       for seed in UInt64(1)...24 {
         let scenario = try #require(BatchScenario.named(name, seed: seed))
-        let figures = BatchSimulation.run(seed: seed, nodes: 5, scenario: scenario).statistics
-        #expect(figures.tasks == figures.results)
-        sum.attempts += figures.attempts
-        sum.tasks += figures.tasks
-        sum.unknown += figures.unknown - figures.overdue
-        sum.hedged += figures.hedged
-        sum.recoveries += figures.recoveries
+        let statistics = BatchSimulation.run(seed: seed, nodes: 5, scenario: scenario).statistics
+        #expect(statistics.tasks == statistics.results)
+        sum.attempts += statistics.attempts
+        sum.tasks += statistics.tasks
+        sum.unknown += statistics.unknown - statistics.overdue
+        sum.hedged += statistics.hedged
+        sum.recoveries += statistics.recoveries
       }
       return sum
     }
-    let calm = try figures("calm")
+    let calm = try statistics("calm")
     #expect(calm.recoveries == 0 && calm.unknown == 0 && calm.attempts >= calm.tasks)
-    let power = try figures("power")
+    let power = try statistics("power")
     #expect(power.recoveries >= 24 * 5 && power.unknown > 0 && power.attempts > 0)
-    #expect(try figures("slow").hedged > 0)
+    #expect(try statistics("slow").hedged > 0)
   }
 
   @Test("a failure report names the checker and the command that reproduces the failure")

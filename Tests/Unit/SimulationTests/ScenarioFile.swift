@@ -9,22 +9,22 @@ struct ScenarioFile: CustomTestStringConvertible, Sendable {
   let text: String
   /// The expected output. Nil if only the simulation's checkers and the scenario's own expectations apply.
   let record: [String]?
-  private let place: URL
+  private let url: URL
 
   var testDescription: String { name }
 
   private static let separator = "\n----\n"
 
-  init(_ place: URL) throws {
-    self.place = place
-    name = place.deletingPathExtension().lastPathComponent
-    let whole = try String(contentsOf: place, encoding: .utf8)
-    guard let found = whole.range(of: Self.separator) else {
-      (text, record) = (whole, nil)
+  init(_ url: URL) throws {
+    self.url = url
+    name = url.deletingPathExtension().lastPathComponent
+    let contents = try String(contentsOf: url, encoding: .utf8)
+    guard let found = contents.range(of: Self.separator) else {
+      (text, record) = (contents, nil)
       return
     }
-    text = String(whole[..<found.lowerBound])
-    record = whole[found.upperBound...].split(separator: "\n").map(String.init)
+    text = String(contents[..<found.lowerBound])
+    record = contents[found.upperBound...].split(separator: "\n").map(String.init)
   }
 
   var scenario: Scenario {
@@ -40,14 +40,14 @@ struct ScenarioFile: CustomTestStringConvertible, Sendable {
   static let rewrites = ProcessInfo.processInfo.environment["REWRITE_SCENARIOS"] == "1"
 
   func rewrite(_ record: [String]) throws {
-    let whole = text + Self.separator + record.joined(separator: "\n") + "\n"
-    try whole.write(to: place, atomically: true, encoding: .utf8)
+    let contents = text + Self.separator + record.joined(separator: "\n") + "\n"
+    try contents.write(to: url, atomically: true, encoding: .utf8)
   }
 
   static let all: [ScenarioFile] = {
-    let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+    let directory = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
       .deletingLastPathComponent().appendingPathComponent("Simulation/Scenarios")
-    let names = try! FileManager.default.contentsOfDirectory(atPath: folder.path).filter { $0.hasSuffix(".txt") }
-    return names.sorted().map { try! ScenarioFile(folder.appendingPathComponent($0)) }
+    let names = try! FileManager.default.contentsOfDirectory(atPath: directory.path).filter { $0.hasSuffix(".txt") }
+    return names.sorted().map { try! ScenarioFile(directory.appendingPathComponent($0)) }
   }()
 }

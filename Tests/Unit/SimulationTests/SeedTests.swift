@@ -12,7 +12,7 @@ struct SeedTests {
 
   @Test("all checkers pass for every seed", arguments: Seeds.of(0..<shares))
   func seeds(_ share: Int) throws {
-    var looks = 0
+    var crashChecks = 0
     for seed in share * Self.seedsInShare..<(share + 1) * Self.seedsInShare {
       // Even seeds generate random faults. Odd seeds cycle through the named scenarios.
       let name = seed % 2 == 0 ? "chaos" : Scenario.quick[seed / 2 % Scenario.quick.count]
@@ -20,21 +20,21 @@ struct SeedTests {
       let scenario = try #require(Scenario.named(name, seed: UInt64(seed), members: members))
       let report = MembershipSimulation.run(seed: UInt64(seed), members: members, scenario: scenario)
       #expect(report.passed, "\(report.text)")
-      looks += report.statistics.crashChecks
+      crashChecks += report.statistics.crashChecks
     }
-    #expect(looks > 0, "no crash lasted until it had to be known: nothing was said about completeness")
+    #expect(crashChecks > 0, "no crash lasted until it had to be known: nothing was said about completeness")
   }
 
   @Test("random scenarios are sorted by time, use both profiles, and have crashes that last until detection is due")
   func drawn() throws {
-    var (profiles, looks) = (Set<Int>(), 0)
+    var (profiles, crashChecks) = (Set<Int>(), 0)
     for seed in UInt64(1)...10 {
       let scenario = Scenario.chaos(seed: seed, members: 5)
       #expect(zip(scenario.steps, scenario.steps.dropFirst()).allSatisfy { $0.time <= $1.time })
       profiles.insert(scenario.profile.suspicionMultiplier)
-      looks += MembershipSimulation.run(seed: seed, members: 5, scenario: scenario).statistics.crashChecks
+      crashChecks += MembershipSimulation.run(seed: seed, members: 5, scenario: scenario).statistics.crashChecks
     }
     #expect(profiles.count == 2)
-    #expect(looks > 10, "\(looks)")
+    #expect(crashChecks > 10, "\(crashChecks)")
   }
 }

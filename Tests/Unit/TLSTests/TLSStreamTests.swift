@@ -17,7 +17,7 @@ struct TLSStreamTests {
       #expect(pair.client.applicationProtocol == "http/1.1")
       #expect(try pair.send(Array("GET / HTTP/1.1".utf8)) == Array("GET / HTTP/1.1".utf8))
       let large = (0..<200_000).map { UInt8(truncatingIfNeeded: $0 / 7) }
-      #expect(try pair.answer(large) == large)
+      #expect(try pair.respond(large) == large)
     }
   }
 
@@ -26,7 +26,7 @@ struct TLSStreamTests {
     var first = try Pair(to: "localhost")
     try first.shakeHands()
     // The server sends its session tickets after the handshake, so they arrive with the first application data.
-    #expect(try first.answer([1]) == [1])
+    #expect(try first.respond([1]) == [1])
     let ticket = try #require(first.client.tickets.last)
     #expect(!first.client.isResumed)
     var second = try Pair(to: "localhost", contexts: first.contexts, resuming: ticket)
@@ -58,10 +58,10 @@ struct TLSStreamTests {
       case .expired: authority.issue(from: -7200, to: -3600)
       case .notYetValid: authority.issue(from: 3600)
       case .otherName: authority.issue(["DNS:other.example", "DNS:*.other.example"])
-      case .noIssuer: between.issue(showsIssuers: false)
+      case .noIssuer: between.issue(includesIntermediates: false)
       case .selfSigned: TestAuthority("alone").issue()
       }
-    var pair = try Pair(to: "localhost", issued, believing: flaw == .selfSigned ? TestAuthority() : authority)
+    var pair = try Pair(to: "localhost", issued, trusting: flaw == .selfSigned ? TestAuthority() : authority)
     let failure = #expect(throws: TLSFailure.self) { try pair.shakeHands() }
     if flaw != .selfSigned { #expect(failure?.text.contains(words) == true, "\(failure?.text ?? "")") }
     guard case .certificate = failure?.cause else {
@@ -92,7 +92,7 @@ struct TLSStreamTests {
   func names() throws {
     let authority = TestAuthority()
     func isAccepted(_ host: String, _ names: [String], subject: String = "server") throws -> Bool {
-      var pair = try Pair(to: host, authority.issue(names, subject: subject), believing: authority)
+      var pair = try Pair(to: host, authority.issue(names, subject: subject), trusting: authority)
       do { try pair.shakeHands() } catch { return false }
       return true
     }
@@ -121,9 +121,9 @@ struct TLSStreamTests {
   @Test("an intermediate CA or a self-signed server certificate can be used as a trust anchor")
   func partialChains() throws {
     let between = TestAuthority("between", under: TestAuthority())
-    var pair = try Pair(to: "localhost", between.issue(showsIssuers: false), believing: between)
+    var pair = try Pair(to: "localhost", between.issue(includesIntermediates: false), trusting: between)
     try pair.shakeHands()
-    let alone = TestAuthority.issueAlone(["DNS:localhost"])
+    let alone = TestAuthority.issueSelfSigned(["DNS:localhost"])
     var own = try Pair(
       to: "localhost",
       contexts: (.client(trusting: TLSTrustStore(pem: alone.chain)), .server(as: TLSIdentity(pem: alone.text))))
@@ -136,8 +136,8 @@ struct TLSStreamTests {
     for (host, name) in [("localhost.", "localhost"), ("localhost", "localhost"), ("127.0.0.1", nil)] {
       var pair = try Pair(to: host)
       try pair.shakeHands()
-      let told = SSL_get_servername(pair.server.ssl, Int32(TLSEXT_NAMETYPE_host_name))
-      #expect(told.map { String(cString: $0) } == name)
+      let serverName = SSL_get_servername(pair.server.ssl, Int32(TLSEXT_NAMETYPE_host_name))
+      #expect(serverName.map { String(cString: $0) } == name)
     }
   }
 
@@ -194,7 +194,7 @@ struct TLSStreamTests {
       var pair = try Pair(to: "localhost", contexts: (client, server))
       do {
         try pair.shakeHands()
-        return try pair.answer([1]) == [1]
+        return try pair.respond([1]) == [1]
       } catch { return false }
     }
     #expect(try isLetIn(TLSIdentity(pem: clients.issue(subject: "me").text)) == true)
@@ -214,7 +214,7 @@ struct TLSStreamTests {
     #expect(try pair.send([1]) == [1] && pair.server.peerNames == nil)
     try #require(SSL_verify_client_post_handshake(pair.server.ssl) == 1 && SSL_do_handshake(pair.server.ssl) == 1)
     _ = try pair.deliver(to: pair.client, from: pair.server)
-    #expect(try pair.answer([2]) == [2] && pair.server.peerNames != nil)
+    #expect(try pair.respond([2]) == [2] && pair.server.peerNames != nil)
   }
 
   @Test("an invalid PEM identity is rejected with an error that says what is wrong")
@@ -240,7 +240,7 @@ private struct Pair {
   /// The number of bytes delivered at a time.
   var piece = 65_536
 
-  init(to host: String, _ issued: TestAuthority.Issued? = nil, believing authority: TestAuthority = TestAuthority())
+  init(to host: String, _ issued: TestAuthority.Issued? = nil, trusting authority: TestAuthority = TestAuthority())
     throws
   {
     let issued = issued ?? authority.issue()
@@ -269,7 +269,7 @@ private struct Pair {
     return try deliver(to: server, from: client)
   }
 
-  func answer(_ bytes: [UInt8]) throws -> [UInt8] {
+  func respond(_ bytes: [UInt8]) throws -> [UInt8] {
     _ = try deliver(to: server, from: client)
     try server.encrypt(bytes.span.bytes)
     return try deliver(to: client, from: server)

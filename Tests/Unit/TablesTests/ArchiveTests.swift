@@ -33,7 +33,9 @@ func extracted(_ archive: [UInt8]) throws(TableError) -> (text: [UInt8], reader:
 }
 
 @Suite("Zip archives") struct ArchiveTests {
-  private func why(_ archive: [UInt8]) -> String { refusal { () throws(TableError) in _ = try extracted(archive) } }
+  private func errorText(_ archive: [UInt8]) -> String {
+    refusal { () throws(TableError) in _ = try extracted(archive) }
+  }
 
   @Test("an archive's only data file is extracted and verified", arguments: [0, 8])
   func oneFile(method: Int) throws {
@@ -41,20 +43,20 @@ func extracted(_ archive: [UInt8]) throws(TableError) -> (text: [UInt8], reader:
     let (text, reader) = try extracted(archive)
     #expect(text == Array("url\n".utf8) && reader.name == "d/a.CSV")
     archive[try #require(archive.firstIndex(of: UInt8(ascii: "u")))] ^= 1
-    #expect(why(archive).hasSuffix("fails its CRC check"))
-    #expect(why(zipped(["a.csv": "url\n"], method: method, size: 2)).hasSuffix("has the wrong size"))
+    #expect(errorText(archive).hasSuffix("fails its CRC check"))
+    #expect(errorText(zipped(["a.csv": "url\n"], method: method, size: 2)).hasSuffix("has the wrong size"))
   }
 
   @Test("an unreadable archive is rejected with the cause")
   func refused() {
-    #expect(why(zipped(["a.csv": "", "b.json": ""])).contains("2 data files ('a.csv', 'b.json')"))
-    #expect(why(zipped(["a.png": ""])).hasSuffix("only 'a.png'"))
-    #expect(why(zipped(["a.csv": ""], flags: 1)).contains("is encrypted"))
-    #expect(why(zipped(["a.csv": ""], method: 14)).contains("compression method 14"))
-    #expect(why(zipped(["a.csv": ""], size: 3 << 30)).hasSuffix("the limit is 2048 MiB"))
-    #expect(why(zipped(["mimetype": "", "content.xml": ""])).contains("not an .xlsx workbook"))
+    #expect(errorText(zipped(["a.csv": "", "b.json": ""])).contains("2 data files ('a.csv', 'b.json')"))
+    #expect(errorText(zipped(["a.png": ""])).hasSuffix("only 'a.png'"))
+    #expect(errorText(zipped(["a.csv": ""], flags: 1)).contains("is encrypted"))
+    #expect(errorText(zipped(["a.csv": ""], method: 14)).contains("compression method 14"))
+    #expect(errorText(zipped(["a.csv": ""], size: 3 << 30)).hasSuffix("the limit is 2048 MiB"))
+    #expect(errorText(zipped(["mimetype": "", "content.xml": ""])).contains("not an .xlsx workbook"))
     let whole = zipped(["a.csv": "url\n"])
-    for count in whole.indices { #expect(why(Array(whole.prefix(count))).contains("corrupt or incomplete")) }
+    for count in whole.indices { #expect(errorText(Array(whole.prefix(count))).contains("corrupt or incomplete")) }
   }
 }
 

@@ -50,9 +50,9 @@ func made(
 
 /// Returns one JSON array per row, with the values of the given `{{…}}` placeholders.
 func values(
-  _ file: [UInt8], _ places: String..., as name: String = "rows.csv", format: FileFormat = .auto
+  _ file: [UInt8], _ placeholders: String..., as name: String = "rows.csv", format: FileFormat = .auto
 ) throws(TableError) -> [String] {
-  let args = "[" + places.map { "\"{{\($0)}}\"" }.joined(separator: ",") + "]"
+  let args = "[" + placeholders.map { "\"{{\($0)}}\"" }.joined(separator: ",") + "]"
   return try made(file, #"{"task":"echo","args":\#(args)}"#, as: name, format: format).lines.map {
     String($0.dropFirst(#"{"task":"echo","args":"#.count).dropLast())
   }

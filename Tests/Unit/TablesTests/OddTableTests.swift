@@ -65,11 +65,12 @@ import Testing
 
   @Test("a malformed first URL is reported, and so is a line with two URLs")
   func misspeltURL() {
-    func why(_ text: String) -> String {
+    func errorText(_ text: String) -> String {
       refusal { () throws(TableError) in _ = try made(Array(text.utf8), nil).lines }
     }
-    #expect(why("http//a.example/1\nhttp://a.example/2\n").hasPrefix("line 1: 'http//a.example/1' is not a valid URL"))
-    #expect(why("http://a.example/1\nhttp://a.example/2 http://a.example/3\n").contains("line 2"))
+    #expect(
+      errorText("http//a.example/1\nhttp://a.example/2\n").hasPrefix("line 1: 'http//a.example/1' is not a valid URL"))
+    #expect(errorText("http://a.example/1\nhttp://a.example/2 http://a.example/3\n").contains("line 2"))
   }
 
   @Test("a flow's own variables do not prevent a file from being read as a URL list")

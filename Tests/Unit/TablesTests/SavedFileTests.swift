@@ -149,8 +149,8 @@ import Testing
     order.template = try RowTemplate(try .parse(#"{"task":"echo","args":"{{a}}"}"#))
     var maker = try TaskMaker(order, name: "x", head: file.prefix(9), isWholeFile: false)
     maker.take(file)
-    let why = refusal { () throws(TableError) in _ = try maker.next() }
-    #expect(why.hasPrefix("line 3: the byte 0xe9 is not valid in UTF-8"), "\(why)")
+    let message = refusal { () throws(TableError) in _ = try maker.next() }
+    #expect(message.hasPrefix("line 3: the byte 0xe9 is not valid in UTF-8"), "\(message)")
   }
 
   @Test("the size of a row and its number of cells are limited")

@@ -68,16 +68,16 @@ import Testing
       (#"{"task":"echo","args":"{{url}}","timeout":5}"#, "timeout"),
     ])
   func refused(_ template: String, _ cause: String) {
-    let why = refusal { () throws(TableError) in _ = try task(template) }
-    #expect(why.contains(cause), "\(why)")
+    let message = refusal { () throws(TableError) in _ = try task(template) }
+    #expect(message.contains(cause), "\(message)")
   }
 
   @Test("a task field that a row makes invalid is reported with the row's line number")
   func fields() {
-    let why = refusal { () throws(TableError) in
+    let message = refusal { () throws(TableError) in
       _ = try made(Array("t,u\n5,1\n-1,1\n".utf8), #"{"task":"echo","timeout_s":"{{t|number}}"}"#)
     }
-    #expect(why.hasPrefix("line 3: /timeout_s: "), "\(why)")
+    #expect(message.hasPrefix("line 3: /timeout_s: "), "\(message)")
   }
 
   @Test("JSON rows are read from NDJSON or from one array, and their values keep their types")

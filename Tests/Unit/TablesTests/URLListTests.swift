@@ -35,8 +35,8 @@ import Testing
       Issue.record("\(line) was taken")
       return
     }
-    let why = refusal { () throws(TableError) in _ = try made(Array("http://a/\n\(line)\n".utf8)) }
-    #expect(why.hasPrefix("line 2: "), "\(why)")
+    let message = refusal { () throws(TableError) in _ = try made(Array("http://a/\n\(line)\n".utf8)) }
+    #expect(message.hasPrefix("line 2: "), "\(message)")
   }
 
   @Test("a password in a URL appears neither in the generated task ID nor in errors")
@@ -51,8 +51,8 @@ import Testing
     let own = #"{"task":"http","id":"{{url}}","args":{"url":"{{url}}"}}"#
     #expect(try made(Array("\(url)\n".utf8), own).lines.first?.contains(#""id":"\#(url)""#) == true)
     for line in ["ftp://ann:S3CRET@a.example/", "ann:S3CRET@a.example", "http://ann:S3CRET@a b/"] {
-      let why = refusal { () throws(TableError) in _ = try made(Array("http://a/\n\(line)\n".utf8)) }
-      #expect(why.hasPrefix("line 2: ") && !why.contains("S3CRET"), "\(why)")
+      let message = refusal { () throws(TableError) in _ = try made(Array("http://a/\n\(line)\n".utf8)) }
+      #expect(message.hasPrefix("line 2: ") && !message.contains("S3CRET"), "\(message)")
     }
   }
 
@@ -95,9 +95,9 @@ import Testing
 
   @Test("a table whose URL column is ambiguous is refused with a flag that fits")
   func table() {
-    let why = refusal { () throws(TableError) in _ = try made(Array("link,url\nhttp://b/,http://a/\n".utf8)) }
-    #expect(why.contains("--url '{{link}}'"), "\(why)")
-    #expect(why.contains("--format urls"))
+    let message = refusal { () throws(TableError) in _ = try made(Array("link,url\nhttp://b/,http://a/\n".utf8)) }
+    #expect(message.contains("--url '{{link}}'"), "\(message)")
+    #expect(message.contains("--format urls"))
     let word = refusal { () throws(TableError) in _ = try made(Array("hello\nworld\n".utf8)) }
     #expect(word.hasPrefix("'hello' is neither a URL"), "\(word)")
   }

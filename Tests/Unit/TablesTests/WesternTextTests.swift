@@ -4,15 +4,15 @@ import Testing
 
 /// Tests encoding detection for tables that were saved in a regional encoding, which the file does not declare.
 @Suite("Windows-1252 is distinguished from similar encodings") struct WesternTextTests {
-  private func bytes(_ text: String, _ letters: [Character: UInt8]) -> [UInt8] {
-    text.flatMap { letter in letters[letter].map { [$0] } ?? Array(String(letter).utf8) }
+  private func bytes(_ text: String, _ encoding: [Character: UInt8]) -> [UInt8] {
+    text.flatMap { character in encoding[character].map { [$0] } ?? Array(String(character).utf8) }
   }
 
   private static let western: [Character: UInt8] = Dictionary(
-    uniqueKeysWithValues: "ÄÖÜäöüßéèêëàâçîïôûùœñáíóúãõåæøÉìò’–°²®¿¡«»€ªº".map { letter in
-      let value = letter.unicodeScalars.first!.value
+    uniqueKeysWithValues: "ÄÖÜäöüßéèêëàâçîïôûùœñáíóúãõåæøÉìò’–°²®¿¡«»€ªº".map { character in
+      let value = character.unicodeScalars.first!.value
       let high: [UInt32: UInt8] = [0x153: 0x9c, 0x2019: 0x92, 0x2013: 0x96, 0x20ac: 0x80]
-      return (letter, high[value] ?? UInt8(value))
+      return (character, high[value] ?? UInt8(value))
     })
 
   @Test(

@@ -45,8 +45,8 @@ package struct CacheEntry: Equatable, Sendable {
   /// The newest version from before a job began.
   package func baseline(forJobSince start: Timestamp) -> Version? { versions.first { $0.response.since < start } }
 
-  /// Returns the version for an offline request from `source`. `isDoubtful` is true if the version was sent to another
-  /// source, and the server may send this source a different one.
+  /// Returns the version for an offline request from `source`. `closesIrregularly` is true if the version was sent to
+  /// another source, and the server may send this source a different one.
   package func replay(for source: String) -> (version: Version, isDoubtful: Bool) {
     if let own = versions.first(where: { $0.sources.ids.contains(source) }) { return (own, false) }
     return (current, current.sources.isContested || previous?.sources.isDisjoint(with: current.sources) == true)

@@ -12,7 +12,7 @@ import Testing
 final class Lab: @unchecked Sendable {
   let network: Network
   let ledger: Ledger
-  private let folder: URL
+  private let directory: URL
   private let client: HTTPClient
   private let coordinators: [String]
   /// Each node's extra flags, by node name.
@@ -33,11 +33,11 @@ final class Lab: @unchecked Sendable {
     _ body: @escaping @Sendable (Lab) async throws -> Void
   ) async throws {
     try await Network.run(coordinators + nodes.keys.sorted() + others) { network in
-      try await Ledger.open(delay: .zero, host: network.outside) { ledger in
-        let folder = FileManager.default.temporaryDirectory.appending(path: "ignareo-lab-\(UUID())")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(at: folder) }
-        let lab = Lab(network, ledger, folder, coordinators, nodes)
+      try await Ledger.open(delay: .zero, host: network.testAddress) { ledger in
+        let directory = FileManager.default.temporaryDirectory.appending(path: "ignareo-lab-\(UUID())")
+        try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(at: directory) }
+        let lab = Lab(network, ledger, directory, coordinators, nodes)
         lab.grace = grace
         defer { lab.client.close() }
         do {
@@ -46,18 +46,18 @@ final class Lab: @unchecked Sendable {
           for name in coordinators { try await lab.waitForLoads(at: name) }
           try await body(lab)
         } catch {
-          try await lab.end()
+          try await lab.killAll()
           throw error
         }
-        try await lab.end()
+        try await lab.killAll()
       }
     }
   }
 
   private init(
-    _ network: Network, _ ledger: Ledger, _ folder: URL, _ coordinators: [String], _ nodes: [String: [String]]
+    _ network: Network, _ ledger: Ledger, _ directory: URL, _ coordinators: [String], _ nodes: [String: [String]]
   ) {
-    (self.network, self.ledger, self.folder) = (network, ledger, folder)
+    (self.network, self.ledger, self.directory) = (network, ledger, directory)
     (self.coordinators, self.nodes) = (coordinators, nodes)
     client = HTTPClient(loop: ledger.loop)
   }
@@ -88,12 +88,12 @@ final class Lab: @unchecked Sendable {
     try await programs[name]?.exitStatus()
   }
 
-  private func end() async throws { for name in programs.keys { try await kill(name) } }
+  private func killAll() async throws { for name in programs.keys { try await kill(name) } }
 
   /// The URL at which the other machines reach a member.
   func url(of name: String) -> String { "http://\(network[name].address):55555" }
 
-  func path(_ name: String) -> String { folder.appending(path: name).path }
+  func path(_ name: String) -> String { directory.appending(path: name).path }
 
   /// A member's log output.
   func log(of name: String) -> String { programs[name]?.errors ?? "" }
@@ -103,13 +103,13 @@ final class Lab: @unchecked Sendable {
   /// Returns the parsed body of a GET response, or nil if the request fails, the status is not 200 or the body is not
   /// JSON.
   func json(_ path: String, at name: String) async -> JSONValue? {
-    await ask(path, at: name).flatMap { try? JSONValue.parse($0) }
+    await fetch(path, at: name).flatMap { try? JSONValue.parse($0) }
   }
 
-  private func ask(_ path: String, at name: String) async -> [UInt8]? {
+  private func fetch(_ path: String, at name: String) async -> [UInt8]? {
     let url = "http://\(network[name].control):55555\(path)"
-    guard let answer = try? await client.fetch(HTTPClientRequest(url)) else { return nil }
-    return answer.status == 200 ? answer.body : nil
+    guard let response = try? await client.fetch(HTTPClientRequest(url)) else { return nil }
+    return response.status == 200 ? response.body : nil
   }
 
   /// The state of each member by name, as seen by the member `name`.
@@ -137,8 +137,8 @@ final class Lab: @unchecked Sendable {
     }
   }
 
-  func wait(_ what: String, until holds: () async -> Bool) async throws {
-    let came = try await Program.wait(until: holds)
+  func wait(_ what: String, until condition: () async -> Bool) async throws {
+    let came = try await Program.wait(until: condition)
     try #require(came, "\(what): it did not come; the coordinator said: \(log(of: coordinators[0]))")
   }
 
@@ -160,24 +160,24 @@ final class Lab: @unchecked Sendable {
     let request = HTTPClientRequest(
       "http://\(network[name].control):55555/batches", method: "POST",
       headers: ["Content-Type": "application/x-ndjson"], body: .bytes(Array(lines.utf8)))
-    let answer = try await client.fetch(request)
-    let text = String(decoding: answer.body, as: UTF8.self)
-    try #require(answer.status == 202, "\(text)")
+    let response = try await client.fetch(request)
+    let text = String(decoding: response.body, as: UTF8.self)
+    try #require(response.status == 202, "\(text)")
     return "/batches/\(try #require(try JSONValue.parse(text)["id"]?.string))"
   }
 
   func results(_ path: String, at name: String = "c") async throws -> Results {
-    try Results(try #require(await ask("\(path)/results", at: name)))
+    try Results(try #require(await fetch("\(path)/results", at: name)))
   }
 
   /// Waits until a batch is done and returns its results.
-  func end(of path: String, at name: String = "c") async throws -> Results {
+  func finalResults(of path: String, at name: String = "c") async throws -> Results {
     try await wait("the end of \(path)") { await json(path, at: name)?["state"]?.string == "done" }
     return try await results(path, at: name)
   }
 
   /// Returns the request numbers in `numbers` that `ledger` has received from the machine `name`.
-  func asked(_ numbers: Range<Int>, by name: String) -> [Int] {
+  func requested(_ numbers: Range<Int>, by name: String) -> [Int] {
     numbers.filter { ledger.callers[$0]?.contains(network[name].control) == true }
   }
 }
@@ -200,5 +200,5 @@ struct Results: Equatable {
   var areOK: Bool { byIndex.values.allSatisfy { $0["status"]?.string == "ok" } }
 
   /// Whether there is exactly one result for each index in `0..<total`.
-  func isWhole(_ total: Int) -> Bool { count == total && Set(byIndex.keys) == Set(0..<total) }
+  func isComplete(_ total: Int) -> Bool { count == total && Set(byIndex.keys) == Set(0..<total) }
 }

@@ -20,7 +20,7 @@ final class Network: Sendable {
 
   let hosts: [String: Host]
   /// The test process's address on the control network.
-  let outside: String
+  let testAddress: String
   private let prefix: String
   /// The namespace that acts as the switch. Its bridges `left` and `right` are the two sides of a partition, and
   /// `control` joins the control links.
@@ -50,12 +50,12 @@ final class Network: Sendable {
     // from the process ID and the network number.
     let block = (Int(getpid()) * 7 + number) % 2_048
     let (high, low) = (18 + block / 1_024, block % 1_024)
-    func control(_ place: Int) -> String { "198.\(high).\(low / 4).\(low % 4 * 64 + place)" }
-    outside = control(1)
+    func control(_ index: Int) -> String { "198.\(high).\(low / 4).\(low % 4 * 64 + index)" }
+    testAddress = control(1)
     var hosts: [String: Host] = [:]
-    for (place, name) in names.enumerated() {
+    for (index, name) in names.enumerated() {
       hosts[name] = Host(
-        name: name, namespace: "\(prefix)-\(name)", address: "10.77.0.\(place + 1)", control: control(place + 2))
+        name: name, namespace: "\(prefix)-\(name)", address: "10.77.0.\(index + 1)", control: control(index + 2))
     }
     self.hosts = hosts
   }
@@ -70,7 +70,7 @@ final class Network: Sendable {
     lines += [
       "ip link add name \(link) type veth peer name test netns \(hub)",
       "ip -n \(hub) link set dev test master control up",
-      "ip addr add \(outside)/26 dev \(link)", "ip link set dev \(link) up",
+      "ip addr add \(testAddress)/26 dev \(link)", "ip link set dev \(link) up",
     ]
     for host in hosts.values {
       lines.append("ip netns add \(host.namespace)")
@@ -103,7 +103,7 @@ final class Network: Sendable {
   /// address.
   func cut(_ name: String) throws { try Self.change(["ip -n \(hub) link set dev \(name) down"]) }
 
-  func mend(_ name: String) throws { try Self.change(["ip -n \(hub) link set dev \(name) up"]) }
+  func reconnect(_ name: String) throws { try Self.change(["ip -n \(hub) link set dev \(name) up"]) }
 
   /// Partitions the named machines from the others. Traffic within each side still flows, and packets between the sides
   /// are dropped silently.
@@ -115,19 +115,19 @@ final class Network: Sendable {
   func heal() throws { try Self.change(hosts.keys.map { "ip -n \(hub) link set dev \($0) master left" }) }
 
   /// Drops all frames that the switch would deliver to a machine. The machine can still send.
-  func deafen(_ name: String) throws { try setFlood("off", name) }
+  func blockInbound(_ name: String) throws { try setFlood("off", name) }
 
-  func endDeafness(of name: String) throws { try setFlood("on", name) }
+  func unblockInbound(of name: String) throws { try setFlood("on", name) }
 
   /// Drops the packets from `sender` to `receiver` by addressing them to a nonexistent MAC address. All other traffic
   /// arrives, including the reverse direction.
-  func lose(from sender: String, to receiver: String) throws {
+  func dropPackets(from sender: String, to receiver: String) throws {
     let (host, address) = (self[sender], self[receiver].address)
     try Self.change(["ip -n \(host.namespace) neigh replace \(address) lladdr 02:00:00:00:00:01 dev eth0 nud permanent"]
     )
   }
 
-  func endLoss(from sender: String, to receiver: String) throws {
+  func stopDroppingPackets(from sender: String, to receiver: String) throws {
     try Self.change(["ip -n \(self[sender].namespace) neigh del \(self[receiver].address) dev eth0"])
   }
 
@@ -141,7 +141,7 @@ final class Network: Sendable {
   // MARK: Availability and shell commands
 
   /// The reason that network namespaces cannot be used on this system, or nil if they can.
-  static let refusal: String? = {
+  static let unavailableReason: String? = {
     guard geteuid() == 0 else { return "network namespaces need root" }
     guard tool != nil else { return "network namespaces need `ip`: apt-get install iproute2" }
     let name = "ignareo-\(getpid())-0-probe"

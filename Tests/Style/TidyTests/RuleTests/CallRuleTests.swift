@@ -20,8 +20,8 @@ import Testing
       "Batch.Task(index: 1)", "func wait(for task: Task<Int, Never>) -> Int",
     ])
   func noBareTask(_ line: String) {
-    let complaints = Calls.bareTask(TreeFile("Sources/IO/Net/A.swift", line))
-    #expect(complaints.isEmpty || line.hasPrefix("func"))
+    let violations = Calls.bareTask(TreeFile("Sources/IO/Net/A.swift", line))
+    #expect(violations.isEmpty || line.hasPrefix("func"))
   }
 
   @Test("printing is reported outside the Main target", arguments: ["print(x)", "  debugPrint(x)", "{ dump(x) }"])

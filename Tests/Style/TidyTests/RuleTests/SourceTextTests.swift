@@ -59,12 +59,12 @@ import Testing
     let manifest = Manifest(text)
     #expect(
       manifest.targets == [
-        .init(name: "CLinux", kind: .system, arrows: [], folder: "Sources/System/CLinux", line: 4),
-        .init(name: "A", kind: .product, arrows: [], folder: "Sources/IO/A", line: 6),
-        .init(name: "B", kind: .product, arrows: ["A", "CLinux"], folder: "Sources/IO/B", line: 7),
-        .init(name: "Main", kind: .product, arrows: ["A", "B"], folder: "Sources/Program/Main", line: 8),
-        .init(name: "Shop", kind: .program, arrows: ["B"], folder: "Cluster/Shop", line: 14),
-        .init(name: "BTests", kind: .test, arrows: ["B"], folder: "Tests/Unit/BTests", line: 15),
+        .init(name: "CLinux", kind: .system, dependencies: [], directory: "Sources/System/CLinux", line: 4),
+        .init(name: "A", kind: .product, dependencies: [], directory: "Sources/IO/A", line: 6),
+        .init(name: "B", kind: .product, dependencies: ["A", "CLinux"], directory: "Sources/IO/B", line: 7),
+        .init(name: "Main", kind: .product, dependencies: ["A", "B"], directory: "Sources/Program/Main", line: 8),
+        .init(name: "Shop", kind: .program, dependencies: ["B"], directory: "Cluster/Shop", line: 14),
+        .init(name: "BTests", kind: .test, dependencies: ["B"], directory: "Tests/Unit/BTests", line: 15),
       ])
     #expect(manifest.target(of: TreeFile("Cluster/Shop/A.swift", ""))?.name == "Shop")
     #expect(manifest.target(of: TreeFile("Sources/IO/B/C/D.swift", ""))?.name == "B")

@@ -2,9 +2,9 @@
 /// `Main` target prints, and only the file layer makes the system calls that affect durability.
 enum Calls {
   /// Reports `Task { }`, `Task(…)`, `Task.detached`, `Task.immediate` and `Task.sleep` outside Sources/IO/Loop.
-  static func bareTask(_ file: TreeFile) -> [Complaint] {
+  static func bareTask(_ file: TreeFile) -> [Violation] {
     guard file.path.hasPrefix("Sources/"), file.target != "Loop" else { return [] }
-    return file.complaints(aboutCode: { line in
+    return file.violations(aboutCode: { line in
       for rest in occurrences(of: "Task", in: line) {
         if rest.hasPrefix(".sleep") {
           return "Task.sleep wakes on a foreign thread: use the loop's timers, `loop.sleep(for:)`"
@@ -20,9 +20,9 @@ enum Calls {
   }
 
   /// Reports `print(`, `debugPrint(` and `dump(` in the sources outside Sources/Program/Main.
-  static func print(_ file: TreeFile) -> [Complaint] {
+  static func print(_ file: TreeFile) -> [Violation] {
     guard file.path.hasPrefix("Sources/"), file.target != "Main" else { return [] }
-    return file.complaints(aboutCode: { line in
+    return file.violations(aboutCode: { line in
       for call in ["print", "debugPrint", "dump"] where occurrences(of: call, in: line).contains(where: opensCall) {
         return "\(call)( writes to standard output, which holds data only: log an event with `Log`, or return the text"
       }
@@ -37,9 +37,9 @@ enum Calls {
   ]
 
   /// Reports the `fileCalls` in the sources outside the file layer, Sources/IO/Loop/Files.
-  static func fileSystem(_ file: TreeFile) -> [Complaint] {
+  static func fileSystem(_ file: TreeFile) -> [Violation] {
     guard file.path.hasPrefix("Sources/"), !file.path.hasPrefix("Sources/IO/Loop/Files/") else { return [] }
-    return file.complaints(aboutCode: { line in
+    return file.violations(aboutCode: { line in
       let call = fileCalls.first { call in
         guard line.mentions(call), !line.mentions("func \(call)") else { return false }
         return (occurrences(of: call, in: line) + occurrences(of: "Glibc.\(call)", in: line)).contains(where: opensCall)
@@ -59,13 +59,15 @@ enum Calls {
     while let range = rest.firstRange(of: word) {
       let before = range.lowerBound == line.startIndex ? " " : line[line.index(before: range.lowerBound)]
       let after = rest[range.upperBound...]
-      if !isName(before), before != ".", after.first.map(isName) != true { found.append(after) }
+      if !isIdentifierCharacter(before), before != ".", after.first.map(isIdentifierCharacter) != true {
+        found.append(after)
+      }
       rest = after
     }
     return found
   }
 
-  private static func isName(_ character: Character) -> Bool {
+  private static func isIdentifierCharacter(_ character: Character) -> Bool {
     character.isLetter || character.isNumber || character == "_" || character == "`"
   }
 }

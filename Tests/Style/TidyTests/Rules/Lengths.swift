@@ -1,33 +1,34 @@
 /// Style rules that limit the length of files, functions and lines.
 enum Lengths {
-  static let linesInFile = 500
-  static let linesInFunction = 90
-  static let columnsInLine = 120
+  static let maxFileLines = 500
+  static let maxFunctionLines = 90
+  static let maxLineColumns = 120
   private static let keywords: Set = ["func", "init", "deinit", "subscript", "var"]
 
-  static func file(_ file: TreeFile) -> [Complaint] {
-    guard file.lines.count > linesInFile else { return [] }
+  static func file(_ file: TreeFile) -> [Violation] {
+    guard file.lines.count > maxFileLines else { return [] }
     return [
-      file.complain(
-        linesInFile + 1,
-        "\(file.lines.count) lines, the limit is \(linesInFile): find the second idea in it and give that its own file")
+      file.violation(
+        maxFileLines + 1,
+        "\(file.lines.count) lines, the limit is \(maxFileLines): find the second idea in it and give that its own file"
+      )
     ]
   }
 
-  static func line(_ file: TreeFile) -> [Complaint] {
+  static func line(_ file: TreeFile) -> [Violation] {
     file.lines.enumerated().compactMap { index, line in
-      guard line.utf8.count > columnsInLine, line.count > columnsInLine else { return nil }
-      return file.complain(
-        index + 1, "\(line.count) columns, the limit is \(columnsInLine): break it where `swift format` would")
+      guard line.utf8.count > maxLineColumns, line.count > maxLineColumns else { return nil }
+      return file.violation(
+        index + 1, "\(line.count) columns, the limit is \(maxLineColumns): break it where `swift format` would")
     }
   }
 
-  static func function(_ file: TreeFile) -> [Complaint] {
+  static func function(_ file: TreeFile) -> [Violation] {
     functions(file).compactMap { function in
-      guard function.lines > linesInFunction else { return nil }
-      return file.complain(
+      guard function.lines > maxFunctionLines else { return nil }
+      return file.violation(
         function.line,
-        "\(function.name) has \(function.lines) lines, the limit is \(linesInFunction): let the parent branch and "
+        "\(function.name) has \(function.lines) lines, the limit is \(maxFunctionLines): let the parent branch and "
           + "move what the branches do into functions of their own")
     }
   }
@@ -67,22 +68,22 @@ private struct Tokens {
   }
 
   private let bytes: [UInt8]
-  private var place = 0
+  private var position = 0
   private var line = 1
 
   init(_ code: [String]) { bytes = Array(code.joined(separator: "\n").utf8) }
 
   mutating func next() -> Token? {
-    while place < bytes.count, bytes[place] == UInt8(ascii: " ") || bytes[place] == UInt8(ascii: "\n") {
-      if bytes[place] == UInt8(ascii: "\n") { line += 1 }
-      place += 1
+    while position < bytes.count, bytes[position] == UInt8(ascii: " ") || bytes[position] == UInt8(ascii: "\n") {
+      if bytes[position] == UInt8(ascii: "\n") { line += 1 }
+      position += 1
     }
-    guard place < bytes.count else { return nil }
-    let start = place
-    while place < bytes.count, Self.isName(bytes[place]) { place += 1 }
-    if place == start { place += 1 }
+    guard position < bytes.count else { return nil }
+    let start = position
+    while position < bytes.count, Self.isName(bytes[position]) { position += 1 }
+    if position == start { position += 1 }
     let before = start == 0 ? UInt8(ascii: "\n") : bytes[start - 1]
-    return Token(text: String(decoding: bytes[start..<place], as: UTF8.self), line: line, before: before)
+    return Token(text: String(decoding: bytes[start..<position], as: UTF8.self), line: line, before: before)
   }
 
   /// Advances past the brace that opens the declaration's body. Returns false if there is no body, as for a protocol

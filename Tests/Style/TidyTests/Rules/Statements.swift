@@ -5,7 +5,7 @@ enum Statements {
 
   /// Reports assignments and declarations such as `(a, b) = (x, y)`. Destructuring a function's result is allowed, and
   /// so is a swap, in which a value reads a variable that is assigned earlier in the list.
-  static func packedAssignment(_ file: TreeFile) -> [Complaint] {
+  static func packedAssignment(_ file: TreeFile) -> [Violation] {
     guard directories.contains(where: { file.path.hasPrefix("Sources/\($0)/") }), let code = file.swift?.code else {
       return []
     }
@@ -17,7 +17,7 @@ enum Statements {
       guard operators.contains(where: { isPacked(left: text[...$0.lowerBound], right: text[$0.upperBound...]) }) else {
         return nil
       }
-      return file.complain(index + 1, "several assignments in one statement: write each on its own line")
+      return file.violation(index + 1, "several assignments in one statement: write each on its own line")
     }
   }
 

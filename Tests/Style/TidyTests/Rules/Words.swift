@@ -12,8 +12,8 @@ enum Words {
     "Util", "Utils", "Utilities", "Helper", "Helpers", "Common", "Manager", "Managers", "Misc",
   ]
 
-  static func machinePath(_ file: TreeFile) -> [Complaint] {
-    complaints(file, about: machinePaths + registries) { line in
+  static func machinePath(_ file: TreeFile) -> [Violation] {
+    violations(file, about: machinePaths + registries) { line in
       if let path = machinePaths.first(where: line.mentions) {
         return "\(path) is a folder of one machine: take it from an argument, the environment or #filePath"
       }
@@ -24,24 +24,24 @@ enum Words {
     }
   }
 
-  static func postponedWork(_ file: TreeFile) -> [Complaint] {
-    let words = complaints(file, about: postponed) { line in
+  static func postponedWork(_ file: TreeFile) -> [Violation] {
+    let words = violations(file, about: postponed) { line in
       guard let word = postponed.first(where: { !Calls.occurrences(of: $0, in: line).isEmpty }) else { return nil }
       return "\(word): do it, or open an issue and leave the code whole without it"
     }
-    let phrases = (file.swift?.comments ?? []).enumerated().compactMap { index, line -> Complaint? in
+    let phrases = (file.swift?.comments ?? []).enumerated().compactMap { index, line -> Violation? in
       guard let phrase = postponedPhrases.first(where: { line.mentions($0 + " ") || line.hasSuffix($0) }) else {
         return nil
       }
-      return file.complain(index + 1, "\"\(phrase)\": build what is meant, and say what is, not what will be")
+      return file.violation(index + 1, "\"\(phrase)\": build what is meant, and say what is, not what will be")
     }
     return words + phrases
   }
 
-  static func vagueName(_ file: TreeFile) -> [Complaint] {
+  static func vagueName(_ file: TreeFile) -> [Violation] {
     for part in file.path.split(separator: "/") {
       for word in words(in: String(part)) where vagueNames.contains(word) {
-        return [file.complain(1, "\"\(word)\" names a drawer: name the file after the one idea that it holds")]
+        return [file.violation(1, "\"\(word)\" names a drawer: name the file after the one idea that it holds")]
       }
     }
     return []
@@ -64,8 +64,9 @@ enum Words {
     return words.filter { !$0.isEmpty }
   }
 
-  private static func complaints(_ file: TreeFile, about words: [String], _ says: (String) -> String?) -> [Complaint] {
+  private static func violations(_ file: TreeFile, about words: [String], _ message: (String) -> String?) -> [Violation]
+  {
     guard words.contains(where: file.text.mentions) else { return [] }
-    return file.lines.enumerated().compactMap { index, line in says(line).map { file.complain(index + 1, $0) } }
+    return file.lines.enumerated().compactMap { index, line in message(line).map { file.violation(index + 1, $0) } }
   }
 }

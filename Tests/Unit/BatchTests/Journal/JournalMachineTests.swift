@@ -220,8 +220,8 @@ import Testing
       index.note(chunk, at: bytes.count)
       bytes += chunk.bytes
     }
-    let place = index.before(2_000)
-    #expect(JournalBench.names(in: Array(bytes[place.offset...])).first == "t\(place.number)")
-    #expect((1_500...2_000).contains(place.number))
+    let entry = index.before(2_000)
+    #expect(JournalBench.names(in: Array(bytes[entry.offset...])).first == "t\(entry.number)")
+    #expect((1_500...2_000).contains(entry.number))
   }
 }

@@ -38,7 +38,7 @@ private final class JournalRun {
   private var seen: Set<String> = []
   private var lastName = 0
   /// The names of the tasks and items that were acknowledged to clients.
-  private var kept: Set<String> = []
+  private var acknowledged: Set<String> = []
   private var refused: Set<String> = []
   private var lines: [[UInt8]] = []
   // The following properties model the current coordinator's scheduler.
@@ -73,7 +73,8 @@ private final class JournalRun {
     }
     expect(hasEnded && promises.isEmpty && bench.machine.isIdle, "it ends, and every request has its response")
     let stored = JournalBench.names(in: bench.durable(batch, .tasks) + bench.durable(pool, .items))
-    expect(kept.isSubset(of: stored) && refused.isDisjoint(with: stored), "acknowledged is kept, refused is gone")
+    expect(
+      acknowledged.isSubset(of: stored) && refused.isDisjoint(with: stored), "acknowledged is kept, refused is gone")
     expect(stored.filter { $0.hasPrefix("r") } == (0..<total).map { "r\($0 + 1)" }, "each result is delivered once")
     expect(lines == durableLines && lines.count == total, "readers have seen the one result of each task")
     return seen
@@ -259,7 +260,7 @@ private final class JournalRun {
     case (.tasks(let names), nil), (.items(let names), nil):
       let stored = JournalBench.names(in: bench.durable(batch, .tasks) + bench.durable(pool, .items))
       expect(Set(names).isSubset(of: stored), "what is acknowledged is durable")
-      kept.formUnion(names)
+      acknowledged.formUnion(names)
     case (.tasks(let names), _), (.items(let names), _):
       let isStale = names.contains { bench.hasStaleBytes(of: batch, $0) || bench.hasStaleBytes(of: pool, $0) }
       expect(!isStale, "what is refused cannot be found any more")

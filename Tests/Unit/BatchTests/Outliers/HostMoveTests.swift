@@ -43,7 +43,7 @@ import Testing
     let shard = try #require(fleet.driver.open.first)
     fleet.driver.hold(shard, reason, started: 1)
     fleet.driver.fail(shard, index: 0, acted: false, code: .connect)
-    #expect(fleet.driver.fetched[shard.id] == (reason == .dns ? nil : [2, 1]))
+    #expect(fleet.driver.recalled[shard.id] == (reason == .dns ? nil : [2, 1]))
     fleet.driver.pass(.seconds(1))
     #expect(fleet.driver.sent() == 4 && fleet.driver.sent(to: "c") == 3)
   }

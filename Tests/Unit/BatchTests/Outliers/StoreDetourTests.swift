@@ -116,6 +116,6 @@ import Testing
     fleet.driver.take(.attempts(shard.id, [AttemptResult(index: 0, outcome: .error(Self.full()))]))
     #expect(fleet.driver.status(batch, 0) == (isPost ? .error : nil))
     #expect(fleet.driver.stopReasons == (isPost ? ["no space (on node c)"] : []))
-    #expect(fleet.driver.fetched[shard.id] == [2, 1])
+    #expect(fleet.driver.recalled[shard.id] == [2, 1])
   }
 }

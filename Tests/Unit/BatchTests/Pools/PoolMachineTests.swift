@@ -47,7 +47,7 @@ import Testing
   }
 
   @Test("no more tasks are created than the batch has capacity for")
-  func room() {
+  func capacity() {
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.once)), .itemsAdded(Self.p, 100), .batchAdded(Self.a, pools: [Self.p]))
     #expect(bench.take(Self.a).isEmpty)
@@ -189,8 +189,8 @@ import Testing
     }
 
     mutating func end(_ batch: UUIDv7) {
-      let place = Int.random(in: 0..<running[batch]!.count, using: &random)
-      let task = running[batch]!.remove(at: place)
+      let position = Int.random(in: 0..<running[batch]!.count, using: &random)
+      let task = running[batch]!.remove(at: position)
       let end = [ItemOutcome.used, .failed, .unsent].randomElement(using: &random)!
       let item = task.items[batch == c ? 1 : 0].item
       if end == .used { #expect(used.insert(item).inserted, "item \(item) was used twice") }

@@ -59,11 +59,11 @@ import Testing
     ]
     for swaps in [false, true] {
       var recovery = Self.read(Self.pool(of: 6), uses: uses)
-      let tales: [(ItemUse, ItemOutcome?)] = [
+      let takes: [(ItemUse, ItemOutcome?)] = [
         (ItemUse(item: 0, use: 2), nil), (ItemUse(item: 0, use: 1), .unsent),
         (ItemUse(item: 2, use: 1), .failed), (ItemUse(item: 3, use: 1), .used), (ItemUse(item: 4, use: 1), nil),
       ]
-      for (use, end) in swaps ? tales.reversed() : tales { recovery.applyBatchUse(use, end) }
+      for (use, end) in swaps ? takes.reversed() : takes { recovery.applyBatchUse(use, end) }
       let pool = recovery.pool()
       #expect(pool.leased == 2 && pool.used == 2 && pool.free == 2 && pool.returned == 2, "\(pool)")
       #expect(recovery.unwritten == [ItemSettlement(ItemUse(item: 3, use: 1), .used)])

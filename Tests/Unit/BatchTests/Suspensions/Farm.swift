@@ -107,10 +107,10 @@ struct Farm {
 
   /// Advances to the next event, by at least one millisecond. Delivering a message takes one step.
   private mutating func step(until limit: Instant = .distantFuture) {
-    let hasMessages = !driver.fetched.isEmpty || driver.open.contains { !known.contains($0.id) }
+    let hasMessages = !driver.recalled.isEmpty || driver.open.contains { !known.contains($0.id) }
     let next = min(work.values.joined().map(\.endsAt).min() ?? limit, driver.wakeAt ?? limit, nextReport, limit)
     driver.pass(hasMessages ? .milliseconds(1) : max(.milliseconds(1), next - driver.now))
-    let (shards, recalls) = (driver.open, exchange(&driver.fetched, with: [:]))
+    let (shards, recalls) = (driver.open, exchange(&driver.recalled, with: [:]))
     for shard in shards where !known.contains(shard.id) {
       work[shard.node, default: []] += shard.entries.map { Work(shard: shard, index: Int($0.index)) }
     }
@@ -125,22 +125,22 @@ struct Farm {
 
   private mutating func advance(_ node: String, _ recalls: [ShardID: [Int]], _ ends: inout [ShardID: [AttemptResult]]) {
     var left: [Work] = []
-    for var one in work[node] ?? [] {
-      if let run = one.run, one.endsAt <= driver.now {
+    for var task in work[node] ?? [] {
+      if let run = task.run, task.endsAt <= driver.now {
         let outcome = run.error.map(AttemptResult.Outcome.error) ?? .ok([])
-        let end = AttemptResult(index: one.index, outcome: outcome, durationMilliseconds: run.duration.inMilliseconds)
-        ends[one.shard.id, default: []].append(end)
-      } else if one.run == nil, recalls[one.shard.id]?.contains(one.index) == true {
+        let end = AttemptResult(index: task.index, outcome: outcome, durationMilliseconds: run.duration.inMilliseconds)
+        ends[task.shard.id, default: []].append(end)
+      } else if task.run == nil, recalls[task.shard.id]?.contains(task.index) == true {
         let error = AttemptError(code: .rejected, json: [], isRetryable: true, mayHaveActed: false, hasBegun: false)
-        ends[one.shard.id, default: []].append(AttemptResult(index: one.index, outcome: .error(error)))
+        ends[task.shard.id, default: []].append(AttemptResult(index: task.index, outcome: .error(error)))
       } else {
-        if one.run == nil, left.count < slots {
-          let attempt = Attempt(node: node, batch: one.shard.batch, index: one.index, at: driver.now)
+        if task.run == nil, left.count < slots {
+          let attempt = Attempt(node: node, batch: task.shard.batch, index: task.index, at: driver.now)
           attempts.append(attempt)
-          one.run = run(attempt)
-          one.endsAt = driver.now + one.run!.duration
+          task.run = run(attempt)
+          task.endsAt = driver.now + task.run!.duration
         }
-        left.append(one)
+        left.append(task)
       }
     }
     work[node] = left

@@ -56,9 +56,9 @@ import Testing
     try await TestCoordinator.run { coordinator in
       let path = try await Self.start(coordinator, Self.half)
       _ = try await coordinator.wait(for: path) { $0["ok"]?.int == 1 && $0["error"]?.int == 1 }
-      let answer = try await coordinator.get("/hosts").json
-      let host = try #require(answer["hosts"]?.elements?.first)
-      #expect(answer["count"]?.int == 1 && answer["next"] == nil && host["key"]?.string == "shop.example")
+      let response = try await coordinator.get("/hosts").json
+      let host = try #require(response["hosts"]?.elements?.first)
+      #expect(response["count"]?.int == 1 && response["next"] == nil && host["key"]?.string == "shop.example")
       #expect(host["allowed"]?["concurrency"]?.int == 9 && host["running"]?.int == 1 && host["waiting"]?.int == 0)
       #expect(host["status_429_per_min"]?.int == 1 && host["failures_per_min"]?.int == 1)
       #expect(path.hasSuffix(host["batch"]?.string ?? "?") && host["p50_ms"]?.double ?? 0 > 1)

@@ -73,11 +73,11 @@ import Testing
   func activity() {
     var generator = SplitMix64(seed: 1)
     let ids = (0..<6).map { UUIDv7(at: Timestamp(milliseconds: $0), using: &generator) }
-    var room = ActivityBudget(100)
-    for id in ids[..<4] { #expect(room.add(id, 25).isEmpty) }
-    #expect(room.add(ids[4], 25) == Array(ids[..<2]) && room.total == 75)
-    room.remove(ids[2])
-    #expect(room.add(ids[5], 50).isEmpty && room.total == 100)
+    var budget = ActivityBudget(100)
+    for id in ids[..<4] { #expect(budget.add(id, 25).isEmpty) }
+    #expect(budget.add(ids[4], 25) == Array(ids[..<2]) && budget.total == 75)
+    budget.remove(ids[2])
+    #expect(budget.add(ids[5], 50).isEmpty && budget.total == 100)
   }
 
   @Test("only changed rows are sent, state changes first, and rows that do not fit are sent in the next frame")

@@ -12,18 +12,18 @@ import Testing
   /// A thousand nodes whose loads differ for each value of `round`.
   private static func cluster(round: Int) -> NodesReport {
     let names = (0..<1_000).map { "node-\($0).rack-\($0 / 40).example" }
-    let members = names.enumerated().map { place, name in
+    let members = names.enumerated().map { index, name in
       ClusterMember(
-        name: name, gossip: SocketAddress(ip: "10.0.0.1", port: 7946)!, state: place == 7 ? .dead : .alive,
+        name: name, gossip: SocketAddress(ip: "10.0.0.1", port: 7946)!, state: index == 7 ? .dead : .alive,
         incarnation: 1, since: Timestamp(milliseconds: 0), meta: MemberMeta(role: .node, http: nil))
     }
-    let loads = names.enumerated().map { place, name in
+    let loads = names.enumerated().map { index, name in
       var load = MemberLoad(
-        capacity: 100, running: (place + round) % 100, ratePerSecond: Double(1_000 + place + round),
+        capacity: 100, running: (index + round) % 100, ratePerSecond: Double(1_000 + index + round),
         loopLagMilliseconds: Double(round % 7))
       load.resources = MemberResources(
         cpu: 1.25, cpuLimit: 8, memoryBytes: 2 << 30, memoryLimitBytes: 16 << 30,
-        stores: [.init(name: "files", freeBytes: place == 900 && round > 0 ? 0 : 4 << 40, totalBytes: 8 << 40)])
+        stores: [.init(name: "files", freeBytes: index == 900 && round > 0 ? 0 : 4 << 40, totalBytes: 8 << 40)])
       return (name, load)
     }
     return NodesReport(members: members, loads: Dictionary(uniqueKeysWithValues: loads))
@@ -40,16 +40,17 @@ import Testing
       #expect(first.count < 100_000)
       #expect(try JSONValue.parse(first)["nodes"]?.elements?.count == 1_000)
       frame.markAllSent()
-      var told: Set<Int> = []
+      var updatedNodes: Set<Int> = []
       for round in 1...6 {
         frame.update(Self.cluster(round: round), problems: DashboardFrame.Problems(), at: service.loop.now)
         let changes = frame.takeChanges()
         #expect(changes.count <= 8 << 10)
         let first = try JSONValue.parse(changes)["usage"]?.elements?.first?.elements?.prefix(2).map(\.int)
         if round == 1 { #expect(first == [900, 1], "a new problem comes before new figures") }
-        told.formUnion(try JSONValue.parse(changes)["nodes"]?.elements?.compactMap { $0.elements?.first?.int } ?? [])
+        updatedNodes.formUnion(
+          try JSONValue.parse(changes)["nodes"]?.elements?.compactMap { $0.elements?.first?.int } ?? [])
       }
-      #expect(told.count == 1_000 - 1, "the dead one stays as it was")
+      #expect(updatedNodes.count == 1_000 - 1, "the dead one stays as it was")
       var usage: [Int] = []
       for round in 7...16 {
         frame.update(Self.cluster(round: round), problems: DashboardFrame.Problems(), at: service.loop.now)

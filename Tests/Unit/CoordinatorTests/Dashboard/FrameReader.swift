@@ -41,6 +41,6 @@ final class FrameReader {
       if let frame = try frames.first(where: isWanted) { return frame }
       try await coordinator.loop.sleep(for: .milliseconds(5))
     }
-    throw Missed(text: peer.text)
+    throw ConditionTimeout(text: peer.text)
   }
 }

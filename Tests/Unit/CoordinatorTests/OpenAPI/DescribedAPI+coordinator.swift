@@ -13,8 +13,8 @@ extension DescribedAPI {
   func faults(
     of response: HTTPClientResponse, to method: String, _ path: String, _ body: [UInt8] = [], as type: String? = nil
   ) -> [String] {
-    let answer = Answer(
+    let recorded = Response(
       method: method, path: path, status: response.status, headers: response.headers, body: response.body)
-    return faults(of: answer) + faults(inRequest: body, as: type, of: answer)
+    return violations(of: recorded) + faults(inRequest: body, as: type, of: recorded)
   }
 }

@@ -80,16 +80,16 @@ struct OpenAPITests {
       ("GET", "/pools", 200, "application/json", #"{"pools":[],"odd":1}"#), ("HEAD", "/pools", 200, "", "x"),
     ])
   func found(method: String, path: String, status: Int, type: String, body: String) {
-    let answer = DescribedAPI.Answer(
+    let response = DescribedAPI.Response(
       method: method, path: path, status: status, headers: ["Content-Type": type], body: Array(body.utf8))
-    #expect(api.faults(of: answer) != [])
+    #expect(api.violations(of: response) != [])
   }
 
   @Test("an accepted request that violates the description is detected")
   func taken() {
     func faults(_ path: String, _ body: String, _ type: String, status: Int = 202) -> [String] {
-      let answer = DescribedAPI.Answer(method: "POST", path: path, status: status, headers: [:], body: [])
-      return api.faults(inRequest: Array(body.utf8), as: type, of: answer)
+      let response = DescribedAPI.Response(method: "POST", path: path, status: status, headers: [:], body: [])
+      return api.faults(inRequest: Array(body.utf8), as: type, of: response)
     }
     let (json, lines) = ("application/json", "application/x-ndjson")
     #expect(faults("/batches?name=a&attempts=3", #"{"task":"echo"}"#, lines) == [])

@@ -39,11 +39,11 @@ import Testing
   private static func follow(
     early: [JournalChange] = [], _ changes: [JournalChange], late: [JournalChange] = []
   ) async throws -> (ahead: Int?, sent: [UInt32]?) {
-    let (folder, loop) = (TemporaryFolder(), try EventLoop.start(name: "standby"))
-    defer { folder.remove() }
+    let (directory, loop) = (TemporaryDirectory(), try EventLoop.start(name: "standby"))
+    defer { directory.remove() }
     defer { loop.stop() }
     return try await loop.spawn {
-      let opening = try JournalOpening(folder.path)
+      let opening = try JournalOpening(directory.path)
       defer { opening.close() }
       let cache = CacheDirectory(journalDirectory: opening.directory)
       try cache.apply(early)

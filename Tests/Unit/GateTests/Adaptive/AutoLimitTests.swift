@@ -77,10 +77,10 @@ struct AutoLimitTests {
     }
   }
 
-  @Test func numbersAreCeilings() {
+  @Test func explicitLimitsAreUpperBounds() {
     let site = VirtualSite(seed: 1, serviceTime: 0.1...0.5)
     _ = AutoBatch(200, at: site, limit: TaskLimit(concurrency: 7, isAuto: true))
-    #expect(site.mostBusy == 7)
+    #expect(site.peakBusyWorkers == 7)
     let paced = AutoBatch(
       400, at: VirtualSite(seed: 1, serviceTime: 0.1...0.1), limit: TaskLimit(ratePerSecond: 20, isAuto: true))
     #expect((190...210).contains(paced.successes(in: 5..<15)))
@@ -114,7 +114,7 @@ struct AutoLimitTests {
 
     /// The guaranteed maximum share of errors and minimum share of the rate that is used. The less information a host
     /// sends, the less precisely the limiter can match its rate.
-    var promise: (errors: Double, use: Double) {
+    var guarantee: (errors: Double, use: Double) {
       switch self {
       case .requests, .shopify: (0, 0.95)
       case .retryAfter: (0.01, 0.95)
@@ -148,8 +148,8 @@ struct AutoLimitTests {
       }
       let batch = AutoBatch(1_000, at: site)
       #expect(batch.lost == 0)
-      #expect(batch.errorShare <= kind.promise.errors + (nodes == 1 ? 0 : 0.05))
-      if nodes == 1 { #expect(100 / batch.seconds >= kind.promise.use) }
+      #expect(batch.errorShare <= kind.guarantee.errors + (nodes == 1 ? 0 : 0.05))
+      if nodes == 1 { #expect(100 / batch.seconds >= kind.guarantee.use) }
     }
   }
 }

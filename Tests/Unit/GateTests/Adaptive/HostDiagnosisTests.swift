@@ -38,7 +38,7 @@ struct HostDiagnosisTests {
         _ = AutoBatch(300, at: site, timeout: timeout)
         return site
       }
-      #expect(sites.allSatisfy { $0.mostBusy <= 100 })
+      #expect(sites.allSatisfy { $0.peakBusyWorkers <= 100 })
     }
   }
 

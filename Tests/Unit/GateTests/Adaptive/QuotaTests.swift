@@ -41,12 +41,12 @@ import Testing
   @Test(
     arguments: ["X-Rate-Limit-Time-Reset-Ms", "RateLimit-Reset-After-Millis", "X-RateLimit-Reset-In-Milliseconds"],
     ["8000", "1800000008000", "8s"])
-  func aNameMayStateMilliseconds(name: String, value: String) {
+  func aHeaderNameMaySpecifyMilliseconds(name: String, value: String) {
     let quotas = Quota.all(in: [name: value], now: Timestamp(milliseconds: 1_800_000_000_000), defaultRemaining: 0)
     #expect(quotas.map(\.reset) == [.seconds(8)])
   }
 
-  @Test func aResetInMillisecondsBelongsToItsBalance() {
+  @Test func aResetInMillisecondsIsGroupedWithItsRemainingCount() {
     let quotas = Quota.all(in: ["X-RateLimit-Remaining": "3", "X-RateLimit-Reset-Ms": "500"])
     #expect(quotas == [Quota(name: "", remaining: 3, reset: .milliseconds(500))])
   }

@@ -30,7 +30,7 @@ final class VirtualSite {
   var adjustTime: (_ seconds: Double, _ busy: Int) -> Double = { seconds, _ in seconds }
   private(set) var busySeconds = 0.0
   private(set) var longestQueue = 0
-  private(set) var mostBusy = 0
+  private(set) var peakBusyWorkers = 0
 
   init(
     seed: UInt64, nodes: Int = 1, workers: Int = .max, backlog: Int = 0, overflowStatus: Int = 503,
@@ -63,7 +63,7 @@ final class VirtualSite {
   private func serve() {
     guard busy < workers, let finish = queue.popFirst() else { return }
     let time = adjustTime(.random(in: serviceTime, using: &world.random), busy + 1)
-    (busy, busySeconds, mostBusy) = (busy + 1, busySeconds + time, max(mostBusy, busy + 1))
+    (busy, busySeconds, peakBusyWorkers) = (busy + 1, busySeconds + time, max(peakBusyWorkers, busy + 1))
     world.after(time) { [self] in
       busy -= 1
       finish()

@@ -11,15 +11,15 @@ import Testing
 final class WorkerBench: @unchecked Sendable {
   // Guarded by: the first loop's thread.
   let pool: TaskPool
-  let log: LogKeeper
+  let log: LogRecorder
   private let workers: WorkerPools
 
   fileprivate init(_ loops: [EventLoop], _ types: TaskTypes) {
-    let keeper = LogKeeper()
-    let sink = Log(level: .info, format: .json) { keeper.add($0) }
+    let recorder = LogRecorder()
+    let sink = Log(level: .info, format: .json) { recorder.add($0) }
     let workers = WorkerPools(types.workers, on: loops, log: sink)
     let runners = loops.map { LoopRunner(loop: $0, types: types, log: .silent, workers: workers) }
-    (log, self.workers) = (keeper, workers)
+    (log, self.workers) = (recorder, workers)
     pool = TaskPool(runners: runners, capacity: 20_000, types: types, log: .silent)
   }
 
@@ -49,7 +49,7 @@ final class WorkerBench: @unchecked Sendable {
   }
 
   /// Waits until the worker has written `line` to its standard error.
-  func says(_ line: String, sourceLocation: SourceLocation = #_sourceLocation) async throws {
+  func waitForStderr(_ line: String, sourceLocation: SourceLocation = #_sourceLocation) async throws {
     try await event("worker_says", sourceLocation: sourceLocation) { $0["line"]?.string == line }
   }
 
@@ -64,7 +64,7 @@ final class WorkerBench: @unchecked Sendable {
 }
 
 /// Collects JSON log events from any thread.
-final class LogKeeper: Sendable {
+final class LogRecorder: Sendable {
   private let lines = Lock<[JSONValue]>([])
 
   func add(_ line: [UInt8]) {
@@ -86,10 +86,10 @@ func withWorker(
   change: (inout WorkerSpecification) -> Void = { _ in }, sourceLocation: SourceLocation = #_sourceLocation,
   _ body: @escaping @Sendable (WorkerBench) async throws -> Void
 ) async throws {
-  let folder = FileManager.default.temporaryDirectory.appending(path: "ignareo-worker-\(UUID())")
-  try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-  defer { try? FileManager.default.removeItem(at: folder) }
-  let file = folder.appending(path: "worker").path
+  let directory = FileManager.default.temporaryDirectory.appending(path: "ignareo-worker-\(UUID())")
+  try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+  defer { try? FileManager.default.removeItem(at: directory) }
+  let file = directory.appending(path: "worker").path
   let text = program.hasPrefix("#!") ? program : "#!\(python) -SE\n\(pythonPrelude)\n\(program)\n"
   try Data(text.utf8).write(to: URL(filePath: file))
   chmod(file, 0o700)

@@ -31,8 +31,8 @@ import Testing
   }
 
   @Test("a process gets only the allowed environment variables and the configured open file limit")
-  func surroundings() async throws {
-    let frank = """
+  func environmentAndFileLimit() async throws {
+    let program = """
       import resource
       for task in tasks():
           answer(task, value=[sorted(os.environ), resource.getrlimit(resource.RLIMIT_NOFILE)[0]])
@@ -40,7 +40,7 @@ import Testing
     let change: (inout WorkerSpecification) -> Void = { worker in
       (worker.resourceLimits.environment, worker.resourceLimits.openFiles) = (["HOME"], 64)
     }
-    try await withWorker(frank, change: change) { bench async throws in
+    try await withWorker(program, change: change) { bench async throws in
       let value = try #require(try await bench.run("1").value)
       let names = Set(value.elements?[0].elements?.compactMap(\.string) ?? [])
       #expect(

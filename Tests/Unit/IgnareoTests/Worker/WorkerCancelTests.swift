@@ -46,7 +46,7 @@ private let cancelling = """
       bench async throws in
       let pid = try #require(try await bench.run("{}").value?.int)
       let neighbor = try bench.add(#"{"on_cancel":"neighbor"}"#)
-      try await bench.says("may be released")
+      try await bench.waitForStderr("may be released")
       #expect(try await bench.run(#"{"on_cancel":"\#(how)"}"#, #","timeout_s":0.01"#).failure?.code == .timeout)
       try await bench.event("worker_started", count: 2)
       #expect(try await bench.run("{}").value?.int != pid)

@@ -7,7 +7,7 @@ import Testing
 @testable import Ignareo
 
 /// A worker that logs, exits, kills itself or hangs, as each task's arguments direct.
-private let obedient = """
+private let scriptedWorker = """
   for task in tasks():
       args = task['args']
       if 'say' in args: say(args['say'])
@@ -23,9 +23,9 @@ private let obedient = """
 struct WorkerCrashTests {
   @Test("a crash fails only that process's tasks, and the error has the exit status and the last stderr output")
   func crash() async throws {
-    try await withWorker(obedient, processes: 2) { bench async throws in
+    try await withWorker(scriptedWorker, processes: 2) { bench async throws in
       let other = try bench.add(#"{"hang":true}"#)
-      try await bench.says("hangs")
+      try await bench.waitForStderr("hangs")
       let failure = try #require(try await bench.run(#"{"say":"out of ink","exit":3}"#).failure)
       #expect(failure.code == .workerCrashed && failure.isRetryable && failure.mayHaveTakenEffect)
       for word in ["'w'", "ended with status 3", "out of ink"] { #expect(failure.message.contains(word)) }
@@ -41,7 +41,8 @@ struct WorkerCrashTests {
 
   @Test("consecutive crashes are counted for the restart backoff, and a response resets the count")
   func backoff() async throws {
-    try await withWorker(obedient, change: { $0.limits.longestBackoff = .milliseconds(2) }) { bench async throws in
+    try await withWorker(scriptedWorker, change: { $0.limits.longestBackoff = .milliseconds(2) }) {
+      bench async throws in
       for _ in 0..<2 { _ = try await bench.run(#"{"exit":1}"#) }
       #expect(bench.log.events("worker_down").map { $0["deaths_without_answer"]?.string } == ["1", "2"])
       #expect(try await bench.run("{}").value != nil)
@@ -72,7 +73,7 @@ struct WorkerCrashTests {
 
   @Test("a process cannot start while file descriptors are exhausted, and starts once they are available again")
   func descriptorsUsedUp() async throws {
-    try await withWorker(obedient) { bench async throws in
+    try await withWorker(scriptedWorker) { bench async throws in
       #expect(try await bench.run("{}").value != nil)
       var limit = rlimit()
       let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
@@ -152,7 +153,7 @@ struct WorkerCrashTests {
     let program = "for task in tasks(): say(f\"has {task['args']}\")"
     try await withWorker(program, tasks: 2) { bench async throws in
       let records = try (0..<2).map { try bench.add("\($0)") }
-      try await bench.says("has 1")
+      try await bench.waitForStderr("has 1")
       bench.pool.cancel(records[0])
       #expect(try await bench.pool.end(of: records[0]).isCancelled)
       let failure = try #require(try await bench.pool.end(of: records[1]).failure)
@@ -219,10 +220,10 @@ struct WorkerCrashTests {
   @Test(
     "a process exits on its own when stdin closes, or else is terminated",
     arguments: [(0, Duration.seconds(60), "ended with status 0"), (600, .milliseconds(10), "was killed by signal 15")])
-  func closing(_ lingering: Int, _ patience: Duration, _ how: String) async throws {
+  func closing(_ lingering: Int, _ exitTimeout: Duration, _ how: String) async throws {
     let program = "for task in tasks(): answer(task, value=1)\ntime.sleep(\(lingering))"
-    nonisolated(unsafe) var log: LogKeeper?
-    try await withWorker(program, processes: 2, change: { $0.limits.exitGracePeriod = patience }) {
+    nonisolated(unsafe) var log: LogRecorder?
+    try await withWorker(program, processes: 2, change: { $0.limits.exitGracePeriod = exitTimeout }) {
       bench async throws in
       log = bench.log
       for _ in 0..<10 { #expect(try await bench.run("{}").value != nil) }

@@ -51,10 +51,10 @@ struct WorkerNodeTests {
           while not os.path.exists(task['args']): time.sleep(0.002)
           print(json.dumps({'id': task['id'], 'value': os.getpid()}), flush=True)
       """
-    let folder = FileManager.default.temporaryDirectory.appending(path: "ignareo-worker-\(UUID())")
-    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(at: folder) }
-    let (file, gate) = (folder.appending(path: "worker.py").path, folder.appending(path: "gate").path)
+    let directory = FileManager.default.temporaryDirectory.appending(path: "ignareo-worker-\(UUID())")
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(at: directory) }
+    let (file, gate) = (directory.appending(path: "worker.py").path, directory.appending(path: "gate").path)
     try Data(program.utf8).write(to: URL(filePath: file))
     try await withNode(types: types("python3 \(file)")) { node async throws in
       let tasks = Array(repeating: #"{"task":"w","args":"\#(gate)"}"#, count: 4).joined(separator: ",")
@@ -63,11 +63,11 @@ struct WorkerNodeTests {
       let drained = node.loop.spawn { await node.service.drain() }
       try await eventually(node.loop, "it drains") { node.pool.isDraining }
       try Data().write(to: URL(filePath: gate))
-      let answers = try await waiting.value.json["tasks"]?.elements ?? []
-      #expect(answers.count == 4 && answers.allSatisfy { $0["state"]?.string == "ok" })
+      let results = try await waiting.value.json["tasks"]?.elements ?? []
+      #expect(results.count == 4 && results.allSatisfy { $0["state"]?.string == "ok" })
       await drained.value
       await node.service.close()
-      for answer in answers { #expect(kill(Int32(answer["value"]?.int ?? 1), 0) != 0) }
+      for result in results { #expect(kill(Int32(result["value"]?.int ?? 1), 0) != 0) }
     }
   }
 
@@ -77,8 +77,8 @@ struct WorkerNodeTests {
       let waiting = node.loop.spawn { try await node.ask("POST", "/tasks?wait=60", #"[{"task":"w"},{"task":"w"}]"#) }
       try await eventually(node.loop, "they run") { node.pool.registry.running == 2 }
       await node.service.close()
-      let answers = try await waiting.value.json["tasks"]?.elements ?? []
-      #expect(answers.map { $0["state"]?.string } == ["cancelled", "cancelled"])
+      let results = try await waiting.value.json["tasks"]?.elements ?? []
+      #expect(results.map { $0["state"]?.string } == ["cancelled", "cancelled"])
       let status = try JSONValue.parse(node.service.status(name: "n", version: "1"))
       #expect(status.at(pointer: "/workers/0/running")?.int == 0)
     }
@@ -95,8 +95,8 @@ struct WorkerNodeTests {
       }
       defer { site.close() }
       func run(_ arguments: String) async throws -> JSONValue {
-        let answer = try await node.ask("POST", "/tasks?wait=60", #"{"task":"w","args":\#(arguments)}"#)
-        return answer.json.at(pointer: "/tasks/0") ?? .null
+        let response = try await node.ask("POST", "/tasks?wait=60", #"{"task":"w","args":\#(arguments)}"#)
+        return response.json.at(pointer: "/tasks/0") ?? .null
       }
       let page = try await run(#"{"url":"\#(site.url("/page"))"}"#)
       #expect(page["value"]?["status"]?.int == 200)

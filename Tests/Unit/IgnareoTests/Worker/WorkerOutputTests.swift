@@ -45,7 +45,7 @@ struct WorkerOutputTests {
   }
 
   @Test("a large response is accepted even if the process then exits, and the next task is unaffected")
-  func longAnswer() async throws {
+  func largeResponse() async throws {
     let program = """
       for task in tasks():
           answer(task, value=task['args'] * (1 << 19))

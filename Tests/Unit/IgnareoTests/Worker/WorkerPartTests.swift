@@ -60,8 +60,8 @@ import Testing
   func queue() {
     var queue = WorkerQueue()
     let calls = (0..<5).map { _ in WorkerCall(.null) }
-    let places = calls.prefix(3).map { queue.append($0) }
-    queue.remove(at: places[1])
+    let positions = calls.prefix(3).map { queue.append($0) }
+    queue.remove(at: positions[1])
     _ = queue.prepend(calls[4])
     _ = queue.prepend(calls[3])
     #expect(queue.count == 4)

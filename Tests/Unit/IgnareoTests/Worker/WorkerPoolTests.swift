@@ -9,7 +9,7 @@ import Testing
 private let echo = "for task in tasks(): answer(task, value=task['args'])"
 
 /// A worker that logs, prints, exits, kills itself, hangs or responds, as each task's arguments direct.
-private let obedient = """
+private let scriptedWorker = """
   for task in tasks():
       args = task['args']
       if 'say' in args: say(args['say'])
@@ -33,7 +33,7 @@ struct WorkerPoolTests {
         #expect(value == (try JSONValue.parse(text)))
       }
     }
-    try await withWorker(obedient) { bench async throws in
+    try await withWorker(scriptedWorker) { bench async throws in
       let error = #"{"members":{"error":{"message":"über","code":"connect","retryable":false}}}"#
       let failure = try await bench.run(error).failure
       #expect(failure?.code == .connect && failure?.message == "über" && failure?.isRetryable == false)
@@ -132,7 +132,7 @@ struct WorkerPoolTests {
       """
     let short: (inout WorkerSpecification) -> Void = { $0.limits.exitGracePeriod = .milliseconds(10) }
     try await withWorker(program, processes: 2, tasks: 10_000, change: short) { bench async throws in
-      try await bench.says("is deaf")
+      try await bench.waitForStderr("is deaf")
       let text = "\"" + String(repeating: "x", count: 1_000) + "\""
       let records = try (0..<2_000).map { _ in try bench.add(text) }
       try await eventually(bench.loop, "the other process has answered all that it could get") {
@@ -148,7 +148,7 @@ struct WorkerPoolTests {
 
   @Test("a timeout terminates only the process that has the task, and a replacement starts immediately")
   func timeout() async throws {
-    try await withWorker(obedient, processes: 2) { bench async throws in
+    try await withWorker(scriptedWorker, processes: 2) { bench async throws in
       let before = try await bench.run("{}").value?.int
       let slow = try bench.add(#"{"hang":true}"#, #","timeout_s":0.3"#)
       let failure = try #require(try await bench.pool.end(of: slow).failure)
@@ -167,7 +167,7 @@ struct WorkerPoolTests {
 
   @Test("a worker's connect error may have had an effect, unless the worker sets effect to false")
   func effect() async throws {
-    try await withWorker(obedient) { bench async throws in
+    try await withWorker(scriptedWorker) { bench async throws in
       for (said, mayHaveTakenEffect) in [("", true), (#","effect":true"#, true), (#","effect":false"#, false)] {
         let error = #"{"members":{"error":{"message":"x","code":"connect"\#(said)}}}"#
         #expect(try await bench.run(error).failure?.mayHaveTakenEffect == mayHaveTakenEffect)
@@ -186,10 +186,10 @@ struct WorkerPoolTests {
 
   @Test("a task that times out after its process has read it may have had an effect")
   func timeoutRead() async throws {
-    try await withWorker(obedient) { bench async throws in
+    try await withWorker(scriptedWorker) { bench async throws in
       #expect(try await bench.run("{}").value != nil)
       let record = try bench.add(#"{"hang":true}"#, #","timeout_s":0.5"#)
-      try await bench.says("hangs")
+      try await bench.waitForStderr("hangs")
       let failure = try #require(try await bench.pool.end(of: record).failure)
       #expect(failure.code == .timeout && failure.mayHaveTakenEffect && failure.message.contains("flush it"))
     }
@@ -218,7 +218,7 @@ struct WorkerPoolTests {
   }
 
   @Test("a response that a process sends while it is being terminated is accepted")
-  func lastAnswer() async throws {
+  func responseDuringTermination() async throws {
     let program = """
       def ending(*_):
           answer(task, value='done')
@@ -230,7 +230,7 @@ struct WorkerPoolTests {
       """
     try await withWorker(program) { bench async throws in
       let record = try bench.add("{}")
-      try await bench.says("has it")
+      try await bench.waitForStderr("has it")
       bench.pool.cancel(record)
       #expect(try await bench.pool.end(of: record).value?.string == "done")
     }
@@ -238,9 +238,9 @@ struct WorkerPoolTests {
 
   @Test("a task that waits for a process does not time out, and cancelling it terminates no process")
   func waitInQueue() async throws {
-    try await withWorker(obedient) { bench async throws in
+    try await withWorker(scriptedWorker) { bench async throws in
       let first = try bench.add(#"{"hang":true}"#)
-      try await bench.says("hangs")
+      try await bench.waitForStderr("hangs")
       let waiting = try bench.add("{}", #","timeout_s":0.001"#)
       try await bench.loop.sleep(for: .milliseconds(20))
       #expect(!waiting.hasEnded)

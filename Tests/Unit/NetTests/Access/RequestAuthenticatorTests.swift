@@ -40,8 +40,8 @@ import Testing
       request.headers["Authorization"] = "Bearer \(Self.token(.submit))"
       #expect(try await client.fetch(request).status == 403)
       request.headers["Authorization"] = "bearer  \(Self.token(.operate))"
-      let answer = try await client.fetch(request)
-      #expect(answer.status == 200 && answer.body == Array("my-operate".utf8))
+      let response = try await client.fetch(request)
+      #expect(response.status == 200 && response.body == Array("my-operate".utf8))
       request.headers["Authorization"] = "Basic \(Self.token(.operate))"
       #expect(try await client.fetch(request).status == 401)
     }
@@ -111,14 +111,14 @@ import Testing
     let authority = try CertificateAuthority(named: "mine")
     let node = try authority.issue(to: "node-*", hosts: ["localhost"])
     let boss = try authority.issue(to: "boss", hosts: [])
-    let believed = try TLSTrustStore(pem: authority.certificate)
+    let trusted = try TLSTrustStore(pem: authority.certificate)
     try await withServer { exchange in
       exchange.respond(status: 200, body: Array((exchange.caller?.name ?? "nobody").utf8))
     } _: { (server, loop) async throws in
       let identity = try TLSIdentity(pem: node.certificate + node.key)
       server.security = ServerSecurity(
         tls: try TLSContext.server(
-          as: identity, trusting: believed, requiresClientCertificate: false,
+          as: identity, trusting: trusted, requiresClientCertificate: false,
           plaintextResponse: Array("HTTP/1.1 400 No\r\n\r\n".utf8)),
         authenticator: RequestAuthenticator(tokens: try Self.list(), log: .silent) { _ in .operate })
       let client = HTTPClient(loop: loop)
@@ -129,8 +129,8 @@ import Testing
       #expect(try await client.fetch(request).status == 401)
       request.clientCertificate = boss.certificate + boss.key
       for _ in 0..<2 {
-        let answer = try await client.fetch(request)
-        #expect(answer.status == 200 && answer.body == Array("boss".utf8))
+        let response = try await client.fetch(request)
+        #expect(response.status == 200 && response.body == Array("boss".utf8))
       }
       request.memberName = "other"
       let refused = try await failure(of: request, on: client)
@@ -148,17 +148,17 @@ import Testing
   @Test("after a CA rotation, members with certificates from the old and the new CA can connect to each other")
   func rotation() throws {
     let (old, new) = (try CertificateAuthority(named: "1"), try CertificateAuthority(named: "2"))
-    let vouched = try old.crossSign(for: new)
+    let crossSigned = try old.crossSign(for: new)
     let before = try old.issue(to: "a", hosts: ["localhost"])
     let after = try new.issue(to: "a", hosts: ["localhost"])
-    for (shown, believed) in [
-      (after.certificate + vouched + after.key, old.certificate),
-      (after.certificate + vouched + after.key, new.certificate + old.certificate),
+    for (shown, trusted) in [
+      (after.certificate + crossSigned + after.key, old.certificate),
+      (after.certificate + crossSigned + after.key, new.certificate + old.certificate),
       (before.certificate + before.key, new.certificate + old.certificate),
     ] {
       let server = TLSStream(accepting: try TLSContext.server(as: TLSIdentity(pem: shown)))
       let client = TLSStream(
-        to: "h", try TLSContext.client(trusting: TLSTrustStore(pem: believed)), member: "a")
+        to: "h", try TLSContext.client(trusting: TLSTrustStore(pem: trusted)), member: "a")
       var clear = [UInt8](repeating: 0, count: 64 << 10)
       for _ in 0..<4 {
         for (from, to) in [(client, server), (server, client)] {

@@ -111,8 +111,8 @@ import Testing
     try await withSite { _, client in
       client.send(get("/metrics", accept: accept))
       let isOpen = type.hasPrefix("application")
-      let answer = await client.take(endingWith: isOpen ? "# EOF\n" : "status=\"5xx\"} 0\n")
-      #expect(answer.contains("\r\nContent-Type: \(type)\r\n"), "\(answer.prefix(300))")
+      let response = await client.take(endingWith: isOpen ? "# EOF\n" : "status=\"5xx\"} 0\n")
+      #expect(response.contains("\r\nContent-Type: \(type)\r\n"), "\(response.prefix(300))")
     }
   }
 

@@ -21,11 +21,11 @@ import Testing
     try await withServer(names: ["Node.Example"], handler) { server, loop in
       let client = try await RawClient.connect(server.localAddress, loop)
       client.send(request(method, origin: origin))
-      let answer = await client.take(endingWith: "}")
-      #expect(answer.hasPrefix("HTTP/1.1 403 Forbidden\r\n"))
-      #expect(answer.contains("\r\nContent-Type: application/problem+json\r\n"))
-      #expect(answer.contains(#""type":"urn:ignareo:problem:foreign_origin""#))
-      #expect(answer.contains(origin) && answer.contains("node.example:55568"))
+      let response = await client.take(endingWith: "}")
+      #expect(response.hasPrefix("HTTP/1.1 403 Forbidden\r\n"))
+      #expect(response.contains("\r\nContent-Type: application/problem+json\r\n"))
+      #expect(response.contains(#""type":"urn:ignareo:problem:foreign_origin""#))
+      #expect(response.contains(origin) && response.contains("node.example:55568"))
       #expect(notes.events == [])
     }
   }
@@ -46,12 +46,12 @@ import Testing
   }
 
   @Test("a connection serves the next request after a cross-origin request is rejected")
-  func connectionGoesOn() async throws {
+  func connectionStaysOpen() async throws {
     try await withServer(names: ["Node.Example"], echo) { server, loop in
       let client = try await RawClient.connect(server.localAddress, loop)
       client.send(request("POST", origin: "null") + request("POST", origin: nil))
-      let answers = await client.take(endingWith: "POST /x ok!")
-      #expect(answers.hasPrefix("HTTP/1.1 403") && answers.contains("}HTTP/1.1 200 OK"))
+      let responses = await client.take(endingWith: "POST /x ok!")
+      #expect(responses.hasPrefix("HTTP/1.1 403") && responses.contains("}HTTP/1.1 200 OK"))
     }
   }
 
@@ -63,8 +63,8 @@ import Testing
       let client = try await RawClient.connect(server.localAddress, loop)
       let fields = "Host: evil.example:55568\r\nOrigin: http://evil.example:55568\r\n"
       client.send("POST /x HTTP/1.1\r\n\(fields)Content-Length: 2\r\n\r\nok")
-      let answer = await client.take(endingWith: "}")
-      #expect(answer.hasPrefix("HTTP/1.1 403 Forbidden\r\n") && answer.contains("--allow-host evil.example"))
+      let response = await client.take(endingWith: "}")
+      #expect(response.hasPrefix("HTTP/1.1 403 Forbidden\r\n") && response.contains("--allow-host evil.example"))
       #expect(notes.exchanges.isEmpty)
     }
     let echoes = WebSocketEchoes()

@@ -29,14 +29,14 @@ import Testing
       while notes.events.isEmpty { await loop.yield() }
       for _ in 0..<100 { await loop.yield() }
       #expect(notes.left > 0)
-      client.goOnReading()
+      client.resumeReading()
       await client.wait { $0.isEnded || $0.received.suffix(5).elementsEqual("0\r\n\r\n".utf8) }
       #expect(client.received.count > total && client.text.prefix(300).contains("\r\nTransfer-Encoding: chunked\r\n"))
     }
   }
 
   @Test("a connection's last response arrives in full even if it is read late, and a draining server waits for it")
-  func largeLastAnswer() async throws {
+  func largeLastResponse() async throws {
     let body = Array(repeating: UInt8(98), count: 32_000_000)
     try await withServer({ $0.respond(status: 200, body: body) }) { server, loop in
       let closing = try await RawClient.connect(server.localAddress, loop)
@@ -49,8 +49,8 @@ import Testing
       server.stopAccepting()
       for _ in 0..<100 { await loop.yield() }
       #expect(server.connectionCount == 2)
-      closing.goOnReading()
-      kept.goOnReading()
+      closing.resumeReading()
+      kept.resumeReading()
       await closing.wait { $0.isEnded }
       await kept.wait { $0.isEnded }
       #expect(closing.received.count > body.count && kept.received.count > body.count)
@@ -59,7 +59,7 @@ import Testing
   }
 
   @Test("after an asynchronous response a connection is idle: it serves the next request, and a drain closes it")
-  func laterAnswer() async throws {
+  func laterResponse() async throws {
     let later: @Sendable (HTTPExchange) -> Void = { exchange in
       exchange.loop.execute { exchange.respond(status: 200, body: Array("later".utf8)) }
     }
@@ -222,16 +222,16 @@ import Testing
   }
 
   @Test("responding before the end of a body that may be idle closes the connection without waiting for the rest")
-  func answeredEarly() async throws {
+  func respondedEarly() async throws {
     let early: @Sendable (HTTPExchange) -> Void = { exchange in
       exchange.readBody(mayIdle: true) { _ in exchange.respond(status: 400, body: Array("bad".utf8)) }
     }
     try await withServer(early) { server, loop in
       let client = try await RawClient.connect(server.localAddress, loop)
       client.send("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\na")
-      let answer = await client.takeAll()
-      #expect(answer.hasPrefix("HTTP/1.1 400 ") && answer.hasSuffix("bad"))
-      #expect(answer.contains("\r\nConnection: close\r\n"))
+      let response = await client.takeAll()
+      #expect(response.hasPrefix("HTTP/1.1 400 ") && response.hasSuffix("bad"))
+      #expect(response.contains("\r\nConnection: close\r\n"))
     }
   }
 

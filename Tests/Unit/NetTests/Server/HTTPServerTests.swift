@@ -46,8 +46,8 @@ import Testing
     try await withServer({ $0.respond(.notFound("/")) }) { server, loop in
       let client = try await RawClient.connect(server.localAddress, loop)
       client.send(head)
-      let answer = await client.takeAll()
-      #expect(answer.hasPrefix("HTTP/1.1 404") && answer.contains("\r\nConnection: close\r\n"))
+      let response = await client.takeAll()
+      #expect(response.hasPrefix("HTTP/1.1 404") && response.contains("\r\nConnection: close\r\n"))
     }
   }
 
@@ -61,8 +61,8 @@ import Testing
     try await withServer(stream) { server, loop in
       let client = try await RawClient.connect(server.localAddress, loop)
       client.send("GET / HTTP/1.0\r\n\r\n")
-      let answer = await client.takeAll()
-      #expect(answer.hasSuffix("\r\n\r\nplain") && !answer.contains("chunked"))
+      let response = await client.takeAll()
+      #expect(response.hasSuffix("\r\n\r\nplain") && !response.contains("chunked"))
     }
   }
 
@@ -71,8 +71,8 @@ import Testing
     try await withServer(echo) { server, loop in
       let client = try await RawClient.connect(server.localAddress, loop)
       client.send("HEAD /x HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
-      let answer = await client.takeAll()
-      #expect(answer.contains("\r\nContent-Length: 9\r\n") && answer.hasSuffix("\r\n\r\n"))
+      let response = await client.takeAll()
+      #expect(response.contains("\r\nContent-Length: 9\r\n") && response.hasSuffix("\r\n\r\n"))
     }
   }
 
@@ -108,10 +108,10 @@ import Testing
     try await withServer(echo) { server, loop in
       let client = try await RawClient.connect(server.localAddress, loop)
       client.send(malformed.request)
-      let answer = await client.takeAll()
-      #expect(answer.hasPrefix("HTTP/1.1 \(malformed.status) "))
-      #expect(answer.contains("application/problem+json") && answer.contains("\"detail\":\""))
-      #expect(answer.contains("\r\nConnection: close\r\n"))
+      let response = await client.takeAll()
+      #expect(response.hasPrefix("HTTP/1.1 \(malformed.status) "))
+      #expect(response.contains("application/problem+json") && response.contains("\"detail\":\""))
+      #expect(response.contains("\r\nConnection: close\r\n"))
       while server.connectionCount > 0 { await loop.yield() }
       let other = try await RawClient.connect(server.localAddress, loop)
       other.send("GET /well HTTP/1.1\r\nHost: a\r\n\r\n")
@@ -133,8 +133,8 @@ import Testing
       let streamed = try await RawClient.connect(server.localAddress, loop)
       streamed.send("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n")
       for _ in 0..<100 { streamed.send("4000\r\n" + String(repeating: "x", count: 0x4000) + "\r\n") }
-      let answer = await streamed.takeAll()
-      #expect(answer.hasPrefix("HTTP/1.1 413 ") && answer.contains("100000 bytes"))
+      let response = await streamed.takeAll()
+      #expect(response.hasPrefix("HTTP/1.1 413 ") && response.contains("100000 bytes"))
     }
   }
 
@@ -227,15 +227,15 @@ import Testing
       first.send("GET /1 HTTP/1.1\r\nHost: a\r\n\r\nGET /2 HTTP/1.1\r\n")
       _ = await first.take(endingWith: "GET /1 !")
       let second = try await RawClient.connect(server.localAddress, loop)
-      let answer = await second.takeAll()
-      #expect(answer.hasPrefix("HTTP/1.1 503 ") && answer.contains("\r\nRetry-After: 1\r\n"))
+      let response = await second.takeAll()
+      #expect(response.hasPrefix("HTTP/1.1 503 ") && response.contains("\r\nRetry-After: 1\r\n"))
       first.send("Host: a\r\n\r\n")
       #expect(await first.take(endingWith: "GET /2 !").hasPrefix("HTTP/1.1 200"))
     }
   }
 
   @Test("a new connection waits while all connections are busy, and is then served")
-  func patience() async throws {
+  func timeout() async throws {
     var limits = HTTPServerLimits()
     limits.maxConnections = 2
     limits.acceptTimeout = .seconds(30)
@@ -257,7 +257,7 @@ import Testing
   }
 
   @Test("at the connection limit, idle connections are closed for a new one, least recently used first")
-  func roomForTheNext() async throws {
+  func capacityForTheNext() async throws {
     var limits = HTTPServerLimits()
     limits.maxConnections = 20
     try await withServer(limits: limits, echo) { server, loop in
@@ -292,8 +292,8 @@ import Testing
       server.stopAccepting()
       #expect(await idle.takeAll() == "")
       busy.send("b")
-      let answer = await busy.takeAll()
-      #expect(answer.contains("\r\nConnection: close\r\n") && answer.hasSuffix("POST /2 ab!"))
+      let response = await busy.takeAll()
+      #expect(response.contains("\r\nConnection: close\r\n") && response.hasSuffix("POST /2 ab!"))
     }
   }
 }

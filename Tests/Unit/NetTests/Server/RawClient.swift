@@ -27,7 +27,7 @@ final class RawClient: TCPConnectionDelegate, @unchecked Sendable {
   func send(_ text: String) { send(Array(text.utf8)) }
   func send(_ bytes: [UInt8]) { connection.write(bytes) }
   func stopReading() { connection.pauseReading() }
-  func goOnReading() { connection.startReading() }
+  func resumeReading() { connection.startReading() }
   var queuedBytes: Int { connection.queuedBytes }
   func close() { connection.close() }
   /// Half-closes the connection: stops sending, but continues to read.

@@ -31,7 +31,7 @@ struct KeepAliveTests {
   }
 
   @Test("any received data resets the ping timer, before or after a ping")
-  func heard() {
+  func trafficResetsTimer() {
     var keepAlive = KeepAlive(Self.limits, at: second(0))
     keepAlive.received(at: second(20))
     #expect(judge(&keepAlive, at: 30) == .wait(until: second(50)))

@@ -6,27 +6,27 @@ import Optimized
 import Testing
 
 /// A message or control frame that the client received, without its frame header or close reason.
-enum Heard: Equatable {
+enum Received: Equatable {
   case text([UInt8])
   case binary([UInt8])
   case ping([UInt8])
   case pong([UInt8])
   case close(WebSocketCloseCode?)
 
-  static func text(_ text: String) -> Heard { .text(Array(text.utf8)) }
-  static func pong(_ text: String) -> Heard { .pong(Array(text.utf8)) }
+  static func text(_ text: String) -> Received { .text(Array(text.utf8)) }
+  static func pong(_ text: String) -> Received { .pong(Array(text.utf8)) }
 }
 
-/// A WebSocket test client that sends raw bytes. It replies to Ping and Close frames unless `answers` is false.
+/// A WebSocket test client that sends raw bytes. It replies to Ping and Close frames unless `responses` is false.
 final class WebSocketClient: TCPConnectionDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private let connection: TCPConnection
   private var reader: WebSocketReader
   private(set) var head: [UInt8] = []
-  private(set) var heard: [Heard] = []
+  private(set) var received: [Received] = []
   private(set) var isEnded = false
   private(set) var wasReset = false
-  var answers = true
+  var responses = true
   private var waiter: (condition: (WebSocketClient) -> Bool, continuation: UnsafeContinuation<Void, Never>)?
 
   private init(_ connection: TCPConnection) {
@@ -63,7 +63,7 @@ final class WebSocketClient: TCPConnectionDelegate, @unchecked Sendable {
   func send(_ bytes: [UInt8]) { connection.write(bytes) }
   func send(text: String) { send(frame(.text, text)) }
   func stopReading() { connection.pauseReading() }
-  func goOnReading() { connection.startReading() }
+  func resumeReading() { connection.startReading() }
   var queuedBytes: Int { connection.queuedBytes }
   func disconnect() { connection.close() }
   func reset() { connection.reset() }
@@ -74,9 +74,9 @@ final class WebSocketClient: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   /// Waits until `count` events have been received in total or the connection ends, and returns all received events.
-  func hear(_ count: Int) async -> [Heard] {
-    await wait { $0.isEnded || $0.heard.count >= count }
-    return heard
+  func receive(_ count: Int) async -> [Received] {
+    await wait { $0.isEnded || $0.received.count >= count }
+    return received
   }
 
   func end() async { await wait { $0.isEnded } }
@@ -96,19 +96,19 @@ final class WebSocketClient: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   private func take(_ event: WebSocketEvent) {
-    var answer: [UInt8] = []
+    var response: [UInt8] = []
     switch event {
-    case .text(let text): heard.append(.text(text))
-    case .binary(let bytes): heard.append(.binary(bytes))
-    case .pong(let bytes): heard.append(.pong(bytes))
+    case .text(let text): received.append(.text(text))
+    case .binary(let bytes): received.append(.binary(bytes))
+    case .pong(let bytes): received.append(.pong(bytes))
     case .ping(let bytes):
-      heard.append(.ping(bytes))
-      WebSocketWire.appendPong(bytes, maskingKey: 7, to: &answer)
+      received.append(.ping(bytes))
+      WebSocketWire.appendPong(bytes, maskingKey: 7, to: &response)
     case .close(let close):
-      heard.append(.close(close.code))
-      WebSocketWire.appendClose(close, maskingKey: 7, to: &answer)
+      received.append(.close(close.code))
+      WebSocketWire.appendClose(close, maskingKey: 7, to: &response)
     }
-    if answers, !answer.isEmpty { connection.write(answer) }
+    if responses, !response.isEmpty { connection.write(response) }
   }
 
   func connectionDrained(_ connection: TCPConnection) {}

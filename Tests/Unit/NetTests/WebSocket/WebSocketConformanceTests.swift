@@ -54,26 +54,26 @@ struct WebSocketConformanceTests {
 struct ConformanceCase: CustomTestStringConvertible, Sendable {
   let testDescription: String
   let sent: [UInt8]
-  let heard: [Heard]
+  let received: [Received]
 
-  init(_ name: String, _ sent: [UInt8], _ heard: [Heard]) {
+  init(_ name: String, _ sent: [UInt8], _ received: [Received]) {
     testDescription = name
-    if case .close = heard.last {
-      (self.sent, self.heard) = (sent, heard)
+    if case .close = received.last {
+      (self.sent, self.received) = (sent, received)
     } else {
-      (self.sent, self.heard) = (sent + closeFrame(1000), heard + [.close(.normal)])
+      (self.sent, self.received) = (sent + closeFrame(1000), received + [.close(.normal)])
     }
   }
 
-  static func broken(_ name: String, _ sent: [UInt8], after heard: [Heard] = []) -> ConformanceCase {
-    ConformanceCase(name, sent, heard + [.close(.protocolError)])
+  static func broken(_ name: String, _ sent: [UInt8], after received: [Received] = []) -> ConformanceCase {
+    ConformanceCase(name, sent, received + [.close(.protocolError)])
   }
 
   func check() async throws {
     try await withEchoes { [self] server, loop, _ in
       let whole = try await WebSocketClient.open(server.localAddress, loop, behind: sent)
       await whole.end()
-      #expect(whole.heard == heard && !whole.wasReset)
+      #expect(whole.received == received && !whole.wasReset)
       guard sent.count <= 2000 else { return }
       let trickled = try await WebSocketClient.open(server.localAddress, loop)
       for byte in sent where !trickled.isEnded {
@@ -81,7 +81,7 @@ struct ConformanceCase: CustomTestStringConvertible, Sendable {
         await loop.yield()
       }
       await trickled.end()
-      #expect(trickled.heard == heard && !trickled.wasReset)
+      #expect(trickled.received == received && !trickled.wasReset)
       while server.connectionCount > 0 { await loop.yield() }
     }
   }

@@ -14,7 +14,7 @@ struct WebSocketConnectionTests {
       #expect(head.contains("\r\nConnection: Upgrade\r\n") && !head.contains("Content-Length"))
       client.send(text: "hello")
       client.send(frame(.binary, [0, 255]))
-      #expect(await client.hear(2) == [.text("hello"), .binary([0, 255])])
+      #expect(await client.receive(2) == [.text("hello"), .binary([0, 255])])
       #expect(server.connectionCount == 1)
     }
   }
@@ -25,9 +25,9 @@ struct WebSocketConnectionTests {
       let torn = frame(.text, "torn")
       let client = try await WebSocketClient.open(
         server.localAddress, loop, behind: frame(.text, "one") + frame(.ping, "?") + torn.prefix(5))
-      #expect(await client.hear(2) == [.text("one"), .pong("?")])
+      #expect(await client.receive(2) == [.text("one"), .pong("?")])
       client.send(Array(torn.dropFirst(5)))
-      #expect(await client.hear(3).last == .text("torn"))
+      #expect(await client.receive(3).last == .text("torn"))
     }
   }
 
@@ -43,8 +43,8 @@ struct WebSocketConnectionTests {
       let handshake = String(decoding: WebSocketClient.handshake, as: UTF8.self)
       client.send("GET /other HTTP/1.1\r\nHost: a\r\n\r\n" + handshake)
       client.send(frame(.text, "early"))
-      let answers = await client.take(endingWith: "early")
-      #expect(answers.hasPrefix("HTTP/1.1 204 ") && answers.contains("HTTP/1.1 101 "))
+      let responses = await client.take(endingWith: "early")
+      #expect(responses.hasPrefix("HTTP/1.1 204 ") && responses.contains("HTTP/1.1 101 "))
       #expect(echoes.all[0].messages == [.text(Array("early".utf8))])
     }
   }
@@ -77,7 +77,7 @@ struct WebSocketConnectionTests {
         #expect(await idle.takeAll() == "")
       }
       client.send(text: "still here")
-      #expect(await client.hear(1) == [.text("still here")])
+      #expect(await client.receive(1) == [.text("still here")])
     }
   }
 
@@ -134,7 +134,7 @@ struct WebSocketConnectionTests {
   func greeting() async throws {
     try await withEchoes({ $0.socket?.send(text: "welcome".utf8) }) { server, loop, _ in
       let client = try await WebSocketClient.open(server.localAddress, loop, behind: frame(.text, "hello"))
-      #expect(await client.hear(2) == [.text("welcome"), .text("hello")])
+      #expect(await client.receive(2) == [.text("welcome"), .text("hello")])
     }
   }
 
@@ -169,7 +169,7 @@ struct WebSocketConnectionTests {
       await clients.spawn {
         for number in 1...200 {
           client.send(text: "\(number)")
-          _ = await client.hear(number)
+          _ = await client.receive(number)
         }
       }.value
       // The allowance covers the test itself, which awaits the client's task on the server's loop.

@@ -13,7 +13,7 @@ final class WebSocketEcho: WebSocketDelegate, @unchecked Sendable {
   /// If set, this is called for each message instead of echoing it.
   var whenReceived: ((WebSocketConnection, WebSocketMessage) -> Void)?
   /// Whether the socket is closed as soon as a draining server calls `socketShouldClose`.
-  var endsWhenTold = true
+  var endsOnRequest = true
   var keepsMessages = true
 
   init(_ socket: WebSocketConnection) { self.socket = socket }
@@ -31,7 +31,7 @@ final class WebSocketEcho: WebSocketDelegate, @unchecked Sendable {
 
   func socketShouldClose(_ socket: WebSocketConnection) {
     mustEnd = true
-    if endsWhenTold { socket.close(.goingAway, reason: "the server stops") }
+    if endsOnRequest { socket.close(.goingAway, reason: "the server stops") }
   }
 
   func socket(_ socket: WebSocketConnection, endedWith code: WebSocketCloseCode, reason: String) {

@@ -12,7 +12,7 @@ struct WebSocketEndTests {
       client.send(text: "last")
       client.send(closeFrame(4321, "enough"))
       await client.end()
-      #expect(client.heard == [.text("last"), .close(.init(rawValue: 4321))])
+      #expect(client.received == [.text("last"), .close(.init(rawValue: 4321))])
       let echo = echoes.all[0]
       #expect(echo.end?.code.rawValue == 4321 && echo.end?.reason == "enough")
       while server.connectionCount > 0 || echo.socket != nil { await loop.yield() }
@@ -26,7 +26,7 @@ struct WebSocketEndTests {
       let client = try await WebSocketClient.open(server.localAddress, loop)
       client.send(frame(.close))
       await client.end()
-      #expect(client.heard == [.close(nil)])
+      #expect(client.received == [.close(nil)])
       #expect(echoes.all[0].end?.code == WebSocketCloseCode.none)
     }
   }
@@ -41,13 +41,13 @@ struct WebSocketEndTests {
       }
     }) { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
-      client.answers = false
+      client.responses = false
       client.send(frame(.text, "one") + frame(.text, "two"))
-      #expect(await client.hear(1) == [.close(.init(rawValue: 3001))])
+      #expect(await client.receive(1) == [.close(.init(rawValue: 3001))])
       #expect(server.hasUnsentResponses && echoes.all[0].end == nil)
       client.send(frame(.text, "three") + closeFrame(3001))
       await client.end()
-      #expect(client.heard.count == 1 && echoes.all[0].messages.count == 1)
+      #expect(client.received.count == 1 && echoes.all[0].messages.count == 1)
       #expect(echoes.all[0].end?.code.rawValue == 3001)
     }
   }
@@ -62,23 +62,23 @@ struct WebSocketEndTests {
     try await withServer(handler) { server, loop in
       let client = try await WebSocketClient.open(server.localAddress, loop, behind: frame(.text, "unheard"))
       await client.end()
-      #expect(client.heard == [.close(.tryAgainLater)] && echoes.all[0].messages.isEmpty)
+      #expect(client.received == [.close(.tryAgainLater)] && echoes.all[0].messages.isEmpty)
       while server.connectionCount > 0 { await loop.yield() }
       #expect(echoes.all[0].end?.code == .tryAgainLater)
     }
   }
 
   @Test("a client that does not reply to a Close is disconnected after the close timeout")
-  func noAnswer() async throws {
+  func noResponse() async throws {
     var limits = HTTPServerLimits()
     limits.webSocket.closeTimeout = .milliseconds(20)
     try await withEchoes(limits: limits, { $0.whenReceived = { socket, _ in socket.close() } }) {
       server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
-      client.answers = false
+      client.responses = false
       client.send(text: "close")
       await client.end()
-      #expect(client.heard == [.close(.normal)])
+      #expect(client.received == [.close(.normal)])
       #expect(echoes.all[0].end?.code == .abnormal && echoes.all[0].end?.reason.contains("Close") == true)
       #expect(server.connectionCount == 0)
     }
@@ -89,7 +89,7 @@ struct WebSocketEndTests {
     try await withEchoes { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
       client.send(text: "here")
-      _ = await client.hear(1)
+      _ = await client.receive(1)
       if resets { client.reset() } else { client.disconnect() }
       while echoes.all[0].end == nil { await loop.yield() }
       #expect(echoes.all[0].end?.code == .abnormal && server.connectionCount == 0)
@@ -115,7 +115,7 @@ struct WebSocketEndTests {
       let client = try await WebSocketClient.open(server.localAddress, loop)
       server.stopAccepting()
       await client.end()
-      #expect(client.heard == [.close(.goingAway)])
+      #expect(client.received == [.close(.goingAway)])
       while server.connectionCount > 0 || server.hasUnsentResponses { await loop.yield() }
       #expect(echoes.all[0].end?.code == .goingAway)
     }
@@ -123,12 +123,12 @@ struct WebSocketEndTests {
 
   @Test("a WebSocket stays usable on a draining server until its delegate closes it")
   func owes() async throws {
-    try await withEchoes({ $0.endsWhenTold = false }) { server, loop, echoes in
+    try await withEchoes({ $0.endsOnRequest = false }) { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
       server.stopAccepting()
       #expect(echoes.all[0].mustEnd)
       client.send(text: "more")
-      #expect(await client.hear(1) == [.text("more")])
+      #expect(await client.receive(1) == [.text("more")])
       echoes.all[0].socket?.close(.goingAway)
       #expect(server.hasUnsentResponses)
       await client.end()
@@ -146,8 +146,8 @@ struct WebSocketEndTests {
       while notes.exchanges.isEmpty { await loop.yield() }
       server.stopAccepting()
       echoes.open(notes.exchanges[0])
-      let answer = await client.take(endingWith: "the server stops")
-      #expect(answer.hasPrefix("HTTP/1.1 101 ") && answer.hasSuffix("the server stops"))
+      let response = await client.take(endingWith: "the server stops")
+      #expect(response.hasPrefix("HTTP/1.1 101 ") && response.hasSuffix("the server stops"))
       client.send(closeFrame(1001))
       while server.connectionCount > 0 { await loop.yield() }
     }
@@ -157,11 +157,11 @@ struct WebSocketEndTests {
   func closes() async throws {
     try await withEchoes { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
-      echoes.all[0].endsWhenTold = false
+      echoes.all[0].endsOnRequest = false
       server.close()
       #expect(echoes.all[0].end?.code == .abnormal && server.connectionCount == 0)
       await client.end()
-      #expect(client.heard.isEmpty)
+      #expect(client.received.isEmpty)
     }
   }
 }

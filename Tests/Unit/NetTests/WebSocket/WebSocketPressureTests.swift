@@ -15,7 +15,7 @@ struct WebSocketPressureTests {
       server, loop, _ in
       let client = try await WebSocketClient.open(server.localAddress, loop)
       client.send(frame(.text, "go") + frame(.text, String(repeating: "x", count: 50_000)))
-      #expect(await client.hear(2) == [.text(text), .close(.tryAgainLater)])
+      #expect(await client.receive(2) == [.text(text), .close(.tryAgainLater)])
     }
   }
 
@@ -29,8 +29,8 @@ struct WebSocketPressureTests {
       while echoes.all.first?.socket?.isCongested != true { await loop.yield() }
       client.send(frame(.ping, "alive?") + frame(.text, "more"))
       client.send(frame(.ping, "later"))
-      client.goOnReading()
-      #expect(await client.hear(4) == [.pong("alive?"), .text(text), .pong("later"), .text(text)])
+      client.resumeReading()
+      #expect(await client.receive(4) == [.pong("alive?"), .text(text), .pong("later"), .text(text)])
     }
   }
 
@@ -47,7 +47,7 @@ struct WebSocketPressureTests {
     }) { server, loop, _ in
       let client = try await WebSocketClient.open(server.localAddress, loop)
       client.send(text: "go")
-      #expect(await client.hear(3) == [.text(text), .text("behind it"), .close(.normal)])
+      #expect(await client.receive(3) == [.text(text), .text("behind it"), .close(.normal)])
     }
   }
 
@@ -64,12 +64,12 @@ struct WebSocketPressureTests {
       let echo = echoes.all[0]
       while echo.socket?.isCongested != true { await loop.yield() }
       for _ in 0..<100 { await loop.yield() }
-      let heard = echo.messages.count
-      #expect(heard < count && client.queuedBytes > 0)
+      let receivedCount = echo.messages.count
+      #expect(receivedCount < count && client.queuedBytes > 0)
       // The queue exceeds the congestion threshold by at most one echoed message.
       #expect(echo.socket?.queuedBytes ?? .max < 2 * Self.large.count)
-      client.goOnReading()
-      #expect(await client.hear(count) == Array(repeating: .text(Self.large), count: count))
+      client.resumeReading()
+      #expect(await client.receive(count) == Array(repeating: .text(Self.large), count: count))
       #expect(echo.drains > 0 && echo.messages.count == count)
     }
   }
@@ -94,8 +94,8 @@ struct WebSocketPressureTests {
       }
       #expect(client.queuedBytes > 0)
       #expect(echoes.all[0].socket?.queuedBytes ?? .max < 1 << 20)
-      client.goOnReading()
-      #expect(await client.hear(floods * 10_000).count == floods * 10_000)
+      client.resumeReading()
+      #expect(await client.receive(floods * 10_000).count == floods * 10_000)
     }
   }
 
@@ -123,20 +123,20 @@ struct WebSocketPressureTests {
     (limits.webSocket.pingInterval, limits.webSocket.pongTimeout) = (.milliseconds(20), .milliseconds(20))
     try await withEchoes(limits: limits) { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
-      client.answers = false
+      client.responses = false
       await client.end()
-      #expect(client.heard == [.ping([]), .close(.policyViolation)])
+      #expect(client.received == [.ping([]), .close(.policyViolation)])
       #expect(echoes.all[0].end?.code == .abnormal && echoes.all[0].end?.reason.contains("ping") == true)
     }
   }
 
   @Test("a client that responds to pings stays connected, and is pinged again")
-  func answering() async throws {
+  func responding() async throws {
     var limits = HTTPServerLimits()
     limits.webSocket.pingInterval = .milliseconds(5)
     try await withEchoes(limits: limits) { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
-      #expect(await client.hear(5) == Array(repeating: .ping([]), count: 5))
+      #expect(await client.receive(5) == Array(repeating: .ping([]), count: 5))
       #expect(echoes.all[0].end == nil)
     }
   }
@@ -147,10 +147,10 @@ struct WebSocketPressureTests {
     (limits.webSocket.pingInterval, limits.webSocket.pongTimeout) = (.milliseconds(20), .milliseconds(20))
     try await withEchoes(limits: limits) { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
-      client.answers = false
+      client.responses = false
       client.send(Array(frame(.text, "half").dropLast()))
       await client.end()
-      #expect(client.heard.last == .close(.policyViolation) && echoes.all[0].messages.isEmpty)
+      #expect(client.received.last == .close(.policyViolation) && echoes.all[0].messages.isEmpty)
     }
   }
 
@@ -164,18 +164,18 @@ struct WebSocketPressureTests {
       for _ in 0..<3 {
         let client = try await WebSocketClient.open(server.localAddress, loop)
         client.send(begun + frame(.ping, "read"))
-        _ = await client.hear(1)
+        _ = await client.receive(1)
         clients.append(client)
       }
       let tooMuch = try await WebSocketClient.open(server.localAddress, loop)
       tooMuch.send(begun)
       await tooMuch.end()
-      #expect(tooMuch.heard == [.close(.tryAgainLater)] && echoes.all[3].end?.code == .tryAgainLater)
+      #expect(tooMuch.received == [.close(.tryAgainLater)] && echoes.all[3].end?.code == .tryAgainLater)
       clients[0].send(frame(.continuation, "end"))
-      #expect(await clients[0].hear(2).last == .text(Self.large + Array("end".utf8)))
+      #expect(await clients[0].receive(2).last == .text(Self.large + Array("end".utf8)))
       let next = try await WebSocketClient.open(server.localAddress, loop)
       next.send(begun + frame(.continuation, ""))
-      #expect(await next.hear(1) == [.text(Self.large)])
+      #expect(await next.receive(1) == [.text(Self.large)])
     }
   }
 
@@ -188,7 +188,7 @@ struct WebSocketPressureTests {
       let client = try await WebSocketClient.open(server.localAddress, loop)
       client.send(frame(.text, "half", isFinal: false))
       await client.end()
-      #expect(client.heard.last == .close(.policyViolation) && echoes.all[0].end?.code == .policyViolation)
+      #expect(client.received.last == .close(.policyViolation) && echoes.all[0].end?.code == .policyViolation)
       #expect(echoes.all[0].end?.reason.contains("not complete") == true && echoes.all[0].messages.isEmpty)
     }
   }
@@ -207,7 +207,7 @@ struct WebSocketPressureTests {
       let tooMuch = try await WebSocketClient.open(server.localAddress, loop)
       tooMuch.send(frame(.text, Self.large))
       await tooMuch.end()
-      #expect(tooMuch.heard == [.close(.tryAgainLater)])
+      #expect(tooMuch.received == [.close(.tryAgainLater)])
       for echo in echoes.all { echo.socket?.resume() }
       let next = try await WebSocketClient.open(server.localAddress, loop)
       next.send(frame(.text, Self.large))

@@ -7,12 +7,13 @@ import Testing
   private func pair(isDead: Bool) -> (challenger: Lab, accused: Lab) {
     var challenger = Lab(others: 2)
     let accusation = Lab.accusation("n1", by: "n2")
-    challenger.hear(isDead ? .dead(accusation) : .suspect(accusation))
+    challenger.deliver(isDead ? .dead(accusation) : .suspect(accusation))
     var accused = Lab(started: false)
     accused.swim = Swim(name: "n1", address: Lab.address(1), configuration: .lan, seed: 2)
     accused(.start)
-    accused.hear(.alive(Alive(incarnation: 1, node: "me", address: Lab.home, meta: [], versions: .memberlistDefault)))
-    accused.hear(.alive(Lab.alive(2)), .dead(Lab.accusation("n2", by: "n1")))
+    accused.deliver(
+      .alive(Alive(incarnation: 1, node: "me", address: Lab.home, meta: [], versions: .memberlistDefault)))
+    accused.deliver(.alive(Lab.alive(2)), .dead(Lab.accusation("n2", by: "n1")))
     return (challenger, accused)
   }
 
@@ -50,7 +51,7 @@ import Testing
   func bounded() {
     var lab = Lab(others: 100)
     let opened = (1...100).flatMap { number in
-      lab.hear(.suspect(Lab.accusation("n\(number)", by: "other")))
+      lab.deliver(.suspect(Lab.accusation("n\(number)", by: "other")))
       return Self.pushPulls(lab(.challenge("n\(number)", overStream: true)))
     }
     #expect(opened.count == Swim.Limits.maxConcurrentChallenges)

@@ -13,7 +13,7 @@ struct GossipTests {
     arguments: [(1, 4), (9, 8), (99, 12)])
   func transmits(_ others: Int, _ expected: Int) {
     var lab = Lab(others: others)
-    lab.hear(.alive(Lab.alive(1, 50)))
+    lab.deliver(.alive(Lab.alive(1, 50)))
     let happened = lab.pass(.seconds(others > 20 ? 10 : 2))
     #expect(happened.effects.messages.count { $0 == .alive(Lab.alive(1, 50)) } == expected)
   }
@@ -21,9 +21,9 @@ struct GossipTests {
   @Test("in a small cluster with the local profile, a broadcast is transmitted as many times as there are peers")
   func smallCluster() {
     var lab = Lab(.local, others: 5)
-    for number in 1...5 { lab.hear(.alive(Lab.alive(number, 2))) }
+    for number in 1...5 { lab.deliver(.alive(Lab.alive(number, 2))) }
     lab.pass(.seconds(5))
-    lab.hear(.alive(Lab.alive(1, 50)))
+    lab.deliver(.alive(Lab.alive(1, 50)))
     let happened = lab.pass(.seconds(5))
     #expect(Self.sends(happened, of: "n1") == 5)
   }
@@ -40,7 +40,7 @@ struct GossipTests {
   @Test("broadcasts are piggybacked on an ack")
   func piggyback() {
     var lab = Lab(others: 1)
-    let ack = lab.hear(.ping(Lab.ping(9, by: 1))).sent.first?.messages
+    let ack = lab.deliver(.ping(Lab.ping(9, by: 1))).sent.first?.messages
     #expect(ack?.first == .ack(Ack(sequence: 9)))
     #expect(ack?.contains(.alive(Lab.alive(1))) == true)
   }
@@ -49,17 +49,17 @@ struct GossipTests {
   func strangers() {
     var lab = Lab(others: 3)
     let request = IndirectPing(sequence: 5, target: Lab.address(70), node: "n70", wantsNack: true)
-    var sent = lab.hear(.ping(Lab.ping(9, by: 40))).sent
+    var sent = lab.deliver(.ping(Lab.ping(9, by: 40))).sent
     for round in 0..<100 {
-      sent += lab.hear(.ping(Ping(sequence: 9, node: "me"))).sent + lab.hear(.ping(Lab.ping(9, by: 40))).sent
+      sent += lab.deliver(.ping(Ping(sequence: 9, node: "me"))).sent + lab.deliver(.ping(Lab.ping(9, by: 40))).sent
       // This ping uses a member's name with a different address.
       sent +=
-        lab.hear(.ping(Ping(sequence: 9, node: "me", source: PingSource(name: "n1", address: Lab.address(40))))).sent
-      if round < 10 { sent += lab.hear(.indirectPing(request)).sent }
+        lab.deliver(.ping(Ping(sequence: 9, node: "me", source: PingSource(name: "n1", address: Lab.address(40))))).sent
+      if round < 10 { sent += lab.deliver(.indirectPing(request)).sent }
     }
     #expect(sent.count == 311 && sent.allSatisfy { $0.messages.count == 1 })
-    let told = lab.hear(.ping(Lab.ping(9, by: 1))).messages
-    for number in 1...3 { #expect(told.contains(.alive(Lab.alive(number)))) }
+    let replies = lab.deliver(.ping(Lab.ping(9, by: 1))).messages
+    for number in 1...3 { #expect(replies.contains(.alive(Lab.alive(number)))) }
   }
 
   @Test("no packet exceeds the size limit, including encryption overhead, or has more than 127 parts")
@@ -67,8 +67,8 @@ struct GossipTests {
     var configuration = Swim.Configuration.lan
     configuration.overheadBytes = EncryptionFrame.overheadBytes
     var lab = Lab(configuration, others: 300)
-    lab.hear(.alive(Lab.alive(301, meta: Array(repeating: 1, count: 512))))
-    let sent = lab.pass(.seconds(3)).effects.sent + lab.hear(.ping(Lab.ping(9, by: 1))).sent
+    lab.deliver(.alive(Lab.alive(301, meta: Array(repeating: 1, count: 512))))
+    let sent = lab.pass(.seconds(3)).effects.sent + lab.deliver(.ping(Lab.ping(9, by: 1))).sent
     let sizes = sent.map { Packet.encode($0.messages, within: configuration.payloadBytes).count }
     #expect(sizes.max()! <= 1400 - 29)
     #expect(sizes.max()! > 1200)
@@ -88,12 +88,12 @@ struct GossipTests {
     var lab = Lab(others: 2)
     lab.pass(.seconds(10))
     lab = Lab(others: 2)
-    lab.hear(.dead(Lab.accusation("n1", by: "x")), .dead(Lab.accusation("n2", by: "n2")))
+    lab.deliver(.dead(Lab.accusation("n1", by: "x")), .dead(Lab.accusation("n2", by: "n2")))
     let sent = lab.pass(.seconds(2)).effects.sent
     #expect(sent.contains { $0.to == Lab.address(1) && $0.messages.contains(.dead(Lab.accusation("n1", by: "x"))) })
     #expect(!sent.contains { $0.to == Lab.address(2) })
     lab.pass(.seconds(31))
-    lab.hear(.alive(Lab.alive(3)))
+    lab.deliver(.alive(Lab.alive(3)))
     let later = lab.pass(.seconds(2)).effects.sent
     #expect(!later.contains { $0.to == Lab.address(1) })
   }
@@ -104,7 +104,7 @@ struct GossipTests {
     for _ in 0..<20 {
       for (_, effect) in lab.pass(.seconds(1)) {
         if case .send(let messages, _) = effect, case .ping(let ping) = messages[0] {
-          lab.hear(.ack(Ack(sequence: ping.sequence)), from: 1)
+          lab.deliver(.ack(Ack(sequence: ping.sequence)), from: 1)
         }
       }
     }

@@ -16,7 +16,7 @@ struct JoinTests {
     }
   }
 
-  private func answer(_ members: Int...) -> PushPull {
+  private func respond(_ members: Int...) -> PushPull {
     PushPull(
       isJoin: false,
       states: members.map {
@@ -28,10 +28,11 @@ struct JoinTests {
 
   /// Advances time while refusing every push/pull. Returns the dials with their times, and the times of the
   /// `joinFailing` events.
-  private func refuse(_ lab: inout Lab, for duration: Duration) -> (dials: [(Duration, Swim.Address)], told: [Duration])
-  {
+  private func refuse(_ lab: inout Lab, for duration: Duration) -> (
+    dials: [(Duration, Swim.Address)], notices: [Duration]
+  ) {
     let start = lab.now
-    var found: (dials: [(Duration, Swim.Address)], told: [Duration]) = ([], [])
+    var found: (dials: [(Duration, Swim.Address)], notices: [Duration]) = ([], [])
     while lab.now - start < duration {
       var effects = lab.pass(.milliseconds(100)).effects
       var next = 0
@@ -40,7 +41,7 @@ struct JoinTests {
           found.dials.append((lab.now - start, address))
           effects += lab(.exchangeFailed(exchange, reason: "connection refused"))
         }
-        if case .event(.joinFailing) = effects[next] { found.told.append(lab.now - start) }
+        if case .event(.joinFailing) = effects[next] { found.notices.append(lab.now - start) }
         next += 1
       }
     }
@@ -54,7 +55,7 @@ struct JoinTests {
     let dialled = dials(lab(.start))
     #expect(Set(dialled.map(\.to)) == [Lab.address(1), Lab.address(2)])
     #expect(dialled.allSatisfy { $0.isJoin })
-    let events = lab(.pushPullResponseReceived(dialled[0].exchange, answer(1, 2, 3))).events
+    let events = lab(.pushPullResponseReceived(dialled[0].exchange, respond(1, 2, 3))).events
     #expect(events.contains(.joinSucceeded(through: dialled[0].to)))
     #expect(lab.swim.livePeerCount == 3)
     #expect(lab(.exchangeFailed(dialled[1].exchange, reason: "refused")).events.isEmpty)
@@ -69,8 +70,8 @@ struct JoinTests {
     #expect(found.dials.count < 120)
     let gaps = zip(found.dials.dropFirst(), found.dials).map { $0.0 - $1.0 }
     #expect(gaps.max()! <= .seconds(31))
-    #expect(9...10 ~= found.told.count)
-    #expect(zip(found.told.dropFirst(), found.told).allSatisfy { abs(($0 - $1) / .seconds(60) - 1) < 0.01 })
+    #expect(9...10 ~= found.notices.count)
+    #expect(zip(found.notices.dropFirst(), found.notices).allSatisfy { abs(($0 - $1) / .seconds(60) - 1) < 0.01 })
   }
 
   @Test("the join failure event includes the seed addresses and the cause")
@@ -90,7 +91,7 @@ struct JoinTests {
     lab(.pushPullResponseReceived(dialled[0].exchange, PushPull(isJoin: false, states: [own])))
     let found = refuse(&lab, for: .seconds(300))
     #expect(found.dials.isEmpty)
-    #expect(found.told.isEmpty)
+    #expect(found.notices.isEmpty)
   }
 
   @Test("a member with peers retries a seed that matches no known member about once a minute")
@@ -106,7 +107,7 @@ struct JoinTests {
         lab(.exchangeFailed(dial.exchange, reason: "refused"))
       }
       for case .send(let messages, _) in effects {
-        if case .ping(let ping) = messages[0] { lab.hear(.ack(Ack(sequence: ping.sequence)), from: 1) }
+        if case .ping(let ping) = messages[0] { lab.deliver(.ack(Ack(sequence: ping.sequence)), from: 1) }
       }
     }
     // The retries are frequent at first, then back off to about one a minute.
@@ -116,7 +117,7 @@ struct JoinTests {
   @Test("a dead member still gets reconnect attempts after it has been removed from the member list")
   func forEver() {
     var lab = Lab(.local, others: 1)
-    lab.hear(.dead(Lab.accusation("n1", by: "x")))
+    lab.deliver(.dead(Lab.accusation("n1", by: "x")))
     _ = refuse(&lab, for: .seconds(3700))
     #expect(lab.swim.members(at: lab.now).map(\.name) == ["me"])
     let found = refuse(&lab, for: .seconds(100))
@@ -128,7 +129,7 @@ struct JoinTests {
   func everyProfile() {
     for profile in [Swim.Configuration.lan, .wan, .local] {
       var lab = Lab(profile, others: 1)
-      lab.hear(.dead(Lab.accusation("n1", by: "x")))
+      lab.deliver(.dead(Lab.accusation("n1", by: "x")))
       let times = refuse(&lab, for: .seconds(3600)).dials.map(\.0)
       let gaps = zip(times.dropFirst(), times).map { $0 - $1 }
       #expect(gaps.max()! < .seconds(46) && gaps.count < 500)
@@ -141,12 +142,12 @@ struct JoinTests {
     var lab = Lab(.lan, others: 4)
     for number in 100..<3100 {
       let name = "n\(number)"
-      lab.hear(.alive(Lab.alive(number)))
-      lab.hear(.dead(Lab.accusation(name, by: "x")))
+      lab.deliver(.alive(Lab.alive(number)))
+      lab.deliver(.dead(Lab.accusation(name, by: "x")))
     }
     // The dead members are reaped from the member table at the end of the probe round.
-    answerProbes(&lab, for: .seconds(60), 1...4)
-    for number in 1...4 { lab.hear(.dead(Lab.accusation("n\(number)", by: "x"))) }
+    responseProbes(&lab, for: .seconds(60), 1...4)
+    for number in 1...4 { lab.deliver(.dead(Lab.accusation("n\(number)", by: "x"))) }
     _ = refuse(&lab, for: .seconds(3600))
     let dialled = refuse(&lab, for: .seconds(60)).dials
     #expect(dialled.contains { (1...4).map(Lab.address).contains($0.1) }, "\(dialled)")
@@ -154,13 +155,13 @@ struct JoinTests {
   }
 
   /// Advances time while `members` ack their pings. Streams get no response.
-  private func answerProbes(_ lab: inout Lab, for duration: Duration, _ members: ClosedRange<Int>) {
+  private func responseProbes(_ lab: inout Lab, for duration: Duration, _ members: ClosedRange<Int>) {
     let start = lab.now
     while lab.now - start < duration {
       for case .send(let messages, let address) in lab.pass(.milliseconds(100)).effects {
         guard case .ping(let ping) = messages[0], let member = members.first(where: { Lab.address($0) == address })
         else { continue }
-        lab.hear(.ack(Ack(sequence: ping.sequence)), from: member)
+        lab.deliver(.ack(Ack(sequence: ping.sequence)), from: member)
       }
     }
   }
@@ -168,30 +169,30 @@ struct JoinTests {
   @Test("a member with no peers joins through the sender of a ping, at most once a second")
   func knock() throws {
     var lab = Lab()
-    let asked = dials(lab.hear(.ping(Lab.ping(1, by: 1)), from: 1))
+    let asked = dials(lab.deliver(.ping(Lab.ping(1, by: 1)), from: 1))
     #expect(asked.map(\.to) == [Lab.address(1)] && asked.allSatisfy { $0.isJoin })
-    #expect(dials(lab.hear(.ping(Lab.ping(1, by: 2)), from: 2)).isEmpty)
+    #expect(dials(lab.deliver(.ping(Lab.ping(1, by: 2)), from: 2)).isEmpty)
     lab.pass(.seconds(1))
-    let again = try #require(dials(lab.hear(.ping(Lab.ping(1, by: 2)), from: 2)).first)
+    let again = try #require(dials(lab.deliver(.ping(Lab.ping(1, by: 2)), from: 2)).first)
     #expect(lab(.exchangeFailed(again.exchange, reason: "refused")).events.isEmpty)
-    lab(.pushPullResponseReceived(asked[0].exchange, answer(1, 2, 3)))
+    lab(.pushPullResponseReceived(asked[0].exchange, respond(1, 2, 3)))
     #expect(lab.swim.livePeerCount == 3)
     lab.pass(.seconds(2))
-    #expect(dials(lab.hear(.ping(Lab.ping(1, by: 40)), from: 40)).isEmpty, "in company nobody is asked")
+    #expect(dials(lab.deliver(.ping(Lab.ping(1, by: 40)), from: 40)).isEmpty, "in company nobody is asked")
     var bare = Lab()
-    #expect(dials(bare.hear(.ping(Ping(sequence: 1, node: "")))).isEmpty)
+    #expect(dials(bare.deliver(.ping(Ping(sequence: 1, node: "")))).isEmpty)
   }
 
   @Test("a dead member that responds to a reconnect is dialed again a second later to fetch its refutation")
   func secondLook() throws {
     var lab = Lab(.local, others: 1)
-    lab.hear(.dead(Lab.accusation("n1", by: "x")))
+    lab.deliver(.dead(Lab.accusation("n1", by: "x")))
     let first = try lab.pass { self.dials([$0]).first }.found
-    lab(.pushPullResponseReceived(first.exchange, answer(1)))
+    lab(.pushPullResponseReceived(first.exchange, respond(1)))
     #expect(lab.state("n1") == .dead)
     let second = try lab.pass { self.dials([$0]).first }
     #expect(second.after == .seconds(1))
-    var refuted = answer(1)
+    var refuted = respond(1)
     refuted.states[0].incarnation = 2
     lab(.pushPullResponseReceived(second.found.exchange, refuted))
     #expect(lab.state("n1") == .alive)
@@ -200,7 +201,7 @@ struct JoinTests {
   @Test("a member that left gets no reconnect attempts")
   func left() {
     var lab = Lab(.local, others: 1)
-    lab.hear(.dead(Lab.accusation("n1", by: "n1")))
+    lab.deliver(.dead(Lab.accusation("n1", by: "n1")))
     #expect(refuse(&lab, for: .seconds(300)).dials.isEmpty)
   }
 
@@ -209,7 +210,7 @@ struct JoinTests {
     var lab = Lab(.local, others: 1)
     lab(.join([Lab.address(40)]))
     _ = refuse(&lab, for: .seconds(2))
-    lab.hear(.dead(Lab.accusation("n1", by: "n1", 99)))
+    lab.deliver(.dead(Lab.accusation("n1", by: "n1", 99)))
     #expect(refuse(&lab, for: .seconds(2)).dials.contains { $0.1 == Lab.address(40) })
   }
 }

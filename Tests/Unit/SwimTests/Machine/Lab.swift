@@ -22,7 +22,7 @@ struct Lab {
   /// Creates a started member with `others` peers named n1, n2 and so on, all alive at incarnation 1.
   init(_ configuration: Swim.Configuration = .lan, others: Int, seed: UInt64 = 1) {
     self.init(configuration, seed: seed)
-    for number in 1...others { hear(.alive(Self.alive(number))) }
+    for number in 1...others { deliver(.alive(Self.alive(number))) }
   }
 
   static func alive(
@@ -49,7 +49,7 @@ struct Lab {
   }
 
   @discardableResult
-  mutating func hear(_ messages: Message..., from number: Int = 9) -> [Swim.Effect] {
+  mutating func deliver(_ messages: Message..., from number: Int = 9) -> [Swim.Effect] {
     self(.datagram(messages, from: Self.address(number)))
   }
 

@@ -26,7 +26,7 @@ struct LargeClusterTests {
     let start = Self.secondsWorked
     for number in 0..<messages {
       let member = Int.random(in: 1...members, using: &generator)
-      lab.hear(.alive(Lab.alive(member, UInt32(number + 2))), .ping(Ping(sequence: 1, node: "me")))
+      lab.deliver(.alive(Lab.alive(member, UInt32(number + 2))), .ping(Ping(sequence: 1, node: "me")))
       if number.isMultiple(of: 50) { lab.pass(.milliseconds(10)) }
     }
     return Self.secondsWorked - start
@@ -44,8 +44,8 @@ struct LargeClusterTests {
     var lab = Self.merged(10_000)
     #expect(lab.swim.livePeerCount == 10_000)
     #expect(lab.swim.members(at: lab.now).count == 10_001)
-    for number in 1...2000 { lab.hear(.suspect(Lab.accusation("n\(number)", by: "x"))) }
-    for number in 1...1000 { lab.hear(.dead(Lab.accusation("n\(number)", by: "x"))) }
+    for number in 1...2000 { lab.deliver(.suspect(Lab.accusation("n\(number)", by: "x"))) }
+    for number in 1...1000 { lab.deliver(.dead(Lab.accusation("n\(number)", by: "x"))) }
     #expect(lab.swim.livePeerCount == 9000)
   }
 

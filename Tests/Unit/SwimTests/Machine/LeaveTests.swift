@@ -25,33 +25,33 @@ struct LeaveTests {
       }
     }
     lab.pass(.seconds(1))
-    let told = lab(.leave).compactMap { effect -> (Swim.OutgoingExchange, PushPull)? in
+    let sent = lab(.leave).compactMap { effect -> (Swim.OutgoingExchange, PushPull)? in
       if case .openPushPull(let exchange, _, let state) = effect { (exchange, state) } else { nil }
     }
-    #expect(told.count == 4)
-    #expect(told.allSatisfy { $0.1.states.first { $0.name == "me" }?.state == .left })
-    for (exchange, _) in told.dropFirst() {
+    #expect(sent.count == 4)
+    #expect(sent.allSatisfy { $0.1.states.first { $0.name == "me" }?.state == .left })
+    for (exchange, _) in sent.dropFirst() {
       lab(.pushPullResponseReceived(exchange, PushPull(isJoin: false, states: [])))
     }
     // One peer never responds, so the leave ends at its timeout.
     let happened = lab.pass(.seconds(6))
     let end = happened.first { $0.effect == .left }?.after
     #expect(end! > .seconds(2) && end! <= Swim.Limits.leaveTimeout + .milliseconds(100))
-    #expect(happened.effects.contains(.cancel(told[0].0)))
-    #expect(!Lab(others: 6).isToldOnStreams)
+    #expect(happened.effects.contains(.cancel(sent[0].0)))
+    #expect(!Lab(others: 6).isSentOnStreams)
   }
 
   @Test("a leave completes after one to two seconds, and the member still acks pings but sends none")
-  func goesOn() {
+  func continues() {
     var lab = Lab(others: 3)
     lab(.leave)
-    #expect(lab.hear(.ping(Ping(sequence: 1, node: "me"))).messages.first == .ack(Ack(sequence: 1)))
+    #expect(lab.deliver(.ping(Ping(sequence: 1, node: "me"))).messages.first == .ack(Ack(sequence: 1)))
     let happened = lab.pass(.seconds(6))
     let end = happened.first { $0.effect == .left }?.after
     #expect(end! >= .seconds(1))
     #expect(end! <= .seconds(2))
     #expect(!happened.effects.messages.contains { if case .ping = $0 { true } else { false } })
-    #expect(lab.hear(.ping(Ping(sequence: 2, node: "me"))).messages.first == .ack(Ack(sequence: 2)))
+    #expect(lab.deliver(.ping(Ping(sequence: 2, node: "me"))).messages.first == .ack(Ack(sequence: 2)))
     #expect(lab(.leave) == [.ignored(.leaving)])
   }
 
@@ -60,9 +60,9 @@ struct LeaveTests {
     var lab = Lab(others: 3)
     lab(.leave)
     let claim = Alive(incarnation: 9, node: "me", address: Lab.home, meta: [], versions: .memberlistDefault)
-    #expect(lab.hear(.alive(claim)).ignored == [.leaving])
-    #expect(lab.hear(.dead(Lab.accusation("me", by: "n1"))).ignored == [.leaving])
-    #expect(lab.hear(.suspect(Lab.accusation("me", by: "n1"))).ignored == [.leaving])
+    #expect(lab.deliver(.alive(claim)).ignored == [.leaving])
+    #expect(lab.deliver(.dead(Lab.accusation("me", by: "n1"))).ignored == [.leaving])
+    #expect(lab.deliver(.suspect(Lab.accusation("me", by: "n1"))).ignored == [.leaving])
     #expect(lab.swim.me.incarnation == 1)
     #expect(lab(.setMeta([1])) == [.ignored(.leaving)])
     #expect(lab(.join([Lab.address(9)])) == [.ignored(.leaving)])
@@ -92,27 +92,27 @@ struct LeaveTests {
   @Test("dead and left members are reaped from the push/pull state first, and from the member list after an hour")
   func forgotten() {
     var lab = Lab(others: 3)
-    lab.hear(.dead(Lab.accusation("n1", by: "x")), .dead(Lab.accusation("n2", by: "n2")))
+    lab.deliver(.dead(Lab.accusation("n1", by: "x")), .dead(Lab.accusation("n2", by: "n2")))
     let exchange = Swim.IncomingExchange(number: 1)
-    func told() -> Set<String> {
+    func sent() -> Set<String> {
       let effects = lab(.pushPullReceived(PushPull(isJoin: false, states: []), exchange: exchange))
       guard case .reply(_, .pushPull(let state))? = effects.first else { return [] }
       return Set(state.states.map(\.name))
     }
-    #expect(told() == ["me", "n1", "n2", "n3"])
+    #expect(sent() == ["me", "n1", "n2", "n3"])
     var events: [MemberEvent] = []
     func live(_ seconds: Int) {
       for _ in 0..<seconds {
         for (_, effect) in lab.pass(.seconds(1)) {
           if case .event(let event) = effect { events.append(event) }
           if case .send(let messages, _) = effect, case .ping(let ping) = messages[0] {
-            lab.hear(.ack(Ack(sequence: ping.sequence)), from: 3)
+            lab.deliver(.ack(Ack(sequence: ping.sequence)), from: 3)
           }
         }
       }
     }
     live(40)
-    #expect(told() == ["me", "n3"])
+    #expect(sent() == ["me", "n3"])
     #expect(lab.state("n1") == .dead)
     #expect(lab.state("n2") == .left)
     live(3500)
@@ -121,14 +121,14 @@ struct LeaveTests {
     #expect(Set(lab.swim.members(at: lab.now).map(\.name)) == ["me", "n3"])
     #expect(events.count { if case .reaped = $0 { true } else { false } } == 2)
     // Once it is forgotten, the member can rejoin with incarnation 1.
-    lab.hear(.alive(Lab.alive(1)))
+    lab.deliver(.alive(Lab.alive(1)))
     #expect(lab.state("n1") == .alive)
   }
 }
 
 extension Lab {
   /// Whether a leave would start a push/pull.
-  fileprivate var isToldOnStreams: Bool {
+  fileprivate var isSentOnStreams: Bool {
     var lab = self
     return lab(.leave).contains { if case .openPushPull = $0 { true } else { false } }
   }

@@ -16,7 +16,7 @@ struct LifeguardTests {
     arguments: [Swim.Lifeguard.all, .none])
   func awareness(_ lifeguard: Swim.Lifeguard) {
     var lab = Self.lab(lifeguard)
-    lab.hear(.suspect(Lab.accusation("me", by: "n2")))
+    lab.deliver(.suspect(Lab.accusation("me", by: "n2")))
     #expect(lab.swim.localHealthMultiplier == (lifeguard == .none ? 0 : 1))
   }
 
@@ -25,7 +25,7 @@ struct LifeguardTests {
     arguments: [(Swim.Lifeguard.all, false), (.paper, false), (.stallCompensation, true), (.none, true)])
   func suspicion(_ lifeguard: Swim.Lifeguard, _ isShort: Bool) throws {
     var lab = Self.lab(lifeguard)
-    lab.hear(.suspect(Lab.accusation("n1", by: "n2")))
+    lab.deliver(.suspect(Lab.accusation("n1", by: "n2")))
     let death = try lab.pass { effect in
       if case .event(.died(let member, _)) = effect, member.name == "n1" { true } else { nil }
     }

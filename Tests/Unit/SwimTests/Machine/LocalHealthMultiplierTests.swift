@@ -10,7 +10,7 @@ struct LocalHealthMultiplierTests {
     var lab = Lab(others: others)
     let (ping, _) = try lab.passUntilPing()
     lab.pass(.milliseconds(700))
-    for _ in 0..<nacks { lab.hear(.nack(Nack(sequence: ping.sequence))) }
+    for _ in 0..<nacks { lab.deliver(.nack(Nack(sequence: ping.sequence))) }
     lab.pass(.milliseconds(300))
     #expect(lab.state(ping.node) == .suspect)
     return lab.swim.localHealthMultiplier
@@ -27,11 +27,11 @@ struct LocalHealthMultiplierTests {
   @Test("a refutation raises the local health multiplier, and a successful probe lowers it, not below zero")
   func upAndDown() throws {
     var lab = Lab(others: 1)
-    lab.hear(.suspect(Lab.accusation("me", by: "n1")))
+    lab.deliver(.suspect(Lab.accusation("me", by: "n1")))
     #expect(lab.swim.localHealthMultiplier == 1)
     for _ in 0..<2 {
       let (ping, _) = try lab.passUntilPing()
-      lab.hear(.ack(Ack(sequence: ping.sequence)), from: 1)
+      lab.deliver(.ack(Ack(sequence: ping.sequence)), from: 1)
       #expect(lab.swim.localHealthMultiplier == 0)
     }
   }
@@ -39,14 +39,14 @@ struct LocalHealthMultiplierTests {
   @Test("the local health multiplier is capped at one below the configured maximum")
   func limit() {
     var lab = Lab(others: 1)
-    for round in 1...20 { lab.hear(.suspect(Lab.accusation("me", by: "n1", UInt32(round)))) }
+    for round in 1...20 { lab.deliver(.suspect(Lab.accusation("me", by: "n1", UInt32(round)))) }
     #expect(lab.swim.localHealthMultiplier == 7)
   }
 
   @Test("a raised local health multiplier gives the probed member more time to ack")
   func moreTime() throws {
     var lab = Lab(others: 1)
-    lab.hear(.suspect(Lab.accusation("me", by: "n1")))
+    lab.deliver(.suspect(Lab.accusation("me", by: "n1")))
     _ = try lab.passUntilPing()
     lab.pass(.milliseconds(1999))
     #expect(lab.state("n1") == .alive)
@@ -80,7 +80,7 @@ struct LocalHealthMultiplierTests {
     lab.stall(.seconds(30))
     let late = lab(.wake)
     #expect(late.events.isEmpty)
-    lab.hear(.ack(Ack(sequence: ping.sequence)), from: 2)
+    lab.deliver(.ack(Ack(sequence: ping.sequence)), from: 2)
     lab.pass(.milliseconds(400))
     #expect(lab.state(ping.node) == .alive)
     #expect(lab.swim.livePeerCount == 3)

@@ -5,12 +5,12 @@ import Testing
 @Suite("acking and relaying pings")
 struct PingHandlingTests {
   @Test("the ack goes to the source address in the ping, or to the packet's sender if there is none")
-  func answerAddress() {
+  func responseAddress() {
     var lab = Lab(others: 1)
     lab.pass(.seconds(5))
     let named = Ping(sequence: 5, node: "me", source: PingSource(name: "x", address: Lab.address(44)))
-    #expect(lab.hear(.ping(named)).sent.first?.to == Lab.address(44))
-    let plain = lab.hear(.ping(Ping(sequence: 6, node: "")), from: 9).sent
+    #expect(lab.deliver(.ping(named)).sent.first?.to == Lab.address(44))
+    let plain = lab.deliver(.ping(Ping(sequence: 6, node: "")), from: 9).sent
     #expect(plain.first?.to == Lab.address(9))
     #expect(plain.first?.messages.first == .ack(Ack(sequence: 6)))
   }
@@ -18,7 +18,7 @@ struct PingHandlingTests {
   @Test("a ping addressed to another member name is not acked")
   func otherName() {
     var lab = Lab(others: 1)
-    #expect(lab.hear(.ping(Ping(sequence: 5, node: "old-me"))) == [.ignored(.pingForAnother)])
+    #expect(lab.deliver(.ping(Ping(sequence: 5, node: "old-me"))) == [.ignored(.pingForAnother)])
     let exchange = Swim.IncomingExchange(number: 4)
     let effects = lab(.streamPingReceived(Ping(sequence: 5, node: "old-me"), exchange: exchange))
     #expect(effects == [.ignored(.pingForAnother), .close(exchange)])
@@ -38,16 +38,17 @@ struct PingHandlingTests {
   func backAgain(by accuser: Int) throws {
     var lab = Lab(others: 2)
     // A dead message from the member itself (n1) marks it as left; one from any other member marks it as dead.
-    lab.hear(.dead(Lab.accusation("n1", by: "n\(accuser)")))
-    let told = Message.dead(Lab.accusation("n1", by: "me"))
-    let sent = lab.hear(.ping(Lab.ping(5, by: 1)), from: 1).sent
-    #expect(sent.contains { $0.to == Lab.address(1) && $0.messages.last == told })
-    #expect(!lab.hear(.ping(Lab.ping(5, by: 1)), from: 1).messages.contains(told), "it is told so often at most")
+    lab.deliver(.dead(Lab.accusation("n1", by: "n\(accuser)")))
+    let accusation = Message.dead(Lab.accusation("n1", by: "me"))
+    let sent = lab.deliver(.ping(Lab.ping(5, by: 1)), from: 1).sent
+    #expect(sent.contains { $0.to == Lab.address(1) && $0.messages.last == accusation })
+    #expect(
+      !lab.deliver(.ping(Lab.ping(5, by: 1)), from: 1).messages.contains(accusation), "it is told so often at most")
     lab.pass(.seconds(1))
-    #expect(!lab.hear(.ping(Lab.ping(6, by: 2)), from: 2).messages.contains(told))
-    lab.hear(.alive(Lab.alive(1, 2)))
+    #expect(!lab.deliver(.ping(Lab.ping(6, by: 2)), from: 2).messages.contains(accusation))
+    lab.deliver(.alive(Lab.alive(1, 2)))
     #expect(lab.state("n1") == .alive)
-    #expect(!lab.hear(.ping(Lab.ping(7, by: 1)), from: 1).messages.contains(told))
+    #expect(!lab.deliver(.ping(Lab.ping(7, by: 1)), from: 1).messages.contains(accusation))
   }
 
   private static let request = IndirectPing(
@@ -56,7 +57,7 @@ struct PingHandlingTests {
 
   /// Delivers an indirect ping request and returns the sequence number of the relayed ping.
   private func ask(_ lab: inout Lab, _ request: IndirectPing = request) throws -> UInt32 {
-    let sent = try #require(lab.hear(.indirectPing(request)).sent.first)
+    let sent = try #require(lab.deliver(.indirectPing(request)).sent.first)
     guard case .ping(let ping) = sent.messages[0] else { throw Unexpected() }
     #expect(sent.to == Lab.address(7))
     #expect(ping.node == "n7")
@@ -70,7 +71,7 @@ struct PingHandlingTests {
   func relay() throws {
     var lab = Lab()
     let sequence = try ask(&lab)
-    let effects = lab.hear(.ack(Ack(sequence: sequence, payload: [1, 2])), from: 7)
+    let effects = lab.deliver(.ack(Ack(sequence: sequence, payload: [1, 2])), from: 7)
     #expect(effects.sent.first?.to == Lab.address(1))
     #expect(effects.messages.first == .ack(Ack(sequence: 900)))
   }
@@ -85,10 +86,10 @@ struct PingHandlingTests {
       if case .send(let messages, _) = $0.effect { messages[0] == .nack(Nack(sequence: 900)) } else { false }
     }
     #expect(happened.map(\.after) == [.milliseconds(400)])
-    #expect(lab.hear(.ack(Ack(sequence: sequence)), from: 7).messages.first == .ack(Ack(sequence: 900)))
+    #expect(lab.deliver(.ack(Ack(sequence: sequence)), from: 7).messages.first == .ack(Ack(sequence: 900)))
     let next = try ask(&lab)
     #expect(lab.pass(.seconds(1)).effects.messages.count { $0 == .nack(Nack(sequence: 900)) } == 1)
-    #expect(lab.hear(.ack(Ack(sequence: next)), from: 7).ignored == [.unknownSequence])
+    #expect(lab.deliver(.ack(Ack(sequence: next)), from: 7).ignored == [.unknownSequence])
   }
 
   @Test("a relay sends no nack unless requested, and acks to the packet's sender if the request has no source")
@@ -97,7 +98,7 @@ struct PingHandlingTests {
     var request = Self.request
     (request.wantsNack, request.source) = (false, nil)
     let sequence = try ask(&lab, request)
-    #expect(lab.hear(.ack(Ack(sequence: sequence)), from: 7).sent.first?.to == Lab.address(9))
+    #expect(lab.deliver(.ack(Ack(sequence: sequence)), from: 7).sent.first?.to == Lab.address(9))
     _ = try ask(&lab, request)
     #expect(lab.pass(.seconds(1)).effects.messages.allSatisfy { $0 != .nack(Nack(sequence: 900)) })
   }
@@ -116,12 +117,12 @@ struct PingHandlingTests {
     var stranger = Self.request
     stranger.source = PingSource(name: "n1", address: Lab.address(50))
     // Non-members have a lower limit, so they cannot use up the capacity that members need.
-    for _ in 0..<Swim.Limits.maxRelaysForNonMembers { #expect(lab.hear(.indirectPing(stranger)).ignored.isEmpty) }
-    #expect(lab.hear(.indirectPing(stranger)) == [.ignored(.tooManyRelays)])
+    for _ in 0..<Swim.Limits.maxRelaysForNonMembers { #expect(lab.deliver(.indirectPing(stranger)).ignored.isEmpty) }
+    #expect(lab.deliver(.indirectPing(stranger)) == [.ignored(.tooManyRelays)])
     let rest = Swim.Limits.maxRelays - Swim.Limits.maxRelaysForNonMembers
-    for _ in 0..<rest { #expect(lab.hear(.indirectPing(Self.request)).ignored.isEmpty) }
-    #expect(lab.hear(.indirectPing(Self.request)) == [.ignored(.tooManyRelays)])
+    for _ in 0..<rest { #expect(lab.deliver(.indirectPing(Self.request)).ignored.isEmpty) }
+    #expect(lab.deliver(.indirectPing(Self.request)) == [.ignored(.tooManyRelays)])
     lab.pass(.milliseconds(600))
-    #expect(lab.hear(.indirectPing(Self.request)).ignored.isEmpty)
+    #expect(lab.deliver(.indirectPing(Self.request)).ignored.isEmpty)
   }
 }

@@ -12,7 +12,7 @@ struct ProbeTests {
       for (_, effect) in lab.pass(.seconds(1)) {
         guard case .send(let messages, _) = effect, case .ping(let ping) = messages[0] else { continue }
         pings += 1
-        lab.hear(.ack(Ack(sequence: ping.sequence)), from: 1)
+        lab.deliver(.ack(Ack(sequence: ping.sequence)), from: 1)
       }
     }
     #expect(pings == 10)
@@ -26,7 +26,7 @@ struct ProbeTests {
       for _ in 0..<7 {
         let (ping, _) = try lab.passUntilPing()
         probed.insert(ping.node)
-        lab.hear(.ack(Ack(sequence: ping.sequence)), from: 9)
+        lab.deliver(.ack(Ack(sequence: ping.sequence)), from: 9)
       }
       #expect(probed.count == 7)
     }
@@ -45,7 +45,7 @@ struct ProbeTests {
     var lab = Lab(others: 1)
     let (ping, _) = try lab.passUntilPing()
     lab.pass(.milliseconds(30))
-    lab.hear(.ack(Ack(sequence: ping.sequence)), from: 1)
+    lab.deliver(.ack(Ack(sequence: ping.sequence)), from: 1)
     #expect(lab.swim.member(named: "n1")?.roundTrip == .milliseconds(30))
     #expect(lab.pass(.milliseconds(900)).effects.allSatisfy { if case .openStreamPing = $0 { false } else { true } })
     #expect(lab.state("n1") == .alive)
@@ -57,7 +57,7 @@ struct ProbeTests {
     for (delay, shown) in [(8, 8.0), (88, 18), (18, 18)] {
       let (ping, _) = try lab.passUntilPing()
       lab.pass(.milliseconds(delay))
-      lab.hear(.ack(Ack(sequence: ping.sequence)), from: 1)
+      lab.deliver(.ack(Ack(sequence: ping.sequence)), from: 1)
       #expect(lab.swim.member(named: "n1")?.roundTrip == .milliseconds(shown))
     }
   }
@@ -65,7 +65,7 @@ struct ProbeTests {
   @Test("a probe timeout sends indirect pings with the same sequence number and a TCP fallback ping")
   func indirect() throws {
     var lab = Lab(others: 5)
-    lab.hear(.alive(Lab.alive(6, versions: Versions(1, 3, 2, 0, 0, 0))))
+    lab.deliver(.alive(Lab.alive(6, versions: Versions(1, 3, 2, 0, 0, 0))))
     let (ping, address) = try lab.passUntilPing()
     let effects = lab.pass(.milliseconds(500)).effects
     let requests = effects.messages.compactMap { if case .indirectPing(let request) = $0 { request } else { nil } }
@@ -85,17 +85,17 @@ struct ProbeTests {
   @Test("a member whose maximum protocol version is below 3 gets no TCP fallback ping")
   func noStream() throws {
     var lab = Lab()
-    lab.hear(.alive(Lab.alive(1, versions: Versions(1, 2, 2, 0, 0, 0))))
+    lab.deliver(.alive(Lab.alive(1, versions: Versions(1, 2, 2, 0, 0, 0))))
     _ = try lab.passUntilPing()
     #expect(lab.pass(.milliseconds(600)).effects.allSatisfy { if case .openStreamPing = $0 { false } else { true } })
   }
 
   @Test("an indirect ack counts until the probe interval ends, and cancels the TCP fallback ping")
-  func relayedAnswer() throws {
+  func relayedResponse() throws {
     var lab = Lab(others: 3)
     let (ping, _) = try lab.passUntilPing()
     lab.pass(.milliseconds(990))
-    let effects = lab.hear(.ack(Ack(sequence: ping.sequence)), from: 8)
+    let effects = lab.deliver(.ack(Ack(sequence: ping.sequence)), from: 8)
     #expect(effects.contains { if case .cancel = $0 { true } else { false } })
     lab.pass(.milliseconds(5))
     #expect(lab.state(ping.node) == .alive)
@@ -116,26 +116,26 @@ struct ProbeTests {
   }
 
   @Test("a member that acks only over TCP stays alive, and is reported once as unreachable over UDP")
-  func streamAnswer() throws {
+  func streamResponse() throws {
     var lab = Lab(others: 1)
-    var told = 0
+    var notifications = 0
     for _ in 0..<50 {
       let effects = lab.pass(.milliseconds(100)).effects
       for case .openStreamPing(let exchange, _, let ping) in effects {
         lab(.streamAckReceived(exchange, Ack(sequence: ping.sequence)))
       }
-      told += effects.events.count { if case .unreachableByDatagram = $0 { true } else { false } }
+      notifications += effects.events.count { if case .unreachableByDatagram = $0 { true } else { false } }
       #expect(lab.state("n1") == .alive)
     }
-    #expect(told == 1)
+    #expect(notifications == 1)
     #expect(lab.swim.localHealthMultiplier == 0)
     #expect(try #require(lab.swim.member(named: "n1")).streamOnlyProbes >= 3)
-    lab.hear(.ack(Ack(sequence: try lab.passUntilPing().ping.sequence)), from: 1)
+    lab.deliver(.ack(Ack(sequence: try lab.passUntilPing().ping.sequence)), from: 1)
     #expect(lab.swim.member(named: "n1")?.streamOnlyProbes == 0)
   }
 
   @Test("an ack over TCP with the wrong sequence number is ignored")
-  func wrongStreamAnswer() throws {
+  func wrongStreamResponse() throws {
     var lab = Lab(others: 1)
     let (ping, _) = try lab.passUntilPing()
     let opened = lab.pass(.milliseconds(500)).effects
@@ -147,9 +147,9 @@ struct ProbeTests {
   }
 
   @Test("a ping to a suspect carries the suspect message and no other broadcast")
-  func suspectIsTold() throws {
+  func suspectIsNotified() throws {
     var lab = Lab(others: 1)
-    lab.hear(.suspect(Lab.accusation("n1", by: "n2")))
+    lab.deliver(.suspect(Lab.accusation("n1", by: "n2")))
     let sent = try lab.pass { effect -> [Message]? in
       guard case .send(let messages, _) = effect, case .ping = messages[0] else { return nil }
       return messages
@@ -163,7 +163,7 @@ struct ProbeTests {
     var lab = Lab(others: 1)
     _ = try lab.passUntilPing()
     lab.pass(.milliseconds(800))
-    lab.hear(.alive(Lab.alive(1, 2)))
+    lab.deliver(.alive(Lab.alive(1, 2)))
     let effects = lab.pass(.milliseconds(200)).effects
     #expect(effects.ignored.contains(.oldIncarnation))
     #expect(lab.state("n1") == .alive)
@@ -191,15 +191,15 @@ struct ProbeTests {
     var lab = Lab(others: 3)
     let (ping, address) = try lab.passUntilPing()
     lab(.datagramSendFailed(to: address))
-    lab.hear(.ack(Ack(sequence: ping.sequence)), from: 2)
+    lab.deliver(.ack(Ack(sequence: ping.sequence)), from: 2)
     lab.pass(.milliseconds(999))
     #expect(lab.state(ping.node) == .alive)
   }
 
   @Test("an ack or nack with an unknown sequence number is ignored")
-  func strangeAnswers() {
+  func strangeResponses() {
     var lab = Lab(others: 1)
     #expect(
-      lab.hear(.ack(Ack(sequence: 77)), .nack(Nack(sequence: 77))).ignored == [.unknownSequence, .unknownSequence])
+      lab.deliver(.ack(Ack(sequence: 77)), .nack(Nack(sequence: 77))).ignored == [.unknownSequence, .unknownSequence])
   }
 }

@@ -25,7 +25,7 @@ struct PushPullTests {
   }
 
   @Test("the response is sent before the remote state is merged")
-  func answerFirst() throws {
+  func responseFirst() throws {
     var lab = Lab(others: 1)
     let effects = receive(&lab, state(5, .alive))
     #expect(try reply(effects).map(\.name) == ["me", "n1"])
@@ -36,7 +36,7 @@ struct PushPullTests {
   @Test("the state lists every member with its protocol versions, including dead and left members")
   func everybody() throws {
     var lab = Lab(others: 3)
-    lab.hear(.dead(Lab.accusation("n1", by: "x")), .dead(Lab.accusation("n2", by: "n2")))
+    lab.deliver(.dead(Lab.accusation("n1", by: "x")), .dead(Lab.accusation("n2", by: "n2")))
     let states = try reply(receive(&lab))
     #expect(Set(states.map { "\($0.name) \($0.state)" }) == ["me alive", "n1 dead", "n2 left", "n3 alive"])
     #expect(states.allSatisfy { $0.versions == .memberlistDefault })

@@ -9,12 +9,12 @@ struct TimerQueueTests {
   func accusedForEver() {
     var lab = Lab(others: 3)
     for round in 1...20_000 {
-      lab.hear(
+      lab.deliver(
         .suspect(Lab.accusation("n1", by: "x", UInt32(round))), .alive(Lab.alive(1, UInt32(round) + 1)))
     }
     #expect(lab.swim.timers.count < 3000)
     // Pruning must keep the timers of active suspicions.
-    lab.hear(.suspect(Lab.accusation("n1", by: "x", 20_001)), .suspect(Lab.accusation("n2", by: "x")))
+    lab.deliver(.suspect(Lab.accusation("n1", by: "x", 20_001)), .suspect(Lab.accusation("n2", by: "x")))
     lab.pass(.seconds(60))
     #expect(lab.state("n1") == .dead && lab.state("n2") == .dead)
   }

@@ -129,7 +129,7 @@ struct BadInputTests {
   }
 
   @Test("random corruption of real packets never traps", arguments: UInt64(1)...8)
-  func damage(_ seed: UInt64) {
+  func corruption(_ seed: UInt64) {
     var generator = SplitMix64(seed: seed)
     for vector in Vector.readable where vector.bytes.count < 2000 {
       for _ in 0..<12 {

@@ -65,7 +65,7 @@ struct StreamTests {
   }
 
   @Test("a label header in a response is rejected")
-  func answerLabel() {
+  func responseLabel() {
     #expect(throws: WireError(.misplacedType(0xf4), at: 0)) { try event("f4016100", readsLabel: false) }
   }
 

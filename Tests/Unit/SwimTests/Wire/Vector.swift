@@ -15,10 +15,10 @@ struct Vector: CustomTestStringConvertible {
   var testDescription: String { file }
 
   static let all: [Vector] = {
-    let folder = Bundle.module.resourceURL!.appendingPathComponent("Vectors")
+    let directory = Bundle.module.resourceURL!.appendingPathComponent("Vectors")
     let index = try! JSONSerialization.jsonObject(
-      with: Data(contentsOf: folder.appendingPathComponent("index.json")))
-    return ((index as! [String: Any])["vectors"] as! [[String: Any]]).map { Vector($0, in: folder) }
+      with: Data(contentsOf: directory.appendingPathComponent("index.json")))
+    return ((index as! [String: Any])["vectors"] as! [[String: Any]]).map { Vector($0, in: directory) }
   }()
 
   static let readable = all.filter { !$0.isEncrypted }
@@ -36,12 +36,12 @@ struct Vector: CustomTestStringConvertible {
     }
   }()
 
-  private init(_ entry: [String: Any], in folder: URL) {
+  private init(_ entry: [String: Any], in directory: URL) {
     file = entry["file"] as! String
     isStream = entry["transport"] as! String == "tcp"
     isEncrypted = !(entry["key"] as? String ?? "").isEmpty
     label = entry["label"] as? String ?? ""
-    let text = try! String(contentsOf: folder.appendingPathComponent(file), encoding: .utf8)
+    let text = try! String(contentsOf: directory.appendingPathComponent(file), encoding: .utf8)
     bytes = [UInt8](hex: text.filter { !$0.isWhitespace })
     messages = Self.leaves(of: (entry["decoded"] as! [String: Any])["message"] as! [String: Any]).map { JSON.text($0) }
   }

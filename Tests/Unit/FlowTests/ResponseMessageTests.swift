@@ -3,14 +3,14 @@ import Testing
 
 @testable import Flow
 
-private func message(_ step: String, _ answer: FlowRun.Answer) throws -> String {
-  let run = FlowRun(try plan(step: step)) { _, _ in answer }
+private func message(_ step: String, _ response: FlowRun.Response) throws -> String {
+  let run = FlowRun(try plan(step: step)) { _, _ in response }
   #expect(run.failure?.code == .assertion)
   return run.failure?.message ?? ""
 }
 
 @Suite("Error messages for unexpected responses in a flow")
-struct AnswerWordsTests {
+struct ResponseMessageTests {
   private let id = #"{"set":{"a":"{{page.json/id}}"}}"#
 
   @Test("an HTML page where JSON was expected is reported as a page, with its first words")
@@ -30,8 +30,8 @@ struct AnswerWordsTests {
       ("eyJhbGciOiJIUzI1NiJ9", "text/plain", "a string of 20 bytes (text/plain, 200)"),
       ("", nil, "an empty body (200)"),
     ] as [(String, String?, String)] {
-      let said = try message(id, .body(page, type: type))
-      #expect(said == "/steps/1 (set): {{page.json/id}} is missing: \(words) where JSON was expected")
+      let errorMessage = try message(id, .body(page, type: type))
+      #expect(errorMessage == "/steps/1 (set): {{page.json/id}} is missing: \(words) where JSON was expected")
     }
     let long = String(repeating: "word ", count: 10_000)
     #expect(try message(id, .body("<html>" + long)).utf8.count < 250)
@@ -48,21 +48,22 @@ struct AnswerWordsTests {
 
   @Test("a pointer that matches nothing is reported with the available names")
   func names() throws {
-    func said(_ place: String, _ body: String) throws -> String {
+    func hint(_ placeholder: String, _ body: String) throws -> String {
       String(
-        try message(#"{"set":{"a":"{{\#(place)}}"}}"#, .body(body)).split(separator: ": ", maxSplits: 2).last ?? "")
+        try message(#"{"set":{"a":"{{\#(placeholder)}}"}}"#, .body(body)).split(separator: ": ", maxSplits: 2).last
+          ?? "")
     }
-    #expect(try said("page.json/idd", #"{"id":1,"name":"x"}"#) == "page.json has id, name")
+    #expect(try hint("page.json/idd", #"{"id":1,"name":"x"}"#) == "page.json has id, name")
     #expect(
-      try said("page.json/id|upper", #"{"id":1}"#)
+      try hint("page.json/id|upper", #"{"id":1}"#)
         == "page.json has id; functions are url, unescape, base64, trim, number, raw")
-    #expect(try said("page.json/a/b/c", #"{"a":{"x/y":{}}}"#) == "page.json/a has x/y")
-    #expect(try said("page.json/a/7", #"{"a":[1,2]}"#) == "page.json/a is a list of 2, counted from 0")
-    #expect(try said("page.json/a/b", #"{"a":"s3cret"}"#) == "page.json/a is a string")
-    #expect(try said("page.json/a", "{}") == "page.json is an empty object")
-    #expect(try said("page.headers.x-lift", "") == "page.headers has x-left")
+    #expect(try hint("page.json/a/b/c", #"{"a":{"x/y":{}}}"#) == "page.json/a has x/y")
+    #expect(try hint("page.json/a/7", #"{"a":[1,2]}"#) == "page.json/a is a list of 2, counted from 0")
+    #expect(try hint("page.json/a/b", #"{"a":"s3cret"}"#) == "page.json/a is a string")
+    #expect(try hint("page.json/a", "{}") == "page.json is an empty object")
+    #expect(try hint("page.headers.x-lift", "") == "page.headers has x-left")
     let many = (0..<5000).map { #""\#(String(repeating: "n", count: 500))\#($0)":1"# }.joined(separator: ",")
-    let long = try said("page.json/a", "{\(many)}")
+    let long = try hint("page.json/a", "{\(many)}")
     #expect(long.hasSuffix(" and 4988 more") && long.utf8.count < 700)
   }
 

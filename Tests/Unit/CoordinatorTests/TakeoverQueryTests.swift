@@ -10,31 +10,31 @@ import Testing
 
 /// Tests how a restarted coordinator handles the responses, or their absence, when it asks nodes which shards they
 /// still hold.
-@Suite(.timeLimit(.minutes(2))) struct TakeoverQuestionTests {
-  private static let both = #"[{"task":"worker"},{"task":"worker"},{"task":"echo"}]"#
+@Suite(.timeLimit(.minutes(2))) struct TakeoverQueryTests {
+  private static let mixedTasks = #"[{"task":"worker"},{"task":"worker"},{"task":"echo"}]"#
 
   /// Runs a scenario on a restarted coordinator whose predecessor left three tasks running on n1, all in one shard. The
   /// scenario receives the batch's URL path, the batch's ID and the shard's ID.
   private static func afterRestart(
-    _ story:
+    _ scenario:
       @escaping @Sendable (TestCoordinator, _ path: String, _ batch: String, _ shard: String) async throws -> Void
   ) async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let sent = Answers()
-    let path = try await TestCoordinator.run(in: folder.path) { coordinator in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let sent = CapturedTexts()
+    let path = try await TestCoordinator.run(in: directory.path) { coordinator in
       try coordinator.node("n1") { shard in
         shard.begin()
         sent.texts = [shard.id]
       }
-      let path = try await coordinator.submit(both)
+      let path = try await coordinator.submit(mixedTasks)
       _ = try await coordinator.wait(for: path) { $0["running"]?.int == 3 }
       try await coordinator.until { !sent.texts.isEmpty }
       return path
     }
     let batch = String(path.split(separator: "/").last ?? "")
-    try await TestCoordinator.run(in: folder.path, expecting: ["n1"]) { coordinator in
-      try await story(coordinator, path, batch, sent.texts[0])
+    try await TestCoordinator.run(in: directory.path, expecting: ["n1"]) { coordinator in
+      try await scenario(coordinator, path, batch, sent.texts[0])
     }
   }
 

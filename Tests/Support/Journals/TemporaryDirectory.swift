@@ -1,7 +1,7 @@
 import Glibc
 
 /// A unique temporary directory for one test. The test must call `remove()`.
-struct TemporaryFolder: Sendable {
+struct TemporaryDirectory: Sendable {
   let path: String
 
   init() {

@@ -1,6 +1,6 @@
 import Testing
 
-@Suite struct ArrowRuleTests {
+@Suite struct DependencyRuleTests {
   private let manifest = Manifest(
     """
     .systemLibrary(name: "CLinux"),
@@ -15,9 +15,9 @@ import Testing
 
   @Test("a target may depend on its own layer or a lower one, but not on a higher one")
   func upward() {
-    #expect(Arrows.upward(manifest).isEmpty)
+    #expect(Dependencies.upward(manifest).isEmpty)
     let inverted = Manifest("target(\"A\", [\"B\"]),\nlet layers = [\"Low\": [\"A\"], \"High\": [\"B\"],\n]")
-    #expect(Arrows.upward(inverted).map(\.line) == [1])
+    #expect(Dependencies.upward(inverted).map(\.line) == [1])
   }
 
   @Test(
@@ -27,11 +27,11 @@ import Testing
       ("@preconcurrency public import A // why", "A"),
     ])
   func spellings(_ line: String, _ module: String) {
-    #expect(Arrows.imports(TreeFile("Sources/X/X.swift", line)).map(\.module) == [module])
+    #expect(Dependencies.imports(TreeFile("Sources/X/X.swift", line)).map(\.module) == [module])
   }
 
   @Test("text that only resembles an import is ignored", arguments: ["// import A", "\"import A\"", "let import1 = 2"])
-  func noImport(_ line: String) { #expect(Arrows.imports(TreeFile("Sources/X/X.swift", line)).isEmpty) }
+  func noImport(_ line: String) { #expect(Dependencies.imports(TreeFile("Sources/X/X.swift", line)).isEmpty) }
 
   @Test(
     "a target may import its declared dependencies, and system modules only if it is not pure",
@@ -48,14 +48,14 @@ import Testing
       ("Tests/Unit/LoopTests/A.swift", "import Testing", nil),
       ("Tests/Unit/LoopTests/A.swift", "import JSON", "no arrow"),
     ])
-  func missing(_ path: String, _ line: String, _ complaint: String?) {
-    let complaints = Arrows.missing(TreeFile(path, "// first\n" + line), manifest)
-    if let complaint {
-      #expect(complaints.count == 1)
-      #expect(complaints.first?.description.hasPrefix("\(path):2: ") == true)
-      #expect(complaints.first?.text.contains(complaint) == true)
+  func missing(_ path: String, _ line: String, _ expectedMessage: String?) {
+    let violations = Dependencies.missing(TreeFile(path, "// first\n" + line), manifest)
+    if let expectedMessage {
+      #expect(violations.count == 1)
+      #expect(violations.first?.description.hasPrefix("\(path):2: ") == true)
+      #expect(violations.first?.text.contains(expectedMessage) == true)
     } else {
-      #expect(complaints.isEmpty)
+      #expect(violations.isEmpty)
     }
   }
 
@@ -65,7 +65,7 @@ import Testing
       TreeFile("Sources/Machines/Batch/A.swift", "let a = 1"), TreeFile("Sources/IO/Loop/A.swift", "import CLinux"),
       TreeFile("Tests/Unit/LoopTests/A.swift", "@testable import Loop"),
     ]
-    #expect(Arrows.unused(files, manifest).map(\.line) == [3])
+    #expect(Dependencies.unused(files, manifest).map(\.line) == [3])
   }
 }
 
@@ -73,8 +73,8 @@ import Testing
   private let targets = "target(\"A\"),\ntests(of: \"A\", [\"A\"]),\ntests(of: \"Tidy\", [], kind: \"Style\"),"
   private let entries = ["Sources/Low/A", "Tests/Unit/ATests", "Tests/Style/TidyTests"]
 
-  private func complaints(_ entries: [String], _ targets: String) -> [Complaint] {
-    Layout.folders(entries, Manifest(targets + "\nlet layers = [\"Low\": [\"A\", \"B\"],\n]"))
+  private func complaints(_ entries: [String], _ targets: String) -> [Violation] {
+    Layout.directories(entries, Manifest(targets + "\nlet layers = [\"Low\": [\"A\", \"B\"],\n]"))
   }
 
   @Test("only the allowed entries and dotfiles may be at the top level")
@@ -104,16 +104,16 @@ import Testing
 
   @Test("a test support target needs a directory in Tests/Support and at least two suites that use it")
   func shared() {
-    func folders(_ second: String, _ support: [String] = ["Tests/Support/S"]) -> [String] {
+    func messages(_ second: String, _ support: [String] = ["Tests/Support/S"]) -> [String] {
       let targets =
         "target(\"A\"),\ntarget(\"B\"),\nsharedByTests(\"S\", [\"A\"]),\n"
         + "tests(of: \"A\", [\"A\", \"S\"]),\ntests(of: \"B\", [\(second)]),"
       let entries = ["Sources/Low/A", "Sources/Low/B", "Tests/Unit/ATests", "Tests/Unit/BTests"]
       return complaints(entries + support, targets).map(\.text)
     }
-    #expect(folders("\"S\"") == [])
-    #expect(folders("").map { $0.contains("shared by no two suites") } == [true])
-    #expect(folders("\"S\"", []).map { $0.contains("no folder") } == [true])
+    #expect(messages("\"S\"") == [])
+    #expect(messages("").map { $0.contains("shared by no two suites") } == [true])
+    #expect(messages("\"S\"", []).map { $0.contains("no folder") } == [true])
   }
 
   @Test("names that match .gitignore are ignored", arguments: [".build", ".build-x", "a.swp", "cache"])

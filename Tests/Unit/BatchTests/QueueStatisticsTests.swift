@@ -4,7 +4,7 @@ import Testing
 
 @testable import Batch
 
-@Suite("The statistics of a queue") struct QueueFigureTests {
+@Suite("The statistics of a queue") struct QueueStatisticsTests {
   private static func second(_ number: Int) -> Instant { .zero + .seconds(number) }
 
   private static func part(_ type: String, count: Int = 1, delaySeconds: Int = 0) -> TaskTable {

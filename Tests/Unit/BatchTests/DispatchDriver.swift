@@ -4,7 +4,7 @@ import Messages
 @testable import Batch
 
 /// Drives a `DispatchMachine` in virtual time, and returns its effects as short strings that tests can compare.
-struct Desk {
+struct DispatchDriver {
   var machine = DispatchMachine(seed: 1)
   var now = Instant.zero + .seconds(10)
   /// The shards whose tasks the machine asked to read from the journal, oldest first.
@@ -27,10 +27,10 @@ struct Desk {
     if let wakeAt, wakeAt <= now { self.wakeAt = nil }
     var effects: [DispatchMachine.Effect] = []
     machine.handle(input, at: now, into: &effects)
-    return effects.compactMap { word(for: $0) }
+    return effects.compactMap { summary(for: $0) }
   }
 
-  private mutating func word(for effect: DispatchMachine.Effect) -> String? {
+  private mutating func summary(for effect: DispatchMachine.Effect) -> String? {
     switch effect {
     case .ended(let ends):
       for end in ends { self.ends[end.index] = end.status }
@@ -46,9 +46,9 @@ struct Desk {
       return "post \(shard.entries.map { "\($0.index)" }.joined(separator: " "))"
     case .attach(_, _, let count): return "attach after \(count)"
     case .abortRequest: return "break off"
-    case .cancel(let number, _, _, let wish):
+    case .cancel(let number, _, _, let request):
       cancellation = number
-      return "\(wish.returnsUnstarted ? "fetch" : "cancel") \(wish.indexes.map { "\($0.count)" } ?? "all")"
+      return "\(request.returnsUnstarted ? "fetch" : "cancel") \(request.indexes.map { "\($0.count)" } ?? "all")"
     case .acknowledge: return "acknowledge"
     case .forget(let wireID, _): return "forget \(wireID.text.suffix(1))"
     case .listShards(let node, let inquiry):
@@ -81,22 +81,22 @@ struct Desk {
   }
 
   /// Delivers an event from the latest shard's request.
-  mutating func hear(_ news: ShardEvent) -> [String] { shards.last.map { take(.shardEvent($0.id, news)) } ?? [] }
+  mutating func receive(_ news: ShardEvent) -> [String] { shards.last.map { take(.shardEvent($0.id, news)) } ?? [] }
 
   /// Delivers successful results for these tasks of the latest shard.
-  mutating func tell(_ indexes: Range<Int>) -> [String] {
-    hear(.results(indexes.map { AttemptResult(index: $0, outcome: .ok([]), durationMilliseconds: 1) }))
+  mutating func succeed(_ indexes: Range<Int>) -> [String] {
+    receive(.results(indexes.map { AttemptResult(index: $0, outcome: .ok([]), durationMilliseconds: 1) }))
   }
 
   /// Advances virtual time, and returns the effects of the timers that fire.
   mutating func pass(_ duration: Duration) -> [String] {
     let end = now + duration
-    var words: [String] = []
+    var effects: [String] = []
     while let wakeAt, wakeAt <= end {
       now = max(now, wakeAt)
-      words += take(.wake)
+      effects += take(.wake)
     }
     now = end
-    return words
+    return effects
   }
 }

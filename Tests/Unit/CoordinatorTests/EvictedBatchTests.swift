@@ -10,20 +10,20 @@ import Testing
 @testable import Journals
 
 /// Tests ended batches that were evicted from memory and exist only on disk.
-@Suite(.timeLimit(.minutes(2))) struct ShelfTests {
+@Suite(.timeLimit(.minutes(2))) struct EvictedBatchTests {
   private static let key: HTTPHeaders = ["Idempotency-Key": "once"]
   private static let body = #"{"tasks":[{"task":"echo","args":0}]}"#
 
   /// Runs `count` batches in sequence, so that all but two are evicted from memory. Returns their URL paths.
   private static func fill(_ coordinator: TestCoordinator, _ count: Int) async throws -> [String] {
-    let book = coordinator.service.registry
-    book.maxEndedInMemory = 2
+    let registry = coordinator.service.registry
+    registry.maxEndedInMemory = 2
     try coordinator.node("n1")
     var paths: [String] = []
     for index in 0..<count {
-      let answer = try await coordinator.send(
+      let response = try await coordinator.send(
         "POST", "/batches", body: body.replacing("0", with: "\(index)"), headers: index == 0 ? key : [:])
-      paths.append(try #require(answer.headers["Location"]))
+      paths.append(try #require(response.headers["Location"]))
       _ = try await coordinator.done(paths[index])
     }
     return paths
@@ -52,8 +52,8 @@ import Testing
     try await RestartTests.run(
       { coordinator, _ in
         let paths = try await Self.fill(coordinator, 7)
-        let book = coordinator.service.registry
-        #expect(paths.contains { book.isEvicted(Self.id($0)) })
+        let registry = coordinator.service.registry
+        #expect(paths.contains { registry.isEvicted(Self.id($0)) })
         try await Self.check(coordinator, paths)
         return paths.joined(separator: " ")
       },
@@ -76,14 +76,14 @@ import Testing
 
   @Test("an idempotency key returns its evicted batch, or 410 for a day if that was purged, also after a restart")
   func keys() async throws {
-    let again: @Sendable (TestCoordinator) async throws -> TestCoordinator.Answer = {
+    let again: @Sendable (TestCoordinator) async throws -> TestCoordinator.Response = {
       try await $0.send("POST", "/batches", body: Self.body, headers: Self.key)
     }
     try await RestartTests.run(
       { coordinator, _ in
         let path = try await Self.fill(coordinator, 4)[0]
-        let answer = try await again(coordinator)
-        #expect(answer.status == 200 && answer.headers["Location"] == path)
+        let response = try await again(coordinator)
+        #expect(response.status == 200 && response.headers["Location"] == path)
         #expect(try await coordinator.send("DELETE", "\(path)?purge=true").status == 204)
         let refused = try await again(coordinator)
         #expect(refused.status == 410 && refused.text.contains("batch_gone"))
@@ -92,12 +92,12 @@ import Testing
       { coordinator, path in
         #expect(try await again(coordinator).status == 410)
         #expect(try await coordinator.get(path).status == 404)
-        let book = coordinator.service.registry
-        book.worked = WorkedTime(
-          before: book.worked.now + CoordinatorLimits.idempotencyKeyRetentionMilliseconds, on: coordinator.loop)
-        book.dropOld()
-        let answer = try await again(coordinator)
-        #expect(answer.status == 202)
+        let registry = coordinator.service.registry
+        registry.worked = WorkedTime(
+          before: registry.worked.now + CoordinatorLimits.idempotencyKeyRetentionMilliseconds, on: coordinator.loop)
+        registry.dropOld()
+        let response = try await again(coordinator)
+        #expect(response.status == 202)
         return path
       })
   }
@@ -107,18 +107,18 @@ import Testing
     try await RestartTests.run(
       { coordinator, _ in
         let paths = try await Self.fill(coordinator, 4)
-        let book = coordinator.service.registry
-        book.worked = WorkedTime(before: 3_500_000, on: coordinator.loop)
-        book.dropOld()
+        let registry = coordinator.service.registry
+        registry.worked = WorkedTime(before: 3_500_000, on: coordinator.loop)
+        registry.dropOld()
         #expect(try await Self.count(coordinator) == 4)
-        coordinator.journal.engine.save(workedTime: book.worked.now)
+        coordinator.journal.engine.save(workedTime: registry.worked.now)
         return paths[0]
       },
       { coordinator, path in
-        let book = coordinator.service.registry
-        #expect(book.worked.now >= 3_500_000)
-        book.worked = WorkedTime(before: 3_700_000, on: coordinator.loop)
-        book.dropOld()
+        let registry = coordinator.service.registry
+        #expect(registry.worked.now >= 3_500_000)
+        registry.worked = WorkedTime(before: 3_700_000, on: coordinator.loop)
+        registry.dropOld()
         let left = try await Self.count(coordinator)
         #expect(left == 0)
         return path
@@ -127,12 +127,12 @@ import Testing
 
   @Test("an evicted batch with an unreadable record does not hide other batches, and can be deleted")
   func unreadable() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    try await TestCoordinator.run(in: folder.path) { coordinator async throws in
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    try await TestCoordinator.run(in: directory.path) { coordinator async throws in
       let paths = try await Self.fill(coordinator, 5)
       try #require(coordinator.service.registry.isEvicted(Self.id(paths[1])))
-      unlink("\(folder.path)\(paths[1])/ended")
+      unlink("\(directory.path)\(paths[1])/ended")
       let listed = try await coordinator.get("/batches").json["batches"]?.elements ?? []
       #expect(listed.count == 5 && listed[3]["damaged"]?.bool == true)
       #expect(try await coordinator.get(paths[1]).status == 503)
@@ -142,16 +142,16 @@ import Testing
   }
 
   @Test("a result that is corrupted after its batch has ended is reported without a restart")
-  func damage() async throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    try await TestCoordinator.run(in: folder.path) { coordinator async throws in
+  func corruption() async throws {
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    try await TestCoordinator.run(in: directory.path) { coordinator async throws in
       try coordinator.node("n1")
       let text = String(repeating: "v", count: 200 << 10)
       let tasks = Array(repeating: #"{"task":"echo","args":"\#(text)"}"#, count: 6)
       let path = try await coordinator.submit("[\(tasks.joined(separator: ","))]")
       _ = try await coordinator.done(path)
-      let file = open("\(folder.path)\(path)/results.log", O_WRONLY)
+      let file = open("\(directory.path)\(path)/results.log", O_WRONLY)
       pwrite(file, "!", 1, 300 << 10)
       close(file)
       let lines = try await coordinator.get("\(path)/results").lines

@@ -9,7 +9,7 @@ import Testing
 
 /// Tests how startup handles logs that a disk error or a crash has corrupted. Startup removes only data that was
 /// certainly never acknowledged to a client.
-@Suite struct DamagedLogTests {
+@Suite struct CorruptLogTests {
   private static let id = UUIDv7("01980000-0000-7000-8000-000000000001")!
 
   /// Returns a task log with two tasks followed by the `accepted` record, and the offset of that last record.
@@ -53,13 +53,13 @@ import Testing
     _ files: [String: [UInt8]], under kind: String = "batches", named name: String = id.text,
     _ check: (JournalOpening.Contents, _ path: String) throws -> Void
   ) throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    let path = "\(folder.path)/\(kind)/\(name)"
-    mkdir("\(folder.path)/\(kind)", 0o700)
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    let path = "\(directory.path)/\(kind)/\(name)"
+    mkdir("\(directory.path)/\(kind)", 0o700)
     mkdir(path, 0o700)
     for (name, bytes) in files { write(bytes, to: "\(path)/\(name)") }
-    let opening = try JournalOpening(folder.path)
+    let opening = try JournalOpening(directory.path)
     defer { opening.close() }
     try check(opening.readBatches(), path)
   }
@@ -73,23 +73,23 @@ import Testing
   private static func names(_ path: String) -> [String] { ((try? Directory.names(in: path)) ?? []).sorted() }
 
   @Test("a batch whose only acceptance record has a flipped bit is skipped and reported, and its log is kept")
-  func flippedPromise() throws {
+  func corruptAcceptance() throws {
     let (tasks, last) = Self.tasks()
-    for place in last..<tasks.count {
-      var damaged = tasks
-      damaged[place] ^= 1 << UInt8(place % 8)
-      try Self.open(["tasks.log": damaged]) { contents, path in
+    for offset in last..<tasks.count {
+      var corrupt = tasks
+      corrupt[offset] ^= 1 << UInt8(offset % 8)
+      try Self.open(["tasks.log": corrupt]) { contents, path in
         #expect(contents.batches.isEmpty && contents.truncations.isEmpty && contents.unreadable.count == 1)
         #expect(contents.unreadable.first?.path == path)
         #expect(
           contents.unreadable.first?.reason.contains("starting at byte \(last)") == true, "\(contents.unreadable)")
-        #expect(Self.names(path) == ["tasks.log"], "byte \(place)")
+        #expect(Self.names(path) == ["tasks.log"], "byte \(offset)")
       }
     }
   }
 
   @Test("a batch with a torn acceptance record is removed, unless it has results, in which case its logs are kept")
-  func tornPromise() throws {
+  func tornAcceptance() throws {
     let (tasks, last) = Self.tasks()
     for count in 0..<tasks.count where count <= 4 || count >= last {
       let torn = Array(tasks[..<count])
@@ -108,12 +108,12 @@ import Testing
     try Self.open(["results.log": Self.result()]) { contents, path in
       #expect(contents.unreadable.count == 1 && contents.batches.isEmpty)
       var lines = 0
-      let folder = String(path.dropLast("/batches/\(Self.id.text)".count))
-      let damage = try JournalReader.readResults(of: Self.id, in: folder, after: 0) { _ in
+      let directory = String(path.dropLast("/batches/\(Self.id.text)".count))
+      let corruption = try JournalReader.readResults(of: Self.id, in: directory, after: 0) { _ in
         lines += 1
         return true
       }
-      #expect(lines == 1 && damage == nil)
+      #expect(lines == 1 && corruption == nil)
     }
   }
 
@@ -138,9 +138,9 @@ import Testing
         path: "\(path)/results.log", offset: whole.count, bytes: whole.count - 1, copy: nil)
       #expect(contents.truncations == [cut] && contents.batches.first?.bytes[.results] == whole.count)
     }
-    var damaged = whole
-    damaged[whole.count - 3] ^= 4
-    try Self.open(["tasks.log": tasks, "results.log": whole + damaged]) { contents, _ in
+    var corrupt = whole
+    corrupt[whole.count - 3] ^= 4
+    try Self.open(["tasks.log": tasks, "results.log": whole + corrupt]) { contents, _ in
       #expect(contents.truncations.isEmpty && contents.batches.first?.bytes[.results] == 2 * whole.count)
       guard case .running(let recovery)? = contents.batches.first?.state else { Issue.record("no batch"); return }
       #expect(recovery.resultCount == 1 && recovery.corruptionReports.count == 1, "\(recovery.corruptionReports)")
@@ -148,7 +148,7 @@ import Testing
   }
 
   @Test("an open batch's last addition is truncated if its acceptance record is corrupt, and a copy is kept")
-  func damagedCall() throws {
+  func corruptAddition() throws {
     let first = Self.tasks(isOpen: true).bytes
     var call = Self.bytes(Self.task(2), Self.accepted(3, isOpen: true))
     call[call.count - 1] ^= 1
@@ -180,7 +180,7 @@ import Testing
   }
 
   @Test("a pool whose items are unreadable keeps its log of item uses")
-  func damagedPool() throws {
+  func corruptPool() throws {
     let manifest = PoolManifest(id: Self.id, name: "p", createdAt: Timestamp(milliseconds: 1), use: .once)
     let uses = Self.bytes(.itemsSettled([ItemSettlement(ItemUse(item: 0, use: 1), .used)]))
     var items = Self.bytes(.pool(manifest.bytes[...]))
@@ -202,11 +202,11 @@ import Testing
 
   @Test("initialization is repeated if a crash interrupted the first start before it wrote the format version")
   func emptyFormat() throws {
-    let folder = TemporaryFolder()
-    defer { folder.remove() }
-    Self.write([], to: "\(folder.path)/format")
-    try JournalOpening(folder.path).close()
-    try JournalOpening(folder.path).close()
-    #expect(Self.names(folder.path) == ["batches", "format", "lock"])
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    Self.write([], to: "\(directory.path)/format")
+    try JournalOpening(directory.path).close()
+    try JournalOpening(directory.path).close()
+    #expect(Self.names(directory.path) == ["batches", "format", "lock"])
   }
 }

@@ -4,7 +4,7 @@ import Glibc
 @testable import Gossip
 
 /// A temporary directory, initially empty, that is deleted with its files when this object is released.
-final class TemporaryFolder: Sendable {
+final class TemporaryDirectory: Sendable {
   let path: String
 
   init() throws {
@@ -19,10 +19,10 @@ final class TemporaryFolder: Sendable {
   }
 
   var names: [String] {
-    guard let folder = opendir(path) else { return [] }
-    defer { closedir(folder) }
+    guard let directory = opendir(path) else { return [] }
+    defer { closedir(directory) }
     var names: [String] = []
-    while let entry = readdir(folder) {
+    while let entry = readdir(directory) {
       let name = withUnsafePointer(to: &entry.pointee.d_name) {
         $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
       }

@@ -6,7 +6,7 @@ import Testing
 @testable import Coordinator
 
 /// Tests that the coordinator sanitizes its output: formulas are escaped in CSV, and secrets are redacted from URLs.
-@Suite struct ShownTextTests {
+@Suite struct OutputSanitizingTests {
   @Test(
     "text that a spreadsheet would treat as a formula is escaped in CSV, and numbers and other text are unchanged",
     arguments: [

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("Parsing a worker's response") struct WorkerAnswerTests {
+@Suite("Parsing a worker's response") struct WorkerMessageTests {
   private func read(_ line: String) -> WorkerMessage {
     WorkerMessage(Array(line.utf8)[...], now: Timestamp(milliseconds: 0))
   }
@@ -75,11 +75,11 @@ import Testing
       (#"{"id":7,"value":1}"#, "id"), (#"{"id":"x","value":1}"#, "id"), (#"{"id":"x","value":NaN}"#, "JSON"),
     ])
   func noise(_ line: String, _ word: String) {
-    guard case .invalid(let why) = read(line) else {
+    guard case .invalid(let reason) = read(line) else {
       Issue.record("\(line) is an answer")
       return
     }
-    #expect(why.contains(word))
+    #expect(reason.contains(word))
   }
 
   @Test(
@@ -142,9 +142,9 @@ import Testing
     arguments: [
       (#"{"id":"7","value":"#, "}"), (#"{"value":"#, #","id":"7"}"#), (#"{"\"id\":":"{id","value":"#, #","id":"7"}"#),
     ])
-  func deep(_ before: String, _ behind: String) throws {
+  func deep(_ before: String, _ after: String) throws {
     let nest = String(repeating: #"[{"id":"3","a":"#, count: 5_000) + "1" + String(repeating: "}]", count: 5_000)
-    guard case .response(7, .failure(let failure)) = read(before + nest + behind) else {
+    guard case .response(7, .failure(let failure)) = read(before + nest + after) else {
       Issue.record("its id was not found")
       return
     }

@@ -1,5 +1,5 @@
 /// A violation of a style rule at one line of the repository. `text` states the problem and how to fix it.
-struct Complaint: CustomStringConvertible, Equatable {
+struct Violation: CustomStringConvertible, Equatable {
   let file: String
   let line: Int
   let text: String
@@ -32,10 +32,10 @@ struct TreeFile {
     return String(parts[2])
   }
 
-  func complain(_ line: Int, _ text: String) -> Complaint { Complaint(file: path, line: line, text: text) }
+  func violation(_ line: Int, _ text: String) -> Violation { Violation(file: path, line: line, text: text) }
 
-  /// Returns a violation for each line of code for which `says` returns a message. Line numbers start at 1.
-  func complaints(aboutCode says: (String) -> String?) -> [Complaint] {
-    (swift?.code ?? []).enumerated().compactMap { index, line in says(line).map { complain(index + 1, $0) } }
+  /// Returns a violation for each line of code for which `message` returns a message. Line numbers start at 1.
+  func violations(aboutCode message: (String) -> String?) -> [Violation] {
+    (swift?.code ?? []).enumerated().compactMap { index, line in message(line).map { violation(index + 1, $0) } }
   }
 }

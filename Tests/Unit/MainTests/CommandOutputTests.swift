@@ -48,12 +48,12 @@ import Testing
       ("\"done\",\"total\":2,\"ok\":2", ExitCode.success), ("\"done\",\"total\":2,\"ok\":1,\"error\":1", .failed),
       ("\"done\",\"ok\":1,\"unknown\":1", .failed), ("\"cancelled\",\"ok\":2", .failed),
     ])
-  func exitCode(_ rest: String, _ status: ExitCode) throws {
-    #expect(try batch("{\"id\":\"b\",\"state\":\(rest)}")?.exitCode == status)
+  func exitCode(_ stateAndCounts: String, _ status: ExitCode) throws {
+    #expect(try batch("{\"id\":\"b\",\"state\":\(stateAndCounts)}")?.exitCode == status)
   }
 }
 
-@Suite struct AnswerTests {
+@Suite struct CommandOutputTests {
   @Test("an error response is printed with the invalid tasks that it lists")
   func refusal() throws {
     let problem = try JSONValue.parse(
@@ -74,7 +74,7 @@ import Testing
 
   @Test("nodes are listed in a table, with their state and additional conditions such as slow")
   func nodes() throws {
-    let answer = try JSONValue.parse(
+    let response = try JSONValue.parse(
       """
       {"cluster":{},"nodes":[
       {"name":"n1","role":"node","state":"alive","http":"127.0.0.1:1","gossip":"127.0.0.1:2","capacity":10000,
@@ -84,7 +84,7 @@ import Testing
       "problem":"its name is taken"}]}
       """)
     func rows(_ width: Int) -> [String] {
-      NodesCommand.table(answer, width: width).split(separator: "\n").map {
+      NodesCommand.table(response, width: width).split(separator: "\n").map {
         $0.split(separator: " ").joined(separator: " ")
       }
     }
@@ -95,37 +95,37 @@ import Testing
         "c coordinator suspect, by n1 n2 127.0.0.1:3 - - - - - - - - - -",
       ])
     // Columns that do not fit are dropped, the least important first.
-    let whole = NodesCommand.table(answer).split(separator: "\n").map(\.count).max() ?? 0
-    #expect(rows(whole - 1)[0].hasSuffix("SINCE RTT MS LAG MS"))
+    let fullWidth = NodesCommand.table(response).split(separator: "\n").map(\.count).max() ?? 0
+    #expect(rows(fullWidth - 1)[0].hasSuffix("SINCE RTT MS LAG MS"))
     #expect(rows(80)[0] == "NAME ROLE STATE HTTP RUNNING QUEUED DONE")
-    #expect(NodesCommand.table(answer, width: 80).split(separator: "\n").allSatisfy { $0.count <= 80 })
-    #expect(NodesCommand.problems(answer) == ["ignareo nodes: c: its name is taken"])
+    #expect(NodesCommand.table(response, width: 80).split(separator: "\n").allSatisfy { $0.count <= 80 })
+    #expect(NodesCommand.problems(response) == ["ignareo nodes: c: its name is taken"])
   }
 
   @Test("tags and failed tasks get columns if any node has them, and the table still fits its width")
   func nodesTags() throws {
-    let answer = try JSONValue.parse(
+    let response = try JSONValue.parse(
       """
       {"nodes":[{"name":"n1","role":"node","state":"alive","http":"127.0.0.1:55568","done":51233,"failed":1200,
       "tags":{"zone":"eu","disk":"fast"}},{"name":"n2","role":"node","state":"alive","failed":0,"tags":{}}]}
       """)
-    let lines = NodesCommand.table(answer).split(separator: "\n")
+    let lines = NodesCommand.table(response).split(separator: "\n")
     #expect(lines[0].contains("DONE  RATE") && lines[0].hasSuffix("VERSION  FAILED  TAGS"))
     #expect(lines[1].contains(" 1,200  ") && lines[1].hasSuffix("zone=eu disk=fast"))
     for width in 40...200 {
-      #expect(NodesCommand.table(answer, width: width).split(separator: "\n").allSatisfy { $0.count <= width })
+      #expect(NodesCommand.table(response, width: width).split(separator: "\n").allSatisfy { $0.count <= width })
     }
-    #expect(NodesCommand.table(answer, width: 80).contains("FAILED"))
+    #expect(NodesCommand.table(response, width: 80).contains("FAILED"))
   }
 
   @Test("a member with an expired certificate is marked")
   func nodesExpired() throws {
-    let answer = try JSONValue.parse(
+    let response = try JSONValue.parse(
       """
       {"nodes":[{"name":"old","state":"alive","certificate_expires_at":"2020-01-01T00:00:00.000Z"},
       {"name":"new","state":"alive","certificate_expires_at":"9000-01-01T00:00:00.000Z"}]}
       """)
-    let lines = NodesCommand.table(answer).split(separator: "\n")
+    let lines = NodesCommand.table(response).split(separator: "\n")
     #expect(lines[1].contains("alive, certificate expired") && !lines[2].contains("expired"))
   }
 
@@ -142,13 +142,13 @@ import Testing
 
   @Test("a drain request percent-encodes the member's name in its path")
   func drain() throws {
-    let (targets, answer) = try FakeCoordinator.serve { exchange, _ in
+    let (targets, response) = try FakeCoordinator.serve { exchange, _ in
       exchange.respond(text: #"{"name":"a b","status":"draining"}"#, status: 202)
     } _: { client, fake in
-      let answer = try await DrainCommand.requestDrain("a b/ü", client)
-      return (fake.targets, answer.text)
+      let response = try await DrainCommand.requestDrain("a b/ü", client)
+      return (fake.targets, response.text)
     }
-    #expect(targets == ["/nodes/a%20b%2F%C3%BC/drain"] && answer.contains("draining"))
+    #expect(targets == ["/nodes/a%20b%2F%C3%BC/drain"] && response.contains("draining"))
   }
 
   @Test("after a key change, a message names members that did not apply it, or says there was nothing to remove")
@@ -165,17 +165,17 @@ import Testing
 
   @Test("task types are listed with their arguments, and optional arguments are in brackets")
   func taskTypes() throws {
-    let answer = try JSONValue.parse(
+    let response = try JSONValue.parse(
       """
       {"task_types":[{"name":"http","summary":"one request","arguments":{"type":"object","required":["url"],
       "properties":{"url":{},"method":{}}}},{"name":"echo","summary":"gives it back"}]}
       """)
-    let table = TasksCommand.table(answer)
+    let table = TasksCommand.table(response)
     #expect(table.contains("http  one request    url [method]\n"))
     #expect(table.contains("echo  gives it back  any\n"))
-    #expect(TasksCommand.text(answer, width: 80) == table)
+    #expect(TasksCommand.text(response, width: 80) == table)
     #expect(
-      TasksCommand.text(answer, width: 30)
+      TasksCommand.text(response, width: 30)
         == "http  one request\n      url [method]\necho  gives it back\n      any\n")
   }
 
@@ -185,17 +185,17 @@ import Testing
     let batch =
       #"{"id":"\#(id)","name":"every night's run","state":"running","total":1000000,"ok":999999,"error":1,"#
       + #""created_at":"2026-01-01T00:00:00.000Z"}"#
-    let answer = try JSONValue.parse(#"{"batches":[\#(batch)]}"#)
-    #expect(BatchesCommand.table([answer]).contains("every night's run  running  1,000,000  999,999"))
-    let lines = BatchesCommand.table([answer], width: 80).split(separator: "\n")
+    let response = try JSONValue.parse(#"{"batches":[\#(batch)]}"#)
+    #expect(BatchesCommand.table([response]).contains("every night's run  running  1,000,000  999,999"))
+    let lines = BatchesCommand.table([response], width: 80).split(separator: "\n")
     #expect(lines.allSatisfy { $0.count <= 80 } && lines[1].hasPrefix("\(id)  every ni"))
   }
 
   @Test("the owner is a column if any batch has one")
   func batchOwners() throws {
-    let answer = try JSONValue.parse(
+    let response = try JSONValue.parse(
       #"{"batches":[{"id":"a","state":"done","owner":"ann"},{"id":"b","state":"done"}]}"#)
-    let lines = BatchesCommand.table([answer]).split(separator: "\n")
+    let lines = BatchesCommand.table([response]).split(separator: "\n")
     #expect(lines.map { $0.split(separator: " ").last } == ["OWNER", "ann", "-"])
   }
 

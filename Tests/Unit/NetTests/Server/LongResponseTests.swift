@@ -4,7 +4,7 @@ import Testing
 
 @testable import Net
 
-@Suite("Responses of many megabytes", .timeLimit(.minutes(1))) struct LongAnswerTests {
+@Suite("Responses of many megabytes", .timeLimit(.minutes(1))) struct LongResponseTests {
   private static let body = (0..<96).flatMap { [UInt8](repeating: $0, count: 65_537) }
 
   private static let long: @Sendable (HTTPExchange) -> Void = { exchange in
@@ -23,7 +23,7 @@ import Testing
       client.stopReading()
       client.send("GET / HTTP/1.1\r\nHost: a\r\n\r\nGET / HTTP/1.1\r\nHost: a\r\n\r\n")
       while !server.hasUnsentResponses { await loop.yield() }
-      client.goOnReading()
+      client.resumeReading()
       await client.wait { $0.isEnded || $0.received.count > 2 * Self.body.count && $0.received.ends(with: Self.body) }
       #expect(client.takeBytes().starts(with: "HTTP/1.1 200 ".utf8))
       client.send("GET / HTTP/1.1\r\nHost: a\r\n\r\nGET / HTTP/1.1\r\nHost: a\r\n\r\n")
@@ -39,8 +39,8 @@ import Testing
     try await withServer(Self.long) { server, loop in
       let client = HTTPClient(loop: loop)
       defer { client.close() }
-      let answer = try await client.fetch(HTTPClientRequest("http://\(server.localAddress)/stream"))
-      #expect(answer.body == Array("first".utf8) + Self.body + Array("last".utf8))
+      let response = try await client.fetch(HTTPClientRequest("http://\(server.localAddress)/stream"))
+      #expect(response.body == Array("first".utf8) + Self.body + Array("last".utf8))
     }
   }
 

@@ -11,32 +11,32 @@ import Testing
 /// Sends real requests and validates the responses against the OpenAPI description. `NodeBench.ask` performs the same
 /// validation in every other test.
 @Suite("Responses conform to the OpenAPI description", .timeLimit(.minutes(2)))
-struct DescribedAnswerTests {
-  private static let nobody = "0197a000-0000-7000-8000-000000000000"
+struct DescribedResponseTests {
+  private static let unknownID = "0197a000-0000-7000-8000-000000000000"
 
   @Test("the node serves its OpenAPI description as JSON, including the task types registered on it")
   func document() async throws {
     var types = TaskTypes.builtIn
     types.registerWorker("mine", command: "cat")
     try await withNode(types: types) { node async throws in
-      let answer = try await node.ask("GET", "/openapi.json")
-      #expect(answer.headers["content-type"] == "application/json")
-      #expect(answer.json == node.described.document && answer.json["openapi"]?.string == "3.1.0")
-      #expect(answer.json.at(pointer: "/components/schemas/Task.mine") != nil)
+      let response = try await node.ask("GET", "/openapi.json")
+      #expect(response.headers["content-type"] == "application/json")
+      #expect(response.json == node.described.document && response.json["openapi"]?.string == "3.1.0")
+      #expect(response.json.at(pointer: "/components/schemas/Task.mine") != nil)
       #expect(try await node.ask("HEAD", "/openapi.json").status == 200)
     }
   }
 
   @Test("the node actually returns every path-specific response in its OpenAPI description")
   func given() async throws {
-    let seen = Seen()
+    let seen = SeenResponses()
     try await withNode(capacity: 2) { node async throws in
       func ask(
         _ method: String, _ path: String, _ body: String? = nil, type: String? = "application/json", is expected: Int
       ) async throws {
-        let answer = try await node.ask(method, path, body, type: type)
-        #expect(answer.status == expected, "\(method) \(path): \(answer.json)")
-        seen.note(method, node.described.item(for: path)?.template, answer.status)
+        let response = try await node.ask(method, path, body, type: type)
+        #expect(response.status == expected, "\(method) \(path): \(response.json)")
+        seen.note(method, node.described.item(for: path)?.template, response.status)
       }
       let ndjson = "application/x-ndjson"
       let large = #"{"task":"echo","args":"\#(String(repeating: "x", count: mebibyte + 2_048))"}"#
@@ -53,7 +53,7 @@ struct DescribedAnswerTests {
       try await ask("POST", "/tasks", "x", type: "text/plain", is: 415)
       let task = try await node.add(#"{"task":"sleep","args":{"seconds":60}}"#)
       for method in ["GET", "HEAD", "DELETE"] {
-        try await ask(method, "/tasks/\(Self.nobody)", is: 404)
+        try await ask(method, "/tasks/\(Self.unknownID)", is: 404)
         try await ask(method, task, is: 200)
       }
       try await ask("GET", "/tasks?state=odd", is: 400)
@@ -71,13 +71,13 @@ struct DescribedAnswerTests {
       try await ask("POST", "/leases", poll, type: "text/plain", is: 415)
       try await ask("POST", "/login", String(repeating: "x", count: 5_000), type: "text/plain", is: 413)
       try await ask("GET", "/socket", is: 426)
-      let shard = "/shards?id=\(Self.nobody)"
+      let shard = "/shards?id=\(Self.unknownID)"
       try await ask("POST", shard + "&epoch=x", "", type: ndjson, is: 400)
       try await ask("POST", shard, large, type: ndjson, is: 413)
       try await ask("POST", shard, "x", type: "text/plain", is: 415)
       let twice = #"{"index":1,"task":"echo"}"#
       try await ask("POST", shard, "\(twice)\n\(twice)", type: ndjson, is: 409)
-      for method in ["GET", "DELETE"] { try await ask(method, "/shards/\(Self.nobody)", is: 404) }
+      for method in ["GET", "DELETE"] { try await ask(method, "/shards/\(Self.unknownID)", is: 404) }
       for method in ["GET", "HEAD"] { try await ask(method, "/shards", is: 200) }
       try await ask("POST", "/nodes/n/drain", is: 202)
       try await ask("POST", "/drain", is: 202)
@@ -91,7 +91,7 @@ struct DescribedAnswerTests {
     try expectAllDescribed(areIn: seen)
   }
 
-  private func expectAllDescribed(areIn seen: Seen) throws {
+  private func expectAllDescribed(areIn seen: SeenResponses) throws {
     // Other tests cover these responses: streaming and cancelling a shard, WebSocket handshakes, browser login, cluster
     // membership and keys, draining other members, and metrics.
     let elsewhere: Set = [
@@ -110,16 +110,18 @@ struct DescribedAnswerTests {
         for status in (operation["responses"]?.members ?? []).map(\.key.string) {
           let name = "\(method.string.uppercased()) \(path) \(status)"
           if common.contains(status) || elsewhere.contains(name) { continue }
-          #expect(seen.answers.contains(name), "\(name) is described and was not given")
+          #expect(seen.responses.contains(name), "\(name) is described and was not given")
         }
       }
     }
   }
 
-  private final class Seen: @unchecked Sendable {
+  private final class SeenResponses: @unchecked Sendable {
     // Guarded by: the loop's thread. The test reads the set only after the loop has stopped.
-    private(set) var answers: Set<String> = []
-    func note(_ method: String, _ path: String?, _ status: Int) { answers.insert("\(method) \(path ?? "") \(status)") }
+    private(set) var responses: Set<String> = []
+    func note(_ method: String, _ path: String?, _ status: Int) {
+      responses.insert("\(method) \(path ?? "") \(status)")
+    }
   }
 
   @Test(
@@ -135,13 +137,13 @@ struct DescribedAnswerTests {
     ])
   func noRequest(status: Int, text: String) async throws {
     try await withNode { node async throws in
-      let answer = try await node.say(text)
-      #expect(answer.status == status)
+      let response = try await node.sendRaw(text)
+      #expect(response.status == status)
       let path = text.hasPrefix("POST") ? "/drain" : "/healthz"
-      let described = DescribedAPI.Answer(
-        method: text.hasPrefix("POST") ? "POST" : "GET", path: path, status: answer.status, headers: answer.headers,
-        body: answer.body)
-      #expect(node.described.faults(of: described) == [])
+      let described = DescribedAPI.Response(
+        method: text.hasPrefix("POST") ? "POST" : "GET", path: path, status: response.status, headers: response.headers,
+        body: response.body)
+      #expect(node.described.violations(of: described) == [])
       #expect(node.drainRequests == 0)
     }
   }
@@ -164,7 +166,7 @@ struct DescribedAnswerTests {
 }
 
 /// The response that a server sent before it closed the connection.
-private struct Said: Sendable {
+private struct RawResponse: Sendable {
   let status: Int
   let headers: HTTPHeaders
   let body: [UInt8]
@@ -172,14 +174,14 @@ private struct Said: Sendable {
 
 extension NodeBench {
   /// Sends `text` verbatim and reads until the connection closes.
-  fileprivate func say(_ text: String) async throws -> Said {
+  fileprivate func sendRaw(_ text: String) async throws -> RawResponse {
     let authority = try #require(Authority(url.dropFirst(7)))
     let address = try #require(SocketAddress(ip: authority.host, port: authority.port))
     let bytes = try await withUnsafeThrowingContinuation { (continuation: UnsafeContinuation<[UInt8], any Error>) in
       TCPConnection.connect(to: address, on: loop, timeout: .seconds(10)) { result in
         switch result {
         case .success(let connection):
-          connection.delegate = Listener(connection, text) { continuation.resume(returning: $0) }
+          connection.delegate = ResponseCollector(connection, text) { continuation.resume(returning: $0) }
         case .failure(let error): continuation.resume(throwing: error)
         }
       }
@@ -191,16 +193,16 @@ extension NodeBench {
       let field = line.split(separator: ": ", maxSplits: 1)
       headers.add(String(field[0]), String(field.count > 1 ? field[1] : ""))
     }
-    return Said(
+    return RawResponse(
       status: Int(lines.first?.split(separator: " ")[1] ?? "") ?? 0, headers: headers,
       body: Array((parts.count > 1 ? parts[1] : "").utf8))
   }
 }
 
 /// Writes `text` to a connection, then collects all received bytes until the connection closes.
-private final class Listener: TCPConnectionDelegate, @unchecked Sendable {
+private final class ResponseCollector: TCPConnectionDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
-  private var heard: [UInt8] = []
+  private var receivedBytes: [UInt8] = []
   private let done: ([UInt8]) -> Void
 
   init(_ connection: TCPConnection, _ text: String, done: @escaping ([UInt8]) -> Void) {
@@ -210,13 +212,13 @@ private final class Listener: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
-    bytes.withUnsafeBufferPointer { heard.append(contentsOf: $0) }
+    bytes.withUnsafeBufferPointer { receivedBytes.append(contentsOf: $0) }
   }
 
   func connectionDrained(_ connection: TCPConnection) {}
 
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
     connection.close()
-    done(heard)
+    done(receivedBytes)
   }
 }

@@ -6,9 +6,9 @@ import Testing
 
 /// Tests batches whose tasks the coordinator does not send for a reason of its own, such as a pause. A shard is
 /// withheld when the coordinator cannot read its tasks from the journal.
-@Suite struct SchedulerBatchRestTests {
+@Suite struct SchedulerBatchBackoffTests {
   @Test("a batch whose shard is withheld backs off and then resumes without retries, while its node stays in use")
-  func rests() throws {
+  func backsOff() throws {
     var driver = Driver()
     driver.node("a", capacity: 10)
     let id = driver.batch(of: 40, repeatable: false)

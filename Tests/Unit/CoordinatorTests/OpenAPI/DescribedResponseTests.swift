@@ -13,18 +13,18 @@ import Testing
 /// Sends real requests and validates the responses against the OpenAPI description. `TestCoordinator.send` does the
 /// same validation in every other test.
 @Suite("A coordinator's responses conform to its OpenAPI description", .timeLimit(.minutes(2)))
-struct DescribedAnswerTests {
+struct DescribedResponseTests {
   private static let ndjson = "application/x-ndjson"
 
   @Test("the coordinator serves its OpenAPI description as JSON")
   func document() async throws {
     try await TestCoordinator.run { coordinator in
-      let answer = try await coordinator.get("/openapi.json")
-      #expect(answer.headers["Content-Type"] == "application/json")
-      let json = try answer.json
+      let response = try await coordinator.get("/openapi.json")
+      #expect(response.headers["Content-Type"] == "application/json")
+      let json = try response.json
       #expect(json == DescribedAPI.coordinator.document && json["openapi"]?.string == "3.1.0")
       let head = try await coordinator.send("HEAD", "/openapi.json")
-      #expect(head.status == 200 && head.headers["Content-Length"] == "\(answer.body.count)" && head.body.isEmpty)
+      #expect(head.status == 200 && head.headers["Content-Length"] == "\(response.body.count)" && head.body.isEmpty)
       let refused = try await coordinator.send("POST", "/openapi.json")
       #expect(refused.status == 405 && refused.headers["Allow"] == "GET, HEAD")
     }
@@ -33,24 +33,24 @@ struct DescribedAnswerTests {
   @Test("the coordinator really returns every route-specific status that is described")
   func given() async throws {
     var seen = try await TestCoordinator.run { coordinator async throws in
-      let asker = Asker(coordinator)
-      try await asker.askOfBatches()
-      try await asker.askOfOpenBatches()
-      try await asker.askOfCodeAndCancelling()
-      try await asker.askOfFailures()
-      try await asker.askOfPools()
-      try await asker.askOfQueues()
-      try await asker.askOfDeadLetters()
-      try await asker.askOfProcess()
-      try await asker.askOfDashboard()
-      try await asker.askForBackup(is: 200)
-      return asker.seen
+      let exerciser = RouteExerciser(coordinator)
+      try await exerciser.exerciseBatches()
+      try await exerciser.exerciseOpenBatches()
+      try await exerciser.exerciseCodeAndCancellation()
+      try await exerciser.exerciseFailures()
+      try await exerciser.exercisePools()
+      try await exerciser.exerciseQueues()
+      try await exerciser.exerciseDeadLetters()
+      try await exerciser.exerciseProcess()
+      try await exerciser.exerciseDashboard()
+      try await exerciser.exerciseBackup(is: 200)
+      return exerciser.seen
     }
     seen.formUnion(
       try await TestCoordinator.run(inMemory: true) { coordinator async throws in
-        let asker = Asker(coordinator)
-        try await asker.askForBackup(is: 409)
-        return asker.seen
+        let exerciser = RouteExerciser(coordinator)
+        try await exerciser.exerciseBackup(is: 409)
+        return exerciser.seen
       })
     // Tested elsewhere: cluster members, keys and process status in ClusterViewTests and in the node's tests, a full
     // disk in FullDiskTests, and the login redirect in RequestAuthenticatorTests.
@@ -114,11 +114,11 @@ struct DescribedAnswerTests {
 }
 
 /// Sends requests to every route of a coordinator, and records each method, route and response status.
-private final class Asker: @unchecked Sendable {
+private final class RouteExerciser: @unchecked Sendable {
   // Guarded by: the thread of the coordinator's loop, on which the test scenarios run.
   private(set) var seen: Set<String> = []
   private let coordinator: TestCoordinator
-  private let nobody = "0197a000-0000-7000-8000-000000000000"
+  private let unknownID = "0197a000-0000-7000-8000-000000000000"
   private let ndjson = "application/x-ndjson"
   private let large = #"{"task":"echo","args":"\#(String(repeating: "x", count: (1 << 20) + 2_048))"}"#
 
@@ -131,23 +131,23 @@ private final class Asker: @unchecked Sendable {
   ) async throws -> String {
     var headers: HTTPHeaders = key.map { ["Idempotency-Key": $0] } ?? [:]
     if let lastEvent { headers.add("Last-Event-ID", lastEvent) }
-    let answer = try await coordinator.send(
+    let response = try await coordinator.send(
       method, path, body: body, type: type, headers: headers, sourceLocation: sourceLocation)
-    #expect(answer.status == expected, "\(method) \(path): \(answer.text)", sourceLocation: sourceLocation)
+    #expect(response.status == expected, "\(method) \(path): \(response.text)", sourceLocation: sourceLocation)
     let template = DescribedAPI.coordinator.item(for: path)?.template ?? ""
-    seen.insert("\(method) \(template) \(answer.status)")
-    return answer.headers["Location"] ?? ""
+    seen.insert("\(method) \(template) \(response.status)")
+    return response.headers["Location"] ?? ""
   }
 
   /// Checks the errors that every route with a body returns: body too large, wrong media type, and reused idempotency
   /// key.
-  private func askWrongly(_ path: String, key: String) async throws {
+  private func sendInvalidBodies(_ path: String, key: String) async throws {
     try await ask("POST", path, large, type: ndjson, is: 413)
     try await ask("POST", path, "x", type: "text/plain", is: 415)
     try await ask("POST", path, #"{"task":"other"}"#, type: ndjson, key: key, is: 422)
   }
 
-  func askOfBatches() async throws {
+  func exerciseBatches() async throws {
     let waiting = try await ask("POST", "/batches", #"{"tasks":[{"task":"rare"}]}"#, is: 202)
     try await ask("DELETE", "\(waiting)?purge=true", is: 409)
     try await ask("DELETE", waiting, is: 200)
@@ -161,27 +161,27 @@ private final class Asker: @unchecked Sendable {
     let body = #"{"name":"n","tasks":[{"task":"echo","id":"a"}],"defaults":{"priority":1}}"#
     let batch = try await ask("POST", "/batches", body, key: "k", is: 202)
     try await ask("POST", "/batches", body, key: "k", is: 200)
-    try await askWrongly("/batches", key: "k")
+    try await sendInvalidBodies("/batches", key: "k")
     try await ask("POST", "/batches", #"{"tasks":[{"task":"echo","attempts":0}]}"#, is: 400)
     _ = try await coordinator.done(batch)
     for path in ["", "/results", "/summary", "/events", "/tasks/0", "/tasks?id=a"] {
       for method in ["GET", "HEAD"] {
         try await ask(method, batch + path, is: 200)
-        try await ask(method, "/batches/\(nobody)\(path)", is: 404)
+        try await ask(method, "/batches/\(unknownID)\(path)", is: 404)
       }
     }
     for method in ["GET", "HEAD"] { try await ask(method, "\(batch)/events", lastEvent: "end", is: 204) }
     for path in ["results?format=csv&order=index", "results?status=ok,error&after=0", "summary?by=value.a"] {
       try await ask("GET", "\(batch)/\(path)", is: 200)
     }
-    try await ask("DELETE", "/batches/\(nobody)", is: 404)
-    try await askDuringAnother()
+    try await ask("DELETE", "/batches/\(unknownID)", is: 404)
+    try await submitWithBusyKey()
     for method in ["GET", "HEAD"] { try await ask(method, "/batches?limit=1&state=done", is: 200) }
     try await ask("GET", "/batches?state=odd", is: 400)
   }
 
   /// Submits while another submission with the same idempotency key is in progress.
-  private func askDuringAnother() async throws {
+  private func submitWithBusyKey() async throws {
     let peer = try await coordinator.connect()
     peer.send(
       "POST /batches HTTP/1.1\r\nHost: c\r\nIdempotency-Key: held\r\nContent-Type: application/x-ndjson\r\n"
@@ -191,15 +191,15 @@ private final class Asker: @unchecked Sendable {
     peer.close()
   }
 
-  func askOfQueues() async throws {
+  func exerciseQueues() async throws {
     let (queue, missing, tasks) = ("/queues/q", "/queues/none", #"[{"task":"echo"}]"#)
     for status in [201, 200] { try await ask("PUT", queue, #"{"hold":true}"#, is: status) }
     try await ask("PUT", queue, is: 409)
     for status in [202, 200] { try await ask("POST", "\(queue)/tasks", tasks, key: "k", is: status) }
-    try await askWrongly("\(queue)/tasks", key: "k")
+    try await sendInvalidBodies("\(queue)/tasks", key: "k")
     let (busy, lost) = (ScopedKey("busy", owner: nil), ScopedKey("lost", owner: nil).within(queue: "q"))
     coordinator.service.registry.queues?["q"]?.keys.reserve(busy)
-    coordinator.service.registry.lostKeys.insert(lost, record: try #require(UUIDv7(nobody)), lostAt: .max)
+    coordinator.service.registry.lostKeys.insert(lost, record: try #require(UUIDv7(unknownID)), lostAt: .max)
     for (key, status) in [("busy", 409), ("lost", 410)] {
       try await ask("POST", "\(queue)/tasks", tasks, key: key, is: status)
     }
@@ -224,7 +224,7 @@ private final class Asker: @unchecked Sendable {
     try await ask("POST", "\(queue)/tasks", tasks, is: 404)
   }
 
-  func askOfDeadLetters() async throws {
+  func exerciseDeadLetters() async throws {
     try await ask("PUT", "/queues/d", is: 201)
     let changes = [("POST", "retry"), ("DELETE", "errors")]
     let reads = [("GET", "errors"), ("HEAD", "errors"), ("GET", "retryable"), ("HEAD", "retryable")]
@@ -237,19 +237,19 @@ private final class Asker: @unchecked Sendable {
     try await ask("DELETE", "/queues/d", is: 204)
   }
 
-  func askOfOpenBatches() async throws {
+  func exerciseOpenBatches() async throws {
     let batch = try await ask("POST", "/batches?open=true", #"{"callback_url":null}"#, is: 202)
     try await ask("POST", "\(batch)/tasks", #"[{"task":"echo"}]"#, key: "k", is: 202)
     try await ask("POST", "\(batch)/tasks", #"[{"task":"echo"}]"#, key: "k", is: 200)
-    try await askWrongly("\(batch)/tasks", key: "k")
+    try await sendInvalidBodies("\(batch)/tasks", key: "k")
     try await ask("POST", "\(batch)/close", is: 200)
     try await ask("POST", "\(batch)/tasks", #"[{"task":"echo"}]"#, is: 409)
     let closed = try await ask("POST", "/batches", #"{"tasks":[{"task":"echo"}]}"#, is: 202)
     try await ask("POST", "\(closed)/close", is: 409)
-    for path in ["tasks", "close"] { try await ask("POST", "/batches/\(nobody)/\(path)", "[]", is: 404) }
+    for path in ["tasks", "close"] { try await ask("POST", "/batches/\(unknownID)/\(path)", "[]", is: 404) }
   }
 
-  func askOfCodeAndCancelling() async throws {
+  func exerciseCodeAndCancellation() async throws {
     let batch = try await ask("POST", "/batches?open=true", #"{"tasks":[{"task":"none"},{"task":"stuck"}]}"#, is: 202)
     let (code, type) = ("code/\(Digest.sha256([0x78]))", "application/octet-stream")
     try await ask("PUT", "\(batch)/\(code)", "x", type: type, is: 403)
@@ -257,7 +257,7 @@ private final class Asker: @unchecked Sendable {
     try await ask("PUT", "\(batch)/\(code)", "y", type: type, is: 400)
     try await ask("PUT", "\(batch)/\(code)", "x", type: type, is: 204)
     try await ask("PUT", "\(batch)/\(code)", String(repeating: "x", count: 16 << 20 + 1), type: type, is: 413)
-    try await ask("PUT", "/batches/\(nobody)/\(code)", "x", type: type, is: 404)
+    try await ask("PUT", "/batches/\(unknownID)/\(code)", "x", type: type, is: 404)
     try await ask("POST", "\(batch)/close", is: 200)
     try await ask("PUT", "\(batch)/code/\(Digest.sha256([0x79]))", "y", type: type, is: 409)
 
@@ -270,18 +270,18 @@ private final class Asker: @unchecked Sendable {
     try await ask("DELETE", "\(batch)/tasks/2", is: 404)
     for list in ["", "1-", "5-4", "0-10000"] { try await ask("DELETE", "\(batch)/tasks?index=\(list)", is: 400) }
     try await ask("DELETE", "\(batch)/tasks?index=0,1-9", is: 202)
-    try await ask("DELETE", "/batches/\(nobody)/tasks?index=0", is: 404)
+    try await ask("DELETE", "/batches/\(unknownID)/tasks?index=0", is: 404)
     node.unknownCancels = 0
     _ = try await coordinator.wait(for: batch) { $0["cancelled"]?.int == 2 }
   }
 
-  func askOfFailures() async throws {
+  func exerciseFailures() async throws {
     let batch = try await ask("POST", "/batches", #"{"tasks":[{"task":"rare"}]}"#, is: 202)
     for method in ["GET", "HEAD"] {
       try await ask(method, "\(batch)/errors", is: 200)
-      try await ask(method, "/batches/\(nobody)/errors", is: 404)
+      try await ask(method, "/batches/\(unknownID)/errors", is: 404)
     }
-    try await ask("POST", "/batches/\(nobody)/retry", is: 404)
+    try await ask("POST", "/batches/\(unknownID)/retry", is: 404)
     try await ask("POST", "\(batch)/retry", is: 409)
     try await ask("POST", "\(batch)/retry?code=odd", is: 400)
     try await ask("PATCH", batch, #"{"paused":true}"#, is: 200)
@@ -289,7 +289,7 @@ private final class Asker: @unchecked Sendable {
     try await ask("PATCH", batch, #"{"pause":true}"#, is: 400)
     try await ask("PATCH", batch, #"{"paused":true}"#, type: "text/plain", is: 415)
     try await ask("PATCH", batch, large, is: 413)
-    try await ask("PATCH", "/batches/\(nobody)", #"{"paused":true}"#, is: 404)
+    try await ask("PATCH", "/batches/\(unknownID)", #"{"paused":true}"#, is: 404)
     try await ask("DELETE", batch, is: 200)
     try await ask("PATCH", batch, #"{"paused":true}"#, is: 409)
     let again = try await ask("POST", "\(batch)/retry?status=cancelled", key: "again", is: 202)
@@ -298,7 +298,7 @@ private final class Asker: @unchecked Sendable {
     for route in ["retries", "retryable"] {
       for method in ["GET", "HEAD"] {
         try await ask(method, "\(batch)/\(route)", is: 200)
-        try await ask(method, "/batches/\(nobody)/\(route)", is: 404)
+        try await ask(method, "/batches/\(unknownID)/\(route)", is: 404)
       }
     }
     try await ask("DELETE", again, is: 200)
@@ -306,10 +306,10 @@ private final class Asker: @unchecked Sendable {
     try await ask("POST", "\(batch)/retry?status=cancelled", key: "again", is: 410)
   }
 
-  func askOfPools() async throws {
+  func exercisePools() async throws {
     let pool = try await ask("POST", "/pools/page/items", "[1,{}]", key: "k", is: 202)
     try await ask("POST", "/pools/page/items", "[1,{}]", key: "k", is: 200)
-    try await askWrongly("/pools/page/items", key: "k")
+    try await sendInvalidBodies("/pools/page/items", key: "k")
     try await ask("POST", "/pools/lent/items?reuse=2", "1", type: ndjson, is: 202)
     let taking = #"{"template":{"task":"rare","args":"{{page}}"},"take":["page"]}"#
     let batch = try await ask("POST", "/batches", taking, is: 202)
@@ -335,7 +335,7 @@ private final class Asker: @unchecked Sendable {
     try await ask("POST", "/pools/once/items?reuse=2", "[1]", is: 409)
   }
 
-  func askOfDashboard() async throws {
+  func exerciseDashboard() async throws {
     for method in ["GET", "HEAD"] {
       try await ask(method, "/", is: 200)
       for name in ["app.js", "style.css", "icon.svg"] { try await ask(method, "/assets/\(name)", is: 200) }
@@ -346,7 +346,7 @@ private final class Asker: @unchecked Sendable {
     for path in ["activity", "report"] {
       for method in ["GET", "HEAD"] {
         try await ask(method, "\(batch)/\(path)", is: 200)
-        try await ask(method, "/batches/\(nobody)/\(path)", is: 404)
+        try await ask(method, "/batches/\(unknownID)/\(path)", is: 404)
       }
     }
     try await ask("HEAD", "/events", is: 200)
@@ -357,11 +357,11 @@ private final class Asker: @unchecked Sendable {
     seen.insert("GET /events 200")
   }
 
-  func askForBackup(is status: Int) async throws {
+  func exerciseBackup(is status: Int) async throws {
     for method in ["GET", "HEAD"] { try await ask(method, "/backup", is: status) }
   }
 
-  func askOfProcess() async throws {
+  func exerciseProcess() async throws {
     try await ask("POST", "/takeover?reuse_items=true", is: 202)
     try await ask("POST", "/takeover?reuse_items=perhaps", is: 400)
     try await ask("GET", "/nodes?order=trouble&limit=1", is: 200)

@@ -6,21 +6,21 @@ import Testing
 
 /// A test vector: a pattern, a text, and the result of Python 3.11's `re.search` as the byte range of each group. Nil
 /// means that the group, or the whole pattern, did not match.
-struct KnownAnswer: CustomTestStringConvertible {
+struct KnownResponse: CustomTestStringConvertible {
   let pattern: String
   let text: String
   let groups: [Range<Int>?]?
 
   var testDescription: String { "\(pattern) in \(text)" }
 
-  static let all: [KnownAnswer] = {
+  static let all: [KnownResponse] = {
     let file = Bundle.module.resourceURL!.appendingPathComponent("Vectors/python.ndjson")
     return try! Data(contentsOf: file).split(separator: 0x0a).map { line in
       let row = try JSONValue.parse(Array(line))
       let groups = row["groups"]!.elements?.map { group in
         group.elements.map { $0[0].int!..<$0[1].int! }
       }
-      return KnownAnswer(pattern: row["pattern"]!.string!, text: row["text"]!.string!, groups: groups)
+      return KnownResponse(pattern: row["pattern"]!.string!, text: row["text"]!.string!, groups: groups)
     }
   }()
 }
@@ -30,13 +30,13 @@ extension Pattern {
 }
 
 @Suite("Patterns against known results")
-struct KnownAnswerTests {
+struct KnownResponseTests {
   @Test("matches and capture groups agree with Python's re module")
   func known() throws {
-    #expect(KnownAnswer.all.count == 900)
-    for answer in KnownAnswer.all {
-      let found = try Pattern(answer.pattern).first(in: answer.text)
-      #expect(found?.groups == answer.groups, "\(answer.testDescription.debugDescription)")
+    #expect(KnownResponse.all.count == 900)
+    for response in KnownResponse.all {
+      let found = try Pattern(response.pattern).first(in: response.text)
+      #expect(found?.groups == response.groups, "\(response.testDescription.debugDescription)")
     }
   }
 

@@ -7,10 +7,10 @@ import Testing
 
 /// Tests a cluster of real processes that is secured (mTLS, tokens) with the commands in the README. Each test covers a
 /// threat in `reference/security.md`.
-@Suite("A secured cluster", .timeLimit(.minutes(5))) struct LockedClusterTests {
-  private let folder = FileManager.default.temporaryDirectory.appending(path: "ignareo-locked-\(UUID())").path
+@Suite("A secured cluster", .timeLimit(.minutes(5))) struct SecuredClusterTests {
+  private let directory = FileManager.default.temporaryDirectory.appending(path: "ignareo-locked-\(UUID())").path
   /// The directory with the cluster's certificates and tokens.
-  private var cluster: String { folder + "/cluster" }
+  private var cluster: String { directory + "/cluster" }
 
   private func run(_ arguments: [String], environment: [String: String] = [:], input: String = "") async throws
     -> Program
@@ -41,12 +41,12 @@ import Testing
       member.program.send(SIGTERM)
       #expect(try await member.program.exitStatus() == 0)
     }
-    try? FileManager.default.removeItem(atPath: folder)
+    try? FileManager.default.removeItem(atPath: directory)
   }
 
   @Test("a read-only token never sees a task's credential, and the submitter's token gets unredacted results")
   func redaction() async throws {
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
     _ = try await run(["certs", "init", cluster])
     _ = try await run(["certs", "issue", "boss", "worker", "--secure", cluster])
     let boss = try await start("coordinator", "boss")
@@ -72,7 +72,7 @@ import Testing
 
   @Test("a secured cluster serves authenticated clients, and its members serve only /healthz to other clients")
   func lock() async throws {
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
     _ = try await run(["certs", "init", cluster])
     _ = try await run(["certs", "issue", "boss", "node-*", "--secure", cluster])
     let boss = try await start("coordinator", "boss")
@@ -91,7 +91,7 @@ import Testing
 
     let loop = try EventLoop.start(name: "stranger")
     defer { loop.stop() }
-    let answers = try await loop.spawn { [cluster] () async throws in
+    let statusByRequest = try await loop.spawn { [cluster] () async throws in
       let client = HTTPClient(loop: loop)
       defer { client.close() }
       let authorities = try String(contentsOfFile: cluster + "/authorities.pem", encoding: .utf8)
@@ -106,7 +106,7 @@ import Testing
       }
       return statuses
     }.value
-    for (asked, status) in answers {
+    for (asked, status) in statusByRequest {
       #expect(status == (asked.hasSuffix("healthz") ? 200 : asked.hasSuffix("clear") ? 400 : 401), "\(asked)")
     }
     try await end([boss, node])
@@ -114,7 +114,7 @@ import Testing
 
   @Test("a submit token can change only its own batches, and a revoked token stops working without a restart")
   func tokens() async throws {
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
     _ = try await run(["certs", "init", cluster])
     _ = try await run(["certs", "issue", "boss", "--secure", cluster])
     let boss = try await start("coordinator", "boss")
@@ -148,7 +148,7 @@ import Testing
 
   @Test("the cluster keeps working during a CA rotation, while members hold certificates from either CA")
   func rotation() async throws {
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
     _ = try await run(["certs", "init", cluster])
     _ = try await run(["certs", "issue", "boss", "n1", "n2", "--secure", cluster])
     let boss = try await start("coordinator", "boss")

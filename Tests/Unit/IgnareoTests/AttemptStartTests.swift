@@ -10,11 +10,11 @@ import Testing
 /// An attempt begins only when it has every resource that it needs, including a connection. These tests use a server
 /// that withholds its responses to tie up all of a node's connections to that server.
 @Suite("When an attempt begins", .timeLimit(.minutes(2)))
-struct PlaceTests {
+struct AttemptStartTests {
   /// A node's maximum number of concurrent connections to one host.
   private static let connections = 256
 
-  private final class HeldAnswers: @unchecked Sendable {
+  private final class HeldExchanges: @unchecked Sendable {
     // Guarded by: the loop of the test.
     var exchanges: [HTTPExchange] = []
   }
@@ -30,10 +30,10 @@ struct PlaceTests {
   /// Sends a shard that occupies all of a node's connections to a server that withholds its responses. The shard has
   /// `waiting` more tasks than there are connections.
   private func withFullSite(
-    waiting: Int, capacity: Int, _ body: @escaping @Sendable (NodeBench, HeldAnswers, Shard) async throws -> Void
+    waiting: Int, capacity: Int, _ body: @escaping @Sendable (NodeBench, HeldExchanges, Shard) async throws -> Void
   ) async throws {
     try await withNode(capacity: capacity) { node async throws in
-      let held = HeldAnswers()
+      let held = HeldExchanges()
       let site = try Website(node.loop) { _, exchange in held.exchanges.append(exchange) }
       defer { site.close() }
       let shard = shard(of: Self.connections + waiting, node, site)
@@ -58,7 +58,7 @@ struct PlaceTests {
   @Test("the node itself hands back tasks that have not begun by the shard's deadline", arguments: [0, 20])
   func deadline(milliseconds: Int) async throws {
     try await withNode(capacity: 1000) { node async throws in
-      let held = HeldAnswers()
+      let held = HeldExchanges()
       let site = try Website(node.loop) { _, exchange in held.exchanges.append(exchange) }
       defer { site.close() }
       let shard = shard(of: Self.connections + 4, node, site, query: "&begin_within_ms=\(milliseconds)")
@@ -97,7 +97,7 @@ struct PlaceTests {
   @Test("a draining node immediately hands back tasks that have not begun, and finishes the others")
   func drain() async throws {
     try await withNode(capacity: Self.connections + 2) { node async throws in
-      let held = HeldAnswers()
+      let held = HeldExchanges()
       let site = try Website(node.loop) { _, exchange in held.exchanges.append(exchange) }
       defer { site.close() }
       // Two tasks wait for a connection, and two more wait for a slot in the node's pool.
@@ -122,8 +122,8 @@ struct PlaceTests {
       // Of the three recalled tasks, one is running, one waits for a connection, and one waits for a slot in the pool.
       let last = Self.connections + 3
       let wanted = "index=0&index=\(Self.connections)&index=\(last)"
-      let answer = try await node.ask("DELETE", "/shards/\(shard.id)?keep=true&unbegun=true&\(wanted)")
-      #expect(answer.json["cancelled"]?.int == 3)
+      let response = try await node.ask("DELETE", "/shards/\(shard.id)?keep=true&unbegun=true&\(wanted)")
+      #expect(response.json["cancelled"]?.int == 3)
       try await eventually(node.loop, "two come back") { shard.lines.count { $0["begun"]?.bool == false } == 2 }
       #expect(Set(shard.indexes) == [Self.connections, last])
       for exchange in held.exchanges { exchange.respond(status: 200) }
@@ -138,7 +138,7 @@ struct PlaceTests {
   @Test("a node reports which tasks wait for a connection, if the coordinator's message version supports that")
   func held() async throws {
     try await withNode(capacity: 1000) { node async throws in
-      let held = HeldAnswers()
+      let held = HeldExchanges()
       let site = try Website(node.loop) { _, exchange in held.exchanges.append(exchange) }
       defer { site.close() }
       let silent = shard(of: 1, node, site)
@@ -148,11 +148,11 @@ struct PlaceTests {
         return #"{"index":\#(index),"attempt":1,"task":"http","args":{"url":"\#(url)"}}"#
       }
       let shard = Shard(node, tasks, query: "&batch=b&coordinator=c&epoch=1&messages=2")
-      func told() -> [Int]? { shard.lines.last { $0["held"] != nil }?["held"]?.elements?.compactMap(\.int) }
-      try await eventually(node.loop, "three wait, and it is told") { told()?.count == 3 }
+      func reportedIndexes() -> [Int]? { shard.lines.last { $0["held"] != nil }?["held"]?.elements?.compactMap(\.int) }
+      try await eventually(node.loop, "three wait, and it is told") { reportedIndexes()?.count == 3 }
       for exchange in held.exchanges { exchange.respond(status: 200) }
       held.exchanges = []
-      try await eventually(node.loop, "none waits") { told() == [] }
+      try await eventually(node.loop, "none waits") { reportedIndexes() == [] }
       for exchange in held.exchanges { exchange.respond(status: 200) }
       try await eventually(node.loop, "all have ended") { shard.isComplete && silent.isComplete }
       #expect(silent.lines.allSatisfy { $0["held"] == nil })

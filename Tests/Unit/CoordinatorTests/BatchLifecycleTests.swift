@@ -7,17 +7,17 @@ import Testing
 
 @testable import Coordinator
 
-@Suite(.timeLimit(.minutes(2))) struct BatchLifeTests {
+@Suite(.timeLimit(.minutes(2))) struct BatchLifecycleTests {
   @Test("a batch submitted as JSON is accepted, runs, and has one result for each index")
   func jsonBatch() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
-      let answer = try await coordinator.send(
+      let response = try await coordinator.send(
         "POST", "/batches",
         body: #"{"name":"mine","tasks":[{"task":"echo","args":{"a":1},"id":"first"},{"task":"echo","args":[2]}]}"#)
-      #expect(answer.status == 202)
-      let location = try #require(answer.headers["Location"])
-      let accepted = try answer.json
+      #expect(response.status == 202)
+      let location = try #require(response.headers["Location"])
+      let accepted = try response.json
       #expect(accepted["name"]?.string == "mine" && accepted["total"]?.int == 2)
       #expect(location == "/batches/\(accepted["id"]?.string ?? "")")
       let done = try await coordinator.done(location)
@@ -36,11 +36,11 @@ import Testing
   func lineBatch() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1")
-      let answer = try await coordinator.send(
+      let response = try await coordinator.send(
         "POST", "/batches?name=lines&task=echo&timeout_s=5&attempts=2",
         body: "{\"args\":1}\r\n\n{\"args\":2}\n{\"task\":\"http\",\"args\":{}}", type: "application/x-ndjson")
-      #expect(answer.status == 202, "\(answer.text)")
-      let done = try await coordinator.done(try #require(answer.headers["Location"]))
+      #expect(response.status == 202, "\(response.text)")
+      let done = try await coordinator.done(try #require(response.headers["Location"]))
       #expect(done["ok"]?.int == 3 && done["name"]?.string == "lines")
       let sent = node.shards.flatMap(\.tasks)
       #expect(sent.allSatisfy { $0["timeout_s"]?.int == 5 && $0["attempt"]?.int == 1 })
@@ -52,11 +52,11 @@ import Testing
   func defaults() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1")
-      let answer = try await coordinator.send(
+      let response = try await coordinator.send(
         "POST", "/batches?timeout_s=5&attempts=4",
         body: #"{"defaults":{"task":"echo","timeout_s":6},"tasks":[{"args":1},{"timeout_s":7}]}"#)
-      #expect(answer.status == 202, "\(answer.text)")
-      _ = try await coordinator.done(try #require(answer.headers["Location"]))
+      #expect(response.status == 202, "\(response.text)")
+      _ = try await coordinator.done(try #require(response.headers["Location"]))
       let sent = node.shards.flatMap(\.tasks)
       #expect(sent.map { $0["timeout_s"]?.int } == [6, 7])
       #expect(sent.allSatisfy { $0["attempts"]?.int == 4 })
@@ -67,10 +67,10 @@ import Testing
   func follow() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1", capacity: 1)
-      let answer = try await coordinator.send(
+      let response = try await coordinator.send(
         "POST", "/batches?follow=true", body: #"{"tasks":[{"task":"echo"},{"task":"echo"},{"task":"echo"}]}"#)
-      let lines = try answer.lines
-      #expect(answer.status == 200 && answer.headers["Content-Type"] == "application/x-ndjson")
+      let lines = try response.lines
+      #expect(response.status == 200 && response.headers["Content-Type"] == "application/x-ndjson")
       #expect(lines.map { $0["seq"]?.int } == [1, 2, 3, nil])
       #expect(lines.last?["summary"]?["state"]?.string == "done" && lines.last?["summary"]?["ok"]?.int == 3)
     }

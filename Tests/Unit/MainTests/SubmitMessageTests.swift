@@ -6,7 +6,7 @@ import Testing
 
 @testable import Main
 
-@Suite("Messages that suggest the next step") struct SubmitWordsTests {
+@Suite("Messages that suggest the next step") struct SubmitMessageTests {
   private func batch(_ members: String) throws -> BatchStatus {
     try #require(BatchStatus(try JSONValue.parse(#"{"id":"b1","state":"done",\#(members)}"#)))
   }
@@ -29,7 +29,7 @@ import Testing
 
   @Test("an unknown task type gets a spelling suggestion, or advice to start a node if there is none")
   func missingTypes() throws {
-    func told(types: String, alive: Int) throws -> [String] {
+    func messages(types: String, alive: Int) throws -> [String] {
       try FakeCoordinator.serve { exchange, _ in
         guard exchange.request.path == "/nodes" else { return exchange.respond(text: "{\"task_types\":[\(types)]}") }
         let coordinator = #"{"role":"coordinator","state":"alive","gossip":"10.0.0.1:7946"}"#
@@ -40,10 +40,10 @@ import Testing
         return lines.all
       }
     }
-    let alone = try told(types: "", alive: 0)
+    let alone = try messages(types: "", alive: 0)
     #expect(alone.count == 1 && alone[0].contains("no node yet"))
     #expect(alone[0].contains("`ignareo node --join 10.0.0.1:7946`"))
-    #expect(try told(types: #"{"name":"echo"}"#, alive: 1)[0].contains("did you mean echo?"))
+    #expect(try messages(types: #"{"name":"echo"}"#, alive: 1)[0].contains("did you mean echo?"))
   }
 
   @Test("a node that is started without --join logs a hint")
