@@ -1,8 +1,8 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// Arrows point one way: pure machines <- loop <- net <- gossip <- role <- node, coordinator <- program.
-// Tests/Style/TidyTests reads this file and holds every import against it.
+// Dependencies point one way: pure machines <- loop <- net <- gossip <- role <- node, coordinator <- program.
+// Tests/Style/TidyTests reads this file and checks every import against it.
 
 /// Set by `Tests/run`. `whole` has one compiler process per module, which takes a third less time in a clean build.
 /// `incremental` compiles only the files that an edit affects.

@@ -36,7 +36,7 @@ def test_a_full_queue_is_the_headline_and_leads_to_its_figures(incident):
     page.sees(".problems", "Restart its consumer")
     page.click(".problems a", "Queue invoices")
     page.sees(".head .state", "full")
-    page.sees(".figures", "Refusals\n1")
+    page.sees(".statistics", "Refusals\n1")
     page.click("nav a", "Queues")
     assert page.sees("td.unacknowledged", "kB")
 

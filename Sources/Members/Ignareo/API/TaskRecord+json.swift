@@ -123,10 +123,10 @@ extension TaskFailure {
       if withEffect { error.member("effect", mayHaveTakenEffect) }
       error.member("pointer", ifPresent: pointer)
       if let diagnostics { JSONValue(trusted: diagnostics[...]).forEachMember { error.member($0.string, $1) } }
-      guard let answer else { return }
+      guard let response = self.answer else { return }
       error.object("http") {
-        $0.member("url", answer.url)
-        $0.member("status", answer.status)
+        $0.member("url", response.url)
+        $0.member("status", response.status)
         $0.member("body", ifPresent: responseText)
       }
     }

@@ -7,7 +7,7 @@ import { t } from "./texts.js";
 export function statistics() {
   const names = ["rate", "left", "p50", "p90", "p99", "max", "retried"];
   const values = {};
-  const node = h("dl.figures", names.map(name => h("div", h("dt", t("figure_" + name)), (values[name] = h("dd")))));
+  const node = h("dl.statistics", names.map(name => h("div", h("dt", t("figure_" + name)), (values[name] = h("dd")))));
   function update(batch) {
     const isRunning = batch.state === "running";
     text(values.rate, rate(batch.rate_per_s));
@@ -20,7 +20,7 @@ export function statistics() {
 
 /** Shows how many tasks were added by results (as in a crawl), and how many were skipped for each reason. */
 export function growth() {
-  const node = h("dl.figures.growth", { hidden: true });
+  const node = h("dl.statistics.growth", { hidden: true });
   function update({ added = 0, skipped = {} }) {
     const reasons = Object.entries(skipped).sort(([, left], [, right]) => right - left);
     const entries = [[t("figure_added"), added], ...reasons.map(([reason, n]) => [t("figure_skipped", { reason }), n])];
@@ -36,7 +36,7 @@ export function growth() {
  * calls `choose(code)`.
  */
 export function httpStatuses(choose) {
-  const node = h("dl.figures.statuses", { hidden: true });
+  const node = h("dl.statistics.statuses", { hidden: true });
   function makeItem([code]) {
     const amount = choose ? h("button.quiet", { type: "button", onclick: () => choose(code) }) : h("span");
     return h("div" + (code >= 400 ? ".bad" : ""), h("dt", `HTTP ${code}`), h("dd", amount));

@@ -209,7 +209,7 @@ function evidence(member, isOwnPage) {
   // be wrong.
   if (member.last_answer_s * 1000 < Date.parse(live.at) - Date.parse(member.since)) {
     const nodes = (member.suspected_by ?? []).slice(0, 5).join(", ");
-    lines.push(["for", t("answered", { time: span(member.last_answer_s), nodes })]);
+    lines.push(["for", t("responded", { time: span(member.last_answer_s), nodes })]);
   }
   if (member.problem) lines.push(["advice", member.problem]);
   for (const [kind, at] of [["member", member.certificate_expires_at], ["ca", member.ca_expires_at]]) {

@@ -21,7 +21,7 @@ export function queue(context, name) {
   const problem = errorBanner();
   const problemItems = problemList({ hasLinks: false });
   const totals = sum();
-  const stats = h("dl.figures");
+  const stats = h("dl.statistics");
   const pause = pauseButton(() => refresh());
   const dead = deadLetters(context, name, () => refresh());
   const segments = segmentTable();

@@ -342,7 +342,7 @@ const texts = {
     "可重复运行的任务会交给其他节点。可重新启动它，也可不管：它很快会被移除",
   ],
   dead_in: ["Will be declared dead in {time} unless it responds", "若仍无响应，{time} 后判定为失联"],
-  answered: [
+  responded: [
     "It responded to this coordinator over HTTP {time} ago: probably only its gossip with {nodes} is blocked",
     "它在 {time}前通过 HTTP 响应了本协调器：可能只是它与 {nodes} 之间的 gossip 不通",
   ],
