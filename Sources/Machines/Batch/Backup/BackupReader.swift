@@ -78,7 +78,8 @@ package struct BackupReader: Sendable {
   ///
   /// - Returns: the member's name, or nil for the checksum member.
   private mutating func readHeader() throws(Failure) -> String? {
-    let (bytes, offset) = (exchange(&block, with: []), byteCount - BackupFormat.blockBytes)
+    let bytes = exchange(&block, with: [])
+    let offset = byteCount - BackupFormat.blockBytes
     guard let header = BackupFormat.header(in: bytes) else {
       throw offset == 0 ? .notABackup : .corrupt(offset: offset)
     }

@@ -17,7 +17,8 @@ package struct BackupWriter: Sendable {
   package mutating func beginMember(_ name: String, size: Int) {
     precondition(missingBytes == 0, "\(name) begins while \(missingBytes) bytes of the last member are missing")
     emit(BackupFormat.bytes(of: BackupFormat.Header(name: name, size: size, time: time)))
-    (missingBytes, padding) = (size, BackupFormat.padding(after: size))
+    missingBytes = size
+    padding = BackupFormat.padding(after: size)
   }
 
   package mutating func append(_ bytes: [UInt8]) {

@@ -12,7 +12,8 @@ struct Arrivals: Sendable {
 
   /// The arrival time of the task at `index`.
   subscript(index: Int) -> Int64 {
-    var (low, high) = (0, entries.count)
+    var low = 0
+    var high = entries.count
     while low < high {
       let middle = (low + high) / 2
       if entries[middle].first <= index { low = middle + 1 } else { high = middle }

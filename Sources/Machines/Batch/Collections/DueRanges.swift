@@ -48,7 +48,8 @@ struct DueRanges: Sendable {
     if let position = parts.lastIndex(where: { $0.first < index }), parts[position].end > index {
       // This range starts before `index` and extends past it, so split it.
       var later = parts[position]
-      (parts[position].end, later.first) = (UInt32(index), UInt32(index))
+      parts[position].end = UInt32(index)
+      later.first = UInt32(index)
       parts.insert(later, at: position + 1)
     }
     for position in parts.indices.reversed() {

@@ -90,7 +90,10 @@ extension DispatchMachine {
     var report = node.report
     if !node.detached.isEmpty, report.availability == .open { report.availability = .suspect }
     // Batches must not rely on an unreachable node to run their task types.
-    if node.isUnreachable { (report.availability, report.taskTypes) = (.suspect, []) }
+    if node.isUnreachable {
+      report.availability = .suspect
+      report.taskTypes = []
+    }
     notifyScheduler(.node(report))
   }
 }

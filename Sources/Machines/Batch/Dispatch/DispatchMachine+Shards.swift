@@ -26,7 +26,8 @@ extension DispatchMachine {
     var entries = shard.entries
     func refuse(_ indexes: [Int], _ error: @autoclosure () -> ArraySlice<UInt8>) {
       guard !indexes.isEmpty else { return }
-      let (refused, error) = (Set(indexes), error())
+      let refused = Set(indexes)
+      let error = error()
       notifyScheduler(.attempts(id, indexes.map { AttemptResult(index: $0, outcome: .lostTask(error)) }))
       entries.removeAll { refused.contains(Int($0.index)) }
     }
@@ -74,7 +75,8 @@ extension DispatchMachine {
   private mutating func omitCancelledTasks(_ id: ShardID, into effects: inout [Effect]) -> Bool {
     guard let transfer = transfers[id], !transfer.omittedTasks.isEmpty else { return true }
     transfers[id]?.omittedTasks = []
-    let (entries, batch) = (transfer.shard.entries, transfer.shard.batch)
+    let entries = transfer.shard.entries
+    let batch = transfer.shard.batch
     let omitted = entries.filter { transfer.omittedTasks.contains($0.index) }
     guard omitted.count < entries.count else {
       abort(shard: id, .recalled, "none of its tasks is still needed", into: &effects)

@@ -100,8 +100,12 @@ package struct Fence: Sendable {
 
   /// The first input must be `Input.wake`.
   package init(term: JournalTerm, durableBytes: [UUIDv7: Int], inherited: DataDoubt = DataDoubt(), at now: Instant) {
-    (self.term, nextTerm, self.durableBytes, holdsWebhooksUntil) = (term, term, durableBytes, now + Self.checkWait)
-    (self.inherited, hasLostCommits) = (inherited, term.isRestored && !term.mayHaveTwin)
+    self.term = term
+    nextTerm = term
+    self.durableBytes = durableBytes
+    holdsWebhooksUntil = now + Self.checkWait
+    self.inherited = inherited
+    hasLostCommits = term.isRestored && !term.mayHaveTwin
     barrier = ClaimBarrier(isNeeded: term.mayHaveTwin && !durableBytes.isEmpty)
     nextTerm.isUnsaved = false
     if term.isTransient { standing = .active } else { timers.add(holdsWebhooksUntil, .review) }
@@ -158,7 +162,9 @@ package struct Fence: Sendable {
     case .stored(let isDurable):
       guard isDurable else { return timers.add(now + Self.storeRetryDelay, .store) }
       term = storing.take() ?? term
-    case .doubtRecorded: (doubt.isDurable, nextTerm.isRestored) = (true, false)
+    case .doubtRecorded:
+      doubt.isDurable = true
+      nextTerm.isRestored = false
     case .takeOver(let reusesItems): takeOver(reusesItems: reusesItems, into: &effects)
     case .wake: break
     }
@@ -236,13 +242,17 @@ package struct Fence: Sendable {
     }
     let highest = records.values.compactMap(\.holder?.epoch).max() ?? 0
     if hasRival { nextTerm.overrule(epoch: highest) } else { nextTerm.raise(above: highest) }
-    (standing, nextTerm.isImported, nextTerm.mayBeCopy) = (.active, false, false)
+    standing = .active
+    nextTerm.isImported = false
+    nextTerm.mayBeCopy = false
     if let choice = choice.take() { endDoubt(choice) }
   }
 
   /// Stops short of claiming nodes, and puts the data in doubt.
   private mutating func hold(_ standing: Standing, _ cause: BatchDoubt.Cause, into effects: inout [Effect]) {
-    (self.standing, choice, hasRival) = (standing, nil, true)
+    self.standing = standing
+    choice = nil
+    hasRival = true
     nextTerm.doubt.widen(to: inherited)
     requestDoubt(cause, into: &effects)
   }
@@ -254,7 +264,8 @@ package struct Fence: Sendable {
     endDoubt(choice)
     if standing != .active { self.choice = choice }
     guard case .stale = standing else { return }
-    (standing, checkDeadline) = (.checking, nil)
+    standing = .checking
+    checkDeadline = nil
     for name in nodes.keys.sorted() { inspect(name, into: &effects) }
   }
 

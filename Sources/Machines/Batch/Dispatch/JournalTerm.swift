@@ -48,11 +48,15 @@ package struct JournalTerm: Sendable, Equatable {
   /// Starts a new term. The epoch is at least the wall clock in milliseconds, because coordinators of older releases
   /// use that as their epoch.
   package init(identity: String, after previous: JournalTerm?, now: Timestamp, token: UInt64) {
-    (self.identity, self.token) = (identity, token)
+    self.identity = identity
+    self.token = token
     epoch = max((previous?.epoch ?? 0) + 1, Int(now.milliseconds))
     guard let previous else { return }
-    (horizon, isRestored, isImported) = (previous.horizon, previous.isRestored, previous.isImported)
-    (doubt, mayBeCopy) = (previous.doubt, previous.mayBeCopy)
+    horizon = previous.horizon
+    isRestored = previous.isRestored
+    isImported = previous.isImported
+    doubt = previous.doubt
+    mayBeCopy = previous.mayBeCopy
     earlier = previous.earlier + [PreviousTerm(epoch: previous.epoch, token: previous.token)]
     guard earlier.count > Self.maxEarlierTerms else { return }
     earlier.removeFirst(earlier.count - Self.maxEarlierTerms)
@@ -102,7 +106,9 @@ package struct JournalTerm: Sendable, Equatable {
     guard let value = try? JSONValue.parse(Array(text.utf8)), let identity = value["identity"]?.string,
       let own = Self.read(value), let list = value["earlier"]?.elements
     else { return nil }
-    (self.identity, epoch, token) = (identity, own.epoch, own.token)
+    self.identity = identity
+    epoch = own.epoch
+    token = own.token
     earlier = list.suffix(Self.maxEarlierTerms).compactMap(Self.read)
     horizon = value["horizon"]?.int ?? 0
     isRestored = value["restored"]?.bool ?? false

@@ -26,7 +26,9 @@ struct Outage: Sendable {
   /// - Returns: the new deadline, or nil if the deadline has been extended before.
   mutating func extend(at now: Instant) -> Instant? {
     guard !isExtended else { return nil }
-    (deadline, isExtended, tries) = (now + DispatchLimits.lastTryTimeout, true, 0)
+    deadline = now + DispatchLimits.lastTryTimeout
+    isExtended = true
+    tries = 0
     return deadline
   }
 
@@ -51,6 +53,9 @@ struct Outage: Sendable {
   /// Ends the outage, because the node has responded.
   mutating func reset() {
     guard deadline != nil else { return }
-    (deadline, isExtended, tries, refusals) = (nil, false, 0, 0)
+    deadline = nil
+    isExtended = false
+    tries = 0
+    refusals = 0
   }
 }

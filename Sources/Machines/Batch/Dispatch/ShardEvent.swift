@@ -49,6 +49,8 @@ package struct ShardReadResult: Sendable {
   package var count: Int
 
   package init(wireID: UUIDv7, lost: [Int] = [], count: Int) {
-    (self.wireID, self.lost, self.count) = (wireID, lost, count)
+    self.wireID = wireID
+    self.lost = lost
+    self.count = count
   }
 }

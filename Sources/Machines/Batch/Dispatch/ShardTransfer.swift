@@ -40,11 +40,18 @@ struct ShardTransfer: Sendable {
   var isCancelled = false
 
   /// Tracks a new shard that has not been sent yet.
-  init(_ shard: Shard) { (self.shard, phase, maxResults) = (shard, .reading, shard.entries.count) }
+  init(_ shard: Shard) {
+    self.shard = shard
+    phase = .reading
+    maxResults = shard.entries.count
+  }
 
   /// Tracks a shard that an earlier coordinator sent, and that the node may still have.
   init(_ shard: Shard, wireID: UUIDv7, maxResults: Int) {
-    (self.shard, self.wireID, phase, self.maxResults) = (shard, wireID, .unseen, maxResults)
+    self.shard = shard
+    self.wireID = wireID
+    phase = .unseen
+    self.maxResults = maxResults
   }
 
   /// Counts received results and ends any outage. The count is capped, in case the node repeats results.

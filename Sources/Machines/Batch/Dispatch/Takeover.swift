@@ -9,7 +9,10 @@ package struct RestoredBatch: Sendable {
   package let losses: [NodeLossReport]
 
   package init(id: UUIDv7, recovery: consuming BatchRecovery, acceptedAt: Instant, losses: [NodeLossReport]) {
-    (self.id, self.recovery, self.acceptedAt, self.losses) = (id, recovery, acceptedAt, losses)
+    self.id = id
+    self.recovery = recovery
+    self.acceptedAt = acceptedAt
+    self.losses = losses
   }
 }
 
@@ -134,7 +137,12 @@ package struct Takeover: Sendable {
 
   mutating func begin() { isInProgress = true }
 
-  mutating func end() { (isInProgress, ownShards, inquiries, shardsAwaitingNode) = (false, [], [:], [:]) }
+  mutating func end() {
+    isInProgress = false
+    ownShards = []
+    inquiries = [:]
+    shardsAwaitingNode = [:]
+  }
 
   mutating func noteOwn(_ shard: UUIDv7) { if isInProgress { ownShards.insert(shard) } }
 
@@ -203,7 +211,8 @@ package struct Takeover: Sendable {
     order.removeAll { id == nil || $0 == id }
     defer { if waiting.isEmpty { retainedShards = [:] } }
     return chosen.compactMap { waiting.removeValue(forKey: $0) }.map { entry in
-      let (batch, retained) = (entry.batch, retainedShards.removeValue(forKey: entry.batch.id) ?? [])
+      let batch = entry.batch
+      let retained = retainedShards.removeValue(forKey: entry.batch.id) ?? []
       var (table, ends) = batch.recovery.takeOver(
         batch.id, heldShards: retained, history: history, hasReported: { inquiries[$0]?.hasResponded ?? false })
       table.acceptedAt = batch.acceptedAt

@@ -27,9 +27,10 @@ package struct BatchGrowth: Sendable, Equatable {
       case let breadthFirstThrough = json["breadth_first_through"]?.int ?? 0,
       [through, breadthFirstThrough, added, used].allSatisfy((0...Int(UInt32.max)).contains)
     else { return nil }
-    (self.expandedThrough, self.breadthFirstThrough, self.added, quotaUsed) = (
-      through, breadthFirstThrough, added, used
-    )
+    self.expandedThrough = through
+    self.breadthFirstThrough = breadthFirstThrough
+    self.added = added
+    quotaUsed = used
     json["skipped"]?.forEachMember { reason, count in
       if let count = count.int, (1...1 << 48).contains(count) { countSkipped(count, for: reason.string) }
     }
@@ -49,7 +50,8 @@ package struct BatchGrowth: Sendable, Equatable {
   /// Returns the same counts, but with every result after `seq` marked as not expanded.
   func rewound(to seq: Int) -> BatchGrowth {
     var growth = self
-    (growth.expandedThrough, growth.breadthFirstThrough) = (min(expandedThrough, seq), min(breadthFirstThrough, seq))
+    growth.expandedThrough = min(expandedThrough, seq)
+    growth.breadthFirstThrough = min(breadthFirstThrough, seq)
     return growth
   }
 

@@ -26,7 +26,9 @@ package struct Expansion: Sendable {
   private let maxOfferBytes: Int
 
   init(batch: UUIDv7, _ group: [PendingAdditions], maxOfferBytes: Int) {
-    (self.batch, self.group, self.maxOfferBytes) = (batch, group, maxOfferBytes)
+    self.batch = batch
+    self.group = group
+    self.maxOfferBytes = maxOfferBytes
   }
 
   /// The indexes of the tasks that produced the results.
@@ -53,7 +55,8 @@ package struct Expansion: Sendable {
   ) -> TaskOffer {
     var stored: [Int: ArraySlice<UInt8>] = [:]
     for case .result(let result) in results { stored[Int(result.seq)] = result.additions }
-    var (offer, bytes) = (TaskOffer(), 0)
+    var offer = TaskOffer()
+    var bytes = 0
     for entry in group where bytes < maxOfferBytes {
       offer.cursor = Cursor(seq: entry.seq, isBreadthFirst: entry.isBreadthFirst)
       guard let json = try? JSONValue.parse(stored[entry.seq] ?? [], depthLimit: Self.depthLimit),

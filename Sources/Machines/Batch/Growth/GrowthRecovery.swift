@@ -82,7 +82,8 @@ struct GrowthRecovery: Sendable {
 
   mutating func take(_ result: JournalRecord.ResultRecord) {
     guard !result.additions.isEmpty else { return }
-    let (seq, isBreadthFirst) = (Int(result.seq), TaskAdditions.isBreadthFirst(result.additions))
+    let seq = Int(result.seq)
+    let isBreadthFirst = TaskAdditions.isBreadthFirst(result.additions)
     guard !frontier.growth.hasExpanded(seq, isBreadthFirst: isBreadthFirst) else { return }
     queues[isBreadthFirst ? 1 : 0].append(
       PendingAdditions(

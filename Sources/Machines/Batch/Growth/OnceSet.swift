@@ -13,7 +13,10 @@ struct OnceSet: Sendable {
     /// The number of high bits that all keys in the segment share.
     let depth: Int
 
-    init(slots: Int, depth: Int) { (self.slots, self.depth) = (Array(repeating: 0, count: slots), depth) }
+    init(slots: Int, depth: Int) {
+      self.slots = Array(repeating: 0, count: slots)
+      self.depth = depth
+    }
 
     var isFull: Bool { count >= slots.count - slots.count / 8 }
 
@@ -71,7 +74,10 @@ struct OnceSet: Sendable {
     if old.slots.count < Self.segmentSlots || old.depth == Self.maxDepth {
       segments[number] = Segment(slots: old.slots.count * 2, depth: old.depth)
     } else {
-      if old.depth == depth { (directory, depth) = ((0..<directory.count * 2).map { directory[$0 / 2] }, depth + 1) }
+      if old.depth == depth {
+        directory = (0..<directory.count * 2).map { directory[$0 / 2] }
+        depth = depth + 1
+      }
       let width = 1 << (depth - old.depth)
       let first = Int(hash >> (64 - depth)) & ~(width - 1)
       for entry in first + width / 2..<first + width { directory[entry] = Int32(segments.count) }

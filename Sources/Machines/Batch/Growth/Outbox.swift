@@ -63,7 +63,8 @@ struct Outbox {
   ///
   /// - Returns: the JSON to include in the result's record, or nil if nothing is new.
   mutating func add(_ additions: TaskAdditions, of end: TaskEnd, seq: Int, _ frontier: borrowing Frontier) -> [UInt8]? {
-    var (children, reserved) = ([ChildTask](), [OnceKey]())
+    var children = [ChildTask]()
+    var reserved = [OnceKey]()
     var surplus: [OnceKey] = []
     for child in additions.children {
       if let quota = child.siteQuota, quota.replaced != nil {

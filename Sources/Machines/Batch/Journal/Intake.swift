@@ -57,7 +57,10 @@ struct Intake<Log: IntakeLog> {
   private var hasYielded = false
 
   init(_ log: Log, _ state: IntakeState, _ limits: JournalMachine.Limits) {
-    (self.log, self.state, offered, self.limits) = (log, state, log.writer.total, limits)
+    self.log = log
+    self.state = state
+    offered = log.writer.total
+    self.limits = limits
   }
 
   var isIdle: Bool { entries.isEmpty }
@@ -111,11 +114,13 @@ struct Intake<Log: IntakeLog> {
       if entries[written].offer == nil {
         log.writer.append(Log.closingRecord)
       } else if let next = log.write(&entries[written].offer!, from: position, limits, into: &output) {
-        (position, hasYielded) = (next, true)
+        position = next
+        hasYielded = true
         return output.emit(.yield(log.writer.log.owner))
       }
       offered -= entries[written].reserved - (log.writer.total - entries[written].first)
-      (written, position) = (written + 1, 0)
+      written = written + 1
+      position = 0
       commit(then: .settleOffer, into: &output)
     }
   }
@@ -137,7 +142,10 @@ struct Intake<Log: IntakeLog> {
     let refused = requests
     if closingIndex != nil, state == .closed { state = .open }
     // A `resume` call for a rejected offer may still arrive, which is harmless.
-    (entries, written, position, hasYielded) = ([], 0, 0, false)
+    entries = []
+    written = 0
+    position = 0
+    hasYielded = false
     output.abandonCommits(of: log.writer.log)
     output.append(log.writer.takeChunk())
     let bytes = log.writer.truncate(to: mark)

@@ -11,7 +11,10 @@ package struct ItemOffer {
 
   /// - Parameter use: the pool's usage mode, which applies only if the pool does not have one yet.
   package init(_ items: [ArraySlice<UInt8>], _ use: Pool.Use, from origin: ItemOrigin?) {
-    (self.items, self.use, self.origin, count) = (items, use, origin, items.count)
+    self.items = items
+    self.use = use
+    self.origin = origin
+    count = items.count
   }
 }
 
@@ -29,17 +32,20 @@ struct ItemLog: IntakeLog {
   private var decidedAt: Int?
 
   init(_ manifest: PoolManifest, total: Int) {
-    (self.manifest, writer) = (manifest, LogWriter(LogID(manifest.id, .items), total: total))
+    self.manifest = manifest
+    writer = LogWriter(LogID(manifest.id, .items), total: total)
   }
 
   mutating func write(
     _ offer: inout ItemOffer, from start: Int, _ limits: JournalMachine.Limits, into output: inout JournalOutput
   ) -> Int? {
     if manifest.use == .undecided, offer.use != .undecided {
-      (manifest.use, decidedAt) = (offer.use, writer.mark.offset)
+      manifest.use = offer.use
+      decidedAt = writer.mark.offset
       writer.append(.pool(manifest.bytes[...]))
     }
-    var (end, bytes) = (start, 0)
+    var end = start
+    var bytes = 0
     while end < offer.count, bytes < limits.itemBytesPerTurn {
       let record = JournalRecord.item(number: UInt32(writer.total), bytes: offer.items[end])
       writer.appendNumbered { record.write(into: &$0) }
@@ -56,6 +62,9 @@ struct ItemLog: IntakeLog {
   func didCommit(_ offer: ItemOffer) {}
 
   mutating func didTruncate(to mark: LogWriter.Mark) {
-    if let offset = decidedAt, offset >= mark.offset { (manifest.use, decidedAt) = (.undecided, nil) }
+    if let offset = decidedAt, offset >= mark.offset {
+      manifest.use = .undecided
+      decidedAt = nil
+    }
   }
 }

@@ -40,7 +40,10 @@ extension JournalMachine {
       _ manifest: BatchManifest, _ log: consuming TaskLog, _ table: consuming TaskTable,
       change: BatchChange = BatchChange()
     ) {
-      (self.manifest, self.log, self.table, self.change) = (manifest, log, table, change)
+      self.manifest = manifest
+      self.log = log
+      self.table = table
+      self.change = change
     }
   }
 

@@ -175,7 +175,9 @@ package struct JournalMachine {
 
   private mutating func accept(_ id: UUIDv7) {
     guard var pending = submissions.removeValue(forKey: id) else { return }
-    let (manifest, log, change) = (pending.submission.manifest, pending.submission.log, pending.submission.change)
+    let manifest = pending.submission.manifest
+    let log = pending.submission.log
+    let change = pending.submission.change
     var batch = JournaledBatch(manifest, log, delivers: resultsPool(of: manifest) != nil, limits)
     // The change is written only after acceptance, because recovery treats a result log without an accepted batch as
     // corruption.

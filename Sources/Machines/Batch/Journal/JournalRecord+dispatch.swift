@@ -8,7 +8,8 @@ extension JournalRecord {
   }
 
   package init(_ pause: KeyPause, until: Timestamp) {
-    let (index, until) = (UInt32(pause.index), until.milliseconds)
+    let index = UInt32(pause.index)
+    let until = until.milliseconds
     self =
       pause.interval.map { .paced(index: index, until: until, interval: UInt32($0.inMilliseconds)) }
       ?? .paused(index: index, until: until)

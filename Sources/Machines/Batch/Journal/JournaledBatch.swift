@@ -41,8 +41,11 @@ struct JournaledBatch {
 
   /// - Parameter delivers: whether the batch has a `results_to` pool that exists.
   init(_ manifest: BatchManifest, _ log: TaskLog, delivers: Bool, _ limits: JournalMachine.Limits) {
-    (self.manifest, total, results) = (manifest, log.writer.total, ResultLog(manifest, limits))
-    (intake, outbox) = (Intake(log, manifest.isOpen ? .open : .closed, limits), Outbox([], limits))
+    self.manifest = manifest
+    total = log.writer.total
+    results = ResultLog(manifest, limits)
+    intake = Intake(log, manifest.isOpen ? .open : .closed, limits)
+    outbox = Outbox([], limits)
     delivery = delivers ? Delivery(through: 0) : nil
   }
 
@@ -51,10 +54,13 @@ struct JournaledBatch {
   init(
     _ manifest: BatchManifest, _ recovery: borrowing BatchRecovery, delivered: Int?, _ limits: JournalMachine.Limits
   ) {
-    (self.manifest, total, published) = (manifest, recovery.table.count, recovery.resultCount)
+    self.manifest = manifest
+    total = recovery.table.count
+    published = recovery.resultCount
     results = ResultLog(manifest, recovery, limits)
     let state: IntakeState = recovery.isCancelled ? .cancelled : recovery.isOpen ? .open : .closed
-    (intake, outbox) = (Intake(TaskLog(manifest.id, recovery), state, limits), Outbox(recovery.growth.pending, limits))
+    intake = Intake(TaskLog(manifest.id, recovery), state, limits)
+    outbox = Outbox(recovery.growth.pending, limits)
     delivery = delivered.map { Delivery(through: $0) }
   }
 
@@ -185,7 +191,8 @@ struct JournaledBatch {
   // MARK: Results
 
   mutating func add(_ group: consuming ResultGroup, into output: inout JournalOutput) {
-    let (firstSeq, frontier) = (results.received + 1, frontier)
+    let firstSeq = results.received + 1
+    let frontier = frontier
     let childless = group.stageAdditions { outbox.add($0, of: $1, seq: firstSeq + $2, frontier) }
     results.add(group, of: total, into: &output)
     if childless > 0 { output.emit(.schedule(.parentsSettled(id, count: childless))) }

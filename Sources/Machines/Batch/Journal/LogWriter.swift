@@ -15,7 +15,10 @@ package struct LogID: Hashable, Comparable, Sendable {
   package let owner: UUIDv7
   package let kind: Kind
 
-  package init(_ owner: UUIDv7, _ kind: Kind) { (self.owner, self.kind) = (owner, kind) }
+  package init(_ owner: UUIDv7, _ kind: Kind) {
+    self.owner = owner
+    self.kind = kind
+  }
 
   package static func < (left: LogID, right: LogID) -> Bool {
     (left.owner, left.kind.rank) < (right.owner, right.kind.rank)
@@ -72,7 +75,10 @@ struct LogWriter {
   private var expectedResults: [ExpectedResults.Size] = []
   private var flushedBytes = 0
 
-  init(_ log: LogID, total: Int = 0) { (self.log, self.total) = (log, total) }
+  init(_ log: LogID, total: Int = 0) {
+    self.log = log
+    self.total = total
+  }
 
   var mark: Mark { Mark(total: total, offset: flushedBytes + records.bytes.count) }
 

@@ -37,13 +37,17 @@ struct ResultLog {
   private var lastNode: (name: String, number: UInt16)?
 
   init(_ manifest: BatchManifest, _ limits: JournalMachine.Limits) {
-    (created, usesItems, self.limits) = (manifest.createdAt, manifest.poolJoin != nil, limits)
+    created = manifest.createdAt
+    usesItems = manifest.poolJoin != nil
+    self.limits = limits
     writer = LogWriter(LogID(manifest.id, .results))
   }
 
   init(_ manifest: BatchManifest, _ recovery: borrowing BatchRecovery, _ limits: JournalMachine.Limits) {
     self.init(manifest, limits)
-    (received, lastSeq, nextNode) = (recovery.resultCount, recovery.resultCount, recovery.nextNode)
+    received = recovery.resultCount
+    lastSeq = recovery.resultCount
+    nextNode = recovery.nextNode
     for (number, name) in recovery.nodeNames { nodes[name] = max(number, nodes[name] ?? 0) }
   }
 
@@ -71,10 +75,13 @@ struct ResultLog {
     enqueue(group)
     received += group.ends.count
     output.didQueue(group)
-    var (results, bytes) = (group.ends.count, group.byteCount)
+    var results = group.ends.count
+    var bytes = group.byteCount
     switch phase {
     case .encoding: return
-    case .coalescing(let earlier, let earlierBytes): (results, bytes) = (results + earlier, bytes + earlierBytes)
+    case .coalescing(let earlier, let earlierBytes):
+      results = results + earlier
+      bytes = bytes + earlierBytes
     case .idle: break
     }
     phase = .coalescing(results: results, bytes: bytes)

@@ -56,7 +56,10 @@ package struct TaskEcho: Sendable {
   private let id: [UInt8]
   private let meta: [UInt8]
 
-  package init(id: [UInt8] = [], meta: [UInt8] = []) { (self.id, self.meta) = (id, meta) }
+  package init(id: [UInt8] = [], meta: [UInt8] = []) {
+    self.id = id
+    self.meta = meta
+  }
 
   package var count: Int { id.count + meta.count }
 
@@ -74,7 +77,9 @@ package struct ResultLine: Sendable {
   package let bytes: ArraySlice<UInt8>
 
   package init(seq: Int, status: TaskState, bytes: ArraySlice<UInt8>) {
-    (self.seq, self.status, self.bytes) = (seq, status, bytes)
+    self.seq = seq
+    self.status = status
+    self.bytes = bytes
   }
 }
 
@@ -103,7 +108,8 @@ package struct ResultRecords: Sendable {
     // Reserve the full size up front, to avoid copying as the array grows.
     var records = RecordWriter()
     records.bytes.reserveCapacity(echoes.reduce(group.byteCount) { $0 + $1.count } + envelopeBytes)
-    var (offsets, ranges) = ([SparseIndex.Entry](), [Range<Int>]())
+    var offsets = [SparseIndex.Entry]()
+    var ranges = [Range<Int>]()
     ranges.reserveCapacity(ends.count)
     for (position, end) in ends.enumerated() {
       let seq = firstSeq + position

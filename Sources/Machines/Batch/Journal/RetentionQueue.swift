@@ -27,7 +27,9 @@ package struct RetentionQueue: Sendable {
     let awaitsCallback: Bool
 
     package init(bytes: Int, reads: Reads = Reads(), awaitsCallback: Bool = false) {
-      (self.bytes, self.reads, self.awaitsCallback) = (bytes, reads, awaitsCallback)
+      self.bytes = bytes
+      self.reads = reads
+      self.awaitsCallback = awaitsCallback
     }
 
     var isUnread: Bool { reads.streams > 0 || !reads.reachedEnd }
@@ -68,7 +70,10 @@ package struct RetentionQueue: Sendable {
   private var submittedAt = Int64.min
 
   /// - Parameter headroom: the most by which a spared batch may exceed the limit.
-  package init(limit: Int, headroom: Int) { (self.limit, self.headroom) = (limit, headroom) }
+  package init(limit: Int, headroom: Int) {
+    self.limit = limit
+    self.headroom = headroom
+  }
 
   package mutating func noteSubmission(at now: Int64) { submittedAt = max(submittedAt, now) }
 
@@ -122,7 +127,8 @@ package struct RetentionQueue: Sendable {
   /// - Returns: the size of the largest batch that is still spared, and the first spared batch that may be deleted to
   ///   make space for new work.
   private mutating func reviewSpared(at now: Int64, _ lookup: Lookup) -> (largest: Int, expendable: UUIDv7?) {
-    var (largest, expendable) = (0, UUIDv7?.none)
+    var largest = 0
+    var expendable = UUIDv7?.none
     let entries = spared
     spared = []
     for entry in entries {

@@ -17,7 +17,9 @@ struct StagedOffer {
   fileprivate var update = Frontier.Update()
 
   init(_ offer: consuming TaskOffer, _ manifest: BatchManifest, capacity: Int) {
-    (self.offer, self.manifest, self.capacity) = (offer, manifest, capacity)
+    self.offer = offer
+    self.manifest = manifest
+    self.capacity = capacity
   }
 }
 
@@ -45,7 +47,8 @@ package struct TaskLog: IntakeLog {
 
   init(_ batch: UUIDv7, _ recovery: borrowing BatchRecovery) {
     writer = LogWriter(LogID(batch, .tasks), total: recovery.table.count)
-    (lanesWritten, frontier) = (recovery.lastLaneNumber, recovery.growth.frontier)
+    lanesWritten = recovery.lastLaneNumber
+    frontier = recovery.growth.frontier
   }
 
   /// Appends a task of the submission, unless an earlier task has the same `once` key.
@@ -92,7 +95,10 @@ package struct TaskLog: IntakeLog {
   mutating func accept(_ manifest: BatchManifest) -> LogChunk? {
     writer.append(.accepted(total: writer.total, manifest: manifest.bytes[...]))
     // Free the lane cache, which can take megabytes, because most closed batches get no more tasks.
-    if !manifest.isOpen { (lanes, lastLane) = ([:], nil) }
+    if !manifest.isOpen {
+      lanes = [:]
+      lastLane = nil
+    }
     return writer.takeChunk()
   }
 
@@ -121,7 +127,8 @@ package struct TaskLog: IntakeLog {
       staged.update.context = staged.offer.context(after: frontier.context?.value)
       staged.update.growth?.advance(to: cursor)
     }
-    let (last, offset) = (min(start + limits.tasksPerTurn, staged.offer.entries.count), writer.mark.offset)
+    let last = min(start + limits.tasksPerTurn, staged.offer.entries.count)
+    let offset = writer.mark.offset
     var end = start
     while end < last, writer.mark.offset - offset < limits.taskBytesPerTurn {
       output.append(write(staged.offer.entries[end], of: &staged))
@@ -156,7 +163,8 @@ package struct TaskLog: IntakeLog {
   }
 
   private mutating func writeAcceptance(of staged: inout StagedOffer) {
-    let (first, update) = (writer.total - staged.table.count, staged.update)
+    let first = writer.total - staged.table.count
+    let update = staged.update
     if let width = staged.offer.takenItems.first?.count {
       writer.append(.taken(first: UInt32(first), width: width, items: staged.offer.takenItems.flatMap(\.self)))
     }
@@ -176,7 +184,8 @@ package struct TaskLog: IntakeLog {
 
   /// Clears the lane cache, because the truncation may have removed some lanes' records, and discards the staged keys.
   mutating func didTruncate(to mark: LogWriter.Mark) {
-    (lanes, lastLane) = ([:], nil)
+    lanes = [:]
+    lastLane = nil
     frontier.rollBack()
   }
 }

@@ -56,7 +56,10 @@ package struct TaskOffer: Sendable {
   /// Adds the skipped keys and the context changes from a result's additions, but not its child tasks.
   mutating func appendAllButChildren(of additions: TaskAdditions) {
     for group in additions.skipped { entries += group.keys.map { .skipped($0, reason: group.reason) } }
-    if let replacement = additions.context { (context, contextMembers) = (replacement, []) }
+    if let replacement = additions.context {
+      context = replacement
+      contextMembers = []
+    }
     if let members = additions.contextMembers { contextMembers.append(members) }
   }
 

@@ -100,7 +100,9 @@ package struct AccusationReview: Sendable {
       guard node.mayHaveRestarted else { return }
       node.history = FalseAccusations()
     }
-    (node.process, node.mayHaveRestarted, node.respondedAt) = (process, false, now)
+    node.process = process
+    node.mayHaveRestarted = false
+    node.respondedAt = now
     nodes[name] = node
   }
 

@@ -22,7 +22,8 @@ struct FalseAccusations: Sendable {
   private var ignoredUntil = Instant.zero
 
   mutating func recordRefuted(at now: Instant, lifetime: Duration) {
-    (refutedCount, refutedUntil) = (now < refutedUntil ? refutedCount + 1 : 1, now + lifetime)
+    refutedCount = now < refutedUntil ? refutedCount + 1 : 1
+    refutedUntil = now + lifetime
   }
 
   mutating func recordIgnored(at now: Instant, lifetime: Duration) { ignoredUntil = now + lifetime }

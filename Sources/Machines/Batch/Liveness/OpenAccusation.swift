@@ -16,7 +16,10 @@ struct OpenAccusation: Sendable {
   /// Whether the node has responded to the coordinator's HTTP polls throughout the accusation.
   private(set) var hasAlwaysResponded = true
 
-  init(at now: Instant) { (since, nextChallenge) = (now, now) }
+  init(at now: Instant) {
+    since = now
+    nextChallenge = now
+  }
 
   var nextReview: Instant { min(nextChallenge, expiry ?? nextChallenge) }
 
@@ -37,7 +40,8 @@ struct OpenAccusation: Sendable {
   /// - Returns: the number of the challenge that is due, counting from 1, or nil if none is due.
   mutating func takeChallenge(at now: Instant) -> Int? {
     guard nextChallenge <= now else { return nil }
-    (challenges, nextChallenge) = (challenges + 1, now + Self.challengeInterval)
+    challenges = challenges + 1
+    nextChallenge = now + Self.challengeInterval
     return challenges
   }
 }

@@ -12,7 +12,9 @@ package struct ItemUse: Sendable, Equatable {
   package var failures: UInt8
 
   package init(item: UInt32, use: UInt16 = 0, failures: UInt8 = 0) {
-    (self.item, self.use, self.failures) = (item, use, failures)
+    self.item = item
+    self.use = use
+    self.failures = failures
   }
 
   /// A placeholder for an item whose journal record is lost.
@@ -21,7 +23,9 @@ package struct ItemUse: Sendable, Equatable {
   static let byteCount = 7
 
   init(_ reader: inout RecordReader) {
-    (item, use, failures) = (reader.uint32(), reader.uint16(), reader.uint8())
+    item = reader.uint32()
+    use = reader.uint16()
+    failures = reader.uint8()
   }
 
   func write(into writer: inout RecordWriter) {
@@ -65,7 +69,10 @@ package struct ItemSettlement: Sendable, Equatable {
   package var use: ItemUse
   package var end: ItemOutcome
 
-  package init(_ use: ItemUse, _ end: ItemOutcome) { (self.use, self.end) = (use, end) }
+  package init(_ use: ItemUse, _ end: ItemOutcome) {
+    self.use = use
+    self.end = end
+  }
 
   static let byteCount = ItemUse.byteCount + 1
 

@@ -11,7 +11,10 @@ package struct PoolManifest: Sendable, Equatable {
   package var use: Pool.Use
 
   package init(id: UUIDv7, name: String, createdAt: Timestamp, use: Pool.Use) {
-    (self.id, self.name, self.createdAt, self.use) = (id, name, createdAt, use)
+    self.id = id
+    self.name = name
+    self.createdAt = createdAt
+    self.use = use
   }
 
   /// Decodes a manifest. Returns nil if the bytes are not a valid manifest.

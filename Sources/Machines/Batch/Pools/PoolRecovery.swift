@@ -59,7 +59,9 @@ package struct PoolRecovery: Sendable {
       written = Int(number) + 1
       itemIndex.add(Int(number), at: offset)
     case .itemsAccepted(let total, let bytes)?:
-      (count, written, committedEnd) = (total, max(written, total), end)
+      count = total
+      written = max(written, total)
+      committedEnd = end
       switch ItemOrigin(bytes) {
       case .call(let addition)?: additions.append(addition)
       case .results(let batch, let seq, let workedAt)?:
@@ -67,7 +69,9 @@ package struct PoolRecovery: Sendable {
         resultsAddedAt = workedAt
       case nil: break
       }
-    case .poolClosed?: (isClosed, committedEnd) = (true, end)
+    case .poolClosed?:
+      isClosed = true
+      committedEnd = end
     default: break
     }
   }

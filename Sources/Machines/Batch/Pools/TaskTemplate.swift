@@ -62,7 +62,10 @@ package struct TaskTemplate: Sendable {
         .tooLarge, at: JSONPointer(), "a template must be at most \(TaskLimits.maxBytes) bytes (1 MiB), like a task")
     }
     let reader = Reader(names: names, isFlow: FetchKind(type: type) == .flow)
-    (self.type, self.poolNames, isFlow, self.defaults) = (type, names, reader.isFlow, defaults)
+    self.type = type
+    self.poolNames = names
+    isFlow = reader.isFlow
+    self.defaults = defaults
     secretCount = SecretPlaceholder.occurrences(in: value)
     refusedTaskStub = try TaskSpec(.object { $0.member("task", type) })
     template = try reader.template(value, at: JSONPointer())

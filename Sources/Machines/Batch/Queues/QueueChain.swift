@@ -22,7 +22,8 @@ package struct QueueChain: Sendable {
 
     /// - Parameter keepBytes: the journal's retention limit, in bytes.
     package init(keepBytes: Int) {
-      (maxSegmentBytes, maxUnacknowledgedBytes) = (min(64 << 20, keepBytes / 16), keepBytes / 4)
+      maxSegmentBytes = min(64 << 20, keepBytes / 16)
+      maxUnacknowledgedBytes = keepBytes / 4
     }
   }
 
@@ -44,7 +45,9 @@ package struct QueueChain: Sendable {
     package let bytes: Int
 
     package init(counts: TaskCounts, isCancelled: Bool, bytes: Int) {
-      (self.counts, self.isCancelled, self.bytes) = (counts, isCancelled, bytes)
+      self.counts = counts
+      self.isCancelled = isCancelled
+      self.bytes = bytes
     }
   }
 
@@ -101,7 +104,10 @@ package struct QueueChain: Sendable {
 
   /// - Parameter generation: a random number that changes each time the chain is restored from the journal.
   package init(id: UUIDv7, holdsResults: Bool, limits: Limits, generation: UInt32) {
-    (self.id, self.holdsResults, self.limits, self.generation) = (id, holdsResults, limits, Int(generation))
+    self.id = id
+    self.holdsResults = holdsResults
+    self.limits = limits
+    self.generation = Int(generation)
   }
 
   package subscript(number: Int) -> Segment? { index(of: number).map { segments[$0] } }
@@ -190,7 +196,8 @@ package struct QueueChain: Sendable {
     if let read = cursor.positions.lazy.compactMap(unread).first { return read }
     for segment in segments[firstIndex(from: cursor.next)...] {
       cursor.skipped -= segment.number - cursor.next
-      (cursor.next, cursor.previous) = (segment.number + 1, QueueCursor.fingerprint(of: segment.id))
+      cursor.next = segment.number + 1
+      cursor.previous = QueueCursor.fingerprint(of: segment.id)
       let position = QueueCursor.Position(number: segment.number)
       if !isExhausted(position) { cursor.positions.append(position) }
       if let read = unread(position) { return read }
@@ -286,7 +293,8 @@ package struct QueueChain: Sendable {
   // MARK: Segment lookup and totals
 
   private func firstIndex(from number: Int) -> Int {
-    var (low, high) = (0, segments.count)
+    var low = 0
+    var high = segments.count
     while low < high {
       let middle = (low + high) / 2
       if segments[middle].number < number { low = middle + 1 } else { high = middle }

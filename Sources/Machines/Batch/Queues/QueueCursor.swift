@@ -35,7 +35,10 @@ package struct QueueCursor: Sendable, Equatable {
   /// Sorted by segment number.
   var positions: [Position] = []
 
-  init(queue: UUIDv7, generation: Int) { (self.queue, self.generation) = (Self.fingerprint(of: queue), generation) }
+  init(queue: UUIDv7, generation: Int) {
+    self.queue = Self.fingerprint(of: queue)
+    self.generation = generation
+  }
 
   /// Uses the ID's low 32 bits, which are random.
   static func fingerprint(of id: UUIDv7) -> Int { Int(UInt32(truncatingIfNeeded: id.low)) }
@@ -60,7 +63,11 @@ package struct QueueCursor: Sendable, Equatable {
     guard fields.count >= 5, (fields.count - 5).isMultiple(of: 3),
       fields.allSatisfy({ (0...Self.numbers.upperBound).contains($0) })
     else { return nil }
-    (queue, generation, next, previous, skipped) = (fields[0], fields[1], fields[2], fields[3], fields[4])
+    queue = fields[0]
+    generation = fields[1]
+    next = fields[2]
+    previous = fields[3]
+    skipped = fields[4]
     positions = stride(from: 5, to: fields.count, by: 3).map {
       Position(number: fields[$0], seq: fields[$0 + 1], resultFingerprint: fields[$0 + 2])
     }

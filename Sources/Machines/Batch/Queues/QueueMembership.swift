@@ -21,7 +21,10 @@ package struct QueueMembership: Sendable, Equatable {
   package var source: Int?
 
   package init(queue: UUIDv7, name: String, holdsResults: Bool, options: String) {
-    (self.queue, self.name, self.holdsResults, self.options) = (queue, name, holdsResults, options)
+    self.queue = queue
+    self.name = name
+    self.holdsResults = holdsResults
+    self.options = options
   }
 
   init?(_ json: JSONValue) {

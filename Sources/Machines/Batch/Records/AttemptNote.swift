@@ -15,8 +15,11 @@ package struct AttemptNote: Sendable {
 
   /// - Parameter timestamp: converts a monotonic instant to wall-clock time.
   package init(_ failed: FailedAttempt, reportedBy shard: UUIDv7?, _ timestamp: (Instant) -> Timestamp) {
-    (attempt, node, self.shard) = (failed.attempt, failed.node, shard)
-    (startedAt, endedAt) = (timestamp(failed.startedAt), timestamp(failed.endedAt))
+    attempt = failed.attempt
+    node = failed.node
+    self.shard = shard
+    startedAt = timestamp(failed.startedAt)
+    endedAt = timestamp(failed.endedAt)
     error = Self.withoutBody(JSONValue(trusted: failed.error))
   }
 
@@ -37,7 +40,9 @@ package struct AttemptNote: Sendable {
       let node = json["node"]?.string, let started = json["started_ms"]?.int, let ended = json["ended_ms"]?.int,
       let error = json["error"]
     else { return nil }
-    (self.attempt, self.node, self.error) = (attempt, node, error)
+    self.attempt = attempt
+    self.node = node
+    self.error = error
     shard = json["shard"]?.string.flatMap { UUIDv7($0) }
     startedAt = Timestamp(milliseconds: Int64(started))
     endedAt = Timestamp(milliseconds: Int64(ended))

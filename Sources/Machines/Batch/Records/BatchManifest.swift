@@ -15,7 +15,9 @@ package struct BatchManifest: Sendable, Equatable {
     package var count: Int
 
     package init(first: UInt64, second: UInt64, count: Int) {
-      (self.first, self.second, self.count) = (first, second, count)
+      self.first = first
+      self.second = second
+      self.count = count
     }
   }
 
@@ -66,7 +68,11 @@ package struct BatchManifest: Sendable, Equatable {
     package var results: Int
 
     package init(of batch: UUIDv7, statuses: [String], codes: [String], hosts: [String] = [], results: Int) {
-      (of, self.statuses, self.codes, self.hosts, self.results) = (batch, statuses, codes, hosts, results)
+      of = batch
+      self.statuses = statuses
+      self.codes = codes
+      self.hosts = hosts
+      self.results = results
     }
   }
 
@@ -75,14 +81,20 @@ package struct BatchManifest: Sendable, Equatable {
     package var name: String
     package var pool: UUIDv7
 
-    package init(name: String, pool: UUIDv7) { (self.name, self.pool) = (name, pool) }
+    package init(name: String, pool: UUIDv7) {
+      self.name = name
+      self.pool = pool
+    }
   }
 
   package struct PoolJoin: Sendable, Equatable {
     package var template: [UInt8]
     package var sources: [NamedPool]
 
-    package init(template: [UInt8], sources: [NamedPool]) { (self.template, self.sources) = (template, sources) }
+    package init(template: [UInt8], sources: [NamedPool]) {
+      self.template = template
+      self.sources = sources
+    }
   }
 
   /// The IDs of all pools that the batch reads from or writes to.
@@ -98,7 +110,9 @@ package struct BatchManifest: Sendable, Equatable {
     package var receipt: TaskReceipt?
 
     package init(key: String, owner: String? = nil, digest: Digest) {
-      (self.key, self.owner, self.digest) = (key, owner, digest)
+      self.key = key
+      self.owner = owner
+      self.digest = digest
     }
   }
 
@@ -106,8 +120,13 @@ package struct BatchManifest: Sendable, Equatable {
     id: UUIDv7, name: String? = nil, createdAt: Timestamp, hasIDs: Bool = false, idempotencyKey: String? = nil,
     digest: Digest? = nil, callbackURL: String? = nil
   ) {
-    (self.id, self.name, self.createdAt, self.hasIDs) = (id, name, createdAt, hasIDs)
-    (self.idempotencyKey, self.digest, self.callbackURL) = (idempotencyKey, digest, callbackURL)
+    self.id = id
+    self.name = name
+    self.createdAt = createdAt
+    self.hasIDs = hasIDs
+    self.idempotencyKey = idempotencyKey
+    self.digest = digest
+    self.callbackURL = callbackURL
   }
 
   /// Decodes a manifest. Returns nil if the JSON is not a valid manifest.

@@ -38,9 +38,16 @@ package struct BatchOutcome: Sendable, Equatable {
     change: BatchChange = BatchChange(),
     pauses: StoredPauses = StoredPauses()
   ) {
-    (self.workedAt, self.errors, self.change, self.pauses) = (workedAt, errors, change, pauses)
-    (self.progress, self.finishedAt, self.resultCount) = (progress, finishedAt, resultCount)
-    (self.nodeCounts, self.durations, self.corruptionReport) = (nodeCounts, durations, corruptionReport)
+    self.workedAt = workedAt
+    self.errors = errors
+    self.change = change
+    self.pauses = pauses
+    self.progress = progress
+    self.finishedAt = finishedAt
+    self.resultCount = resultCount
+    self.nodeCounts = nodeCounts
+    self.durations = durations
+    self.corruptionReport = corruptionReport
   }
 
   private static let finalStates: [TaskState] = [.ok, .error, .cancelled, .unknown]
@@ -71,7 +78,8 @@ package struct BatchOutcome: Sendable, Equatable {
       workedAt: Int64(json["worked_ms"]?.int ?? 0), corruptionReport: json["damage"]?.string,
       errors: json["errors"].map { ErrorGroups($0, others: json["other_errors"]?.int ?? 0) },
       change: json["change"].flatMap { try? BatchChange($0) } ?? BatchChange(), pauses: StoredPauses(json["pauses"]))
-    (warnings, responses) = (WarningCounts(in: json), ResponseCounts(in: json))
+    warnings = WarningCounts(in: json)
+    responses = ResponseCounts(in: json)
     growth = json["growth"].flatMap(BatchGrowth.init)
   }
 

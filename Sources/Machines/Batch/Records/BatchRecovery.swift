@@ -176,8 +176,11 @@ package struct BatchRecovery: Sendable {
     if let added = manifest.addedAt {
       table.recordLateArrival(from: committedTaskCount, by: manifest.age(at: added.milliseconds))
     }
-    (manifest.addition, manifest.addedAt) = (nil, nil)
-    (self.manifest, committedTaskCount, committedEnd) = (manifest, total, end)
+    manifest.addition = nil
+    manifest.addedAt = nil
+    self.manifest = manifest
+    committedTaskCount = total
+    committedEnd = end
   }
 
   /// Drops the tasks of a request that was interrupted before it was acknowledged.

@@ -10,7 +10,9 @@ package struct BodyDigest: Equatable {
   package var text: String { "\(String(value.first, radix: 16))-\(String(value.second, radix: 16))-\(value.count)" }
 
   package mutating func update(_ bytes: ArraySlice<UInt8>) {
-    var (first, second, count) = (value.first, value.second, value.count)
+    var first = value.first
+    var second = value.second
+    var count = value.count
     for byte in bytes {
       first = (first ^ UInt64(byte)) &* 0x0000_0100_0000_01b3
       second = (second &+ UInt64(byte) &+ 1) &* 0x9fb2_1c65_1e98_df25

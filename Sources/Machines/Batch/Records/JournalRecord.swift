@@ -91,8 +91,12 @@ package enum JournalRecord: Sendable {
     package init(
       node: String, life: UInt64, at: Int64, trialSize: UInt32, indexes: [UInt32], survivedSeconds: UInt32 = 0
     ) {
-      (self.node, self.life, self.at) = (node, life, at)
-      (self.trialSize, self.indexes, self.survivedSeconds) = (trialSize, indexes, survivedSeconds)
+      self.node = node
+      self.life = life
+      self.at = at
+      self.trialSize = trialSize
+      self.indexes = indexes
+      self.survivedSeconds = survivedSeconds
     }
   }
 
@@ -110,7 +114,8 @@ package enum JournalRecord: Sendable {
     case .code: self = .code(ShippedCode(hash: reader.text(), bytes: Array(reader.remaining)))
     case .closed: self = .closed
     case .taken:
-      let (first, width) = (reader.uint32(), Int(reader.uint8()))
+      let first = reader.uint32()
+      let width = Int(reader.uint8())
       self = .taken(first: first, width: width, items: Self.list(&reader, bytes: ItemUse.byteCount) { ItemUse(&$0) })
     case .node: self = .node(number: reader.uint16(), name: reader.text())
     case .result:
@@ -120,7 +125,8 @@ package enum JournalRecord: Sendable {
       self = .attempt(index: Int(reader.uint32()), attempts: reader.uint16(), detail: reader.remaining)
     case .sent:
       guard let shard = UUIDv7(high: reader.uint64(), low: reader.uint64()) else { return nil }
-      let (node, indexes) = (reader.text(), Self.indexes(&reader))
+      let node = reader.text()
+      let indexes = Self.indexes(&reader)
       self = .sent(
         shard: shard, node: node, indexes: indexes, history: reader.remaining.isEmpty ? nil : reader.uint64())
     case .returned: self = .returned(indexes: Self.indexes(&reader))
@@ -129,7 +135,8 @@ package enum JournalRecord: Sendable {
     case .changed: self = .changed(reader.remaining)
     case .lost: self = .lost(Self.loss(&reader))
     case .paused:
-      let (index, until) = (reader.uint32(), Int64(bitPattern: reader.uint64()))
+      let index = reader.uint32()
+      let until = Int64(bitPattern: reader.uint64())
       self =
         reader.remaining.isEmpty
         ? .paused(index: index, until: until) : .paced(index: index, until: until, interval: reader.uint32())
@@ -147,8 +154,11 @@ package enum JournalRecord: Sendable {
   }
 
   private static func loss(_ reader: inout RecordReader) -> LossRecord {
-    let (node, life, at) = (reader.text(), reader.uint64(), Int64(bitPattern: reader.uint64()))
-    let (trialSize, indexes) = (reader.uint32(), indexes(&reader))
+    let node = reader.text()
+    let life = reader.uint64()
+    let at = Int64(bitPattern: reader.uint64())
+    let trialSize = reader.uint32()
+    let indexes = indexes(&reader)
     let survivedSeconds = reader.remaining.isEmpty ? 0 : reader.uint32()
     return LossRecord(
       node: node, life: life, at: at, trialSize: trialSize, indexes: indexes, survivedSeconds: survivedSeconds)

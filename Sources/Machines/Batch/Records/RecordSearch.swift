@@ -48,7 +48,9 @@ package struct RecordSearch: Sendable {
   ///   - byteLimit: the search ends once the found payloads exceed this size.
   ///   - spans: the span of each wanted record, from `SparseIndex`.
   package init(_ kind: Kind, _ wanted: [Int], in spans: [Range<Int>], byteLimit: Int = .max) {
-    (self.kind, self.wanted, self.byteLimit) = (kind.byte, wanted, byteLimit)
+    self.kind = kind.byte
+    self.wanted = wanted
+    self.byteLimit = byteLimit
     reads = Self.plan(spans)
     found.reserveCapacity(wanted.count)
   }
@@ -92,7 +94,8 @@ package struct RecordSearch: Sendable {
   /// The ranges to read next, which total at most `RecordLimits.maxStepBytes`. Empty once the search has ended.
   package var nextRanges: [Range<Int>] {
     guard foundBytes <= byteLimit else { return [] }
-    var (ranges, bytes) = ([Range<Int>](), 0)
+    var ranges = [Range<Int>]()
+    var bytes = 0
     for read in reads[nextRead...] {
       bytes += read.range.count
       guard bytes <= RecordLimits.maxStepBytes else { break }
@@ -126,7 +129,8 @@ package struct RecordSearch: Sendable {
     guard let (payloads, next) = bytes.withUnsafeBytes({ locate(in: $0, upTo: read.wantedEnd) }),
       let last = payloads.last
     else { return false }
-    let (countBefore, payloadBytes) = (found.count, payloads.reduce(0) { $0 + $1.count })
+    let countBefore = found.count
+    let payloadBytes = payloads.reduce(0) { $0 + $1.count }
     // A record retains its buffer, so if the records fill less than half of the range, they are copied to a smaller
     // buffer.
     let isSparse = payloadBytes * 2 < bytes.count
@@ -144,14 +148,17 @@ package struct RecordSearch: Sendable {
       found.append(record)
       offset += payload.count
     }
-    (nextWanted, foundBytes) = (next, foundBytes + payloadBytes)
+    nextWanted = next
+    foundBytes = foundBytes + payloadBytes
     end = SparseIndex.Entry(number: wanted[next - 1] + 1, offset: read.range.lowerBound + last.upperBound)
     return true
   }
 
   /// The payloads of the wanted records up to the byte limit, and the offset in `wanted` after them.
   private func locate(in bytes: UnsafeRawBufferPointer, upTo wantedEnd: Int) -> ([Range<Int>], next: Int)? {
-    var (payloads, next, total) = ([Range<Int>](), nextWanted, foundBytes)
+    var payloads = [Range<Int>]()
+    var next = nextWanted
+    var total = foundBytes
     payloads.reserveCapacity(wantedEnd - next)
     var offset = 0
     while next < wantedEnd, total <= byteLimit {

@@ -23,9 +23,15 @@ extension JournalRecord {
       seq: UInt32, index: UInt32, status: TaskState, node: UInt16?, attempts: UInt16, durationMicroseconds: UInt64,
       itemOutcome: ItemOutcome = .used, additions: ArraySlice<UInt8> = [], line: ArraySlice<UInt8>
     ) {
-      (self.itemOutcome, self.additions) = (itemOutcome, additions)
-      (self.seq, self.index, self.status, self.node) = (seq, index, status, node)
-      (self.attempts, self.durationMicroseconds, self.line) = (attempts, durationMicroseconds, line)
+      self.itemOutcome = itemOutcome
+      self.additions = additions
+      self.seq = seq
+      self.index = index
+      self.status = status
+      self.node = node
+      self.attempts = attempts
+      self.durationMicroseconds = durationMicroseconds
+      self.line = line
     }
   }
 }
@@ -36,8 +42,12 @@ extension JournalRecord.ResultRecord {
   private static let hasAdditions: UInt8 = 0x20
 
   init?(_ reader: inout RecordReader) {
-    let (seq, index, status, node) = (reader.uint32(), reader.uint32(), reader.uint8(), reader.uint16())
-    let (attempts, duration) = (reader.uint16(), reader.uint64())
+    let seq = reader.uint32()
+    let index = reader.uint32()
+    let status = reader.uint8()
+    let node = reader.uint16()
+    let attempts = reader.uint16()
+    let duration = reader.uint64()
     guard let state = TaskState(rawValue: status & 0x1f), state.hasEnded, let items = ItemOutcome(rawValue: status >> 6)
     else { return nil }
     let additions = status & Self.hasAdditions != 0 ? reader.bytes(Int(reader.uint32())) : []

@@ -27,7 +27,8 @@ package struct RetryLink: Sendable, Equatable {
   private let runs: [Run]
 
   fileprivate init(source: UUIDv7, runs: [Run]) {
-    (self.source, self.runs) = (source, runs.sorted { $0.source < $1.source })
+    self.source = source
+    self.runs = runs.sorted { $0.source < $1.source }
   }
 
   package init?(_ json: JSONValue) {
@@ -82,7 +83,8 @@ package struct RetryLink: Sendable, Equatable {
   }
 
   private func firstRun(endingAfter index: Int) -> Run? {
-    var (low, high) = (0, runs.count)
+    var low = 0
+    var high = runs.count
     while low < high {
       let middle = (low + high) / 2
       if runs[middle].sourceEnd <= index { low = middle + 1 } else { high = middle }

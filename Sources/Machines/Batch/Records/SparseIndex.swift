@@ -8,7 +8,10 @@ package struct SparseIndex: Sendable {
     package let number: Int
     package let offset: Int
 
-    package init(number: Int, offset: Int) { (self.number, self.offset) = (number, offset) }
+    package init(number: Int, offset: Int) {
+      self.number = number
+      self.offset = offset
+    }
   }
 
   private var numbers: [UInt32] = []
@@ -36,7 +39,8 @@ package struct SparseIndex: Sendable {
   /// - Parameter end: the number of records, and the length of the log.
   package func estimatedOffset(of number: Int, end: Entry) -> Int {
     guard number < end.number else { return end.offset }
-    let (start, next) = (before(number), partition(number))
+    let start = before(number)
+    let next = partition(number)
     let stop = next < numbers.count ? Entry(number: Int(numbers[next]), offset: Int(offsets[next])) : end
     return start.offset + (stop.offset - start.offset) * (number - start.number) / (stop.number - start.number)
   }
@@ -65,7 +69,8 @@ package struct SparseIndex: Sendable {
 
   /// The number of entries whose record number is at most `number`.
   private func partition(_ number: Int) -> Int {
-    var (low, high) = (0, numbers.count)
+    var low = 0
+    var high = numbers.count
     while low < high {
       let middle = (low + high) / 2
       if Int(numbers[middle]) <= number { low = middle + 1 } else { high = middle }

@@ -8,7 +8,10 @@ package struct TaskReceipt: Sendable, Equatable {
   /// The number of tasks that were dropped because their deduplication key (`once`) was already in the batch.
   package let duplicates: Int
 
-  package init(first: Int, duplicates: Int) { (self.first, self.duplicates) = (first, duplicates) }
+  package init(first: Int, duplicates: Int) {
+    self.first = first
+    self.duplicates = duplicates
+  }
 
   init?(membersOf json: JSONValue) {
     guard let first = json["first_index"]?.int else { return nil }

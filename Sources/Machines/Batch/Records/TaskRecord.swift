@@ -29,16 +29,27 @@ extension JournalRecord {
       isRefused: Bool = false, concernsCoordinator: Bool = false, forbidsHedging: Bool = false, once: OnceKey? = nil,
       id: ArraySlice<UInt8>, bytes: ArraySlice<UInt8>
     ) {
-      (self.followsType, self.isRefused, self.concernsCoordinator) = (followsType, isRefused, concernsCoordinator)
-      (self.index, self.lane, self.attempts, self.isRepeatable) = (index, lane, attempts, isRepeatable)
-      (self.forbidsHedging, self.once, self.id, self.bytes) = (forbidsHedging, once, id, bytes)
+      self.followsType = followsType
+      self.isRefused = isRefused
+      self.concernsCoordinator = concernsCoordinator
+      self.index = index
+      self.lane = lane
+      self.attempts = attempts
+      self.isRepeatable = isRepeatable
+      self.forbidsHedging = forbidsHedging
+      self.once = once
+      self.id = id
+      self.bytes = bytes
     }
   }
 }
 
 extension JournalRecord.TaskRecord {
   init(_ reader: inout RecordReader) {
-    let (index, lane, attempts, flags) = (reader.uint32(), reader.uint32(), reader.uint16(), reader.uint8())
+    let index = reader.uint32()
+    let lane = reader.uint32()
+    let attempts = reader.uint16()
+    let flags = reader.uint8()
     let once = flags & 32 != 0 ? OnceKey(hash: reader.uint64()) : nil
     let id = reader.bytes(Int(reader.uint32()))
     self.init(

@@ -23,7 +23,8 @@ extension TaskTraits {
   }
 
   init(_ reader: inout RecordReader) {
-    let (type, priority) = (reader.text(), Int8(bitPattern: reader.uint8()))
+    let type = reader.text()
+    let priority = Int8(bitPattern: reader.uint8())
     let flags = Flags(rawValue: reader.uint8())
     let key = flags.contains(.key) ? TaskKey(hash: reader.uint64()) : nil
     let rate = flags.contains(.rate) ? Self.validRate(Double(bitPattern: reader.uint64())) : nil

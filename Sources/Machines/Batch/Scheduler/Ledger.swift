@@ -30,7 +30,8 @@ struct Ledger: Sendable {
   var effects: [Scheduler.Effect] = []
 
   init(seed: UInt64, ejectsNodes: Bool) {
-    (nodes, outliers) = (NodeTable(seed: seed), OutlierDetector(ejectsNodes: ejectsNodes))
+    nodes = NodeTable(seed: seed)
+    outliers = OutlierDetector(ejectsNodes: ejectsNodes)
   }
 
   // MARK: Reading
@@ -140,13 +141,16 @@ struct Ledger: Sendable {
 
   /// Creates an empty shard. The caller fills it with `assign`, and then calls `commit`.
   mutating func openShard(of batch: BatchID, on node: NodeID) -> ShardID {
-    let (hasGate, process) = (nodes[node].report.enforcesLimits, nodes[node].process)
+    let hasGate = nodes[node].report.enforcesLimits
+    let process = nodes[node].process
     return shards.insert(ShardState(batch: batch, node: node, hasGate: hasGate, process: process, at: now))
   }
 
   /// Moves the first tasks of a lane into a shard.
   mutating func assign(_ number: Int, from ref: LaneRef, to shard: ShardID, into entries: inout [Shard.Entry]) {
-    let (profile, node, first) = (profile(of: ref), shards[shard].node, entries.count)
+    let profile = profile(of: ref)
+    let node = shards[shard].node
+    let first = entries.count
     let stage = initialStage(profile, on: node)
     batches[ref.batch].start(
       number, from: ref.lane, in: shard, stage, typeIsRepeatable: nodes[profile.type].isRepeatable, into: &entries)
@@ -159,7 +163,8 @@ struct Ledger: Sendable {
 
   /// Moves a suspect, which is in no lane, into a shard.
   mutating func assign(suspect index: Int, to shard: ShardID) -> Shard.Entry {
-    let (batch, node) = (shards[shard].batch, shards[shard].node)
+    let batch = shards[shard].batch
+    let node = shards[shard].node
     let profile = profile(of: lane(of: index, in: batch))
     let stage = initialStage(profile, on: node)
     let entry = batches[batch].start(index, in: shard, stage, typeIsRepeatable: nodes[profile.type].isRepeatable)
@@ -246,7 +251,8 @@ struct Ledger: Sendable {
   ///
   /// - Parameter milliseconds: the duration of the attempt, if it is representative of such tasks.
   mutating func release(_ index: Int, from shard: ShardID, milliseconds: Double? = nil, isFailure: Bool = false) {
-    let (batch, node) = (shards[shard].batch, shards[shard].node)
+    let batch = shards[shard].batch
+    let node = shards[shard].node
     let task = batches[batch].tasks[index]
     let transition = Transition(from: task.stage, to: nil, milliseconds: milliseconds, isFailure: isFailure)
     nodes[node].taskLeft(wasAcknowledged: shards[shard].isAcknowledged)
@@ -318,7 +324,9 @@ struct Ledger: Sendable {
     uncounted: Int = 0
   ) -> TaskEnd {
     // Field by field, because a copy of the shard would retain its entries.
-    let (batch, node, origin) = (shards[shard].batch, shards[shard].node, shards[shard].origin)
+    let batch = shards[shard].batch
+    let node = shards[shard].node
+    let origin = shards[shard].origin
     let task = batches[batch].tasks[index]
     let arrival = batches[batch].arrivals[index]
     return TaskEnd(
@@ -342,7 +350,8 @@ struct Ledger: Sendable {
 
   /// Cancels a task that is not on any node.
   mutating func cancelWaiting(_ index: Int, in batch: BatchID, _ detail: TaskEnd.Detail) {
-    let (task, arrival) = (batches[batch].tasks[index], batches[batch].arrivals[index])
+    let task = batches[batch].tasks[index]
+    let arrival = batches[batch].arrivals[index]
     batches[batch].move(index, to: .cancelled)
     effects.append(
       .taskEnded(

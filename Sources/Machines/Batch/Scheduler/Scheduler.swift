@@ -35,7 +35,8 @@ package struct Scheduler: Sendable {
   /// Only simulations pass false for the flags, to verify that their invariant checks detect the missing behavior.
   package init(seed: UInt64, ejectsNodes: Bool = true, suspendsNodes: Bool = true) {
     suspender = Suspender(suspendsNodes: suspendsNodes)
-    (ledger, settlement) = (Ledger(seed: seed, ejectsNodes: ejectsNodes), Settlement(seed: seed))
+    ledger = Ledger(seed: seed, ejectsNodes: ejectsNodes)
+    settlement = Settlement(seed: seed)
   }
 
   /// The total number of duplicates that were sent for slow tasks.
@@ -281,7 +282,8 @@ package struct Scheduler: Sendable {
 
   private mutating func settle(_ ends: [AttemptResult], of shard: ShardID) {
     guard ledger.shards.contains(shard) else { return ledger.effects.append(.ignored(.unknownShard)) }
-    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    let batch = ledger.shards[shard].batch
+    let node = ledger.shards[shard].node
     if let reason = settlement.settle(ends, of: shard, &suspender, &ledger), !ledger.batches[batch].isPaused {
       setPaused(true, batch)
       ledger.effects.append(.batchAutoPaused(ledger.batches[batch].id, reason: reason))
@@ -295,9 +297,9 @@ package struct Scheduler: Sendable {
 
   private mutating func close(_ shard: ShardID, _ end: ShardEnd) {
     guard ledger.shards.contains(shard) else { return ledger.effects.append(.ignored(.unknownShard)) }
-    let (batch, node, hasTasks) = (
-      ledger.shards[shard].batch, ledger.shards[shard].node, ledger.shards[shard].remaining > 0
-    )
+    let batch = ledger.shards[shard].batch
+    let node = ledger.shards[shard].node
+    let hasTasks = ledger.shards[shard].remaining > 0
     ledger.nodes.record(end, of: node, sentAt: ledger.shards[shard].sentAt, at: ledger.now)
     switch end {
     case .finished where !hasTasks: break

@@ -71,7 +71,9 @@ package struct Shard: Sendable {
     package let isRepeatable: Bool
 
     package init(index: UInt32, attempt: UInt16, isRepeatable: Bool = true) {
-      (self.index, self.attempt, self.isRepeatable) = (index, attempt, isRepeatable)
+      self.index = index
+      self.attempt = attempt
+      self.isRepeatable = isRepeatable
     }
   }
 
@@ -136,13 +138,21 @@ package final class TaskEnd: Sendable {
     durationMilliseconds: Double = 0, target: TaskTarget = .none, lateMilliseconds: Double? = nil,
     additions: TaskAdditions? = nil, worker: WorkerReport? = nil, warnings: TaskWarnings? = nil
   ) {
-    (self.lateMilliseconds, self.additions, self.worker, self.warnings) = (
-      lateMilliseconds, additions, worker, warnings
-    )
-    (self.target, self.arrivalMilliseconds) = (target, arrivalMilliseconds)
-    (self.batch, self.index, self.status, self.detail) = (batch, index, status, detail)
-    (self.node, self.attempts, self.mayHaveActed) = (node, attempts, mayHaveActed)
-    (self.queuedMilliseconds, self.durationMilliseconds) = (queuedMilliseconds, durationMilliseconds)
+    self.lateMilliseconds = lateMilliseconds
+    self.additions = additions
+    self.worker = worker
+    self.warnings = warnings
+    self.target = target
+    self.arrivalMilliseconds = arrivalMilliseconds
+    self.batch = batch
+    self.index = index
+    self.status = status
+    self.detail = detail
+    self.node = node
+    self.attempts = attempts
+    self.mayHaveActed = mayHaveActed
+    self.queuedMilliseconds = queuedMilliseconds
+    self.durationMilliseconds = durationMilliseconds
   }
 
   var withoutAdditions: TaskEnd {

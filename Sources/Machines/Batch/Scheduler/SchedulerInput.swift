@@ -57,7 +57,9 @@ package struct AdoptedShard: Sendable, Equatable {
   package var indexes: [UInt32]
 
   package init(wireID: UUIDv7, node: String, indexes: [UInt32]) {
-    (self.wireID, self.node, self.indexes) = (wireID, node, indexes)
+    self.wireID = wireID
+    self.node = node
+    self.indexes = indexes
   }
 }
 

@@ -35,7 +35,11 @@ struct ShardState: Sendable {
   private var latestDelayedStart = Instant.zero
 
   init(batch: BatchID, node: NodeID, hasGate: Bool, process: ProcessTag? = nil, at now: Instant) {
-    (self.batch, self.node, self.hasGate, self.process, sentAt) = (batch, node, hasGate, process, now)
+    self.batch = batch
+    self.node = node
+    self.hasGate = hasGate
+    self.process = process
+    sentAt = now
   }
 
   var isAcknowledged: Bool { unacknowledgedAtSend == nil }
@@ -50,18 +54,29 @@ struct ShardState: Sendable {
 
   mutating func started(_ index: Int, at now: Instant) {
     endRecall(of: index)
-    if now - sentAt > SchedulerLimits.promptStart { (delayedStarts[index], latestDelayedStart) = (now, now) }
+    if now - sentAt > SchedulerLimits.promptStart {
+      delayedStarts[index] = now
+      latestDelayedStart = now
+    }
   }
 
   mutating func fill(_ entries: [Shard.Entry], windowUse: Int) {
-    (self.entries, remaining, self.unacknowledgedAtSend) = (entries, entries.count, windowUse)
+    self.entries = entries
+    remaining = entries.count
+    self.unacknowledgedAtSend = windowUse
   }
 
-  mutating func adopt(sentAt: Instant) { (originallySentAt, isTransmitted) = (sentAt, true) }
+  mutating func adopt(sentAt: Instant) {
+    originallySentAt = sentAt
+    isTransmitted = true
+  }
 
   /// Resets `sentAt`, because the time spent on reading the tasks and journaling the send says nothing about the node's
   /// speed.
-  mutating func transmitted(at now: Instant) { (sentAt, isTransmitted) = (now, true) }
+  mutating func transmitted(at now: Instant) {
+    sentAt = now
+    isTransmitted = true
+  }
 
   mutating func markAsProbe() { isProbe = true }
 

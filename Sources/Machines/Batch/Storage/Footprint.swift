@@ -11,7 +11,10 @@ package struct Footprint: AdditiveArithmetic, Sendable {
   package var stored: Int
   package var reserved: Int
 
-  package init(stored: Int = 0, reserved: Int = 0) { (self.stored, self.reserved) = (stored, reserved) }
+  package init(stored: Int = 0, reserved: Int = 0) {
+    self.stored = stored
+    self.reserved = reserved
+  }
 
   package init(task json: ArraySlice<UInt8>) {
     stored = json.count + Self.recordOverhead

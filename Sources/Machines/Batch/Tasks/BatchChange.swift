@@ -21,7 +21,8 @@ package struct BatchChange: Sendable, Equatable {
   package var queue = QueueSettings()
 
   package init(priority: Int8? = nil, limits: [String: TaskLimit] = [:]) {
-    (self.priority, self.limits) = (priority, limits)
+    self.priority = priority
+    self.limits = limits
   }
 
   package var isEmpty: Bool { self == BatchChange() }

@@ -31,14 +31,17 @@ package struct BatchDoubt: Sendable, Equatable {
   /// - Parameter growsAutomatically: whether the batch gains tasks without a client, from a pool (a stored collection
   ///   of task inputs) or from its own results. If so, the other coordinator may have run later tasks too.
   package init(_ cause: Cause, tasks: Int, growsAutomatically: Bool) {
-    (self.cause, bound) = (cause, growsAutomatically ? Int(UInt32.max) : tasks)
+    self.cause = cause
+    bound = growsAutomatically ? Int(UInt32.max) : tasks
   }
 
   init?(_ value: JSONValue) {
     guard let cause = value["cause"]?.string.flatMap(Cause.init), let bound = value["bound"]?.int, bound >= 0,
       let decision = value["decision"]?.string.flatMap(Decision.init)
     else { return nil }
-    (self.cause, self.bound, self.decision) = (cause, bound, decision)
+    self.cause = cause
+    self.bound = bound
+    self.decision = decision
   }
 
   func write(into object: inout JSONWriter) {

@@ -10,7 +10,9 @@ package struct ErrorSource: Hashable, Sendable {
   package let httpStatus: Int?
 
   package init(code: String, host: String? = nil, httpStatus: Int? = nil) {
-    (self.code, self.host, self.httpStatus) = (code, host, httpStatus)
+    self.code = code
+    self.host = host
+    self.httpStatus = httpStatus
   }
 
   /// - Parameter error: the error object of a result or an attempt.
@@ -60,7 +62,8 @@ package struct ErrorGroups: Sendable, Equatable {
 
     fileprivate mutating func absorb(_ other: Group) {
       count += other.count
-      (firstAt, lastAt) = (min(firstAt, other.firstAt), max(lastAt, other.lastAt))
+      firstAt = min(firstAt, other.firstAt)
+      lastAt = max(lastAt, other.lastAt)
       for index in other.examples where examples.count < maxExamples && !examples.contains(index) {
         examples.append(index)
       }
@@ -132,7 +135,8 @@ package struct ErrorGroups: Sendable, Equatable {
 
   /// Frees the state that is needed only for counting. Call this once no more failures will be added.
   package mutating func seal() {
-    (slots, indexes) = ([], [:])
+    slots = []
+    indexes = [:]
     for index in groups.indices { groups[index].spread?.seal() }
   }
 
@@ -181,9 +185,12 @@ package struct ErrorGroups: Sendable, Equatable {
     guard Set(members.compactMap { groups[$0].host } + [host]).count > Self.maxSeparateHosts else { return nil }
     let first = members[0]
     var merged = groups[first]
-    (merged.host, merged.spread, merged.count) = (nil, HostSpread(), 0)
+    merged.host = nil
+    merged.spread = HostSpread()
+    merged.count = 0
     for index in members { merged.absorb(groups[index]) }
-    (groups[first], slots[first].kind) = (merged, cause)
+    groups[first] = merged
+    slots[first].kind = cause
     for index in members.dropFirst().reversed() {
       groups.remove(at: index)
       slots.remove(at: index)
@@ -224,7 +231,8 @@ package struct ErrorGroups: Sendable, Equatable {
         let isLetter = (0x41...0x5a).contains(byte & 0xdf) || byte >= 0x80
         if !isDigit, !isLetter {
           pattern.append(byte)
-          (start, hasDigit) = (pattern.count, false)
+          start = pattern.count
+          hasDigit = false
         } else if !hasDigit {
           hasDigit = isDigit
           if isDigit { pattern.replaceSubrange(start..., with: [UInt8(ascii: "#")]) } else { pattern.append(byte) }

@@ -19,7 +19,9 @@ package struct FailingAttempts: Sendable {
     -> ErrorSource
   {
     if now - newerSince >= Self.window / 2 {
-      (older, newer, newerSince) = (now - newerSince < Self.window ? newer : ErrorGroups(), ErrorGroups(), now)
+      older = now - newerSince < Self.window ? newer : ErrorGroups()
+      newer = ErrorGroups()
+      newerSince = now
     }
     lastFailureAt = now
     newer.add(error, of: index, on: node, at: time)

@@ -8,7 +8,10 @@ package struct HostAddress: Hashable, Sendable {
   /// Nodes limit their connections to a host separately for each port.
   package let port: UInt16
 
-  package init(key: TaskKey, port: UInt16) { (self.key, self.port) = (key, port) }
+  package init(key: TaskKey, port: UInt16) {
+    self.key = key
+    self.port = port
+  }
 
   /// Returns nil if the URL's host is not known yet.
   init?(url: JSONValue) {
@@ -43,7 +46,10 @@ package struct TaskTarget: Equatable, Sendable {
   private let keyHash: UInt64
   private let hostHash: UInt64
 
-  package init(key: TaskKey?, host: TaskKey?) { (keyHash, hostHash) = (key?.hash ?? 0, host?.hash ?? 0) }
+  package init(key: TaskKey?, host: TaskKey?) {
+    keyHash = key?.hash ?? 0
+    hostHash = host?.hash ?? 0
+  }
 
   package var key: TaskKey? { keyHash == 0 ? nil : TaskKey(hash: keyHash) }
   package var host: TaskKey? { hostHash == 0 ? nil : TaskKey(hash: hostHash) }

@@ -37,7 +37,10 @@ package struct HostSpread: Sendable, Equatable {
   }
 
   /// Frees the state that is needed only for counting. Call this once no more hosts will be added.
-  mutating func seal() { (seen, tracked) = ([], top.map { ($0, 0) }) }
+  mutating func seal() {
+    seen = []
+    tracked = top.map { ($0, 0) }
+  }
 
   package func write(into group: inout JSONWriter) {
     group.member("hosts", count)

@@ -49,10 +49,19 @@ package struct TaskSpec: Sendable {
     _ traits: TaskTraits, attempts: Int, isRepeatable: Bool, followsType: Bool, id: JSONValue? = nil,
     once: OnceKey? = nil
   ) {
-    (self.traits, self.attempts, self.isRepeatable, self.followsType) = (traits, attempts, isRepeatable, followsType)
-    (type, limit, priority) = (traits.constraint.type, traits.limit, Int(traits.priority))
-    (declaredKey, hasEchoedFields, forbidsHedging, hasCoordinatorFields) = (nil, false, false, false)
-    (self.id, self.once) = (id, once)
+    self.traits = traits
+    self.attempts = attempts
+    self.isRepeatable = isRepeatable
+    self.followsType = followsType
+    type = traits.constraint.type
+    limit = traits.limit
+    priority = Int(traits.priority)
+    declaredKey = nil
+    hasEchoedFields = false
+    forbidsHedging = false
+    hasCoordinatorFields = false
+    self.id = id
+    self.once = once
     bytes = JSONValue.object { $0.member("task", traits.constraint.type) }.bytes
   }
 
@@ -83,7 +92,8 @@ package struct TaskSpec: Sendable {
     let repeatable =
       fields.isRepeatable ?? outline?.isRepeatable
       ?? Self.isRepeatable(type: type, args: args)
-    (isRepeatable, followsType) = (repeatable ?? false, repeatable == nil)
+    isRepeatable = repeatable ?? false
+    followsType = repeatable == nil
     if limit != nil, declaredKey == nil {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["limit"]),
@@ -124,7 +134,8 @@ package struct TaskSpec: Sendable {
   /// - Returns: false if the variant's URL has no host, in which case the caller must parse the line.
   @inline(__always)
   mutating func applyVariant(_ variant: URLVariants.Variant, of line: ArraySlice<UInt8>) -> Bool {
-    (bytes, id) = (line, variant.id)
+    bytes = line
+    id = variant.id
     if variant.pathStart != nil { return true }
     guard let host = HostAddress(url: variant.url) else { return false }
     traits.host = host

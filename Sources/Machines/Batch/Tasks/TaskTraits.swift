@@ -22,9 +22,14 @@ package struct TaskTraits: Hashable, Sendable {
     host: HostAddress? = nil,
     delay: UInt32 = 0, deadline: UInt32 = 0, startAt: Timestamp? = nil
   ) {
-    (self.constraint, self.startAt) = (constraint, startAt)
+    self.constraint = constraint
+    self.startAt = startAt
     self.priority = Int8(min(100, max(-100, priority)))
-    (self.key, self.limit, self.host, self.delay, self.deadline) = (key, limit, host, delay, deadline)
+    self.key = key
+    self.limit = limit
+    self.host = host
+    self.delay = delay
+    self.deadline = deadline
   }
 
   package var target: TaskTarget { TaskTarget(key: key, host: host?.key) }
@@ -36,7 +41,10 @@ package struct NodeConstraint: Hashable, Sendable {
   /// Sorted by name, ascending.
   package var tags: [NodeTag]
 
-  package init(type: String, tags: [NodeTag] = []) { (self.type, self.tags) = (type, tags) }
+  package init(type: String, tags: [NodeTag] = []) {
+    self.type = type
+    self.tags = tags
+  }
 
   func isMet(by node: NodeReport) -> Bool {
     node.taskTypes.contains(type) && tags.allSatisfy { node.tags[$0.name] == $0.value }

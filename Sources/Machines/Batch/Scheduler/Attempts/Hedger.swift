@@ -77,7 +77,8 @@ struct Hedger: Sendable {
     var isBlocked = destinations.isEmpty
     let limit = max(SchedulerLimits.minHedgeLimit, ledger.batches[batch].tasks.count / SchedulerLimits.tasksPerHedge)
     for shard in ledger.shards.running(of: batch) where !destinations.isEmpty {
-      let (node, due) = (ledger.shards[shard].node, ledger.shards[shard].sentAt + hedgeDelay)
+      let node = ledger.shards[shard].node
+      let due = ledger.shards[shard].sentAt + hedgeDelay
       guard due <= ledger.now else {
         arm(batch, due, &ledger)
         break

@@ -25,8 +25,13 @@ package struct NodeLossReport: Sendable {
   package init(
     batch: UUIDv7, node: String, life: UInt64, at: Instant, trialSize: Int, indexes: [UInt32], survived: UInt32 = 0
   ) {
-    (self.batch, self.node, self.life, self.at) = (batch, node, life, at)
-    (self.trialSize, self.indexes, self.survived) = (trialSize, indexes, survived)
+    self.batch = batch
+    self.node = node
+    self.life = life
+    self.at = at
+    self.trialSize = trialSize
+    self.indexes = indexes
+    self.survived = survived
   }
 }
 
@@ -127,7 +132,8 @@ struct LossHistory: Sendable {
   func evidence(against index: Int, at now: Instant) -> String {
     guard let record = self[index] else { return "" }
     return record.entries.suffix(3).map { entry in
-      let (loss, age) = (losses[Int(entry.loss)], entry.isLate ? ", about \(entry.survived) s into the task" : "")
+      let loss = losses[Int(entry.loss)]
+      let age = entry.isLate ? ", about \(entry.survived) s into the task" : ""
       return "\(loss.node) (\(TaskResult.rounded((now - loss.at).inSeconds)) s ago\(age))"
     }.joined(separator: ", ")
   }

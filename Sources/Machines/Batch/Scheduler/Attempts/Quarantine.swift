@@ -99,7 +99,8 @@ struct Quarantine: Sendable {
 
   private func sendTrial(of batch: BatchID, to node: NodeID, share: Int, _ ledger: inout Ledger) {
     let shard = ledger.openShard(of: batch, on: node)
-    var (entries, size) = ([Shard.Entry](), min(ledger.nodes[node].credit, SchedulerLimits.maxShardTasks))
+    var entries = [Shard.Entry]()
+    var size = min(ledger.nodes[node].credit, SchedulerLimits.maxShardTasks)
     var length = Duration.zero
     for _ in 0..<min(ledger.batches[batch].losses.waiting.count, SchedulerLimits.maxSuspectsExamined) {
       guard entries.count < size, let index = ledger.batches[batch].losses.waiting.first.map(Int.init) else { break }
@@ -145,7 +146,8 @@ struct Crash {
     let node = ledger.shards[shard].node
     let crashes = ledger.nodes[node].crashes
     let life = ledger.shards[shard].process?.life(counted: crashes.life) ?? crashes.life
-    (self.shard, loss) = (shard, NodeLoss(node: ledger.nodes[node].name, life: life, at: ledger.now))
+    self.shard = shard
+    loss = NodeLoss(node: ledger.nodes[node].name, life: life, at: ledger.now)
     trialSize = crashes.trial == shard ? ledger.shards[shard].remaining : nil
     var isNodeFailure = isConfirmed || !ledger.shards[shard].isStranded
     for other in ledger.nodes.ids where ledger.nodes[other].report.availability == .open { isNodeFailure = true }

@@ -77,7 +77,8 @@ struct Recaller: Sendable {
   /// Whether a held task must move to another node. A task that waits for DNS does not move along with its host,
   /// because an unresponsive name would then time out on one node after another.
   @inline(__always) private func mustLeave(_ index: Int, _ shard: ShardID, _ ledger: borrowing Ledger) -> Bool {
-    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    let batch = ledger.shards[shard].batch
+    let node = ledger.shards[shard].node
     let task = ledger.batches[batch].tasks[index]
     guard let reason = task.stage.holdReason, !ledger.shards[shard].isProbe else { return false }
     let host = reason == .dns ? nil : ledger.batches[batch].lanes[task.lane.offset].host
@@ -103,7 +104,8 @@ struct Recaller: Sendable {
   /// start at once. It runs after dispatch, so no queued task needs the free slots.
   mutating func review(mayMove: Bool, _ ledger: inout Ledger) {
     isReviewPending = false
-    var (surplus, free) = ([Resource: Int](), [Demand: Int]())
+    var surplus = [Resource: Int]()
+    var free = [Demand: Int]()
     let shards = queued.filter { ledger.shards.contains($0) && ledger.shards[$0].unstarted > 0 }
     queued = shards
     // Visit the newest shard first, because its tasks would be the last to start.
@@ -144,7 +146,8 @@ struct Recaller: Sendable {
   private func shed(_ waiting: [Int], of shard: ShardID, _ surplus: inout [Resource: Int], _ ledger: inout Ledger)
     -> [Int]
   {
-    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    let batch = ledger.shards[shard].batch
+    let node = ledger.shards[shard].node
     let wait = ledger.now - ledger.shards[shard].sentAt
     return waiting.reversed().filter { index in
       let profile = ledger.profile(of: ledger.lane(of: index, in: batch))
@@ -171,7 +174,8 @@ struct Recaller: Sendable {
   private func movable(_ waiting: [Int], of shard: ShardID, _ free: inout [Demand: Int], _ ledger: inout Ledger)
     -> [Int]
   {
-    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    let batch = ledger.shards[shard].batch
+    let node = ledger.shards[shard].node
     guard ledger.nodes[node].hasWorkers else { return [] }
     return waiting.filter { index in
       let profile = ledger.profile(of: ledger.lane(of: index, in: batch))

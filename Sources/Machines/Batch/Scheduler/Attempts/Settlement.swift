@@ -56,8 +56,10 @@ struct Settlement: Sendable {
   mutating func settle(_ ends: [AttemptResult], of shard: ShardID, _ suspender: inout Suspender, _ ledger: inout Ledger)
     -> String?
   {
-    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
-    var (attempts, lastMilliseconds) = (0, Double?.none)
+    let batch = ledger.shards[shard].batch
+    let node = ledger.shards[shard].node
+    var attempts = 0
+    var lastMilliseconds = Double?.none
     for end in ends {
       guard ledger.isOutstanding(end.index, in: shard) else {
         let isOwn = ledger.shards[shard].entries.contains { Int($0.index) == end.index }
@@ -65,7 +67,8 @@ struct Settlement: Sendable {
         continue
       }
       // `evidence` is what the result shows about the node's health. The `Suspender` uses it to suspend broken nodes.
-      let (isComplete, evidence) = (end.isComplete, suspender.evidence(in: end, of: shard, ledger))
+      let isComplete = end.isComplete
+      let evidence = suspender.evidence(in: end, of: shard, ledger)
       let isSample = isComplete && evidence.map { suspender.shouldIgnoreDuration($0, ledger) } != true
       ledger.release(
         end.index, from: shard, milliseconds: isSample ? end.durationMilliseconds : nil, isFailure: end.isError)
@@ -129,7 +132,8 @@ struct Settlement: Sendable {
   private mutating func fail(
     _ end: AttemptResult, _ error: AttemptError, _ ruling: Ruling?, of shard: ShardID, _ ledger: inout Ledger
   ) {
-    let (batch, index) = (ledger.shards[shard].batch, end.index)
+    let batch = ledger.shards[shard].batch
+    let index = end.index
     applyRetryAfter(error.retryAfter, of: index, in: shard, &ledger)
     if keepWithoutCountingAttempt(end, error, of: shard, &ledger) { return }
     if error.code == .httpStatus, !error.isRetryable { stopRules.endDenials(in: batch, &ledger) }
@@ -187,7 +191,8 @@ struct Settlement: Sendable {
   /// Applies a `Retry-After`, which pauses all tasks that declare the same rate limit key as this task.
   private func applyRetryAfter(_ retryAfter: Duration?, of index: Int, in shard: ShardID, _ ledger: inout Ledger) {
     guard let retryAfter, retryAfter > .zero else { return }
-    let (batch, until) = (ledger.shards[shard].batch, ledger.now + min(retryAfter, SchedulerLimits.pauseCap))
+    let batch = ledger.shards[shard].batch
+    let until = ledger.now + min(retryAfter, SchedulerLimits.pauseCap)
     let key = ledger.target(of: index, in: batch).key
     if let key, ledger.pause(key, until: until) { ledger.agenda.add(.keyPaused(key, by: ledger.shards[shard].node)) }
     guard retryAfter >= SchedulerLimits.minJournaledPause else { return }
@@ -229,7 +234,8 @@ struct Settlement: Sendable {
   /// Stops sending the task's type to the node if the node does not know that type. For other errors, backs off from
   /// the node.
   private func blameNode(for error: AttemptError, _ index: Int, of shard: ShardID, _ ledger: inout Ledger) {
-    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    let batch = ledger.shards[shard].batch
+    let node = ledger.shards[shard].node
     if error.code == .unknownTask {
       ledger.withdraw(ledger.profile(of: ledger.lane(of: index, in: batch)).type, from: node)
     } else if ledger.nodes[node].backoffUntil <= ledger.now {
@@ -283,7 +289,8 @@ struct Settlement: Sendable {
 
   /// Removes a shard that has ended. Depending on `end`, its unfinished tasks count as lost or as never started.
   mutating func close(_ shard: ShardID, _ end: ShardEnd, _ ledger: inout Ledger) {
-    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    let batch = ledger.shards[shard].batch
+    let node = ledger.shards[shard].node
     if ledger.shards[shard].remaining > 0 { release(ledger.outstanding(in: shard), from: shard, end, &ledger) }
     if ledger.shards[shard].isProbe { ledger.outliers.probeEnded(on: node, hasRun: false, at: ledger.now) }
     ledger.nodes[node].shardClosed()

@@ -19,7 +19,8 @@ struct StopRules: Sendable {
   mutating func holdBack(
     _ end: AttemptResult, _ error: AttemptError, text: String? = nil, of shard: ShardID, _ ledger: inout Ledger
   ) -> Bool {
-    let (batch, index) = (ledger.shards[shard].batch, end.index)
+    let batch = ledger.shards[shard].batch
+    let index = end.index
     let task = ledger.batches[batch].tasks[index]
     guard error.isAccessDenied || error.pausesBatch, !ledger.batches[batch].isCancelled else { return false }
     if error.pausesBatch { reason = reason ?? text ?? error.message }

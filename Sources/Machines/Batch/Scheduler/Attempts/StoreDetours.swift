@@ -34,7 +34,8 @@ struct StoreDetours: Sendable {
   mutating func detour(
     _ end: AttemptResult, _ error: AttemptError, from store: String, of shard: ShardID, _ ledger: inout Ledger
   ) -> Verdict {
-    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    let batch = ledger.shards[shard].batch
+    let node = ledger.shards[shard].node
     let task = ledger.batches[batch].tasks[end.index]
     let profile = ledger.batches[batch].profile(of: task.lane)
     for name in tried.add(node, for: end.index, in: batch, ledger).sorted() {

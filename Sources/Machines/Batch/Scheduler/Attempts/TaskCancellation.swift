@@ -14,7 +14,10 @@ package struct TaskCancellation: Sendable {
   private let indexes: [Int]
   private let condition: Condition
 
-  package init(_ indexes: [Int], _ condition: Condition) { (self.indexes, self.condition) = (indexes, condition) }
+  package init(_ indexes: [Int], _ condition: Condition) {
+    self.indexes = indexes
+    self.condition = condition
+  }
 
   func apply(to batch: BatchID, _ recaller: Recaller, _ ledger: inout Ledger) {
     var held: [ShardID: [Int]] = [:]
@@ -51,7 +54,8 @@ extension Ledger {
   /// Cancels a task that is queued or in backoff. A queued task is also removed from its queue, which is either its
   /// lane (a queue of similar tasks) or the queue of tasks that are suspected of crashing nodes.
   fileprivate mutating func cancelQueued(_ index: Int, in batch: BatchID) {
-    let (task, isSuspect) = (batches[batch].tasks[index], batches[batch].isSuspect(index))
+    let task = batches[batch].tasks[index]
+    let isSuspect = batches[batch].isSuspect(index)
     cancelWaiting(index, in: batch, .none)
     guard task.state == .queued else { return }
     guard !isSuspect else {

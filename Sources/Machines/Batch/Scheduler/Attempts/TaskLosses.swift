@@ -17,7 +17,10 @@ struct TaskLosses: Sendable {
     /// Whether the task has since run much longer than `survived` on another node.
     fileprivate var isOutlived = false
 
-    init(loss: UInt32, survived: UInt32) { (self.loss, self.survived) = (loss, survived) }
+    init(loss: UInt32, survived: UInt32) {
+      self.loss = loss
+      self.survived = survived
+    }
 
     var isLate: Bool { survived >= SchedulerLimits.lateLossSeconds }
     fileprivate var weight: Int { (isLate ? 1 : 2) - (isOutlived ? 1 : 0) }
@@ -76,7 +79,10 @@ struct TaskLosses: Sendable {
     guard let last = entries.last, entries.contains(where: { retracted.contains($0.loss) }) else { return false }
     entries.removeAll { retracted.contains($0.loss) }
     // A trial that ended with a retracted loss proves nothing, so discard its outcome.
-    if retracted.contains(last.loss) { (trialSizeLimit, wasTriedAlone) = (.max, false) }
+    if retracted.contains(last.loss) {
+      trialSizeLimit = .max
+      wasTriedAlone = false
+    }
     return true
   }
 }

@@ -13,7 +13,8 @@ struct WorkerDetours: Sendable {
   ///   type.
   mutating func requeue(_ end: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) -> Bool
   {
-    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    let batch = ledger.shards[shard].batch
+    let node = ledger.shards[shard].node
     let task = ledger.batches[batch].tasks[end.index]
     let type = ledger.batches[batch].type(of: task.lane)
     let name = ledger.nodes[type].constraint.type

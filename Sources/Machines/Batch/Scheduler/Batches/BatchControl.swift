@@ -11,8 +11,12 @@ enum BatchControl {
   /// may still be running, node crashes (losses), `Retry-After` pauses and the intervals of slow rate limits (paces).
   static func add(_ uuid: UUIDv7, _ table: consuming TaskTable, _ ledger: inout Ledger) -> BatchID {
     precondition(table.count <= SchedulerLimits.maxTasksPerBatch, "a batch of \(table.count) tasks")
-    let (adopted, losses, pauses, paces) = (table.adopted, table.losses, table.pauses, table.paces)
-    let (types, addedAt) = (table.constraints.map { ledger.nodes.retain($0) }, table.acceptedAt ?? ledger.now)
+    let adopted = table.adopted
+    let losses = table.losses
+    let pauses = table.pauses
+    let paces = table.paces
+    let types = table.constraints.map { ledger.nodes.retain($0) }
+    let addedAt = table.acceptedAt ?? ledger.now
     let batch = ledger.batches.insert(BatchState(id: uuid, addedAt: addedAt, table: table, types: types))
     Quarantine.restore(losses, in: &ledger.batches[batch])
     for (key, due) in pauses.sorted(by: { $0.key.hash < $1.key.hash }) {

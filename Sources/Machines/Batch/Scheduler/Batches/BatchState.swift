@@ -73,10 +73,16 @@ struct BatchState: Sendable {
   /// Call `activate` next, but only after `table` is released. While the table is alive, any mutation would copy its
   /// tasks (copy-on-write).
   init(id: UUIDv7, addedAt: Instant, table: consuming TaskTable, types: [TypeID]) {
-    (self.id, self.addedAt, self.types) = (id, addedAt, types.map(TypeUse.init))
-    (isOpen, pendingParents) = (table.isOpen, table.pendingParents)
+    self.id = id
+    self.addedAt = addedAt
+    self.types = types.map(TypeUse.init)
+    isOpen = table.isOpen
+    pendingParents = table.pendingParents
     laneLookup = table.isOpen ? LaneLookup(table, types: types) : nil
-    (tasks, arrivals, lanes, kinds) = (table.slots, table.arrivals, table.lanes, table.kinds)
+    tasks = table.slots
+    arrivals = table.arrivals
+    lanes = table.lanes
+    kinds = table.kinds
     schedule.add(table, from: 0, later: 0)
   }
 
@@ -122,7 +128,8 @@ struct BatchState: Sendable {
     let kind = kinds[Int(lane.kind)]
     // Read all fields before the first call, because the compiler would otherwise keep a copy of the batch across that
     // call.
-    let (type, changedLimits) = (types[Int(kind.type)].type, changedLimits)
+    let type = types[Int(kind.type)].type
+    let changedLimits = changedLimits
     var limit = kind.limit
     if !changedLimits.isEmpty, let subject = lane.target.subject {
       limit = changedLimits[subject] ?? changedLimits[Self.wildcardKey] ?? limit
@@ -280,14 +287,16 @@ struct BatchState: Sendable {
   mutating func backOff(_ index: Int, until due: Instant) {
     move(index, to: .backoff)
     let milliseconds = ((due - addedAt).inNanoseconds + 999_999) / 1_000_000
-    (tasks[index].waitsUntil, tasks[index].hasFailed) = (milliseconds, true)
+    tasks[index].waitsUntil = milliseconds
+    tasks[index].hasFailed = true
     schedule[.retry].insert(DueRanges.Part(due: milliseconds, first: UInt32(index), end: UInt32(index + 1)))
   }
 
   /// Puts a task in backoff without a timer, while its result is withheld (see `denials`).
   mutating func withhold(_ index: Int) {
     move(index, to: .backoff)
-    (tasks[index].waitsUntil, tasks[index].hasFailed) = (.max, true)
+    tasks[index].waitsUntil = .max
+    tasks[index].hasFailed = true
   }
 
   mutating func countAttempt(of index: Int, _ count: Int = 1) { tasks[index].attempts &+= UInt16(count) }
@@ -325,7 +334,8 @@ struct BatchState: Sendable {
   }
 
   mutating func addCopy(of index: Int, in shard: ShardID) {
-    (tasks[index].isHedged, tasks[index].wasHedged) = (true, true)
+    tasks[index].isHedged = true
+    tasks[index].wasHedged = true
     stragglers.addCopy(of: index, in: shard)
   }
 
@@ -345,7 +355,8 @@ struct BatchState: Sendable {
     let lane = tasks[index].lane.offset
     if lanes[lane].count == 0 {
       tasks[index].link = TaskSlot.none
-      (lanes[lane].head, lanes[lane].tail) = (UInt32(index), UInt32(index))
+      lanes[lane].head = UInt32(index)
+      lanes[lane].tail = UInt32(index)
     } else if atFront {
       tasks[index].link = lanes[lane].head
       lanes[lane].head = UInt32(index)
@@ -371,9 +382,11 @@ struct BatchState: Sendable {
     _ number: Int, from lane: LaneID, in shard: ShardID, _ stage: Stage, typeIsRepeatable: Bool,
     into entries: inout [Shard.Entry]
   ) {
-    var (next, remaining) = (lanes[lane.offset].head, number)
+    var next = lanes[lane.offset].head
+    var remaining = number
     while remaining > 0 {
-      let (index, task) = (Int(next), tasks[Int(next)])
+      let index = Int(next)
+      let task = tasks[Int(next)]
       next = task.link
       guard task.state == .queued else { continue }
       entries.append(start(index, in: shard, stage, typeIsRepeatable: typeIsRepeatable))
@@ -399,7 +412,10 @@ struct BatchState: Sendable {
 
   // MARK: Controls
 
-  mutating func close() { (isOpen, laneLookup) = (false, nil) }
+  mutating func close() {
+    isOpen = false
+    laneLookup = nil
+  }
   mutating func countParents(_ count: Int) { pendingParents += count }
   mutating func setPaused(_ isPaused: Bool) { self.isPaused = isPaused }
   mutating func setWithheld(_ isWithheld: Bool) { self.isWithheld = isWithheld }
@@ -409,8 +425,12 @@ struct BatchState: Sendable {
   /// Empties all lanes. The waiting tasks end later, in slices.
   mutating func cancel() {
     close()
-    (cancelCursor, queued) = (0, LaneTally())
-    for lane in lanes.indices { (lanes[lane].count, lanes[lane].state) = (0, .idle) }
+    cancelCursor = 0
+    queued = LaneTally()
+    for lane in lanes.indices {
+      lanes[lane].count = 0
+      lanes[lane].state = .idle
+    }
     for type in types.indices { types[type].runnable = 0 }
     losses.clearQueue()
   }

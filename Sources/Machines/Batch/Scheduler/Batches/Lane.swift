@@ -58,7 +58,11 @@ struct Lane: Sendable {
   /// batch's limits does not update its lanes.
   var wasLimited = false
 
-  init(_ identity: Identity) { (target, kind, port) = (identity.target, identity.kind, identity.port) }
+  init(_ identity: Identity) {
+    target = identity.target
+    kind = identity.kind
+    port = identity.port
+  }
 
   var identity: Identity { Identity(target: target, port: port, kind: kind) }
   var host: HostAddress? { target.host.map { HostAddress(key: $0, port: port) } }

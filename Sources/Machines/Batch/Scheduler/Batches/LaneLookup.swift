@@ -13,7 +13,8 @@ struct LaneLookup: Sendable {
   init(types: [TypeID]) { self.init(TaskTable(), types: types) }
 
   init(_ table: borrowing TaskTable, types: [TypeID]) {
-    (laneIndex, kindNumbers) = (table.laneIndex, table.kindNumbers)
+    laneIndex = table.laneIndex
+    kindNumbers = table.kindNumbers
     typeNumbers = Dictionary(uniqueKeysWithValues: zip(types, 0..<UInt32(types.count)))
   }
 

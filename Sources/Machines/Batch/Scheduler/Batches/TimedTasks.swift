@@ -33,7 +33,8 @@ struct TimedTasks: Sendable {
   mutating func fire(age: Int64, at now: Instant) -> [DueRanges.Part]? {
     guard let timer, timer <= now else { return nil }
     self.timer = nil
-    var (fired, remaining) = ([DueRanges.Part](), SchedulerLimits.timedSlice)
+    var fired = [DueRanges.Part]()
+    var remaining = SchedulerLimits.timedSlice
     while remaining > 0, var part = parts.first, part.due <= age {
       var due = part
       due.end = part.first + min(part.end - part.first, UInt32(remaining))

@@ -57,9 +57,8 @@ struct KeyLimiter: Sendable {
 
   /// Restores the state that was saved when the key became idle.
   mutating func inherit(_ debt: RateDebt) {
-    (lastStart, inheritedUntil) = (
-      max(lastStart ?? debt.lastStart, debt.lastStart), max(inheritedUntil, debt.settledAt)
-    )
+    lastStart = max(lastStart ?? debt.lastStart, debt.lastStart)
+    inheritedUntil = max(inheritedUntil, debt.settledAt)
     for index in limitStates.indices where limitStates[index].lastStart == nil {
       limitStates[index].lastStart = lastStart
     }
@@ -73,7 +72,9 @@ struct KeyLimiter: Sendable {
   /// - Returns: the number of tasks. If it is 0 only because of the rate, `retryAt` is when to try again.
   func credit(_ limit: TaskLimit, waiting: Int, _ lookahead: Lookahead, at now: Instant) -> (Int, retryAt: Instant?) {
     let share = limitStates.first { $0.limit == limit } ?? LimitState(limit: limit, lastStart: lastStart)
-    var (credit, horizon, group) = (Int.max, 0.0, 1)
+    var credit = Int.max
+    var horizon = 0.0
+    var group = 1
     switch lookahead {
     case .none:
       credit = freeSlots(of: share)
@@ -82,7 +83,8 @@ struct KeyLimiter: Sendable {
       }
     case .gate(let pace, let queue):
       credit = Self.queueCredit(of: share, seconds: queue, waiting: waiting, at: now)
-      (horizon, group) = (pace, max(1, min(waiting, credit, Int((limit.ratePerSecond ?? 0) * pace / 2))))
+      horizon = pace
+      group = max(1, min(waiting, credit, Int((limit.ratePerSecond ?? 0) * pace / 2)))
     }
     guard credit > 0 else { return (0, nil) }
     guard let rate = limit.ratePerSecond else { return (credit, nil) }
@@ -106,7 +108,8 @@ struct KeyLimiter: Sendable {
 
   private func freeSlots(of share: LimitState) -> Int {
     guard let own = share.limit.concurrency else { return .max }
-    var (highest, outstanding) = (own, 0)
+    var highest = own
+    var outstanding = 0
     for other in limitStates where other.occupancy.outstanding > 0 {
       highest = max(highest, other.limit.concurrency ?? .max)
       outstanding += other.occupancy.outstanding
@@ -151,7 +154,8 @@ struct KeyLimiter: Sendable {
   /// Advances the rate schedule for tasks that are being sent.
   mutating func charge(_ tasks: Int, _ limit: TaskLimit, hasGate: Bool, at now: Instant) {
     guard let rate = limit.ratePerSecond else { return lastStart = max(lastStart ?? now, now) }
-    let (index, highest) = (index(of: limit, at: now), highestRate(besides: rate, at: now))
+    let index = index(of: limit, at: now)
+    let highest = highestRate(besides: rate, at: now)
     limitStates[index].lastStart = max(limitStates[index].due, now) + Self.seconds(Double(tasks - 1) / rate)
     lastStart = max(Self.due(after: lastStart, rate: highest), now) + Self.seconds(Double(tasks - 1) / highest)
     if !hasGate { limitStates[index].ungatedStart = limitStates[index].lastStart }

@@ -99,7 +99,8 @@ struct KeyState: Sendable {
 
   private func search(_ node: NodeID, _ port: UInt16) -> (address: UInt64, index: Int) {
     let address = UInt64(node.slot) << 16 | UInt64(port)
-    var (low, high) = (0, connections.count)
+    var low = 0
+    var high = connections.count
     while low < high {
       let middle = (low + high) / 2
       if connections[middle].address < address { low = middle + 1 } else { high = middle }

@@ -96,7 +96,8 @@ struct KeyTable: Sendable {
   }
 
   mutating func setExample(_ index: Int, in batch: BatchID, of id: KeyID) {
-    (activity[Int(id.slot)].exampleBatch, activity[Int(id.slot)].exampleIndex) = (batch, UInt32(index))
+    activity[Int(id.slot)].exampleBatch = batch
+    activity[Int(id.slot)].exampleIndex = UInt32(index)
   }
 
   // MARK: Changes

@@ -23,7 +23,8 @@ struct Backlog: Sendable {
     occupancy.apply(transition)
     guard let milliseconds = transition.milliseconds else { return }
     let sample = Float(max(0, min(milliseconds, 1e9)) / 1e3)
-    (averageSeconds, acceptsQueue) = (averageSeconds < 0 ? sample : (averageSeconds * 7 + sample) / 8, true)
+    averageSeconds = averageSeconds < 0 ? sample : (averageSeconds * 7 + sample) / 8
+    acceptsQueue = true
     lastAttemptFailed = transition.isFailure
   }
 

@@ -32,7 +32,10 @@ struct CrashHistory: Sendable {
   /// Adds to the number of marked tasks. `tasks` may be negative.
   mutating func mark(_ tasks: Int) { marked += tasks }
 
-  mutating func beginTrial(_ shard: ShardID, lasting length: Duration) { (trial, trialLength) = (shard, length) }
+  mutating func beginTrial(_ shard: ShardID, lasting length: Duration) {
+    trial = shard
+    trialLength = length
+  }
 
   mutating func recordReport(from process: ProcessTag, at now: Instant) {
     if lastReport?.process != process { previousProcessReport = lastReport }
@@ -70,6 +73,7 @@ struct CrashHistory: Sendable {
 
   private mutating func beginLife(after lastLife: inout UInt64) {
     lastLife += 1
-    (life, markedWhenBroken) = (lastLife, nil)
+    life = lastLife
+    markedWhenBroken = nil
   }
 }

@@ -26,9 +26,13 @@ struct NodeRanking: Sendable {
   @inline(__always)
   func highest(for key: TaskKey, where isWanted: (NodeID) -> Bool) -> NodeID? {
     var best: NodeID?
-    var (end, minRank) = (seeds.count, UInt64.zero)
+    var end = seeds.count
+    var minRank = UInt64.zero
     while let (offset, rank) = lastRanking(atLeast: minRank, for: key, before: end) {
-      if isWanted(nodes[offset]) { (best, minRank) = (nodes[offset], rank) }
+      if isWanted(nodes[offset]) {
+        best = nodes[offset]
+        minRank = rank
+      }
       end = offset
     }
     return best

@@ -49,7 +49,10 @@ struct NodeState: Sendable {
   var linger = Linger()
 
   init(_ report: NodeReport, life: UInt64) {
-    (name, seed, self.report, crashes) = (report.name, TaskKey(report.name.utf8).hash, report, CrashHistory(life: life))
+    name = report.name
+    seed = TaskKey(report.name.utf8).hash
+    self.report = report
+    crashes = CrashHistory(life: life)
     process = report.process.map(ProcessTag.init(process:))
     updateWorkers()
   }
@@ -110,14 +113,16 @@ struct NodeState: Sendable {
 
   mutating func update(_ new: NodeReport, at now: Instant) {
     let hasOtherWorkers = new.workerSlots != report.workerSlots
-    (report, withdrawnTypes) = (new, [])
+    report = new
+    withdrawnTypes = []
     if let reporter = new.process.map(ProcessTag.init(process:)) {
       process = reporter
       crashes.recordReport(from: reporter, at: now)
     }
     otherCoordinators = max(0, new.coordinators - (outstanding > 0 ? 1 : 0))
     let seen = max(0, new.load - outstanding)
-    (foreignLoad, latestForeignLoad) = (min(seen, latestForeignLoad), seen)
+    foreignLoad = min(seen, latestForeignLoad)
+    latestForeignLoad = seen
     if hasOtherWorkers { updateWorkers() }
   }
 
@@ -140,7 +145,8 @@ struct NodeState: Sendable {
   mutating func shardOpened(tasks: Int, at now: Instant) {
     if outstanding == 0 {
       if now - measuredSince >= SchedulerLimits.windowIdleTimeout { window.reset() }
-      (measuredSince, endedSince) = (now, 0)
+      measuredSince = now
+      endedSince = 0
     }
     outstanding += tasks
     openShards += 1
@@ -162,12 +168,14 @@ struct NodeState: Sendable {
 
   mutating func attemptsEnded(_ number: Int, roundTrip: Duration?, at now: Instant) {
     if let roundTrip { window.observe(roundTrip: roundTrip) }
-    (endedSince, backoff) = (endedSince + number, .zero)
+    endedSince = endedSince + number
+    backoff = .zero
     let span = now - measuredSince
     guard span >= SchedulerLimits.targetShardDuration else { return }
     let sample = Double(endedSince) / span.inSeconds
     rate = rate.map { ($0 + sample) / 2 } ?? sample
-    (measuredSince, endedSince) = (now, 0)
+    measuredSince = now
+    endedSince = 0
   }
 
   // MARK: Workers
@@ -228,7 +236,10 @@ struct Linger: Sendable {
 
   /// - Returns: whether the wait begins now, and so needs a timer.
   mutating func wait(for credit: Int, at now: Instant) -> Bool {
-    defer { (awaitedCredit, since) = (credit, since ?? now) }
+    defer {
+      awaitedCredit = credit
+      since = since ?? now
+    }
     return since == nil
   }
 

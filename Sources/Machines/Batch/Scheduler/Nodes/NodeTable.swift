@@ -176,7 +176,8 @@ struct NodeTable: Sendable {
   }
 
   private mutating func updateRepeatable(_ type: TypeID) {
-    let (name, nodes) = (types[type].constraint.type, types[type].nodes)
+    let name = types[type].constraint.type
+    let nodes = types[type].nodes
     let isRepeatable = !nodes.isEmpty && nodes.allSatisfy { states[$0].report.repeatableTypes.contains(name) }
     types[type].isRepeatable = isRepeatable
   }

@@ -11,11 +11,17 @@ struct Ejection: Sendable {
   /// of the hosts that it tried may be down.
   private(set) var isProven = false
 
-  init(of node: NodeID, at now: Instant) { (self.node, nextProbe) = (node, now + OutlierLimits.firstProbeDelay) }
+  init(of node: NodeID, at now: Instant) {
+    self.node = node
+    nextProbe = now + OutlierLimits.firstProbeDelay
+  }
 
   mutating func prove() { isProven = true }
 
-  mutating func probeSent(at now: Instant) { (isProbing, nextProbe) = (true, now + OutlierLimits.probeTimeout) }
+  mutating func probeSent(at now: Instant) {
+    isProbing = true
+    nextProbe = now + OutlierLimits.probeTimeout
+  }
 
   /// - Parameter hasRun: false if the probe was refused or canceled, in which case the backoff does not grow.
   mutating func probeEnded(hasRun: Bool, at now: Instant) {

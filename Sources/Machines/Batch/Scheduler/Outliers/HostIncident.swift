@@ -42,7 +42,8 @@ struct HostIncident: Sendable {
     lastFailure = now
     guard !failedNodes.contains(attempt.node) else { return }
     failedNodes.append(attempt.node)
-    (firstFailure, wasReachedByPeer) = (attempt.beganAt, false)
+    firstFailure = attempt.beganAt
+    wasReachedByPeer = false
   }
 
   mutating func recordResponse(_ attempt: RequestAttempt, at now: Instant) -> Conclusion {

@@ -30,8 +30,12 @@ struct HostMove: Sendable {
 
   /// - Parameter respondedAt: when the attempt's node last got a response from any host.
   init(after attempt: RequestAttempt, respondedAt: Instant?, at now: Instant) {
-    (origin, avoided, since, expiry) = (attempt.node, attempt.node, now, now + OutlierLimits.untriedMoveDuration)
-    (isOutage, originRespondedAt) = (attempt.isExcused, respondedAt)
+    origin = attempt.node
+    avoided = attempt.node
+    since = now
+    expiry = now + OutlierLimits.untriedMoveDuration
+    isOutage = attempt.isExcused
+    originRespondedAt = respondedAt
     hangDuration = attempt.isHang ? attempt.endedAt - attempt.beganAt : nil
   }
 
@@ -74,12 +78,14 @@ struct HostMove: Sendable {
   mutating func recordFailure(_ attempt: RequestAttempt, respondedAt: Instant?, at now: Instant) {
     if attempt.node == origin, attempt.isExcused { isOutage = true }
     guard attempt.node != origin, phase == .untried, attempt.dispatchedAt >= since else { return }
-    (phase, expiry) = (.failedAgain(at: now), now + OutlierLimits.moveDuration)
+    phase = .failedAgain(at: now)
+    expiry = now + OutlierLimits.moveDuration
     let originWorkedLast = (originRespondedAt ?? .zero) > (respondedAt ?? .zero)
     if isOutage || (originWorkedLast && !attempt.isExcused) { avoided = attempt.node }
   }
 
   mutating func recordSuccess(at now: Instant) {
-    (phase, expiry) = (.succeeded, min(expiry, now + OutlierLimits.moveDuration))
+    phase = .succeeded
+    expiry = min(expiry, now + OutlierLimits.moveDuration)
   }
 }

@@ -136,7 +136,8 @@ struct OutlierDetector: Sendable {
       return nil
     }
     if attempt.isHang { return recordHang(attempt, failure, at: now) }
-    (self[attempt.node].failure, self[attempt.node].failedAt) = (failure, now)
+    self[attempt.node].failure = failure
+    self[attempt.node].failedAt = now
     if let host = attempt.host {
       var incident = incident(of: host, at: now) ?? HostIncident(at: now)
       if !incident.isStale(attempt) {
@@ -176,7 +177,8 @@ struct OutlierDetector: Sendable {
   private mutating func move(
     _ host: HostAddress, after attempt: RequestAttempt, _ incident: inout HostIncident, at now: Instant
   ) {
-    let (node, avoided) = (attempt.node, incident.move?.avoided)
+    let node = attempt.node
+    let avoided = incident.move?.avoided
     // A failure on an ejected node (a failed probe) does not affect the host's existing move.
     guard avoided == nil || !isEjected(node) else { return }
     if let move = incident.move, !move.isSuperseded(by: attempt), !isEjected(move.origin) {

@@ -45,14 +45,17 @@ struct RequestAttempt: Sendable {
     // A gate excuses the first failure of any URL. Treating that as an outage would give a hanging URL a free attempt
     // on the next node too, so ignore this hang and wait for the outcome of the retry.
     if isHang, failure?.isExcused == true, task.isRepeatable, !task.hasFailed, !isHostDown { return nil }
-    let (origin, now) = (ledger.shards[shard].origin, ledger.now)
+    let origin = ledger.shards[shard].origin
+    let now = ledger.now
     func instant(_ milliseconds: Double) -> Instant {
       min(now, Instant(nanoseconds: origin.nanoseconds + Int64(min(max(0, milliseconds), 1e12) * 1e6)))
     }
     // A node reports the time of a DNS lookup as a wait before the attempt.
     beganAt = instant(end.startedMilliseconds - (failure?.code == .dns ? end.heldMilliseconds : 0))
     endedAt = instant(end.startedMilliseconds + end.durationMilliseconds)
-    (node, isRetry, dispatchedAt) = (ledger.shards[shard].node, task.hasFailed, origin)
+    node = ledger.shards[shard].node
+    isRetry = task.hasFailed
+    dispatchedAt = origin
   }
 }
 

@@ -41,7 +41,9 @@ struct Admission {
     let task = ledger.batches[batch].tasks[index]
     let profile = ledger.batches[batch].profile(of: task.lane)
     let subjectID = profile.target.subject.flatMap { ledger.keys.id(of: $0) }
-    (self.profile, self.waitingCount, self.subjectID) = (profile, waiting, subjectID)
+    self.profile = profile
+    self.waitingCount = waiting
+    self.subjectID = subjectID
     isRepeatable = task.followsType ? ledger.nodes[profile.type].isRepeatable : task.isRepeatable
     isFlow = ledger.nodes[profile.type].isFlow
     let host = ledger.batches[batch].lanes[task.lane.offset].host

@@ -16,7 +16,8 @@ struct BatchShares: Sendable {
   /// Uses water-filling: small nodes are filled to capacity, and the other nodes share the remaining tasks equally.
   init(ready: Int, capacities: [Int]) {
     guard capacities.reduce(0, +) > ready, let least = capacities.min() else { return }
-    var (remainingTasks, nodeCount) = (ready, capacities.count)
+    var remainingTasks = ready
+    var nodeCount = capacities.count
     if least * nodeCount < remainingTasks {
       for capacity in capacities.sorted() {
         guard capacity * nodeCount <= remainingTasks else { break }
@@ -24,7 +25,8 @@ struct BatchShares: Sendable {
         nodeCount -= 1
       }
     }
-    (equalShare, extra) = (remainingTasks / max(1, nodeCount), remainingTasks % max(1, nodeCount))
+    equalShare = remainingTasks / max(1, nodeCount)
+    extra = remainingTasks % max(1, nodeCount)
   }
 
   func isExhausted(by node: NodeID) -> Bool { remainingShares[node] == 0 }
@@ -33,7 +35,10 @@ struct BatchShares: Sendable {
   mutating func share(of node: NodeID, capacity: Int) -> Int? {
     guard var share = equalShare else { return nil }
     if let left = remainingShares[node] { return left }
-    if capacity > share, extra > 0 { (share, extra) = (share + 1, extra - 1) }
+    if capacity > share, extra > 0 {
+      share = share + 1
+      extra = extra - 1
+    }
     remainingShares[node] = max(1, share)
     return share
   }

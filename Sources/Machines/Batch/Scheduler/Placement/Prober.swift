@@ -43,7 +43,8 @@ enum Prober {
   private static func lane(for suspension: Suspension, _ queues: inout RunQueues, _ ledger: borrowing Ledger)
     -> LaneRef?
   {
-    let (node, scope) = (suspension.node, suspension.scope)
+    let node = suspension.node
+    let scope = suspension.scope
     guard !suspension.awaitsProbe(ledger.shards), ledger.nodes[node].acceptsShards(at: ledger.now),
       !ledger.outliers.shouldWithholdTasks(from: node, canProbe: scope == .http, at: ledger.now)
     else { return nil }

@@ -123,7 +123,8 @@ struct Router: Sendable {
       append(ref, to: queue, &ledger)
       if queue.home == .none { ledger.agenda.touchAllNodes() } else { ledger.recheck(queue.home) }
     case .park(let obstacle):
-      let (key, lane) = (ledger.keys.open(obstacle.key), ledger.batches[ref.batch].lanes[ref.lane.offset])
+      let key = ledger.keys.open(obstacle.key)
+      let lane = ledger.batches[ref.batch].lanes[ref.lane.offset]
       ledger.keys[key].waiters.append(ref, kind: lane.kind, port: lane.port)
       keepParked(ref, at: key, obstacle, &ledger)
     case .unroutable:

@@ -41,6 +41,7 @@ struct RoutingBacklog: Sendable {
     let isEnough = taskCount >= ledger.nodes.ids.count * SchedulerLimits.initialShardTasks
     guard lanes.isEmpty || isEnough || ledger.now - since >= SchedulerLimits.routingLinger else { return }
     for home in exchange(&homes, with: NodeSet()).members(in: ledger.nodes) { ledger.recheck(home) }
-    (taskCount, deferredSince) = (0, nil)
+    taskCount = 0
+    deferredSince = nil
   }
 }

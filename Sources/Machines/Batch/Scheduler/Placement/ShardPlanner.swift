@@ -52,7 +52,8 @@ struct ShardPlanner: Sendable {
   /// - Returns: the batches for which a shard was sent.
   mutating func dispatch(_ ledger: inout Ledger) -> [BatchID] {
     let hasEarlierShares = !shares.isEmpty
-    (shardsLeft, isBelowLoadBound) = (SchedulerLimits.maxShardsPerInput, nil)
+    shardsLeft = SchedulerLimits.maxShardsPerInput
+    isBelowLoadBound = nil
     Prober.sendProbes(from: &router.queues, &ledger)
     serveTouched(&ledger)
     if hasEarlierShares, postponed.isEmpty {
@@ -105,7 +106,8 @@ struct ShardPlanner: Sendable {
     guard ledger.nodes[node].acceptsShards(at: ledger.now) else { return false }
     let queues = (router.queues.queues(at: .none) + router.queues.queues(at: node)).filter { canRun($0, node, ledger) }
     guard var turn = queues.compactMap({ router.queues.next(in: $0, ledger.batches) }).min() else { return false }
-    let (total, smallest) = (ledger.nodes[node].credit, ledger.nodes[node].minShardSize)
+    let total = ledger.nodes[node].credit
+    let smallest = ledger.nodes[node].minShardSize
     if !mayServe(turn, node, ledger) {
       let others = queues.flatMap { router.queues.turns(in: $0) }.filter { mayServe($0, node, ledger) }
       guard let other = others.min() else {
@@ -115,7 +117,8 @@ struct ShardPlanner: Sendable {
       }
       turn = other
     }
-    let (credit, share) = (credit(of: node, for: turn.batch, ledger), share(of: turn, for: node, ledger))
+    let credit = credit(of: node, for: turn.batch, ledger)
+    let share = share(of: turn, for: node, ledger)
     guard credit >= min(smallest, share) || hasLingered(node, ledger) else {
       linger(node, for: min(smallest, share) + total - credit, &ledger)
       return false
@@ -150,7 +153,8 @@ struct ShardPlanner: Sendable {
   /// The part of the node's credit that the batch may use. A batch with more ready tasks than the node can take must
   /// leave the node's reserve to batches that have few running tasks.
   private func credit(of node: NodeID, for batch: BatchID, _ ledger: borrowing Ledger) -> Int {
-    let (credit, reserve) = (ledger.nodes[node].credit, ledger.nodes[node].reserve)
+    let credit = ledger.nodes[node].credit
+    let reserve = ledger.nodes[node].reserve
     let isLarge = ledger.batches[batch].queued.ready > credit && ledger.batches[batch].counts.running >= reserve
     return isLarge ? credit - reserve : credit
   }
@@ -244,7 +248,8 @@ struct ShardPlanner: Sendable {
   }
 
   private static func isBelowLoadBound(_ ledger: borrowing Ledger) -> Bool {
-    var (load, limit) = (0, 0)
+    var load = 0
+    var limit = 0
     for node in ledger.nodes.ids
     where ledger.nodes[node].report.availability == .open && !ledger.outliers.isEjected(node) {
       load += ledger.nodes[node].load
@@ -262,7 +267,9 @@ struct ShardPlanner: Sendable {
     _ node: NodeID, from queues: [QueueID], of batch: BatchID, size: Int, _ ledger: inout Ledger
   ) -> Bool {
     let shard = ledger.openShard(of: batch, on: node)
-    var (entries, queues, madeProgress) = ([Shard.Entry](), queues, false)
+    var entries = [Shard.Entry]()
+    var queues = queues
+    var madeProgress = false
     while entries.count < size, let (queue, lane, priority) = firstLane(of: batch, in: queues) {
       let ref = LaneRef(batch: batch, lane: lane)
       let admission = Admission(ref, ledger)
@@ -285,7 +292,8 @@ struct ShardPlanner: Sendable {
     if madeProgress { ledger.nodes[node].linger.end() }
     if let sent = ledger.commit(shard, entries) {
       shares[batch]?.spend(entries.count, by: node)
-      (shardsLeft, isBelowLoadBound) = (shardsLeft - 1, nil)
+      shardsLeft = shardsLeft - 1
+      isBelowLoadBound = nil
       ledger.effects.append(.send(sent))
       if servedBatches.last != batch { servedBatches.append(batch) }
     }

@@ -17,7 +17,9 @@ enum Audit {
   /// Checks the batch's counts by task state, by lane (a queue of similar tasks) and by task type, and its record of
   /// hedged tasks (slow tasks that run as two copies).
   private static func isConsistent(_ batch: BatchState) -> Bool {
-    var (counts, held, hedged) = (TaskCounts(), ReasonCounts(), 0)
+    var counts = TaskCounts()
+    var held = ReasonCounts()
+    var hedged = 0
     for task in batch.tasks {
       counts.add(task.state)
       if task.state == .running, let reason = task.stage.holdReason { held[reason] += 1 }
@@ -28,7 +30,9 @@ enum Audit {
       copies.keys.allSatisfy({ batch.tasks[$0].isHedged && batch.tasks[$0].state == .running }),
       counts == batch.counts, held == batch.held, !batch.hasEnded
     else { return false }
-    var (tally, inLanes, runnable) = (LaneTally(), 0, 0)
+    var tally = LaneTally()
+    var inLanes = 0
+    var runnable = 0
     for lane in batch.lanes {
       guard lane.state != .idle || lane.count == 0 else { return false }
       tally.add(Int(lane.count), in: lane.state)

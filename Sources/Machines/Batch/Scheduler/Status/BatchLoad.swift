@@ -21,7 +21,8 @@ extension Scheduler {
   package var loads: [UUIDv7: BatchLoad] {
     var loads: [UUIDv7: BatchLoad] = Dictionary(minimumCapacity: ledger.batches.count)
     for batch in ledger.batches.ids {
-      let (held, parked) = (ledger.batches[batch].held, ledger.batches[batch].queued.parked)
+      let held = ledger.batches[batch].held
+      let parked = ledger.batches[batch].queued.parked
       var counts = ledger.batches[batch].counts
       counts.showAsQueued(held.total)
       loads[ledger.batches[batch].id] = BatchLoad(

@@ -32,8 +32,11 @@ package struct BatchProgress: Sendable, Equatable {
   /// Reads only counters, so the cost does not depend on the number of tasks or hosts.
   init(_ id: BatchID, in ledger: Ledger) {
     let batch = ledger.batches[id]
-    (counts, retried, hedged) = (batch.counts, batch.retried, batch.stragglers.hedged)
-    (isCancelled, isPaused) = (batch.isCancelled, batch.isPaused)
+    counts = batch.counts
+    retried = batch.retried
+    hedged = batch.stragglers.hedged
+    isCancelled = batch.isCancelled
+    isPaused = batch.isPaused
     counts.showAsQueued(batch.held.total)
     guard counts.waiting > 0, !isCancelled else { return }
     let unserved = batch.types.filter { $0.waiting > 0 }.compactMap { use in
@@ -100,9 +103,12 @@ package struct TaskProgress: Sendable, Equatable {
     let task = ledger.batches[batch].tasks[index]
     let first = task.state == .running ? ledger.shards[ledger.shard(of: task)] : nil
     let second = ledger.batches[batch].stragglers.copies[index].map { ledger.shards[$0] }
-    (state, attempts) = (task.isHeld ? .queued : task.state, Int(task.attempts))
-    (node, sentAt) = (first.map { ledger.nodes[$0.node].name }, first?.sentAt)
-    (secondNode, secondSentAt) = (second.map { ledger.nodes[$0.node].name }, second?.sentAt)
+    state = task.isHeld ? .queued : task.state
+    attempts = Int(task.attempts)
+    node = first.map { ledger.nodes[$0.node].name }
+    sentAt = first?.sentAt
+    secondNode = second.map { ledger.nodes[$0.node].name }
+    secondSentAt = second?.sentAt
     waitingFor = WaitingReason(of: task, in: batch, ledger)
     isBeingCancelled = ledger.batches[batch].cancellation(of: index) != nil
     hasStarted = task.hasStarted

@@ -9,7 +9,8 @@ package struct EjectedNode: Sendable {
 
   init(_ node: NodeID, _ ledger: borrowing Ledger) {
     let failure = ledger.outliers.lastFailure(of: node)
-    (name, code) = (ledger.nodes[node].name, failure?.code ?? .connect)
+    name = ledger.nodes[node].name
+    code = failure?.code ?? .connect
     cause = failure?.cause ?? ""
   }
 }

@@ -81,7 +81,8 @@ extension Scheduler {
     guard let batch = ledger.batches.id(of: id) else { return [] }
     var found: [RunningTask] = []
     for shard in ledger.shards.running(of: batch).prefix(SchedulerLimits.maxLanesSampled) where found.count < limit {
-      let (node, sentAt) = (ledger.nodes[ledger.shards[shard].node].name, ledger.shards[shard].sentAt)
+      let node = ledger.nodes[ledger.shards[shard].node].name
+      let sentAt = ledger.shards[shard].sentAt
       let started = ledger.outstanding(in: shard).filter { !ledger.batches[batch].tasks[$0].isHeld }
       found += started.prefix(limit - found.count).map { RunningTask(index: $0, node: node, sentAt: sentAt) }
     }
@@ -100,7 +101,8 @@ extension Scheduler {
             constraint: ledger.nodes[use.type].constraint, hasType: ledger.nodes.hasNodeIgnoringTags(for: use.type))
         entry.tasks += use.waiting
         if use.waiting > entry.largestBatchTaskCount {
-          (entry.batch, entry.largestBatchTaskCount) = (ledger.batches[batch].id, use.waiting)
+          entry.batch = ledger.batches[batch].id
+          entry.largestBatchTaskCount = use.waiting
         }
         unmet[use.type] = entry
       }
@@ -110,7 +112,8 @@ extension Scheduler {
 
   package var unresponsiveNodes: [UnresponsiveNode] {
     ledger.nodes.ids.compactMap { node in
-      let (availability, tasks) = (ledger.nodes[node].report.availability, ledger.nodes[node].outstanding)
+      let availability = ledger.nodes[node].report.availability
+      let tasks = ledger.nodes[node].outstanding
       guard tasks > 0, availability == .suspect || availability == .slow else { return nil }
       return UnresponsiveNode(name: ledger.nodes[node].name, availability: availability, tasks: tasks)
     }

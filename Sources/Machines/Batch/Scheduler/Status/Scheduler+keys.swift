@@ -119,7 +119,8 @@ extension Scheduler {
   }
 
   private func throttled(_ key: KeyID) -> ThrottledKey? {
-    let (activity, lanes) = (ledger.keys.activity(of: key), throttledLanes(of: key))
+    let activity = ledger.keys.activity(of: key)
+    let lanes = throttledLanes(of: key)
     let isGated = ledger.keys[key].hostProblem == nil && ledger.keys[key].pausedUntil <= ledger.now
     let tasks = lanes.reduce(isGated ? activity.occupancy.gated : 0) { $0 + count(of: $1) }
     let longest = lanes.max { count(of: $0) < count(of: $1) }.flatMap { ref in
@@ -147,12 +148,16 @@ extension Scheduler {
   private func count(of ref: LaneRef) -> Int { Int(ledger.batches[ref.batch].lanes[ref.lane.offset].count) }
 
   private func position(of index: Int, in ref: LaneRef) -> Int {
-    let (lane, tasks) = (ledger.batches[ref.batch].lanes[ref.lane.offset], ledger.batches[ref.batch].tasks)
+    let lane = ledger.batches[ref.batch].lanes[ref.lane.offset]
+    let tasks = ledger.batches[ref.batch].tasks
     guard lane.tail != UInt32(index), lane.count > 0 else { return max(0, Int(lane.count) - 1) }
-    var (next, before, steps) = (lane.head, 0, 0)
+    var next = lane.head
+    var before = 0
+    var steps = 0
     while next != TaskSlot.none, Int(next) != index, steps < SchedulerLimits.maxTasksSampled {
       if tasks[Int(next)].state == .queued { before += 1 }
-      (next, steps) = (tasks[Int(next)].link, steps + 1)
+      next = tasks[Int(next)].link
+      steps = steps + 1
     }
     return before
   }

@@ -63,7 +63,8 @@ package enum WaitingReason: Sendable, Equatable {
 
   /// Returns nil if the task is not waiting.
   init?(of task: TaskSlot, in batch: BatchID, _ ledger: Ledger) {
-    let (lane, isCancelled) = (ledger.batches[batch].lanes[task.lane.offset], ledger.batches[batch].isCancelled)
+    let lane = ledger.batches[batch].lanes[task.lane.offset]
+    let isCancelled = ledger.batches[batch].isCancelled
     let pauseEnd = lane.target.key.flatMap(ledger.keys.id(of:)).map { ledger.keys[$0].pausedUntil }
       .flatMap { $0 > ledger.now ? $0 : nil }
     switch task.state {

@@ -19,7 +19,8 @@ enum Declines {
   }
 
   static func record(_ attempt: TypedAttempt, _ error: AttemptError, _ ledger: inout Ledger) {
-    let (node, failure) = (attempt.node, FailureSummary(error, longest: attempt.duration))
+    let node = attempt.node
+    let failure = FailureSummary(error, longest: attempt.duration)
     guard let program = program(of: attempt, ledger), ledger.nodes[attempt.type].nodes.count > 1,
       canSuspend(node, for: program, ledger)
     else { return }

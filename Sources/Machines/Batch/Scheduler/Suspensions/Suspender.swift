@@ -80,8 +80,11 @@ struct Suspender: Sendable {
   /// Counts a failure against its node, which may suspend that node. The failure also raises the peer failure rate of
   /// nodes that are already suspended, which may restore them. It is ignored if no other node can run such a task.
   private mutating func recordFailure(_ attempt: TypedAttempt, _ error: AttemptError, _ ledger: inout Ledger) {
-    let (node, scope, constraint) = (attempt.node, attempt.scope, attempt.constraint)
-    let (nodes, busyPeers) = (ledger.nodes[attempt.type].nodes.count, attempt.busyPeers(ledger))
+    let node = attempt.node
+    let scope = attempt.scope
+    let constraint = attempt.constraint
+    let nodes = ledger.nodes[attempt.type].nodes.count
+    let busyPeers = attempt.busyPeers(ledger)
     guard nodes > 1 else { return }
     rates[constraint, default: FailureRates()]
       .recordFailure(on: node, dispatchedAt: ledger.shards[attempt.shard].sentAt, lasting: attempt.duration)
@@ -144,7 +147,8 @@ struct Suspender: Sendable {
   mutating func nodeLeft(_ node: NodeID, _ ledger: inout Ledger) {
     forget(node, &ledger)
     for suspension in ledger.suspensions.all(where: { $0.scope.batch == nil }).reversed() {
-      let (scope, name) = (suspension.scope, suspension.scope.typeName)
+      let scope = suspension.scope
+      let name = suspension.scope.typeName
       let nodes = ledger.nodes.ids.count { scope == .http || ledger.nodes[$0].hasType(name) }
       if ledger.suspensions.count(for: scope) > nodes / 2 { restore(suspension.node, for: scope, &ledger) }
     }

@@ -52,7 +52,8 @@ struct Suspension: Sendable {
         !ledger.shards[shard].isStranded
       else { continue }
       for index in ledger.outstanding(in: shard) {
-        let (task, start) = (ledger.batches[batch].tasks[index], ledger.shards[shard].start(of: index))
+        let task = ledger.batches[batch].tasks[index]
+        let start = ledger.shards[shard].start(of: index)
         let own = SuspensionScope(
           of: ledger.batches[batch].type(of: task.lane), ledger.target(of: index, in: batch), ledger.nodes)
         guard task.stage == .started, start >= watchedSince,

@@ -27,7 +27,8 @@ enum SuspensionControl {
       ledger.suspensions.update(attempt.node, for: scope) { $0.recordFailure(error, lasting: attempt.duration) }
     }
     guard suspension.probe == attempt.shard else { return }
-    let (isConclusive, now) = (isSameKind && suspension.earliestStart(ledger) == nil, ledger.now)
+    let isConclusive = isSameKind && suspension.earliestStart(ledger) == nil
+    let now = ledger.now
     let isProof = ledger.suspensions.update(attempt.node, for: scope) {
       $0.probeFailed(isConclusive: isConclusive, at: now)
     }
