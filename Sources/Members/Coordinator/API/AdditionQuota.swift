@@ -18,7 +18,9 @@ final class AdditionQuota {
   private var uncommitted = Footprint.zero
 
   init(journal: Journal, retention: Retention) {
-    (self.journal, maxBytes, exemptBytes) = (journal, retention.bytes - retention.bytes / 16, retention.bytes / 64)
+    self.journal = journal
+    maxBytes = retention.bytes - retention.bytes / 16
+    exemptBytes = retention.bytes / 64
   }
 
   /// - Parameter heldBytes: the current size of the batch or pool that the request adds to.

@@ -36,7 +36,8 @@ struct AwaitedHost {
     else { return nil }
     keyNames.load([KeyNames.Example(key: key, batch: batch.id, index: index)])
     guard let known = keyNames[key] else { return nil }
-    (host, self.reason) = (known.name, reason)
+    host = known.name
+    self.reason = reason
   }
 
   func write(into document: inout JSONWriter) {

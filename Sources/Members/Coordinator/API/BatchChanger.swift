@@ -103,7 +103,8 @@ struct BatchChanger {
     Self.forAll(request.batches()) { batch, done in
       var change = document.change
       if document.isPaused == false, let doubt = batch.pendingDoubt {
-        (change.doubt, resolvesDoubt) = (doubt, true)
+        change.doubt = doubt
+        resolvesDoubt = true
         change.doubt?.decision = document.resends ? .resend : .abandon
       }
       controller.change(batch, isPaused: document.isPaused, change, done)

@@ -39,7 +39,10 @@ final class BatchDraft {
   /// Whether more tasks may be added later. An open batch may start empty.
   var isOpen = false { didSet { tasks.mayBeEmpty = isOpen } }
 
-  init(id: UUIDv7, journal: BatchJournal) { (self.id, self.journal) = (id, journal) }
+  init(id: UUIDv7, journal: BatchJournal) {
+    self.id = id
+    self.journal = journal
+  }
 
   /// The number of tasks, excluding duplicates.
   var total: Int { tasks.count - duplicates }

@@ -30,7 +30,9 @@ final class BatchListing: @unchecked Sendable {
     self.exchange = exchange
     self.registry = registry
     self.renderer = renderer
-    (self.state, self.limit, cursor) = (state, limit, after)
+    self.state = state
+    self.limit = limit
+    cursor = after
   }
 
   /// Collects the IDs for the page, plus one more to find out whether another page follows.

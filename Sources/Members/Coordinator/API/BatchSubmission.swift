@@ -21,8 +21,13 @@ final class BatchSubmission<Draft: LineDraft>: SubmissionReceiver {
     _ endpoint: SubmissionEndpoint,
     _ journal: Journal, registry: BatchRegistry
   ) {
-    (self.exchange, self.options, self.batch, self.endpoint) = (exchange, options, batch, endpoint)
-    (self.draft, self.journal, self.registry) = (draft, journal, registry)
+    self.exchange = exchange
+    self.options = options
+    self.batch = batch
+    self.endpoint = endpoint
+    self.draft = draft
+    self.journal = journal
+    self.registry = registry
   }
 
   var rejection: Problem? { registry.rejection(journal) }

@@ -19,7 +19,9 @@ final class CodeEndpoint {
   private let memoryBudget: RequestMemoryBudget
 
   init(dispatcher: Dispatcher, journal: Journal, memoryBudget: RequestMemoryBudget) {
-    (self.dispatcher, self.journal, self.memoryBudget) = (dispatcher, journal, memoryBudget)
+    self.dispatcher = dispatcher
+    self.journal = journal
+    self.memoryBudget = memoryBudget
   }
 
   func store(_ hash: String, in batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {

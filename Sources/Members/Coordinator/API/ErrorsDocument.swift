@@ -15,7 +15,8 @@ struct ErrorsDocument {
   var groups: [JSONValue]
 
   init(_ errors: ErrorGroups, of batch: BatchRecord, _ dispatcher: Dispatcher, at now: Instant) {
-    (self.batch, self.errors) = (batch, errors)
+    self.batch = batch
+    self.errors = errors
     let progress = dispatcher.progress(of: batch)
     let failing = batch.failingAttempts(progress, at: now)?.groups ?? []
     let suspended = dispatcher.scheduler.impairedNodes.map { ($0.name, $0.codes.map(\.rawValue)) }

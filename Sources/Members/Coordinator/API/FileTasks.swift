@@ -29,7 +29,10 @@ final class FileTasks: @unchecked Sendable {
   /// Whether `text` needs no more conversion.
   private var isNDJSON = false
 
-  init(_ bytes: [UInt8], named name: String) { (text, self.name) = (bytes[...], name) }
+  init(_ bytes: [UInt8], named name: String) {
+    text = bytes[...]
+    self.name = name
+  }
 
   /// The memory to reserve for a file until its last task is converted. An archive counts as the maximum body size,
   /// because it may decompress to that much.
@@ -61,7 +64,8 @@ final class FileTasks: @unchecked Sendable {
     while let piece = try nextPiece() { json += piece }
     // Text that is not a single JSON value is treated as NDJSON with several tasks.
     guard let value = try? JSONValue.parse(json) else {
-      (text, isNDJSON) = (json[...], true)
+      text = json[...]
+      isNDJSON = true
       return try next()
     }
     guard value["tasks"] == nil else { return .document(json) }
@@ -81,10 +85,13 @@ final class FileTasks: @unchecked Sendable {
 
   /// Detects the file's format. For an archive or a sitemap, first replaces `text` with the extracted content.
   private func open() throws(TableError) -> TaskMaker {
-    var (name, origin) = (name, TextOrigin.file)
+    var name = name
+    var origin = TextOrigin.file
     if ZipArchive.begins(Array(text.prefix(4))) {
       let archive = try ArchiveReader(Array(text), entryLimit: CoordinatorLimits.maxJSONBodyBytes)
-      (name, origin, text) = (archive.name ?? name, archive.origin, [])
+      name = archive.name ?? name
+      origin = archive.origin
+      text = []
       while let piece = try archive.next() {
         text += piece
         guard text.count <= CoordinatorLimits.maxJSONBodyBytes else {
@@ -94,7 +101,8 @@ final class FileTasks: @unchecked Sendable {
     }
     if origin == .file, SitemapReader.begins(Array(text.prefix(Self.pieceBytes))) {
       var sitemap = SitemapReader()
-      (origin, text) = (.sitemap, try sitemap.read(Array(text))[...])
+      origin = .sitemap
+      text = try sitemap.read(Array(text))[...]
       try sitemap.end()
     }
     return try TaskMaker(

@@ -127,7 +127,10 @@ private final class ItemAddition: SubmissionReceiver {
   private let endpoint: PoolEndpoints
 
   init(_ exchange: HTTPExchange, _ options: SubmissionOptions, to name: String, _ endpoint: PoolEndpoints) {
-    (self.exchange, self.options, self.name, self.endpoint) = (exchange, options, name, endpoint)
+    self.exchange = exchange
+    self.options = options
+    self.name = name
+    self.endpoint = endpoint
     draft = ItemDraft { [endpoint] in endpoint.memoryBudget.usedBytes += $0 }
   }
 

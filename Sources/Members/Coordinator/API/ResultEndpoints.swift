@@ -142,7 +142,10 @@ private final class ResultScan: @unchecked Sendable {
     _ batch: BatchRecord, _ exchange: HTTPExchange, visit: @escaping (JSONValue) -> Void,
     then completion: @escaping () -> Void
   ) {
-    (self.batch, self.exchange, self.visit, self.completion) = (batch, exchange, visit, completion)
+    self.batch = batch
+    self.exchange = exchange
+    self.visit = visit
+    self.completion = completion
   }
 
   func readNext() {

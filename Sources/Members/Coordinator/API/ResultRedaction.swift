@@ -21,7 +21,10 @@ final class ResultRedaction: @unchecked Sendable {
     _ documents: [(task: Int, document: JSONValue)], of batch: BatchRecord, on loop: EventLoop,
     done: @escaping ([JSONValue]?) -> Void
   ) {
-    (pending, self.batch, self.loop, self.done) = (documents[...], batch, loop, done)
+    pending = documents[...]
+    self.batch = batch
+    self.loop = loop
+    self.done = done
   }
 
   convenience init(

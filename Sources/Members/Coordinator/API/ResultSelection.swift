@@ -17,7 +17,10 @@ struct ResultSelection: Sendable {
     "ok": .ok, "error": .error, "cancelled": .cancelled, "unknown": .unknown,
   ]
 
-  init(statuses: Set<TaskState>?, format: Format) { (self.statuses, self.format) = (statuses, format) }
+  init(statuses: Set<TaskState>?, format: Format) {
+    self.statuses = statuses
+    self.format = format
+  }
 
   init(_ query: RequestQuery) throws(Problem) {
     format = try query.choice("format", of: ["ndjson", "csv"]) == "csv" ? .csv : .lines

@@ -19,7 +19,8 @@ struct ResultSummary {
     /// avoid a copy.
     init(_ result: JSONValue, _ error: JSONValue, known: Errors?) {
       let status = error["http"]?["status"]?.int
-      (count, example) = (1, status.flatMap { known?.statuses[$0]?.example } ?? result.detached)
+      count = 1
+      example = status.flatMap { known?.statuses[$0]?.example } ?? result.detached
       if let status { statuses[status] = (1, example) }
       let maySucceedLater = error["retryable"]?.bool == true || status == 401 || status == 402
       worthRetrying = maySucceedLater && error["may_have_executed"]?.bool != true ? 1 : 0
@@ -28,7 +29,8 @@ struct ResultSummary {
 
     func adding(_ later: Errors) -> Errors {
       var sum = self
-      (sum.count, sum.worthRetrying) = (count + later.count, worthRetrying + later.worthRetrying)
+      sum.count = count + later.count
+      sum.worthRetrying = worthRetrying + later.worthRetrying
       sum.notRepeatable += later.notRepeatable
       sum.statuses.merge(later.statuses) { ($0.count + $1.count, $0.example) }
       return sum
@@ -173,7 +175,8 @@ struct ResultSummary {
   private static func text(_ value: JSONValue) -> String {
     let text = value.string ?? value.text
     guard text.utf8.count > CoordinatorLimits.maxGroupNameBytes else { return text }
-    var (truncated, remainingBytes) = (String.UnicodeScalarView(), CoordinatorLimits.maxGroupNameBytes)
+    var truncated = String.UnicodeScalarView()
+    var remainingBytes = CoordinatorLimits.maxGroupNameBytes
     for scalar in text.unicodeScalars {
       remainingBytes -= scalar.utf8.count
       if remainingBytes < 0 { break }

@@ -43,7 +43,9 @@ struct SubmissionDocument: Sendable {
   init(_ body: [UInt8], for purpose: Purpose) throws(Problem) {
     var allowsBareArray = true
     switch purpose {
-    case .batch(let isOpen): (self.isOpen, allowsBareArray) = (isOpen, false)
+    case .batch(let isOpen):
+      self.isOpen = isOpen
+      allowsBareArray = false
     case .addition: isAddition = true
     case .items: isForItems = true
     }
@@ -54,7 +56,8 @@ struct SubmissionDocument: Sendable {
       throw .invalidJSON("\(error.message) (\(error.position(in: body)))")
     }
     if allowsBareArray, value.kind == .array {
-      (tasks, isBareArray) = (elements(of: value), true)
+      tasks = elements(of: value)
+      isBareArray = true
       return
     }
     if case .items = purpose {
@@ -105,7 +108,8 @@ struct SubmissionDocument: Sendable {
   /// non-objects to fill the error report, or after more items than one request may add. This bounds the memory for an
   /// array of millions of tiny values.
   private func elements(of list: JSONValue) -> [JSONValue] {
-    var (found, invalidCount): ([JSONValue], Int) = ([], 0)
+    var found: [JSONValue] = []
+    var invalidCount: Int = 0
     list.forEachElement { element in
       guard invalidCount < CoordinatorLimits.maxReportedErrors,
         !isForItems || found.count <= CoordinatorLimits.maxAdditionBytes / CoordinatorLimits.bufferedTaskOverheadBytes

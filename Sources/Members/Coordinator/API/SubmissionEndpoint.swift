@@ -97,11 +97,13 @@ final class SubmissionEndpoint {
     let hasLinks = try RequestQuery(exchange).flag("retries")
     try beginDraft(exchange, SubmissionOptions(exchange)) { [self] options, draft in
       draft.ancestor = ancestor
-      (draft.name, draft.callbackURL, draft.isOpen) = (
-        options.name ?? options.defaultName, options.callbackURL, options.isOpen
-      )
-      (draft.resultsTo, draft.tasks.defaults) = (options.resultsTo, options.defaults)
-      (draft.secrets, draft.change.stopAfter) = (options.secrets, options.stopAfter)
+      draft.name = options.name ?? options.defaultName
+      draft.callbackURL = options.callbackURL
+      draft.isOpen = options.isOpen
+      draft.resultsTo = options.resultsTo
+      draft.tasks.defaults = options.defaults
+      draft.secrets = options.secrets
+      draft.change.stopAfter = options.stopAfter
       func read(by lines: some LineDraft) {
         let submission = BatchSubmission(exchange, options, draft, readBy: lines, self, journal, registry: registry)
         SubmissionReader(exchange, options, for: submission).start()
@@ -129,7 +131,8 @@ final class SubmissionEndpoint {
 
   /// Creates a new batch from the failed tasks of `batch`.
   func retry(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
-    let (options, isListed) = (try SubmissionOptions(ofRetry: exchange), try RequestQuery(exchange).flag("listed"))
+    let options = try SubmissionOptions(ofRetry: exchange)
+    let isListed = try RequestQuery(exchange).flag("listed")
     if isListed { try Self.checkOwner(of: batch, exchange) }
     guard isListed || !batch.manifest.secretNames.isEmpty else {
       return try retry(batch, options, options.secrets, nil, exchange)
@@ -244,8 +247,10 @@ final class SubmissionEndpoint {
       id: draft.id, name: draft.name, createdAt: WallClock.now, hasIDs: draft.tasks.hasIDs,
       idempotencyKey: options.idempotencyKey, digest: options.idempotencyKey.map { _ in digest.value },
       callbackURL: draft.callbackURL)
-    (manifest.retry, manifest.secretNames) = (draft.retry, draft.secrets.names)
-    (manifest.owner, manifest.retryLinks) = (exchange.caller?.name, draft.retryLinks)
+    manifest.retry = draft.retry
+    manifest.secretNames = draft.secrets.names
+    manifest.owner = exchange.caller?.name
+    manifest.retryLinks = draft.retryLinks
     manifest.trace = exchange.request.headers[TraceParent.field].flatMap { TraceParent($0) } ?? draft.trace
     if draft.isOpen || draft.joining != nil {
       manifest.isOpen = true

@@ -51,7 +51,8 @@ struct SubmissionOptions {
 
   init(_ exchange: HTTPExchange) throws(Problem) {
     let headers = exchange.request.headers
-    let (coding, fileName) = (try Self.coding(headers), Self.fileNames[headers.contentType?.essence ?? ""])
+    let coding = try Self.coding(headers)
+    let fileName = Self.fileNames[headers.contentType?.essence ?? ""]
     let form: BodyFormat = if let fileName { .file(name: fileName) } else { try Self.form(headers) }
     try self.init(headers, RequestQuery(exchange), form, coding)
   }
@@ -74,7 +75,9 @@ struct SubmissionOptions {
   private init(
     _ headers: HTTPHeaders, _ query: RequestQuery, _ form: BodyFormat, _ coding: ContentCoding, ignoring: [String] = []
   ) throws(Problem) {
-    (self.form, self.coding, reuse) = (form, coding, nil)
+    self.form = form
+    self.coding = coding
+    reuse = nil
     follows = try query.flag("follow")
     isOpen = try query.flag("open")
     name = try query["name"].map { name throws(Problem) in try Self.checked(name: name) }
@@ -92,29 +95,42 @@ struct SubmissionOptions {
 
   /// The options of a request that adds items to a pool: the body format, the idempotency key and `?reuse=`.
   init(ofItems exchange: HTTPExchange) throws(Problem) {
-    let (headers, query) = (exchange.request.headers, RequestQuery(exchange))
+    let headers = exchange.request.headers
+    let query = RequestQuery(exchange)
     if let other = query.items.first(where: { $0.name != "reuse" }) {
       throw .badRequest("?\(other.name)= is not a known parameter; adding items accepts only ?reuse=.")
     }
     coding = try Self.coding(headers)
     form = try Self.form(headers, of: "an item")
     reuse = query["reuse"] == nil ? nil : try query.integer("reuse", in: PoolLimits.reuseRange, fallback: 1)
-    (follows, name, callbackURL, resultsTo, isOpen, defaults) = (false, nil, nil, nil, false, nil)
+    follows = false
+    name = nil
+    callbackURL = nil
+    resultsTo = nil
+    isOpen = false
+    defaults = nil
     idempotencyKey = try Self.key(headers)
     signature = Self.signature(form, query)
   }
 
   /// The options of a request that retries a batch's failed tasks.
   init(ofRetry exchange: HTTPExchange) throws(Problem) {
-    let (headers, query) = (exchange.request.headers, RequestQuery(exchange))
+    let headers = exchange.request.headers
+    let query = RequestQuery(exchange)
     let known = ["status", "code", "host", "index", "new", "resendable", "listed", "inherit", "name"]
     if let other = query.items.first(where: { !known.contains($0.name) }) {
       throw .badRequest(
         "?\(other.name)= is not a known parameter; use ?status=, ?code=, ?host=, ?index=, ?new=, ?resendable=, "
           + "?listed=, ?inherit= and ?name=.")
     }
-    (coding, form, reuse) = (try Self.coding(headers), .lines, nil)
-    (follows, callbackURL, resultsTo, isOpen, defaults) = (false, nil, nil, false, nil)
+    coding = try Self.coding(headers)
+    form = .lines
+    reuse = nil
+    follows = false
+    callbackURL = nil
+    resultsTo = nil
+    isOpen = false
+    defaults = nil
     name = try query["name"].map { name throws(Problem) in try Self.checked(name: name) }
     idempotencyKey = try Self.key(headers)
     secrets = try Self.secrets(headers)

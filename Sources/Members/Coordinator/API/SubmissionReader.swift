@@ -91,8 +91,11 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   private var file: FileTasks?
 
   init(_ exchange: HTTPExchange, _ options: SubmissionOptions, for receiver: Receiver) {
-    (self.exchange, form, self.receiver) = (exchange, options.form, receiver)
-    (loop, body) = (exchange.loop, DecodedBody(exchange, options.coding))
+    self.exchange = exchange
+    form = options.form
+    self.receiver = receiver
+    loop = exchange.loop
+    body = DecodedBody(exchange, options.coding)
     if options.idempotencyKey != nil { digest = options.digest }
   }
 
@@ -190,7 +193,8 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
       let canContinue = lines.feed(bytes, read)
       return (lines, canContinue)
     } then: { [self] read in
-      (lines, isReading) = (read.0, false)
+      lines = read.0
+      isReading = false
       if !isFinished { didParseChunk(canContinue: read.1) }
       processPendingEvents()
     }
@@ -227,7 +231,9 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
       return digest
     }
     BackgroundThread.offloadIfLarge(bytes.count, on: loop, hash) { [self] in
-      (digest, file, lines) = ($0, FileTasks(bytes, named: name), Lines(nil))
+      digest = $0
+      file = FileTasks(bytes, named: name)
+      lines = Lines(nil)
       convertNext()
     }
   }
@@ -245,7 +251,8 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
       case .failure(let problem): refuse(problem)
       case .success(.end): handle(.end)
       case .success(.document(let json)):
-        (self.file, isReading) = (nil, false)
+        self.file = nil
+        isReading = false
         self.read(document: json, isHashed: true)
       case .success(.lines(let bytes)):
         let parse: @Sendable () -> (Lines, Bool) = { [lines] in
@@ -254,7 +261,8 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
           return (lines, canContinue)
         }
         BackgroundThread.offloadIfLarge(bytes.count, on: loop, parse) { [self] parsed in
-          (lines, isReading) = (parsed.0, false)
+          lines = parsed.0
+          isReading = false
           didParseChunk(canContinue: parsed.1)
           loop.execute { self.convertNext() }
         }
@@ -267,7 +275,8 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   /// - Parameter isHashed: whether `digest` already covers the request body, because this document was converted from
   ///   an uploaded file.
   private func read(document body: [UInt8], isHashed: Bool = false) {
-    let (purpose, digest) = (receiver.purpose, digest)
+    let purpose = receiver.purpose
+    let digest = digest
     let parse: @Sendable () -> Parsed = {
       var digest = digest
       if !isHashed { digest?.update(body[...]) }
@@ -293,7 +302,8 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
 
   /// Validates one slice of a document's tasks. Working in slices lets the event loop serve other requests in between.
   private func check(_ slice: Slice) {
-    var (end, sum) = (slice.start, 0)
+    var end = slice.start
+    var sum = 0
     // The defaults are written with every task, so they count toward each task's size.
     let shared = receiver.draft.sharedBytesPerValue
     while end < slice.tasks.count, end - slice.start < CoordinatorLimits.tasksPerTurn,

@@ -75,7 +75,10 @@ final class TaskAddition: SubmissionReceiver {
   init(_ exchange: HTTPExchange, _ options: SubmissionOptions, to target: some AdditionTarget, _ admission: Admission)
     throws(Problem)
   {
-    (self.exchange, self.options, self.target, self.admission) = (exchange, options, target, admission)
+    self.exchange = exchange
+    self.options = options
+    self.target = target
+    self.admission = admission
     let buffer = TaskBuffer()
     self.buffer = buffer
     draft = TaskDraft { task throws(TaskSpecError) in
@@ -145,7 +148,8 @@ final class TaskAddition: SubmissionReceiver {
 
   private func releaseBuffer() {
     admission.memoryBudget.usedBytes -= buffer.bytes
-    (buffer.offer, buffer.bytes) = (TaskOffer(), 0)
+    buffer.offer = TaskOffer()
+    buffer.bytes = 0
   }
 }
 

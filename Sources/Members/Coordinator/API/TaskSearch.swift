@@ -30,7 +30,9 @@ final class TaskSearch: @unchecked Sendable {
     guard let name = query["id"], !name.isEmpty else {
       throw .badRequest("?id= must be the name that a task was given; GET /batches/{id}/tasks/{index} takes its index.")
     }
-    (self.batch, self.exchange, self.name) = (batch, exchange, name)
+    self.batch = batch
+    self.exchange = exchange
+    self.name = name
     var writer = JSONWriter()
     writer.string(name)
     encoded = writer.bytes

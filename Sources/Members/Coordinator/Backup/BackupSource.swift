@@ -41,7 +41,9 @@ final class BackupSource: @unchecked Sendable {
   private var copied: Set<UUIDv7> = []
 
   init(_ snapshot: JournalSnapshot, in directory: JournalDirectory, at time: Timestamp) {
-    (self.directory, self.snapshot, entries) = (directory, snapshot, snapshot.entries[...])
+    self.directory = directory
+    self.snapshot = snapshot
+    entries = snapshot.entries[...]
     writer = BackupWriter(time: Int(time.milliseconds / 1_000))
   }
 

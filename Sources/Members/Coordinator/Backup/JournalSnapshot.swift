@@ -44,6 +44,8 @@ struct JournalSnapshot: Sendable {
     entries =
       pools.all.map { entry($0.id, [.items, .uses], isRequired: true) } + batches.filter(\.isRequired)
       + deadLetters + batches.filter { !$0.isRequired }
-    (evicted, unreadablePaths, withheldPools) = (registry.evictedIDs, registry.unreadablePaths, registry.withheldPools)
+    evicted = registry.evictedIDs
+    unreadablePaths = registry.unreadablePaths
+    withheldPools = registry.withheldPools
   }
 }

@@ -87,8 +87,11 @@ final class BatchRecord {
 
   /// Creates the record of a new batch.
   init(_ manifest: BatchManifest, journal: BatchJournal, instant: Instant) {
-    (self.manifest, self.journal, createdInstant) = (manifest, journal, instant)
-    (total, corruption) = (journal.taskCount, journal.missingTasksMessage)
+    self.manifest = manifest
+    self.journal = journal
+    createdInstant = instant
+    total = journal.taskCount
+    corruption = journal.missingTasksMessage
     resultCount = journal.resultCount
     rate = RateMeter(since: instant)
     callback = manifest.callbackURL.map { _ in .pending(calls: 0, error: nil) }
@@ -103,8 +106,12 @@ final class BatchRecord {
     let age = Duration.milliseconds(max(0, time.milliseconds - manifest.createdAt.milliseconds))
     self.init(manifest, journal: journal, instant: Instant(nanoseconds: now.nanoseconds - age.inNanoseconds))
     statistics = BatchStatistics(durations: recovered.durations, nodeCounts: recovered.nodeCounts)
-    (retriedBefore, warnings, responses) = (recovered.retried, recovered.warnings, recovered.responses)
-    (errors, change, pauses) = (recovered.errors, recovered.change, recovered.keyPauses)
+    retriedBefore = recovered.retried
+    warnings = recovered.warnings
+    responses = recovered.responses
+    errors = recovered.errors
+    change = recovered.change
+    pauses = recovered.keyPauses
     rate = RateMeter(since: now)
     corruption = recovered.corruptionReports.isEmpty ? nil : recovered.corruptionReports.joined(separator: "; ")
     for note in recovered.notes {
@@ -118,7 +125,10 @@ final class BatchRecord {
     self.init(batch.manifest, journal: journal, instant: now)
     statistics = BatchStatistics(durations: stored.durations, nodeCounts: stored.nodeCounts)
     corruption = stored.corruptionReport
-    (errors, warnings, responses, change) = (stored.errors, stored.warnings, stored.responses, stored.change)
+    errors = stored.errors
+    warnings = stored.warnings
+    responses = stored.responses
+    change = stored.change
     outcome = Outcome(
       progress: stored.progress, finishedAt: stored.finishedAt, workedAt: stored.workedAt, growth: stored.growth)
     statistics.forgetActivity()
@@ -218,7 +228,8 @@ final class BatchRecord {
       progress: progress, finishedAt: time, resultCount: journal.resultCount, nodeCounts: statistics.nodeCounts,
       durations: durations, workedAt: worked, corruptionReport: corruption, errors: errors, change: change,
       pauses: pauses)
-    (outcome.warnings, outcome.responses) = (warnings, responses)
+    outcome.warnings = warnings
+    outcome.responses = responses
     return outcome
   }
 
@@ -268,7 +279,9 @@ final class BatchRecord {
 
   func finish(_ progress: BatchProgress, at time: Timestamp, worked: Int64, growth: BatchGrowth? = nil) {
     feeder?.end()
-    (intake, feeder, pauses) = (nil, nil, StoredPauses())
+    intake = nil
+    feeder = nil
+    pauses = StoredPauses()
     // A retry inherits `change`, but must not inherit the doubt.
     change.doubt = nil
     statistics.end()
@@ -279,7 +292,12 @@ final class BatchRecord {
   }
 
   /// Breaks reference cycles at shutdown. Each of these objects retains the batch, directly or through the registry.
-  func detach() { (intake, feeder, delivery, followers) = (nil, nil, nil, [:]) }
+  func detach() {
+    intake = nil
+    feeder = nil
+    delivery = nil
+    followers = [:]
+  }
 
   // MARK: Followers
 

@@ -10,7 +10,8 @@ struct IdempotencyKey: Sendable {
   /// Returns nil if the batch was submitted without a key.
   init?(_ manifest: BatchManifest) {
     guard let text = manifest.idempotencyKey, let digest = manifest.digest else { return nil }
-    (scoped, self.digest) = (ScopedKey(text, owner: manifest.owner), digest)
+    scoped = ScopedKey(text, owner: manifest.owner)
+    self.digest = digest
   }
 }
 
@@ -79,7 +80,10 @@ final class BatchRegistry {
   var onRemoved: (BatchRecord) -> Void = { _ in }
 
   init(journal: Journal, retentionPolicy: Retention, worked: WorkedTime, log: Log) {
-    (self.journal, self.retentionPolicy, self.worked, self.log) = (journal, retentionPolicy, worked, log)
+    self.journal = journal
+    self.retentionPolicy = retentionPolicy
+    self.worked = worked
+    self.log = log
     retention = RetentionQueue(limit: retentionPolicy.bytes, headroom: retentionPolicy.capacity - retentionPolicy.bytes)
   }
 
@@ -164,7 +168,8 @@ final class BatchRegistry {
   func list(before id: UUIDv7?, state: String?, segments: Bool = true, upTo count: Int, maxScanned: Int) -> (
     ids: [UUIDv7], last: UUIDv7?
   ) {
-    var (low, high) = (0, sortedIDs.count)
+    var low = 0
+    var high = sortedIDs.count
     while let id, low < high {
       let middle = (low + high) / 2
       if sortedIDs[middle] < id { low = middle + 1 } else { high = middle }

@@ -24,7 +24,10 @@ struct BatchStatistics {
   init() {}
 
   /// Restores the statistics that an earlier coordinator recorded.
-  init(durations: Histogram, nodeCounts: [String: Int]) { (self.durations, self.nodeCounts) = (durations, nodeCounts) }
+  init(durations: Histogram, nodeCounts: [String: Int]) {
+    self.durations = durations
+    self.nodeCounts = nodeCounts
+  }
 
   /// Records tasks that have ended.
   ///

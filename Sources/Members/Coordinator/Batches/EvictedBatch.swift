@@ -10,6 +10,8 @@ struct EvictedBatch: Sendable {
   let byteCount: Int
 
   init(endedAt: Int64, isCancelled: Bool, _ bytes: [LogID.Kind: Int]) {
-    (self.endedAt, self.isCancelled, byteCount) = (endedAt, isCancelled, bytes.values.reduce(0, +))
+    self.endedAt = endedAt
+    self.isCancelled = isCancelled
+    byteCount = bytes.values.reduce(0, +)
   }
 }

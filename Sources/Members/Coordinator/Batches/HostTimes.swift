@@ -108,7 +108,9 @@ struct HostTimes {
     let shown = busiest.prefix(Self.maxShownRows)
     others = others(excluding: shown)
     rows = Array(shown)
-    (hosts, currentBuckets, rowHints) = ([], [], Self.emptyRowHints)
+    hosts = []
+    currentBuckets = []
+    rowHints = Self.emptyRowHints
   }
 
   /// The memory that the rows of an ended batch use.

@@ -27,6 +27,7 @@ struct RateMeter {
     let age = now - windowStart
     guard age >= Self.window else { return }
     previous = (inWindow, age)
-    (windowStart, inWindow) = (now, 0)
+    windowStart = now
+    inWindow = 0
   }
 }

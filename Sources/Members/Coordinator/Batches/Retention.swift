@@ -10,9 +10,15 @@ package struct Retention: Sendable, Equatable {
   /// limit.
   private(set) var capacity = Int.max
 
-  package init(age: Duration, bytes: Int) { (self.age, self.bytes) = (age, bytes) }
+  package init(age: Duration, bytes: Int) {
+    self.age = age
+    self.bytes = bytes
+  }
 
-  mutating func limit(toMemory memory: Int) { (bytes, capacity) = (min(bytes, memory), memory) }
+  mutating func limit(toMemory memory: Int) {
+    bytes = min(bytes, memory)
+    capacity = memory
+  }
 
   /// A week, and 20 GiB.
   package static let standard = Retention(age: .seconds(7 * 86_400), bytes: 20 << 30)

@@ -8,7 +8,10 @@ struct ScopedKey: Hashable, Sendable {
   /// key was stored by an older release that did not record owners.
   let owner: String?
 
-  init(_ text: String, owner: String?) { (self.text, self.owner) = (text, owner) }
+  init(_ text: String, owner: String?) {
+    self.text = text
+    self.owner = owner
+  }
 
   /// The same key without an owner. A stored key without an owner matches every client, because any of them may have
   /// sent it and a repeated request must not run twice.

@@ -13,7 +13,9 @@ final class SecretFiles: SecretVault {
   private lazy var disk = try? BackgroundThread("secrets")
 
   init(directory: String, on loop: EventLoop, log: Log) {
-    (self.directory, self.loop, self.log) = (directory, loop, log)
+    self.directory = directory
+    self.loop = loop
+    self.log = log
   }
 
   func write(_ json: [UInt8], for batch: UUIDv7, completion: @escaping (VaultFailure?) -> Void) {

@@ -11,7 +11,8 @@ struct StorageUsage {
   private let finished: Int
 
   init(_ registry: BatchRegistry) {
-    (limit, running) = (registry.retentionPolicy.bytes, registry.journal.running.stored)
+    limit = registry.retentionPolicy.bytes
+    running = registry.journal.running.stored
     finished = registry.journal.byteCount - running
   }
 

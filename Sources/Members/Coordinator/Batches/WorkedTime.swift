@@ -16,7 +16,11 @@ final class WorkedTime {
   private let loop: EventLoop
   private let since: Instant
 
-  init(before: Int64 = 0, on loop: EventLoop) { (self.before, self.loop, since) = (before, loop, loop.now) }
+  init(before: Int64 = 0, on loop: EventLoop) {
+    self.before = before
+    self.loop = loop
+    since = loop.now
+  }
 
   var instant: Instant { loop.now }
   var now: Int64 { before + (loop.now - since).inNanoseconds / 1_000_000 }

@@ -20,7 +20,8 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     var phase = Phase.queued
 
     init(_ batch: BatchRecord, _ url: WebURL) {
-      (self.batch, self.url) = (batch, url)
+      self.batch = batch
+      self.url = url
       if case .pending(let before, _)? = batch.callback { calls = before }
     }
   }
@@ -115,7 +116,8 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
       log.warning("callbacks_cut_off", ["callbacks": "\(callbacks.count)", "effect": effect])
     }
     for callback in callbacks.values { if case .backingOff(let timer) = callback.phase { timer.cancel() } }
-    (callbacks, queue) = ([:], [])
+    callbacks = [:]
+    queue = []
     client.close()
   }
 
@@ -155,7 +157,8 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     callsInFlight += 1
     callsInFlightByServer[callback.url.authority, default: 0] += 1
     callback.calls += 1
-    var (status, retryAfter) = (0, Duration.zero)
+    var status = 0
+    var retryAfter = Duration.zero
     let transfer = client.start(
       request(callback),
       onHead: { head in

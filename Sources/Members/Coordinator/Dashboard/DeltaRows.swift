@@ -35,7 +35,8 @@ struct DeltaRows<Key: Hashable> {
     let changed = order.filter { sent[$0]?.row != rows[$0] }.map { key in
       (key: key, isUrgent: sent[key]?.row.state != rows[key]?.state, frame: sent[key]?.frame ?? 0)
     }
-    var (taken, remainingBytes): ([[UInt8]], Int) = ([], bytes)
+    var taken: [[UInt8]] = []
+    var remainingBytes: Int = bytes
     // State changes come first, and then the rows that were sent least recently.
     for change in changed.sorted(by: { $0.isUrgent == $1.isUrgent ? $0.frame < $1.frame : $0.isUrgent }) {
       guard let row = rows[change.key], row.json.count < remainingBytes else { continue }

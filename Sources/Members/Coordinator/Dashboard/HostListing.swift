@@ -49,8 +49,10 @@ final class HostListing {
 
   private func respond(_ exchange: HTTPExchange, after: Int, limit: Int) {
     let now = loop.now
-    let (count, page) = (order.count, order.dropFirst(after).prefix(limit))
-    let (next, isLast) = (page.endIndex, page.endIndex >= count)
+    let count = order.count
+    let page = order.dropFirst(after).prefix(limit)
+    let next = page.endIndex
+    let isLast = page.endIndex >= count
     let hosts = page.compactMap { HostRow($0, dispatcher.scheduler, keeper.keys, at: now) }
     names.load(hosts.map(\.example)) { [names] in
       var writer = JSONWriter()

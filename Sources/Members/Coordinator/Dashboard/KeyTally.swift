@@ -112,7 +112,8 @@ extension KeyTally.Row {
 
   fileprivate mutating func record(inBucket bucket: Int, inColumn column: Int, by index: Int, of batch: UUIDv7) {
     advance(to: column)
-    (self.batch, example) = (batch, index)
+    self.batch = batch
+    example = index
     currentTimes.record(inBucket: bucket)
   }
 
@@ -152,7 +153,9 @@ extension KeyTally.Row {
     let sum = (0..<6).reduce(into: SIMD4<UInt32>.zero) {
       $0 &+= row.failures[(row.column + Self.retainedColumns - $1) % Self.retainedColumns]
     }
-    (statistics.failures, statistics.tooManyRequests, statistics.unavailable) = (Int(sum[0]), Int(sum[1]), Int(sum[2]))
+    statistics.failures = Int(sum[0])
+    statistics.tooManyRequests = Int(sum[1])
+    statistics.unavailable = Int(sum[2])
     return statistics
   }
 }

@@ -23,18 +23,23 @@ struct NodeCells {
     forgetAll(but: Set(nodes.map(\.name)))
     rows.replace(
       by: nodes.map { node in
-        let (slot, state) = (slot(of: node.name), report.condition(of: node))
+        let slot = slot(of: node.name)
+        let state = report.condition(of: node)
         return (slot, DeltaRows.Row(state: state.rawValue, json: Self.row(slot, state, report.load(of: node))))
       })
     usage.replace(
       by: nodes.map { node in
-        let (slot, severity) = (slot(of: node.name), Self.number(of: report.problem(of: node)?.severity))
+        let slot = slot(of: node.name)
+        let severity = Self.number(of: report.problem(of: node)?.severity)
         return (slot, DeltaRows.Row(state: severity, json: Self.usageRow(slot, severity, report.load(of: node))))
       })
   }
 
   private mutating func forgetAll(but listed: Set<String>) {
-    for (name, slot) in slots where !listed.contains(name) { (slots[name], names[slot]) = (nil, nil) }
+    for (name, slot) in slots where !listed.contains(name) {
+      slots[name] = nil
+      names[slot] = nil
+    }
   }
 
   private mutating func slot(of name: String) -> Int {
@@ -48,7 +53,8 @@ struct NodeCells {
   /// Encodes `[slot, state, percent of capacity in use, event loop lag in ms]`. The values are integers, because
   /// smaller changes are not worth sending.
   private static func row(_ slot: Int, _ state: NodeCondition, _ load: MemberLoad?) -> [UInt8] {
-    let (running, capacity) = (load?.running ?? 0, load?.capacity ?? 0)
+    let running = load?.running ?? 0
+    let capacity = load?.capacity ?? 0
     let percent = capacity > 0 ? min(100, running * 100 / capacity) : 0
     let lag = Int((load?.loopLagMilliseconds ?? 0).rounded())
     var writer = JSONWriter()

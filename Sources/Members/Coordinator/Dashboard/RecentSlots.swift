@@ -12,7 +12,8 @@ struct RecentSlots<Value> {
   private var latest = 0
 
   init(_ count: Int, of emptyValue: Value, each length: Duration = .seconds(5)) {
-    (self.length, self.emptyValue) = (length, emptyValue)
+    self.length = length
+    self.emptyValue = emptyValue
     values = Array(repeating: emptyValue, count: count)
   }
 

@@ -31,7 +31,9 @@ final class Acknowledgements: @unchecked Sendable {
     client: HTTPClient, requestBuilder: MemberRequestBuilder = MemberRequestBuilder(),
     maxDelay: Duration = CoordinatorLimits.acknowledgeWithin
   ) {
-    (self.client, self.requestBuilder, self.maxDelay) = (client, requestBuilder, maxDelay)
+    self.client = client
+    self.requestBuilder = requestBuilder
+    self.maxDelay = maxDelay
   }
 
   func add(_ ids: [UUIDv7], of node: String, at authority: Authority) {

@@ -26,14 +26,17 @@ final class CodeDistributor {
   /// The upload states, by node name and code hash.
   private var uploads: [String: [String: UploadState]] = [:]
 
-  init(client: HTTPClient, on loop: EventLoop, log: Log) { (self.client, self.loop, self.log) = (client, loop, log) }
+  init(client: HTTPClient, on loop: EventLoop, log: Log) {
+    self.client = client
+    self.loop = loop
+    self.log = log
+  }
 
   /// Uploads any code that the node lacks. Calls `done` exactly once, and synchronously if no request is needed.
   func provide(_ code: ArraySlice<ShippedCode>, to node: ShardRequest, done: @escaping () -> Void) {
     guard let index = code.firstIndex(where: { !isSettled(uploads[node.node]?[$0.hash]) }) else { return done() }
-    let (next, resume) = (
-      code[index], { [weak self] in self?.provide(code[(index + 1)...], to: node, done: done) ?? () }
-    )
+    let next = code[index]
+    let resume = { [weak self] in self?.provide(code[(index + 1)...], to: node, done: done) ?? () }
     if case .checking(let waiters)? = uploads[node.node]?[next.hash] {
       uploads[node.node]?[next.hash] = .checking(waiters: waiters + [resume])
       return

@@ -88,7 +88,8 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   /// Restores a batch from the journal. The batch waits until the nodes have reported which of its shards they hold.
   func restore(_ batch: BatchRecord, _ recovery: consuming BatchRecovery) {
     batch.lastKnownProgress.counts = recovery.table.counts
-    (batch.lastKnownProgress.waitingFor, batch.lastKnownProgress.isPaused) = (.capacity, recovery.isPaused)
+    batch.lastKnownProgress.waitingFor = .capacity
+    batch.lastKnownProgress.isPaused = recovery.isPaused
     batch.restoredStopReason = recovery.stopReason
     let losses = recovery.losses.map { batch.lossReport($0) }
     registry.journal.writer.feed(
@@ -118,9 +119,12 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
       name: node, availability: availability, capacity: load.capacity, load: load.running + load.queued,
       coordinators: load.coordinators, taskTypes: load.taskTypes, workerSlots: load.workerSlots)
     if !authenticatesClients { report.taskTypes.removeAll { $0 == ShippedCode.taskType } }
-    (report.version, report.connectionsPerHost) = (load.version, load.connectionsPerHost)
-    (report.enforcesLimits, report.shardHistory) = (load.version >= MessageVersion.leases, load.shardHistory)
-    (report.repeatableTypes, report.tags) = (load.repeatableTypes, tags.all)
+    report.version = load.version
+    report.connectionsPerHost = load.connectionsPerHost
+    report.enforcesLimits = load.version >= MessageVersion.leases
+    report.shardHistory = load.shardHistory
+    report.repeatableTypes = load.repeatableTypes
+    report.tags = tags.all
     return report
   }
 

@@ -12,7 +12,10 @@ struct ReportedTags {
   private let readStores: [String]
 
   init(_ own: [String: String], _ load: MemberLoad) {
-    (self.own, version, stores, readStores) = (own, load.version, load.stores, load.readStores)
+    self.own = own
+    version = load.version
+    stores = load.stores
+    readStores = load.readStores
     all = own.merging(NodeTag.features(of: load)) { $1 }
   }
 

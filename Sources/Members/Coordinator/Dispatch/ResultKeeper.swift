@@ -36,7 +36,10 @@ final class ResultKeeper {
   /// - Parameter workedTime: returns the total time in milliseconds that coordinators have been running on this
   ///   journal.
   init(loop: EventLoop, log: Log, writer: JournalWriter, workedTime: @escaping () -> Int64) {
-    (self.loop, self.log, self.writer, self.workedTime) = (loop, log, writer, workedTime)
+    self.loop = loop
+    self.log = log
+    self.writer = writer
+    self.workedTime = workedTime
     tally = ResultTally(since: loop.now)
     coalescer = Coalescer(interval: CoordinatorLimits.commitInterval, on: loop)
     budget = TurnBudget(of: CoordinatorLimits.resultsEncodedPerTurn, on: loop)

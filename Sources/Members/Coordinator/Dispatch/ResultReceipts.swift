@@ -38,7 +38,9 @@ final class ResultReceipts: @unchecked Sendable {
     on loop: EventLoop, whenDurable: @escaping (UUIDv7, @escaping () -> Void) -> Void,
     send: @escaping (String, [UUIDv7: Int], Set<UUIDv7>) -> Void
   ) {
-    (self.loop, self.whenDurable, self.send) = (loop, whenDurable, send)
+    self.loop = loop
+    self.whenDurable = whenDurable
+    self.send = send
   }
 
   func note(_ news: ShardEvent, at cursor: inout Cursor) {

@@ -32,7 +32,8 @@ struct ShardBody: Sendable {
     var writer = ShardTaskWriter(version: version)
     // A task that is abbreviated on the wire (a `ShardVariant`) counts at its full size, as in the node's memory
     // budget.
-    var (taskBytes, isFull) = (0, false)
+    var taskBytes = 0
+    var isFull = false
     for entry in entries {
       guard let task = tasks[Int(entry.index)] else {
         lost.append(Int(entry.index))

@@ -39,7 +39,10 @@ final class ShardExchange: @unchecked Sendable {
   ///   - reader: the thread that parses bytes beyond the budget. If nil, only very long lines are parsed off the loop.
   init(on loop: EventLoop, _ budget: TurnBudget, _ reader: BackgroundThread?, _ onNews: @escaping (ShardEvent) -> Void)
   {
-    (self.loop, self.budget, self.reader, self.onNews) = (loop, budget, reader, onNews)
+    self.loop = loop
+    self.budget = budget
+    self.reader = reader
+    self.onNews = onNews
   }
 
   func start(_ request: HTTPClientRequest, on client: HTTPClient) {
@@ -60,7 +63,8 @@ final class ShardExchange: @unchecked Sendable {
 
   private func handleHead(_ head: HTTPClientResponse.Head) {
     guard !isOver else { return }
-    (status, headers) = (head.status, head.headers)
+    status = head.status
+    headers = head.headers
     retryAfter = head.headers["Retry-After"].flatMap(Int.init).map { .seconds(max(0, min($0, 3_600))) }
     historyWindow = head.headers[ShardResponseHeader.historyWindow].flatMap(Int.init).map {
       .milliseconds(min($0, 1 << 50))

@@ -29,7 +29,8 @@ struct ShardRequest {
     var parameters = ShardParameters(
       id: id, batch: batch.text, sender: sender, acknowledgedShards: acknowledged, trace: trace,
       beginWithin: beginWithin)
-    (parameters.durableBytes, parameters.history) = (durableBytes, history)
+    parameters.durableBytes = durableBytes
+    parameters.history = history
     parameters.hasStorePeer = hasStorePeer
     var request = request("/shards", parameters.queryItems, method: "POST")
     request.headers.add("Content-Type", "application/x-ndjson")
@@ -77,7 +78,8 @@ struct ShardRequest {
   func upload(_ code: ShippedCode) -> HTTPClientRequest {
     var request = request("/code/\(code.hash)", [], method: "PUT")
     request.headers.add("Content-Type", "application/octet-stream")
-    (request.body, request.timeout) = (.bytes(code.bytes), .seconds(60))
+    request.body = .bytes(code.bytes)
+    request.timeout = .seconds(60)
     return request
   }
 
@@ -87,13 +89,15 @@ struct ShardRequest {
   func inspect(_ identity: String, probes: Bool) -> HTTPClientRequest {
     var request = request(
       "/claims", [Query.Item(name: "coordinator", value: identity), Query.Item(name: "probe", value: "\(probes)")])
-    (request.timeout, request.maxBodyBytes) = (CoordinatorLimits.nodeResponseTimeout, ClaimRecord.maxBytes)
+    request.timeout = CoordinatorLimits.nodeResponseTimeout
+    request.maxBodyBytes = ClaimRecord.maxBytes
     return request
   }
 
   func claim(_ claim: ClaimRequest) -> HTTPClientRequest {
     var request = request("/claims", claim.queryItems, method: "POST")
-    (request.timeout, request.isIdempotent) = (CoordinatorLimits.nodeResponseTimeout, true)
+    request.timeout = CoordinatorLimits.nodeResponseTimeout
+    request.isIdempotent = true
     return request
   }
 

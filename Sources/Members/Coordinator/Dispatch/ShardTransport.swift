@@ -95,7 +95,9 @@ final class ShardTransport: @unchecked Sendable {
 
   func read(_ shard: Shard) {
     guard let dispatcher, let batch = registry[shard.batch] else { return }
-    let (entries, code, chosen) = (shard.entries, writer.machine.code(of: batch.id), loop.now)
+    let entries = shard.entries
+    let code = writer.machine.code(of: batch.id)
+    let chosen = loop.now
     let version = dispatcher.query { $0.version(of: shard.node) }
     let make: @Sendable (JournalTasks) -> ShardBody = {
       ShardBody(entries, $0, code: code, version: version, chosenAt: chosen)
@@ -196,7 +198,8 @@ final class ShardTransport: @unchecked Sendable {
     _ request: HTTPClientRequest, at cursor: ResultReceipts.Cursor, since chosen: Instant? = nil,
     _ onOutcome: @escaping (ShardRequestOutcome) -> Void
   ) {
-    let (id, node) = (cursor.shard.id, cursor.shard.node)
+    let id = cursor.shard.id
+    let node = cursor.shard.node
     var cursor = cursor
     let exchange = ShardExchange(on: loop, readingBudget, resultReader) { [weak self] news in
       guard let self else { return }
@@ -215,7 +218,8 @@ final class ShardTransport: @unchecked Sendable {
 
   /// The durable length of the batch's results log. A successor with an intact journal never finds a shorter log.
   private func durableBytes(of batch: UUIDv7) -> Int {
-    let (engine, log) = (registry.journal.engine, LogID(batch, .results))
+    let engine = registry.journal.engine
+    let log = LogID(batch, .results)
     return engine.end(of: log) - engine.pendingBytes(of: log)
   }
 
@@ -298,7 +302,8 @@ final class ShardTransport: @unchecked Sendable {
     _ then: @escaping (Result<[RetainedShard], RetainedShard.ListError>) -> Void
   ) {
     loop.assertCurrent()
-    var (status, body) = (0, [UInt8]())
+    var status = 0
+    var body = [UInt8]()
     _ = control.start(
       requests(node, at: authority).list(of: sender.name), onHead: { status = $0.status }, onBody: { body += $0 },
       onEnd: { result in

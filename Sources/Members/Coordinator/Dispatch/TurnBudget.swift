@@ -12,11 +12,17 @@ final class TurnBudget {
   private var turn = Instant.zero
   private var spent = 0
 
-  init(of limit: Int, on loop: EventLoop) { (self.limit, self.loop) = (limit, loop) }
+  init(of limit: Int, on loop: EventLoop) {
+    self.limit = limit
+    self.loop = loop
+  }
 
   /// Deducts `amount` from this turn's budget. Returns false and deducts nothing if too little is left.
   func take(_ amount: Int) -> Bool {
-    if turn != loop.now { (turn, spent) = (loop.now, 0) }
+    if turn != loop.now {
+      turn = loop.now
+      spent = 0
+    }
     guard spent + amount <= limit else { return false }
     spent += amount
     return true

@@ -94,14 +94,16 @@ final class Fencing: @unchecked Sendable {
 
   func begin(_ term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
     machine = Fence(term: term, durableBytes: inherited, inherited: inheritedData, at: loop.now)
-    (self.raiseEpoch, isElected) = (raiseEpoch, term.isElected)
+    self.raiseEpoch = raiseEpoch
+    isElected = term.isElected
     feed(.wake)
     logDoubt()
     for node in waiting.values { feed(Self.seen(node.report)) }
   }
 
   func close() {
-    (raiseEpoch, onChanged) = (nil, {})
+    raiseEpoch = nil
+    onChanged = {}
     timer?.cancel()
   }
 
@@ -190,7 +192,8 @@ final class Fencing: @unchecked Sendable {
     _ input: @escaping (_ status: Int, _ body: [UInt8]) -> Fence.Input
   ) {
     guard let authority = waiting[node]?.authority else { return }
-    var (status, body) = (0, [UInt8]())
+    var status = 0
+    var body = [UInt8]()
     _ = client.start(
       request(ShardRequest(node: node, authority: authority, requestBuilder: requestBuilder)),
       onHead: { status = $0.status }, onBody: { body += $0 },
@@ -244,7 +247,8 @@ final class Fencing: @unchecked Sendable {
   }
 
   private func logDoubt() {
-    let (before, doubt) = (exchange(&loggedDoubt, with: dataDoubt), dataDoubt)
+    let before = exchange(&loggedDoubt, with: dataDoubt)
+    let doubt = dataDoubt
     if before.lastBatch == nil, doubt.lastBatch != nil {
       log.warning("webhooks_in_doubt", ["effect": "they are held", "way_out": DataDoubt.webhookChoices])
     }

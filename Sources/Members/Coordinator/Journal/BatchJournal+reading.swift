@@ -108,7 +108,8 @@ extension BatchJournal {
       }
       guard !wanted.isEmpty || !lostResults.isEmpty else { return then(.success(([], range.upperBound))) }
       let positions = wanted.indices.sorted { wanted[$0] < wanted[$1] }
-      let (seqs, byteLimit) = (positions.map { wanted[$0] }, range.count == 1 ? .max : bytes * 8)
+      let seqs = positions.map { wanted[$0] }
+      let byteLimit = range.count == 1 ? .max : bytes * 8
       RecordFetch(engine, results, .result, seqs, byteLimit: byteLimit, in: index.places) { found in
         (lines: Self.lines(found.records), isCutShort: found.isCutShort)
       }.start { [self] fetched in
@@ -238,7 +239,8 @@ extension BatchJournal {
     guard case .known = index else { return }
     index = .unknown(waiting: [])
     taskOffsets = SparseIndex()
-    (nextTask, nextResult) = (nil, nil)
+    nextTask = nil
+    nextResult = nil
   }
 }
 

@@ -56,7 +56,9 @@ final class BatchJournal: LogIndex {
   }
 
   init(_ id: UUIDv7, _ engine: any JournalEngine) {
-    (self.id, self.engine, draft) = (id, engine, TaskLog(id))
+    self.id = id
+    self.engine = engine
+    draft = TaskLog(id)
     tasks = LogID(id, .tasks)
     results = LogID(id, .results)
     index = .known(seqs: [], offsets: SparseIndex())
@@ -67,7 +69,9 @@ final class BatchJournal: LogIndex {
 
   /// Restores an unfinished batch whose logs the engine already has.
   init(_ id: UUIDv7, _ engine: any JournalEngine, _ recovery: consuming BatchRecovery) {
-    (self.id, self.engine, draft) = (id, engine, TaskLog(id))
+    self.id = id
+    self.engine = engine
+    draft = TaskLog(id)
     tasks = LogID(id, .tasks)
     results = LogID(id, .results)
     taskCount = recovery.table.count
@@ -80,7 +84,9 @@ final class BatchJournal: LogIndex {
 
   /// Restores an ended batch, without building its index.
   init(_ id: UUIDv7, _ engine: any JournalEngine, ended outcome: BatchOutcome) {
-    (self.id, self.engine, draft) = (id, engine, TaskLog(id))
+    self.id = id
+    self.engine = engine
+    draft = TaskLog(id)
     tasks = LogID(id, .tasks)
     results = LogID(id, .results)
     taskCount = outcome.progress.counts.total
@@ -139,11 +145,13 @@ final class BatchJournal: LogIndex {
       seqs[Int(task)] = UInt32(seq)
     }
     offsets.note(chunk, at: offset)
-    (index, resultCount) = (.known(seqs: seqs, offsets: offsets), chunk.total)
+    index = .known(seqs: seqs, offsets: offsets)
+    resultCount = chunk.total
   }
 
   func truncated(by bytes: Int, at offset: Int, total: Int) {
-    (taskCount, nextTask) = (total, nil)
+    taskCount = total
+    nextTask = nil
     taskOffsets.truncate(at: offset)
     expectedResults.truncate(to: total)
     updateAccount(storing: -bytes)
@@ -156,7 +164,9 @@ final class BatchJournal: LogIndex {
   // MARK: After the batch has ended
 
   func ended() {
-    (hasEnded, expectedResults, account.footprint) = (true, ExpectedResults(), .zero)
+    hasEnded = true
+    expectedResults = ExpectedResults()
+    account.footprint = .zero
     onIndexed(self)
   }
 

@@ -35,7 +35,10 @@ extension DurableEngine {
     var generation: UInt64
 
     init(_ log: LogID, bytes: Int = 0, generation: UInt64) {
-      (self.log, self.bytes, durable, self.generation) = (log, LogPieces(from: bytes), bytes, generation)
+      self.log = log
+      self.bytes = LogPieces(from: bytes)
+      durable = bytes
+      self.generation = generation
     }
 
     var end: Int { bytes.end }

@@ -56,7 +56,10 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
 
   init(_ store: any JournalStore, on loop: EventLoop, log: Log) throws(LoopError) {
     loop.assertCurrent()
-    (self.store, directory, self.loop, self.log) = (store, store.directory, loop, log)
+    self.store = store
+    directory = store.directory
+    self.loop = loop
+    self.log = log
     reader = try BackgroundThread("journal-read")
     memoryReader = try BackgroundThread("journal-look")
     store.onFailureChanged = { [weak self] in self?.updateFailure() }
@@ -320,7 +323,8 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   /// Makes a final attempt to commit all appended bytes, even those for which durability was not requested.
   func close(_ then: @escaping () -> Void) {
     loop.assertCurrent()
-    (closing, isClosed) = (then, true)
+    closing = then
+    isClosed = true
     retry?.cancel()
     retry = nil
     commit()

@@ -37,9 +37,11 @@ final class FetchQueue {
     log.isStarting = true
     while let (bytes, start) = log.waiting.first, log.running == 0 || runningBytes + bytes <= byteLimit {
       _ = log.waiting.popFirst()
-      (log.running, runningBytes) = (log.running + 1, runningBytes + bytes)
+      log.running = log.running + 1
+      runningBytes = runningBytes + bytes
       start { [self] in
-        (log.running, runningBytes) = (log.running - 1, runningBytes - bytes)
+        log.running = log.running - 1
+        runningBytes = runningBytes - bytes
         startWaiting(of: log, id)
       }
     }

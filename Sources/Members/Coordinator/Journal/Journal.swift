@@ -29,7 +29,8 @@ final class Journal {
   var onLostTasks: (UUIDv7, _ count: Int, _ first: Int) -> Void = { _, _, _ in }
 
   init(_ engine: any JournalEngine) {
-    (self.engine, writer) = (engine, JournalWriter(engine))
+    self.engine = engine
+    writer = JournalWriter(engine)
     writer.index = { [weak self] in self?.batches[$0] ?? self?.pools[$0] }
     writer.onDropped = { [weak self] in self?.forget($0) }
   }
@@ -159,7 +160,8 @@ struct JournalTasks: Sendable {
   var count: Int { tasks.count }
 
   subscript(index: Int) -> JournalTask? {
-    var (low, high) = (0, tasks.count)
+    var low = 0
+    var high = tasks.count
     while low < high {
       let middle = (low + high) / 2
       if tasks[middle].index < index { low = middle + 1 } else { high = middle }
@@ -184,7 +186,8 @@ struct JournalTask: Sendable {
     index = Int(record.index)
     isRefused = record.isRefused
     id = record.id.isEmpty ? nil : record.id
-    (bytes, concernsCoordinator) = (record.bytes, record.concernsCoordinator)
+    bytes = record.bytes
+    concernsCoordinator = record.concernsCoordinator
   }
 
   var meta: ArraySlice<UInt8>? {

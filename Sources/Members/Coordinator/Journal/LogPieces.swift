@@ -25,7 +25,10 @@ struct LogPieces {
   private(set) var start: Int
   private(set) var end: Int
 
-  init(from start: Int = 0) { (self.start, end) = (start, start) }
+  init(from start: Int = 0) {
+    self.start = start
+    end = start
+  }
 
   mutating func append(_ bytes: [UInt8]) {
     guard !bytes.isEmpty else { return }
@@ -71,11 +74,13 @@ struct LogPieces {
   }
 
   private func visit(from offset: Int, count: Int, _ body: (ArraySlice<UInt8>, _ grows: Bool) -> Void) {
-    var (index, done) = (piece(of: offset), 0)
+    var index = piece(of: offset)
+    var done = 0
     while index < pieces.count, done < count {
       let slice = pieces[index].bytes.dropFirst(max(0, offset + done - pieces[index].start)).prefix(count - done)
       body(slice, index == pieces.count - 1 && pieces[index].isOpen)
-      (index, done) = (index + 1, done + slice.count)
+      index = index + 1
+      done = done + slice.count
     }
   }
 
@@ -86,7 +91,8 @@ struct LogPieces {
     if let last = pieces.indices.last, pieces[last].end > offset {
       pieces[last].bytes.removeSubrange((offset - pieces[last].start)...)
     }
-    (start, end) = (min(start, offset), offset)
+    start = min(start, offset)
+    end = offset
   }
 
   /// Frees the bytes before `offset`. A large piece that spans the offset is retained until only a small part of it is
@@ -101,7 +107,8 @@ struct LogPieces {
 
   /// Returns the index of the piece that contains `offset`, by binary search.
   private func piece(of offset: Int) -> Int {
-    var (low, high) = (0, pieces.count)
+    var low = 0
+    var high = pieces.count
     while low < high {
       let middle = (low + high) / 2
       if pieces[middle].start <= offset { low = middle + 1 } else { high = middle }

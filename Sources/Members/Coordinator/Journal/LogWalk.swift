@@ -11,7 +11,9 @@ final class LogWalk {
   private var offset = 0
 
   init(_ engine: any JournalEngine, _ log: LogID, _ visit: @escaping (JournalRecord, Int) -> Void) {
-    (self.engine, self.log, self.visit) = (engine, log, visit)
+    self.engine = engine
+    self.log = log
+    self.visit = visit
   }
 
   /// - Parameter then: receives whether the whole log could be read.

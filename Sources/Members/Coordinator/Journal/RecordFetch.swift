@@ -28,7 +28,9 @@ final class RecordFetch<Value: Sendable>: @unchecked Sendable {
     _ engine: any JournalEngine, _ log: LogID, _ kind: RecordSearch.Kind, _ wanted: [Int], byteLimit: Int = .max,
     in offsets: SparseIndex, from known: SparseIndex.Entry? = nil, make: @escaping @Sendable (Records) -> Value
   ) {
-    (self.engine, self.log, self.make) = (engine, log, make)
+    self.engine = engine
+    self.log = log
+    self.make = make
     let spans = offsets.spans(of: wanted, from: known, to: engine.end(of: log))
     search = RecordSearch(kind, wanted, in: spans, byteLimit: byteLimit)
   }

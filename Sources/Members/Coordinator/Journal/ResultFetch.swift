@@ -29,8 +29,12 @@ final class ResultFetch: @unchecked Sendable {
   init(
     _ engine: any JournalEngine, _ log: LogID, from start: Int, after seq: Int, through last: Int, bytes: Int
   ) {
-    (self.engine, self.log, offset, wantedBytes) = (engine, log, start, bytes)
-    (newest, self.last) = (seq, last)
+    self.engine = engine
+    self.log = log
+    offset = start
+    wantedBytes = bytes
+    newest = seq
+    self.last = last
     scanner = RecordScanner(from: start)
   }
 

@@ -58,8 +58,13 @@ final class LeaseBroker {
     sender: @escaping () -> ShardSender?,
     expectedNodes: @escaping () -> [String]?, onRefused: @escaping (String, ClaimHolder) -> Void
   ) {
-    (self.loop, self.client, self.requestBuilder, self.log) = (loop, client, requestBuilder, log)
-    (self.sender, self.expectedNodes, self.onRefused) = (sender, expectedNodes, onRefused)
+    self.loop = loop
+    self.client = client
+    self.requestBuilder = requestBuilder
+    self.log = log
+    self.sender = sender
+    self.expectedNodes = expectedNodes
+    self.onRefused = onRefused
   }
 
   func nodeSeen(_ name: String, at authority: Authority, version: Int) {
@@ -116,7 +121,8 @@ final class LeaseBroker {
         }
       }, onEvent: { [weak self] in self?.handle($0, of: number) })
     channel.evadesProbes = { [weak self] in self?.mayBeReplaced() ?? false }
-    (links[number], linkNumbers[name]) = (Link(name: name, authority: authority, channel: channel), number)
+    links[number] = Link(name: name, authority: authority, channel: channel)
+    linkNumbers[name] = number
     reopen(number)
     guard adoptionTimer == nil else { return }
     adoptionTimer = loop.schedule(after: Self.adoptionWait) { [weak self] in self?.startGranting() }

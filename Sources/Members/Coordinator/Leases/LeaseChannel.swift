@@ -65,13 +65,18 @@ final class LeaseChannel: @unchecked Sendable {
     client: HTTPClient, on loop: EventLoop, makeRequest: @escaping () -> HTTPClientRequest?,
     onEvent: @escaping (Event) -> Void
   ) {
-    (self.client, self.loop, self.makeRequest, self.onEvent) = (client, loop, makeRequest, onEvent)
+    self.client = client
+    self.loop = loop
+    self.makeRequest = makeRequest
+    self.onEvent = onEvent
   }
 
   /// Begins a new session, and discards the orders of the previous one.
   func open() {
     close()
-    (session, stream, nodeTimestamp) = (.random(in: 1..<1 << 52), LeaseStream(), 0)
+    session = .random(in: 1..<1 << 52)
+    stream = LeaseStream()
+    nodeTimestamp = 0
     pollSoon()
   }
 
@@ -109,15 +114,26 @@ final class LeaseChannel: @unchecked Sendable {
     guard polls.count < (hasDataToSend ? 2 : 1) else { return }
     guard var request = makeRequest() else { return }
     var message = LeaseMessage(session: session)
-    (message.received, message.offset, message.nodeTimestamp) = (stream.received, stream.offset, nodeTimestamp)
-    (message.orders, message.overrides) = (stream.nextItems(), Array(overrides.values.prefix(4)))
+    message.received = stream.received
+    message.offset = stream.offset
+    message.nodeTimestamp = nodeTimestamp
+    message.orders = stream.nextItems()
+    message.overrides = Array(overrides.values.prefix(4))
     request.headers.add("Content-Type", "application/json")
-    (request.body, request.isIdempotent) = (.bytes(message.bytes), true)
-    (request.timeout, request.maxBodyBytes) = (GateLimits.poll * 2, LeaseMessage.maxBytes)
+    request.body = .bytes(message.bytes)
+    request.isIdempotent = true
+    request.timeout = GateLimits.poll * 2
+    request.maxBodyBytes = LeaseMessage.maxBytes
     lastPollNumber += 1
-    var (status, headers, body) = (0, HTTPHeaders(), [UInt8]())
+    var status = 0
+    var headers = HTTPHeaders()
+    var body = [UInt8]()
     polls[lastPollNumber] = client.start(
-      request, onHead: { (status, headers) = ($0.status, $0.headers) }, onBody: { body += $0 },
+      request,
+      onHead: {
+        status = $0.status
+        headers = $0.headers
+      }, onBody: { body += $0 },
       onEnd: { [weak self, number = lastPollNumber, sent = message.overrides] result in
         guard let self, polls.removeValue(forKey: number) != nil else { return }
         if case .failure(let error) = result {
@@ -138,14 +154,18 @@ final class LeaseChannel: @unchecked Sendable {
       failures += 1
       return onEvent(.reset)
     }
-    (failures, refusals, nodeTimestamp, lastResponse) = (0, 0, max(nodeTimestamp, response.nodeTimestamp), loop.now)
+    failures = 0
+    refusals = 0
+    nodeTimestamp = max(nodeTimestamp, response.nodeTimestamp)
+    lastResponse = loop.now
     // A poll that was scheduled before this response would follow it too soon.
     if evadesProbes() { timer.take()?.cancel() }
     onEvent(.reports(stream.accept(response.reports, from: response.offset, acknowledging: response.received)))
   }
 
   private func fail(_ cause: String, isRefused: Bool) {
-    (failures, refusals) = (failures + 1, isRefused ? refusals + 1 : 0)
+    failures = failures + 1
+    refusals = isRefused ? refusals + 1 : 0
     if refusals >= Self.maxRefusals { return onEvent(.refused) }
     if failures == Self.failureReportThreshold { onEvent(.failing(cause)) }
   }

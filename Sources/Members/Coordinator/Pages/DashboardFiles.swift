@@ -61,7 +61,8 @@ enum DashboardFiles {
   /// Strips a module's `import` lines and `export` keywords, so that modules can be concatenated into one script. A
   /// page that is opened from disk is not allowed to load other modules.
   private static func inlined(_ module: [UInt8]) -> [UInt8] {
-    let (importPrefix, exportPrefix) = (Array("import ".utf8), Array("export ".utf8))
+    let importPrefix = Array("import ".utf8)
+    let exportPrefix = Array("export ".utf8)
     var script: [UInt8] = []
     script.reserveCapacity(module.count)
     for line in module.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false) {

@@ -38,7 +38,10 @@ final class PoolFeeder: @unchecked Sendable {
   private var backoffTimer: LoopTimer?
 
   init(_ batch: BatchRecord, _ template: TaskTemplate?, _ sources: [PoolRecord?], _ pools: PoolRegistry) {
-    (self.batch, self.template, self.sources, self.pools) = (batch, template, sources, pools)
+    self.batch = batch
+    self.template = template
+    self.sources = sources
+    self.pools = pools
     batch.intake?.onStopped = { [weak self] in self?.stop() }
   }
 

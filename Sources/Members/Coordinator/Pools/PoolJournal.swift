@@ -19,7 +19,10 @@ final class PoolJournal: LogIndex {
   let account = StorageAccount()
 
   init(_ id: UUIDv7, _ engine: any JournalEngine, offsets: SparseIndex = SparseIndex()) {
-    (self.id, self.engine, items, self.offsets) = (id, engine, LogID(id, .items), offsets)
+    self.id = id
+    self.engine = engine
+    items = LogID(id, .items)
+    self.offsets = offsets
     account.footprint.stored = byteCount
   }
 

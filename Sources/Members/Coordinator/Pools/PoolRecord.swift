@@ -28,7 +28,9 @@ final class PoolRecord {
   let corruption: String?
 
   init(_ manifest: PoolManifest, _ journal: PoolJournal, corruption: String? = nil, _ writer: JournalWriter) {
-    (self.manifest, self.journal, self.corruption) = (manifest, journal, corruption)
+    self.manifest = manifest
+    self.journal = journal
+    self.corruption = corruption
     intake = PoolIntake(id: manifest.id, name: manifest.name, writer: writer)
   }
 

@@ -25,7 +25,8 @@ extension PoolRegistry {
     let corruption = recovery.corruptionReports.isEmpty ? nil : recovery.corruptionReports.joined(separator: "; ")
     if let corruption { log.error("pool_damaged", ["pool": manifest.name, "what": corruption]) }
     let pool = PoolRecord(manifest, journal.restorePool(manifest.id, recovery), corruption: corruption, journal.writer)
-    (pool.wasFed, pool.wasTaken) = (!recovery.resultsThrough.isEmpty, taken.contains(manifest.id))
+    pool.wasFed = !recovery.resultsThrough.isEmpty
+    pool.wasTaken = taken.contains(manifest.id)
     keys[manifest.name] = AdditionKeys(recovery.additions)
     register(pool, recovery.pool())
   }

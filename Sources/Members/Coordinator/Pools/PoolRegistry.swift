@@ -313,6 +313,8 @@ final class PoolRegistry: @unchecked Sendable {
   /// outlives any read that completes late.
   func detachBatches() {
     isDraining = true
-    (feeders, deliveries, waitingFeeders) = ([:], [:], [])
+    feeders = [:]
+    deliveries = [:]
+    waitingFeeders = []
   }
 }

@@ -19,7 +19,9 @@ final class ResultDelivery: @unchecked Sendable {
   let pool: PoolRecord
 
   init(of batch: BatchRecord, to pool: PoolRecord, _ pools: PoolRegistry) {
-    (self.batch, self.pool, self.pools) = (batch, pool, pools)
+    self.batch = batch
+    self.pool = pool
+    self.pools = pools
   }
 
   /// Delivers the results with sequence numbers in `seq + 1...last`, or as many as fit in one read.
@@ -109,7 +111,8 @@ extension PoolRegistry {
   func claim(resultsTo name: String) throws(Problem) -> PoolRecord {
     renewIfUsedUp(name)
     let pool = try open(name)
-    (pool.claims, pool.pendingProducerCount) = (pool.claims + 1, pool.pendingProducerCount + 1)
+    pool.claims = pool.claims + 1
+    pool.pendingProducerCount = pool.pendingProducerCount + 1
     return pool
   }
 
@@ -135,7 +138,8 @@ extension PoolRegistry {
   /// Whether items in `pool` can reach one of the pools named in `ends`, through any chain of batches. The batches in
   /// such a cycle would never end.
   private func leads(from pool: PoolRecord, to ends: [String]) -> Bool {
-    var (unvisited, seen) = ([pool], Set([pool.id]))
+    var unvisited = [pool]
+    var seen = Set([pool.id])
     while let next = unvisited.popLast() {
       if ends.contains(next.name) { return true }
       for batch in batches(of: next) {

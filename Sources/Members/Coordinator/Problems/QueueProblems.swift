@@ -82,7 +82,8 @@ struct QueueProblems {
   {
     let hasDropped = queue.deadLetters.droppedAt.map { now - $0 < Self.dropWarningDuration } ?? false
     guard hasDropped || share >= Self.deadLetterWarningShare else { return nil }
-    let (name, dropped) = (queue.name, queue.deadLetters.dropped)
+    let name = queue.name
+    let dropped = queue.deadLetters.dropped
     let finding =
       hasDropped
       ? "queue \(name) has dropped dead letters within the last hour, \(dropped.grouped) since the coordinator started"

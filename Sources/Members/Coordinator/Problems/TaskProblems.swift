@@ -49,7 +49,8 @@ struct TaskProblems {
 
   private func unmetConstraintProblems() -> [ClusterProblem] {
     dispatcher.scheduler.unmetConstraints.map { unmet in
-      let (type, tags) = (unmet.constraint.type, unmet.constraint.tags)
+      let type = unmet.constraint.type
+      let tags = unmet.constraint.tags
       let subject = ClusterProblem.Subject(unmet.batch.flatMap { registry[$0] }.map(BatchLabel.init))
       guard unmet.hasType else {
         return ClusterProblem(
@@ -80,7 +81,8 @@ struct TaskProblems {
   }
 
   private func failure(_ cause: ProblemCause, _ rate: FailureRates.Rate, tasks: Int) -> ClusterProblem {
-    let (source, count) = (rate.source, rate.count)
+    let source = rate.source
+    let count = rate.count
     let finding =
       cause == .errors
       ? "\(count.counted("task")) failed within a minute" : "\(count.counted("attempt")) failed and being retried"

@@ -112,7 +112,8 @@ final class QueueRegistry {
   // MARK: Segments
 
   func segmentAdded(_ id: UUIDv7, _ record: SegmentRecord) {
-    let (membership, number) = (record.membership, record.membership.number)
+    let membership = record.membership
+    let number = record.membership.number
     let queue =
       queuesByID[membership.queue]
       ?? QueueRecord(
@@ -147,7 +148,8 @@ final class QueueRegistry {
     copier.segmentRemoved(id)
     queue.remove(number)
     if queue.chain.segments.isEmpty {
-      (queuesByID[queue.membership.queue], removals[queue.membership.queue]) = (nil, nil)
+      queuesByID[queue.membership.queue] = nil
+      removals[queue.membership.queue] = nil
     }
   }
 

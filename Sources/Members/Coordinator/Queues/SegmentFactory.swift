@@ -51,8 +51,11 @@ struct SegmentFactory {
     draft.change = configuration.change
     var manifest = BatchManifest(id: draft.id, createdAt: WallClock.now)
     manifest.queue = membership(draft.id)
-    (manifest.name, manifest.isOpen, manifest.owner) = (manifest.queue?.name, true, configuration.owner)
-    (manifest.defaults, manifest.trace) = (configuration.defaults, configuration.trace)
+    manifest.name = manifest.queue?.name
+    manifest.isOpen = true
+    manifest.owner = configuration.owner
+    manifest.defaults = configuration.defaults
+    manifest.trace = configuration.trace
     manifest.secretNames = Set(configuration.secretNames + configuration.secrets.names).sorted()
     secrets.store(configuration.secrets, for: draft.id) { [manifest] failure in
       if let failure {

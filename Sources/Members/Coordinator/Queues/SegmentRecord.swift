@@ -11,7 +11,9 @@ struct SegmentRecord: Sendable {
   /// Returns nil for a batch that does not belong to a queue.
   init?(_ manifest: BatchManifest, _ summary: SegmentSummary?) {
     guard let membership = manifest.queue else { return nil }
-    (self.membership, owner, self.summary) = (membership, manifest.owner, summary)
+    self.membership = membership
+    owner = manifest.owner
+    self.summary = summary
   }
 }
 
@@ -22,7 +24,9 @@ struct SegmentSummary: Sendable {
   let results: Int
 
   init(_ progress: BatchProgress, results: Int) {
-    (counts, isCancelled, self.results) = (progress.counts, progress.isCancelled, results)
+    counts = progress.counts
+    isCancelled = progress.isCancelled
+    self.results = results
   }
 
   init?(_ batch: BatchRecord) {

@@ -30,7 +30,9 @@ final class ClusterView: @unchecked Sendable {
   ///   PostgreSQL journal pass their common ID. For a journal on files the ID is random, because a copy of the
   ///   directory has the original's identity but lacks its later idempotency keys.
   init(service: CoordinatorService, membership: Membership, journalID: String = FencedWriter.makeToken()) {
-    (self.service, self.membership, self.journalID) = (service, membership, journalID)
+    self.service = service
+    self.membership = membership
+    self.journalID = journalID
     poller = LoadPoller(
       membership: membership, client: service.client, requestBuilder: service.requestBuilder, mode: .continuous)
     watch = NodeWatch(

@@ -12,7 +12,9 @@ extension CoordinatorService {
     registry.worked = WorkedTime(before: contents.workedTime, on: loop)
     registry.unreadablePaths = contents.unreadable.map(\.path)
     for entry in contents.unreadable {
-      let (path, reason, effect) = (entry.path, entry.reason, "it is left as it is and not served")
+      let path = entry.path
+      let reason = entry.reason
+      let effect = "it is left as it is and not served"
       switch entry.kind {
       case .batch: log.error("batch_unreadable", ["path": path, "cause": reason, "effect": effect])
       case .pool: log.error("pool_unreadable", ["path": path, "cause": reason, "effect": effect])

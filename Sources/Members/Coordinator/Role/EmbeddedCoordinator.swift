@@ -69,7 +69,8 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
   package func update(node name: String, port: UInt16, status: [UInt8], tags: [String: String]) {
     guard let load = MemberLoad(status: status) else { preconditionFailure("the embedded node has no status") }
     node = (name, load)
-    let (dispatcher, authority) = (service.dispatcher, Authority(host: "127.0.0.1", port: port))
+    let dispatcher = service.dispatcher
+    let authority = Authority(host: "127.0.0.1", port: port)
     dispatcher.nodeSeen(dispatcher.report(of: name, load, .open, tags: ReportedTags(tags, load)), at: authority)
   }
 

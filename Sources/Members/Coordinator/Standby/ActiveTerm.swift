@@ -24,7 +24,10 @@ final class ActiveTerm: @unchecked Sendable {
   private var onOver: (() -> Void)?
 
   init(_ writer: FencedWriter, _ database: JournalDatabase, on loop: EventLoop, log: Log) {
-    (self.writer, self.database, self.loop, self.log) = (writer, database, loop, log)
+    self.writer = writer
+    self.database = database
+    self.loop = loop
+    self.log = log
     writer.onDeposed = { [weak self] in self?.stepDown($0) }
   }
 
@@ -45,7 +48,8 @@ final class ActiveTerm: @unchecked Sendable {
     guard !exchange(&isOffering, with: true) else { return }
     loop.spawn { [self] in
       let isAccepted = await database.record(.offered, owner: writer.token) == .accepted
-      (isOffering, offerAcceptedSince) = (false, isAccepted ? offerAcceptedSince ?? loop.now : nil)
+      isOffering = false
+      offerAcceptedSince = isAccepted ? offerAcceptedSince ?? loop.now : nil
     }
   }
 
@@ -108,6 +112,7 @@ final class ActiveTerm: @unchecked Sendable {
     await service?.close(within: DatabaseLimits.closeWait / 4)
     deadline.cancel()
     await writer.resign()
-    (service, view) = (nil, nil)
+    service = nil
+    view = nil
   }
 }

@@ -45,7 +45,11 @@ final class Candidate: @unchecked Sendable {
 
   /// - Parameter address: this coordinator's URL.
   init(_ database: JournalDatabase, _ follower: JournalFollower, address: String, keyID: String?, on loop: EventLoop) {
-    (self.database, self.follower, self.address, self.keyID, self.loop) = (database, follower, address, keyID, loop)
+    self.database = database
+    self.follower = follower
+    self.address = address
+    self.keyID = keyID
+    self.loop = loop
   }
 
   func step() async throws -> Progress {
@@ -58,7 +62,8 @@ final class Candidate: @unchecked Sendable {
   private func followOrClaim() async throws -> Progress {
     let head: JournalHead
     do throws(PostgresError) { head = try await readHead() } catch {
-      (active, hasSelectedHost) = (nil, false)
+      active = nil
+      hasSelectedHost = false
       policy.recordOutage(at: loop.now)
       throw error
     }

@@ -20,7 +20,10 @@ struct ClaimPolicy {
   }
 
   /// Call this when the next connection may lead to a different copy of the database.
-  mutating func forgetObservations() { (lastHead, witnessedOwner) = (nil, nil) }
+  mutating func forgetObservations() {
+    lastHead = nil
+    witnessedOwner = nil
+  }
 
   /// Whether the election has certainly fenced the previous owner. That requires having seen the owner write to this
   /// database, which could otherwise be a copy that the owner does not use.

@@ -36,7 +36,9 @@ final class GroupMember: @unchecked Sendable {
 
   private init(_ configuration: CoordinatorConfiguration, _ options: DatabaseOptions, _ lifecycle: RoleLifecycle) throws
   {
-    (self.configuration, self.options, self.lifecycle) = (configuration, options, lifecycle)
+    self.configuration = configuration
+    self.options = options
+    self.lifecycle = lifecycle
     database = try JournalDatabase(options.url, name: options.name, on: lifecycle.loop)
     opening = try JournalOpening("\(configuration.dataDirectory)/cache")
     follower = JournalFollower(
@@ -74,7 +76,8 @@ final class GroupMember: @unchecked Sendable {
     let candidate = Candidate(database, follower, address: address, keyID: options.key?.id, on: loop)
     let nodes = NodeProbe(membership, requestBuilder: lifecycle.credentials.requestBuilder, on: loop)
     candidate.reachesNode = nodes.reachesNode
-    (api.name, api.active) = (membership.name, { candidate.active })
+    api.name = membership.name
+    api.active = { candidate.active }
     api.forwarder = Forwarder(
       membership, requestBuilder: lifecycle.credentials.requestBuilder, address: address, on: loop, log: log)
     api.expiries = { membership.meta.expiries }
@@ -181,7 +184,8 @@ final class GroupMember: @unchecked Sendable {
 
   private func reportFailure(_ cause: String) {
     if cause != api.failure { log.warning("standby_failing", ["cause": cause, "effect": "it keeps trying"]) }
-    (api.failure, hasInitialRole) = (cause, true)
+    api.failure = cause
+    hasInitialRole = true
   }
 
   // MARK: Serving
@@ -223,7 +227,8 @@ final class GroupMember: @unchecked Sendable {
       term.serve(view, succession.term, cache: opening.directory)
       membership.updateMeta { $0.isStandby = false }
       log.info("active", ["journal": options.name, "epoch": "\(succession.term.epoch)"])
-      (api.failure, hasInitialRole) = (nil, true)
+      api.failure = nil
+      hasInitialRole = true
     }
   }
 }

@@ -14,7 +14,8 @@ final class NodeProbe: @unchecked Sendable {
   private var nextRefresh = Instant.zero
 
   init(_ membership: Membership, requestBuilder: MemberRequestBuilder, on loop: EventLoop) {
-    (client, self.loop) = (HTTPClient(loop: loop, configuration: HTTPClientConfiguration()), loop)
+    client = HTTPClient(loop: loop, configuration: HTTPClientConfiguration())
+    self.loop = loop
     poller = LoadPoller(membership: membership, client: client, requestBuilder: requestBuilder, mode: .onDemand)
   }
 

@@ -8,7 +8,10 @@ struct QueueDocument {
   private let queue: QueueRecord
   private let dispatcher: Dispatcher
 
-  init(_ queue: QueueRecord, _ dispatcher: Dispatcher) { (self.queue, self.dispatcher) = (queue, dispatcher) }
+  init(_ queue: QueueRecord, _ dispatcher: Dispatcher) {
+    self.queue = queue
+    self.dispatcher = dispatcher
+  }
 
   var bytes: [UInt8] { Array(JSONValue.object { write(into: &$0) }.bytes) }
 
@@ -41,8 +44,11 @@ struct QueueDocument {
   }
 
   private func writeSummary(into object: inout JSONWriter) {
-    let (unfinished, finished, unfinishedBytes) = (queue.unfinished, queue.chain.finished, queue.unfinishedBytes)
-    var (counts, missingTypes) = (finished.counts, Set<String>())
+    let unfinished = queue.unfinished
+    let finished = queue.chain.finished
+    let unfinishedBytes = queue.unfinishedBytes
+    var counts = finished.counts
+    var missingTypes = Set<String>()
     for segment in unfinished {
       let progress = dispatcher.progress(of: segment)
       counts.add(progress.counts)

@@ -185,7 +185,8 @@ final class QueueEndpoints {
   }
 
   private func results(of name: String, _ exchange: HTTPExchange) throws(Problem) {
-    let (queue, query) = (try find(name, exchange), RequestQuery(exchange))
+    let queue = try find(name, exchange)
+    let query = RequestQuery(exchange)
     if let other = query.items.first(where: { !["after", "wait"].contains($0.name) }) {
       throw .badRequest("?\(other.name)= is not a known parameter; a queue's results accept ?after= and ?wait=.")
     }

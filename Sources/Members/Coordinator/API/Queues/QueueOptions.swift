@@ -17,7 +17,8 @@ struct QueueOptions {
 
   /// - Parameter body: may be empty.
   init(of name: String, _ exchange: HTTPExchange, body: [UInt8]) throws(Problem) {
-    let (query, value) = (RequestQuery(exchange), try Self.parse(body, exchange))
+    let query = RequestQuery(exchange)
+    let value = try Self.parse(body, exchange)
     let known = Self.fields + TaskFields.defaultable
     if let other = query.items.first(where: { !known.contains($0.name) }) { throw Self.unsupported(other.name) }
     if let other = value.members?.first(where: { !Self.fields.contains($0.key.string) && !$0.value.isNull }) {
@@ -38,7 +39,8 @@ struct QueueOptions {
     do { try QueueAddition.check(type: defaults?.task, hasOnce: defaults?.once != nil) } catch {
       throw .badRequest("\(error.detail).", pointer: "/defaults\(error.pointer)")
     }
-    (terms.owner, terms.defaults) = (exchange.caller?.name, defaults.map { Array($0.source.bytes) })
+    terms.owner = exchange.caller?.name
+    terms.defaults = defaults.map { Array($0.source.bytes) }
     terms.trace = exchange.request.headers[TraceParent.field].flatMap { TraceParent($0) }
     terms.change.stopAfter = document.stopAfter ?? options.stopAfter
     terms.secrets = options.secrets

@@ -39,7 +39,9 @@ final class QueuePage: QueueConsumer {
     self.registry = registry
     self.keeper = keeper
     self.fencing = fencing
-    (start, self.cursor, deadline) = (cursor, cursor, exchange.loop.now + wait)
+    start = cursor
+    self.cursor = cursor
+    deadline = exchange.loop.now + wait
     exchange.onAbort { [weak self] in self?.stopWaiting() }
   }
 

@@ -50,7 +50,8 @@ final class LinkedTaskDraft: LineDraft {
         let rule = "a batch has at most \(RetryLink.maxLinksPerSource) links to one source; merge their runs"
         return add(TaskSpecError(at: JSONPointer(), rule), line: line)
       }
-      let (runs, links) = (RetryLink.maxRunsPerBatch, RetryLink.maxLinksPerBatch)
+      let runs = RetryLink.maxRunsPerBatch
+      let links = RetryLink.maxLinksPerBatch
       guard runCount > runs || batch.retryLinks.count >= links else { return batch.retryLinks.append(link) }
       add(TaskSpecError(at: JSONPointer(), "a batch has at most \(links) links and \(runs) runs; split it"), line: line)
     }

@@ -42,8 +42,14 @@ final class RetriedTasks: @unchecked Sendable {
     of batch: BatchRecord, _ choice: RetryChoice, _ list: RetryList?, for draft: BatchDraft, _ exchange: HTTPExchange,
     checkCapacity: @escaping () -> Problem?, _ done: @escaping (Problem?) -> Void
   ) {
-    (self.batch, self.choice, self.draft, self.exchange, self.done) = (batch, choice, draft, exchange, done)
-    (self.checkCapacity, self.list, pendingIndexes) = (checkCapacity, list, list?.indexes[...] ?? [])
+    self.batch = batch
+    self.choice = choice
+    self.draft = draft
+    self.exchange = exchange
+    self.done = done
+    self.checkCapacity = checkCapacity
+    self.list = list
+    pendingIndexes = list?.indexes[...] ?? []
     lastSeq = batch.resultCount
   }
 

@@ -33,7 +33,9 @@ struct RetryChoice: Sendable {
   /// Tasks with the status `unknown` may have taken effect, so they are selected only if the query explicitly asks for
   /// them.
   init(_ query: RequestQuery, _ alreadyRetried: RetriedFailures) throws(Problem) {
-    var (statuses, codes, hosts): (Set<TaskState>, Set<ErrorCode>, Set<String>) = ([], [], [])
+    var statuses: Set<TaskState> = []
+    var codes: Set<ErrorCode> = []
+    var hosts: Set<String> = []
     self.alreadyRetried = try query.flag("new") ? alreadyRetried : nil
     isResendableOnly = try query.flag("resendable")
     onlyIndex = query["index"] == nil ? nil : try query.integer("index", in: 0...TaskTable.maxCount, fallback: 0)

@@ -24,9 +24,11 @@ struct RetryList {
       indexes.append(index)
     }
     guard !indexes.isEmpty else { throw .badRequest(rule, pointer: "/indexes") }
-    let (amend, args) = (body?["amend"], body?["amend_args"])
+    let amend = body?["amend"]
+    let args = body?["amend_args"]
     let isAmended = amend != nil || args != nil
-    (self.indexes, amendment) = (indexes, isAmended ? TaskAmendment(json: amend ?? .object { _ in }, args: args) : nil)
+    self.indexes = indexes
+    amendment = isAmended ? TaskAmendment(json: amend ?? .object { _ in }, args: args) : nil
     guard amendment != nil || !isAmended else {
       throw .badRequest(
         "amend takes timeout_s, attempts, proxy, credentials and context; amend_args takes "

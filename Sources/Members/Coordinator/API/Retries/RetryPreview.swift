@@ -29,7 +29,9 @@ final class RetryPreview: @unchecked Sendable {
 
   private init(of batch: BatchRecord, _ choice: RetryChoice, _ exchange: HTTPExchange) {
     self.choice = choice
-    (self.batch, self.exchange, lastSeq) = (batch, exchange, batch.resultCount)
+    self.batch = batch
+    self.exchange = exchange
+    lastSeq = batch.resultCount
   }
 
   private func read() {

@@ -38,7 +38,10 @@ struct ClockHistory: Sendable, Equatable {
   /// - Returns: how far the wall clock was stepped since the last reading; nil if it was not, or if there is no earlier
   ///   reading from this boot.
   @discardableResult mutating func note(_ reading: Reading) -> Int64? {
-    if reading.boot != boot { (boot, spans) = (reading.boot, []) }
+    if reading.boot != boot {
+      boot = reading.boot
+      spans = []
+    }
     let change = spans.last.map { reading.offset - $0.offset }
     if let change, abs(change) <= Self.tolerance {
       spans[spans.count - 1].last = reading.sinceBoot

@@ -26,9 +26,13 @@ final class FileStore: JournalStore, @unchecked Sendable {
   private var undeleted: Set<UUIDv7> = []
 
   init(_ directory: JournalDirectory, on loop: EventLoop, log: Log) throws(LoopError) {
-    (self.directory, self.loop, self.log) = (directory, loop, log)
-    (quick, bulk) = (try BackgroundThread("journal-quick"), try BackgroundThread("journal-bulk"))
-    (remover, monitor) = (try BackgroundThread("journal-remove"), try BackgroundThread("journal-monitor"))
+    self.directory = directory
+    self.loop = loop
+    self.log = log
+    quick = try BackgroundThread("journal-quick")
+    bulk = try BackgroundThread("journal-bulk")
+    remover = try BackgroundThread("journal-remove")
+    monitor = try BackgroundThread("journal-monitor")
     monitorDisk()
   }
 

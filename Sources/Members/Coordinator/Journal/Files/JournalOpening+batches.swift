@@ -12,7 +12,9 @@ extension JournalOpening {
   func readBatches(continuing scans: [UUIDv7: BatchScan] = [:]) -> Contents {
     var contents = Contents()
     let work = directory.worked
-    (contents.workedTime, contents.clock, contents.now) = (work.workedTime, work.clock, .now)
+    contents.workedTime = work.workedTime
+    contents.clock = work.clock
+    contents.now = .now
     contents.clockChange = contents.now.flatMap { contents.clock.note($0) }
     do throws(FileError) {
       try directory.removeHalfWritten()
@@ -65,7 +67,8 @@ extension JournalOpening {
     _ id: UUIDv7, _ partialScan: BatchScan?, _ contents: inout Contents
   ) throws(FileError) -> Batch? {
     var scan = partialScan ?? BatchScan(noteLimit: CoordinatorLimits.maxRecordedAttempts)
-    let (tasks, results) = (LogID(id, .tasks), LogID(id, .results))
+    let tasks = LogID(id, .tasks)
+    let results = LogID(id, .results)
     try directory.readPieces(of: tasks, scan.tasks.bytes..<Int.max) {
       scan.takeTasks($0)
       return true
@@ -93,7 +96,8 @@ extension JournalOpening {
     guard !batch.isGone else {
       try directory.removeAllButEndedLog(id)
       guard let key else { return nil }
-      let (time, isLost) = (batch.outcome.workedAt, batch.outcome.corruptionReport == LostKeys.corruptionMarker)
+      let time = batch.outcome.workedAt
+      let isLost = batch.outcome.corruptionReport == LostKeys.corruptionMarker
       return Batch(id: id, state: isLost ? .lost(key.scoped, at: time) : .gone(key, endedAt: time), bytes: [:])
     }
     contents.poolsOfEndedBatches.formUnion(batch.manifest.pools)

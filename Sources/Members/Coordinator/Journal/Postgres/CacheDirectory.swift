@@ -84,7 +84,8 @@ struct CacheDirectory: Sendable {
     if let archive {
       guard try Directory.create(archive) else { throw FileError("create \(archive)", code: EEXIST) }
       for name in try Directory.names(in: journalDirectory.path) where !["lock", "timeline"].contains(name) {
-        let (old, new) = ("\(journalDirectory.path)/\(name)", "\(archive)/\(name)")
+        let old = "\(journalDirectory.path)/\(name)"
+        let new = "\(archive)/\(name)"
         guard name != "format" else {
           try replace(new, with: File.text(at: old))
           continue

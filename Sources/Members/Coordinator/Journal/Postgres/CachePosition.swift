@@ -27,10 +27,16 @@ struct CachePosition: Sendable, Equatable {
   var losses: Int
 
   /// The position of an empty cache.
-  init(startingAt head: JournalHead) { (identity, base, losses) = (head.identity, head.seq, head.losses) }
+  init(startingAt head: JournalHead) {
+    identity = head.identity
+    base = head.seq
+    losses = head.losses
+  }
 
   mutating func advance(to seq: Int, part: Int? = nil, by author: String?) {
-    (self.seq, self.part, self.author) = (seq, part, author)
+    self.seq = seq
+    self.part = part
+    self.author = author
   }
 
   func status(at head: JournalHead) -> Status {
@@ -55,7 +61,11 @@ struct CachePosition: Sendable, Equatable {
     guard lines.count == 2, case let words = lines[1].split(separator: " "), words.count == 5,
       let base = Int(words[0]), let seq = Int(words[1]), let part = Int(words[2]), let losses = Int(words[4])
     else { return nil }
-    (identity, self.base, self.seq, self.losses) = (String(lines[0]), base, seq, losses)
-    (self.part, author) = (part < 0 ? nil : part, words[3] == "-" ? nil : String(words[3]))
+    identity = String(lines[0])
+    self.base = base
+    self.seq = seq
+    self.losses = losses
+    self.part = part < 0 ? nil : part
+    author = words[3] == "-" ? nil : String(words[3])
   }
 }

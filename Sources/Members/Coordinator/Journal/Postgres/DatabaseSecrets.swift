@@ -13,7 +13,10 @@ final class DatabaseSecrets: SecretVault {
   private var stored: [UUIDv7: ArraySlice<UInt8>]
 
   init(stored: [UUIDv7: ArraySlice<UInt8>], key: JournalKey?, writer: FencedWriter, log: Log) {
-    (self.stored, self.key, self.writer, self.log) = (stored, key, writer, log)
+    self.stored = stored
+    self.key = key
+    self.writer = writer
+    self.log = log
   }
 
   func write(_ json: [UInt8], for batch: UUIDv7, completion: @escaping (VaultFailure?) -> Void) {

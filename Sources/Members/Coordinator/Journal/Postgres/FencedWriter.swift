@@ -66,9 +66,15 @@ final class FencedWriter: @unchecked Sendable {
 
   /// - Parameter head: the journal's row after this coordinator has won the election.
   init(_ database: JournalDatabase, head: JournalHead, token: String, on loop: EventLoop) throws(PostgresError) {
-    (hosts, client) = (database.hosts, try database.hosts.makeClient())
-    (self.loop, self.token, journal) = (loop, token, (head.id, database.name, head.losses))
-    (seq, usedSeq, workedTime, leaseEnd) = (head.seq, head.seq, head.workedTime, loop.now)
+    hosts = database.hosts
+    client = try database.hosts.makeClient()
+    self.loop = loop
+    self.token = token
+    journal = (head.id, database.name, head.losses)
+    seq = head.seq
+    usedSeq = head.seq
+    workedTime = head.workedTime
+    leaseEnd = loop.now
     watchLease(renewedAt: loop.now)
     sendNext()
   }
@@ -116,7 +122,9 @@ final class FencedWriter: @unchecked Sendable {
   private func sendNext(maxRequests: Int = .max) {
     guard closeReason == nil else { return failQueued() }
     nextSend?.cancel()
-    var (requests, operations, bytes) = ([Request](), [FencedCommit.Operation](), 0)
+    var requests = [Request]()
+    var operations = [FencedCommit.Operation]()
+    var bytes = 0
     while requests.count < maxRequests, bytes < groupBytes, operations.count < DatabaseLimits.maxGroupChanges,
       let next = queue.popFirst()
     {
@@ -179,7 +187,8 @@ final class FencedWriter: @unchecked Sendable {
       return depose(
         "the database has lost acknowledged commits: an asynchronous replica was promoted, or a dump restored")
     }
-    (seq, lastError) = (commit.seq, nil)
+    seq = commit.seq
+    lastError = nil
     watchLease(renewedAt: start)
     refillReserve()
     if !commit.operations.isEmpty { diskFullCause = nil }
@@ -213,7 +222,8 @@ final class FencedWriter: @unchecked Sendable {
     for request in requests where !request.mayFail { newQueue.append(request) }
     let requeuedCount = newQueue.count
     while let next = queue.popFirst() { newQueue.append(next) }
-    (queue, inFlight) = (newQueue, [])
+    queue = newQueue
+    inFlight = []
     if isReserveReleased { reserveFailedAt = loop.now }
     refillReserve()
     if requeuedCount > 0, reserveFailedAt.map({ loop.now - $0 > DatabaseLimits.reserveInterval }) ?? true {

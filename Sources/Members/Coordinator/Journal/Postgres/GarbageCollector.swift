@@ -18,7 +18,8 @@ final class GarbageCollector: @unchecked Sendable {
   private var isClosed = false
 
   init(_ hosts: DatabaseHosts, journal: Int, on loop: EventLoop) throws(PostgresError) {
-    (client, self.loop) = (try hosts.makeClient(), loop)
+    client = try hosts.makeClient()
+    self.loop = loop
     let oldest =
       "SELECT * FROM ignareo_garbage WHERE journal = $1 ORDER BY seq LIMIT \(DatabaseLimits.maxRowsPerDelete)"
     let rowsOfDrop = """

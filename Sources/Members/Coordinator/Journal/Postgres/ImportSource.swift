@@ -25,7 +25,9 @@ struct ImportSource {
     if let first = contents.unreadable.first { throw StartError("\(first.path) cannot be read: \(first.reason)") }
     var term = try opening.beginTerm(as: HostName.current ?? "coordinator")
     term.isImported = true
-    (identity, workedTime, metadata) = (term.identity, contents.workedTime, [.term(term)])
+    identity = term.identity
+    workedTime = contents.workedTime
+    metadata = [.term(term)]
     batchCount = contents.batches.count
     poolCount = contents.ordinaryPools.count
     owners = try directory.owners
@@ -41,7 +43,9 @@ struct ImportSource {
   ///
   /// - Returns: the total size of all logs, in bytes.
   func send(_ commit: ([FencedCommit.Operation]) async throws -> Void) async throws -> Int {
-    var (group, groupBytes, total) = (metadata, 0, 0)
+    var group = metadata
+    var groupBytes = 0
+    var total = 0
     for log in owners.lazy.flatMap({ owner in LogID.Kind.allCases.map { LogID(owner, $0) } }) {
       let size = try directory.byteCount(of: log) ?? 0
       for offset in stride(from: 0, to: size, by: DatabaseLimits.groupBytes) {
@@ -53,7 +57,8 @@ struct ImportSource {
         groupBytes += count
         guard groupBytes >= DatabaseLimits.groupBytes || group.count >= DatabaseLimits.maxGroupChanges else { continue }
         try await commit(group)
-        (group, groupBytes) = ([], 0)
+        group = []
+        groupBytes = 0
       }
       total += size
     }

@@ -35,10 +35,14 @@ final class JournalCache: @unchecked Sendable {
 
   /// Blocks.
   init(_ journalDirectory: JournalDirectory, on loop: EventLoop, log: Log) throws(LoopError) {
-    (directory, self.loop, self.log) = (CacheDirectory(journalDirectory: journalDirectory), loop, log)
-    (writer, janitor) = (try BackgroundThread("cache-write"), try BackgroundThread("cache-remove"))
+    directory = CacheDirectory(journalDirectory: journalDirectory)
+    self.loop = loop
+    self.log = log
+    writer = try BackgroundThread("cache-write")
+    janitor = try BackgroundThread("cache-remove")
     syncer = try BackgroundThread("cache-sync")
-    (position, timeline) = (directory.position, directory.timeline)
+    position = directory.position
+    timeline = directory.timeline
     latest = [position, directory.latest].compactMap(\.self).max { $0.seq < $1.seq }
     janitor.run { try? journalDirectory.finishRemovals() }
   }
@@ -76,13 +80,15 @@ final class JournalCache: @unchecked Sendable {
   /// - Parameter archive: a new directory to which the logs are moved; nil deletes them.
   func reset(for head: JournalHead, archive: String?) async throws(FileError) {
     checkpointTimer?.cancel()
-    (position, hasFailedSync) = (nil, false)
+    position = nil
+    hasFailedSync = false
     for thread in [writer, syncer] { await thread.run(on: loop) {} }
     let failure = await janitor.run(on: loop) { [directory] in
       Self.failure { () throws(FileError) in try directory.reset(identity: head.identity, archive: archive) }
     }
     if let failure { throw failure }
-    (position, latest) = (CachePosition(startingAt: head), nil)
+    position = CachePosition(startingAt: head)
+    latest = nil
   }
 
   /// Waits until all pending writes and deletions have finished.

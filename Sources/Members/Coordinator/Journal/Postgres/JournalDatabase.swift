@@ -25,7 +25,9 @@ final class JournalDatabase: @unchecked Sendable {
   private let client: PostgresClient
 
   init(_ url: PostgresURL, name: String, on loop: EventLoop) throws(PostgresError) {
-    (self.url, self.name, self.loop) = (url, name, loop)
+    self.url = url
+    self.name = name
+    self.loop = loop
     hosts = try DatabaseHosts(url, journal: name, on: loop)
     client = try hosts.makeClient()
   }

@@ -21,7 +21,10 @@ final class JournalFollower: @unchecked Sendable {
   private var readAhead: ReadAhead?
 
   init(_ database: JournalDatabase, _ cache: JournalCache, dataDirectory: String, log: Log) {
-    (self.database, self.cache, self.dataDirectory, self.log) = (database, cache, dataDirectory, log)
+    self.database = database
+    self.cache = cache
+    self.dataDirectory = dataDirectory
+    self.log = log
     database.hosts.protect(cache, log: log)
   }
 

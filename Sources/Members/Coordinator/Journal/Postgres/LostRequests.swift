@@ -56,7 +56,8 @@ struct LostRequests: Sendable {
   }
 
   private func requests(ofBatch id: UUIDv7) throws -> [Request] {
-    var (found, isFirst) = ([Request](), true)
+    var found = [Request]()
+    var isFirst = true
     try scan(LogID(id, .tasks)) { record, isLost in
       guard case .accepted(_, let bytes) = record else { return }
       defer { isFirst = false }
@@ -70,7 +71,8 @@ struct LostRequests: Sendable {
   }
 
   private func requests(ofPool id: UUIDv7) throws -> [Request] {
-    var (found, name) = ([Request](), "")
+    var found = [Request]()
+    var name = ""
     try scan(LogID(id, .items)) { record, isLost in
       if case .pool(let bytes) = record { name = PoolManifest(bytes)?.name ?? name }
       guard isLost, case .itemsAccepted(_, let bytes) = record, case .call(let call)? = ItemOrigin(bytes) else {

@@ -36,7 +36,10 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
 
   /// - Parameter cache: must already contain every commit.
   init(_ writer: FencedWriter, _ cache: JournalCache, _ collector: GarbageCollector, on loop: EventLoop) {
-    (self.writer, self.cache, self.collector, self.loop) = (writer, cache, collector, loop)
+    self.writer = writer
+    self.cache = cache
+    self.collector = collector
+    self.loop = loop
     writer.onFailureChanged = { [weak self] in self?.onFailureChanged() }
     // The previous active coordinator may have left rows of deleted batches.
     collector.collect()
@@ -101,7 +104,8 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
       for commit in exchange(&unapplied, with: []) { commit.completion(failure ?? .failing("the cache is invalid")) }
       return
     }
-    (isApplying, applyingSince) = (true, applyingSince ?? loop.now)
+    isApplying = true
+    applyingSince = applyingSince ?? loop.now
     if last.seq > position.seq { position.advance(to: last.seq, by: writer.token) }
     let count = unapplied.count
     cache.apply(unapplied.flatMap(\.changes), reaching: position) { [self] failure in

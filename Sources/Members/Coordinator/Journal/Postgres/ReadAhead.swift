@@ -28,7 +28,8 @@ final class ReadAhead: @unchecked Sendable {
 
   /// The cache must not change until this initializer returns. After that, every change must be passed to `note`.
   init(_ directory: JournalDirectory, on loop: EventLoop) async throws(LoopError) {
-    (self.directory, thread) = (directory, try BackgroundThread("cache-read"))
+    self.directory = directory
+    thread = try BackgroundThread("cache-read")
     await thread.run(on: loop) { [self] in
       for id in (try? directory.owners) ?? [] {
         func length(_ kind: LogID.Kind) -> Int {
@@ -78,7 +79,8 @@ final class ReadAhead: @unchecked Sendable {
   }
 
   private func forget(_ id: UUIDv7) {
-    (lengths[id], scans[id]) = (nil, nil)
+    lengths[id] = nil
+    scans[id] = nil
     unread.remove(id)
   }
 

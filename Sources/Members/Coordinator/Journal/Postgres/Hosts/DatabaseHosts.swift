@@ -26,7 +26,9 @@ final class DatabaseHosts: @unchecked Sendable {
   private var reviewTimer: LoopTimer?
 
   init(_ url: PostgresURL, journal: String, on loop: EventLoop) throws(PostgresError) {
-    (self.url, self.journal, self.loop) = (url, journal, loop)
+    self.url = url
+    self.journal = journal
+    self.loop = loop
     guard case let hosts = Set(url.hosts), hosts.count > 1 else { return }
     for host in hosts { surveyClients[host] = try PostgresClient(url.restricted(to: host), on: loop) }
   }
@@ -41,7 +43,8 @@ final class DatabaseHosts: @unchecked Sendable {
   /// Makes later selections prefer hosts that have all the commits in `cache` (the local copy of the journal), and
   /// starts logging other writable hosts.
   func protect(_ cache: JournalCache, log: Log) {
-    (self.cache, self.log) = (cache, log)
+    self.cache = cache
+    self.log = log
     // An operator who lists one host has chosen it, whatever its timeline.
     if surveyClients.isEmpty { cache.timeline = nil } else { scheduleReview() }
   }
@@ -58,7 +61,10 @@ final class DatabaseHosts: @unchecked Sendable {
     for host in url.hosts {
       let rows = try? await surveyClients[host]?.execute([HostReport.serverQuery], timeout: DatabaseLimits.timeout).rows
       guard let timeline = rows?.first?.text(1).flatMap(Timeline.init) else { continue }
-      if latest == nil || timeline.succeeds(latest) { (promoted, latest) = (host, timeline) }
+      if latest == nil || timeline.succeeds(latest) {
+        promoted = host
+        latest = timeline
+      }
     }
   }
 

@@ -28,7 +28,8 @@ struct Timeline: Sendable, Equatable {
   init?(_ text: String) {
     let words = text.split(whereSeparator: \.isWhitespace)
     guard words.count == 2, let number = Int(words[1], radix: 16) else { return nil }
-    (system, self.number) = (words[0], number)
+    system = words[0]
+    self.number = number
   }
 
   var text: String { "\(system) \(String(number, radix: 16))\n" }

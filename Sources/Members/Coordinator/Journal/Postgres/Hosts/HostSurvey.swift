@@ -26,8 +26,11 @@ final class HostSurvey: @unchecked Sendable {
     _ clients: [PostgresURL.Host: PostgresClient], journal: String, on loop: EventLoop,
     isSufficient: @escaping (HostReport) -> Bool, completion: @escaping (Outcomes) -> Void
   ) {
-    (self.clients, self.journal, self.loop) = (clients, journal, loop)
-    (self.isSufficient, self.completion) = (isSufficient, completion)
+    self.clients = clients
+    self.journal = journal
+    self.loop = loop
+    self.isSufficient = isSufficient
+    self.completion = completion
   }
 
   func start() { for host in clients.keys { query(host) } }
