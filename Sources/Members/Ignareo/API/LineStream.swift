@@ -49,7 +49,8 @@ final class LineStream {
   private var isLastLineConsumed = false
 
   init(_ exchange: HTTPExchange, limit: Int, consumer: any LineConsumer) {
-    (self.exchange, self.consumer) = (exchange, consumer)
+    self.exchange = exchange
+    self.consumer = consumer
     lines = LineSplitter(limit: limit)
   }
 

@@ -34,9 +34,14 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
       nodeDrain: @escaping (HTTPExchange, _ name: String) -> Void, keys: @escaping (HTTPExchange) -> Void,
       unready: @escaping () -> String? = { nil }, drain: @escaping () -> Void
     ) {
-      (self.status, self.metrics) = (status, metrics)
-      (self.nodes, self.node, self.nodeDrain) = (nodes, node, nodeDrain)
-      (self.keys, self.unready, self.drain) = (keys, unready, drain)
+      self.status = status
+      self.metrics = metrics
+      self.nodes = nodes
+      self.node = node
+      self.nodeDrain = nodeDrain
+      self.keys = keys
+      self.unready = unready
+      self.drain = drain
     }
   }
 

@@ -46,7 +46,10 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
   /// - Parameter wait: how long to wait for results after the last task is registered, or nil to respond without
   ///   results.
   init(_ exchange: HTTPExchange, _ pool: TaskPool, _ values: WaitingValues, wait: Duration?) {
-    (self.exchange, self.pool, self.values, self.wait) = (exchange, pool, values, wait)
+    self.exchange = exchange
+    self.pool = pool
+    self.values = values
+    self.wait = wait
     if wait != nil { records = FIFO() }
     exchange.onAbort { [self] in handleDisconnect() }
   }

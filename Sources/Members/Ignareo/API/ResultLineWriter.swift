@@ -35,7 +35,9 @@ final class ResultLineWriter: @unchecked Sendable {
 
   /// - Parameter receivedAt: when the shard arrived.
   init(on loop: EventLoop, receivedAt: Instant, deliver: @escaping (Lines) -> Void) {
-    (self.loop, self.receivedAt, self.deliver) = (loop, receivedAt, deliver)
+    self.loop = loop
+    self.receivedAt = receivedAt
+    self.deliver = deliver
   }
 
   /// Returns the indexes of the unsuccessful tasks in the lines up to and including `line`.
@@ -81,7 +83,9 @@ final class ResultLineWriter: @unchecked Sendable {
     let lines = Lines(
       parts: [Self.compacted(pending.bytes[...])], count: pendingLines, largeValueBytes: pendingLargeBytes)
     lastChunkBytes = pending.bytes.count
-    (pending, pendingLines, pendingLargeBytes) = (JSONWriter(), 0, 0)
+    pending = JSONWriter()
+    pendingLines = 0
+    pendingLargeBytes = 0
     emit(lines)
   }
 

@@ -46,7 +46,8 @@ struct RetainedLines {
 
   /// Returns the index of the first group that has a line after line `number`.
   private func chunkIndex(after number: Int) -> Int? {
-    var (low, high) = (0, chunks.count)
+    var low = 0
+    var high = chunks.count
     while low < high {
       let middle = (low + high) / 2
       if chunks[middle].last <= number { low = middle + 1 } else { high = middle }

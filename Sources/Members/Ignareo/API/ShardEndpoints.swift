@@ -26,7 +26,8 @@ final class ShardEndpoints {
   private var gates: [String: CoordinatorGate] = [:]
 
   init(pool: TaskPool, bounds: ShardRegistry.Bounds, load: @escaping () -> NodeLoad) {
-    (self.pool, self.load) = (pool, load)
+    self.pool = pool
+    self.load = load
     registry = ShardRegistry(bounds, coalescer: Coalescer(interval: Limits.resultInterval, on: pool.loop))
     claims = CoordinatorClaims { [registry] in Set(registry.shards.values.map(\.sender.name)) }
   }

@@ -41,7 +41,10 @@ final class ShardOutlet {
 
   /// - Parameter backlog: the bytes that may accumulate while no exchange is attached, before `isCongested` becomes
   ///   true.
-  init(backlog: Int, _ onEvent: @escaping (Event) -> Void) { (self.backlog, self.onEvent) = (backlog, onEvent) }
+  init(backlog: Int, _ onEvent: @escaping (Event) -> Void) {
+    self.backlog = backlog
+    self.onEvent = onEvent
+  }
 
   var count: Int { lines.count }
   /// The memory footprint of the retained lines, in bytes.

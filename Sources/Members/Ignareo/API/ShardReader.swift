@@ -40,7 +40,9 @@ final class ShardReader: LineConsumer {
     _ pool: TaskPool, contexts: ContextCache, compiler: FetchCompiler, caches: ShardBatch.Caches,
     done: @escaping (ShardReader, Problem?) -> Void
   ) {
-    (self.pool, self.contexts, self.done) = (pool, contexts, done)
+    self.pool = pool
+    self.contexts = contexts
+    self.done = done
     tasks = ShardedTaskReader(types: pool.types, compiler: compiler)
     self.caches = caches
     reservation = Reservation(pool)

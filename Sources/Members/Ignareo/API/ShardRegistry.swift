@@ -46,7 +46,10 @@ final class ShardRegistry {
   /// of them. If nil, results are never delayed.
   let coalescer: Coalescer?
 
-  init(_ bounds: Bounds, coalescer: Coalescer? = nil) { (self.bounds, self.coalescer) = (bounds, coalescer) }
+  init(_ bounds: Bounds, coalescer: Coalescer? = nil) {
+    self.bounds = bounds
+    self.coalescer = coalescer
+  }
 
   subscript(id: UUIDv7) -> ShardRun? { shards[id] }
 

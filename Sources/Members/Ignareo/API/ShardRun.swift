@@ -71,8 +71,14 @@ final class ShardRun: @unchecked Sendable {
     _ parameters: ShardParameters, contents: ShardReader, policy: ShardPolicy, pool: TaskPool, registry: ShardRegistry
   ) {
     let lines = contents.lines
-    (id, batch, sender, version) = (parameters.id, parameters.batch, parameters.sender, parameters.version)
-    (self.pool, self.registry, self.policy, group) = (pool, registry, policy, parameters.batch.hashValue)
+    id = parameters.id
+    batch = parameters.batch
+    sender = parameters.sender
+    version = parameters.version
+    self.pool = pool
+    self.registry = registry
+    self.policy = policy
+    group = parameters.batch.hashValue
     indexes = lines.map(\.index)
     isRepeatable = lines.allSatisfy { (try? $0.draft.get())?.isRepeatable == true }
     let takesAdditions = parameters.batch != nil && parameters.version >= MessageVersion.scraping
@@ -329,7 +335,8 @@ final class ShardRun: @unchecked Sendable {
       index: index, outcome: AttemptResult.Outcome(outcome, startedAt: startedAt, hasBegun: hasBegun),
       startedMilliseconds: ((startedAt ?? MonotonicClock.now) - receivedAt).inMilliseconds,
       durationMilliseconds: duration.inMilliseconds, heldMilliseconds: held.inMilliseconds)
-    (result.lateMilliseconds, result.stepRetries) = (remarks.lateMilliseconds, remarks.stepRetries)
+    result.lateMilliseconds = remarks.lateMilliseconds
+    result.stepRetries = remarks.stepRetries
     result.warnings = remarks.warnings
     result.worker = remarks.worker
     if case .ok = outcome { result.additions = remarks.additions }
@@ -368,9 +375,11 @@ final class ShardRun: @unchecked Sendable {
     guard phase != .discarded else { return }
     cancelTimers()
     registry?.remove(self, isDone: isDone)
-    let (wasRunning, wasUnread) = (phase == .running, outlet.isLost)
+    let wasRunning = phase == .running
+    let wasUnread = outlet.isLost
     phase = .discarded
-    (heldForBackpressure, window) = ([], nil)
+    heldForBackpressure = []
+    window = nil
     writer.close()
     starts.stop()
     startDeadlineTimer?.cancel()
@@ -394,7 +403,8 @@ extension AttemptResult.Outcome {
         code: ErrorCode(rawValue: failure.codeName), json: json.bytes[...], isRetryable: failure.isRetryable,
         mayHaveActed: failure.mayHaveTakenEffect, hasBegun: hasBegun, retryAfter: failure.retryAfter,
         isExcused: failure.isExcused)
-      (error.isAccessDenied, error.pausesBatch) = (failure.isAccessDenied, failure.pausesBatch)
+      error.isAccessDenied = failure.isAccessDenied
+      error.pausesBatch = failure.pausesBatch
       error.failedStore = failure.failedStore
       error.hadResponse = failure.hadResponse
       error.hasFailedToLoad = failure.hasFailedToLoad

@@ -14,7 +14,9 @@ struct ShardedTask {
   mutating func handBack() { draft = .failure(ShardRun.handedBack) }
 
   init(index: Int, attempt: Int, _ task: CheckedTask) {
-    (self.index, self.attempt, draft) = (index, attempt, .success(task))
+    self.index = index
+    self.attempt = attempt
+    draft = .success(task)
   }
 
   /// - Throws: `badArguments` if the line is not a JSON object with a valid index, because no result can be reported

@@ -23,7 +23,10 @@ struct ShardedTaskReader {
   /// The size of the variants that had to be parsed as whole tasks.
   private(set) var expandedBytes = 0
 
-  init(types: TaskTypes, compiler: FetchCompiler) { (self.types, self.compiler) = (types, compiler) }
+  init(types: TaskTypes, compiler: FetchCompiler) {
+    self.types = types
+    self.compiler = compiler
+  }
 
   /// - Returns: the task, or nil if the line is a template.
   mutating func read(_ line: ArraySlice<UInt8>, secrets: ShardSecrets?) throws(TaskFailure) -> ShardedTask? {
@@ -38,7 +41,8 @@ struct ShardedTaskReader {
     guard let template = ShardVariant.template(in: line) else {
       return try ShardedTask(line, types: types, secrets: secrets, compiler: compiler)
     }
-    (variants, model) = (URLVariants(model: template), nil)
+    variants = URLVariants(model: template)
+    model = nil
     return nil
   }
 
@@ -61,7 +65,8 @@ struct ShardedTaskReader {
       let plan = try? compiler.plan(args), var url = args["url"]?.string
     else { return }
     let host = url.withUTF8 { PlainURL.authority(of: $0.span) }
-    (variants, model) = (adopted, Model(task: task, template: HTTPTask.Template(plan), plainHost: host))
+    variants = adopted
+    model = Model(task: task, template: HTTPTask.Template(plan), plainHost: host)
   }
 
   /// Derives a task from `model`. Returns nil if there is no model yet, or if the variant's URL is invalid.

@@ -28,7 +28,10 @@ final class StartReporter {
   init(
     _ line: StartLine, on loop: EventLoop, scan: @escaping () -> [HeldTask]?, send: @escaping ([HeldTask]) -> Bool
   ) {
-    (self.line, self.loop, self.scan, self.send) = (line, loop, scan, send)
+    self.line = line
+    self.loop = loop
+    self.scan = scan
+    self.send = send
   }
 
   /// Starts reporting to a coordinator that has just attached to the shard.

@@ -29,7 +29,10 @@ final class SubmissionBodyReader: @unchecked Sendable {
     _ bytes: [UInt8], _ pool: TaskPool, isClientConnected: @escaping () -> Bool,
     completion: @escaping (Result<TaskSubmission, Problem>) -> Void
   ) {
-    (self.bytes, self.pool, self.isClientConnected, self.completion) = (bytes, pool, isClientConnected, completion)
+    self.bytes = bytes
+    self.pool = pool
+    self.isClientConnected = isClientConnected
+    self.completion = completion
     reservation = Reservation(pool)
     elements = JSONElements(bytes)
     submission = TaskSubmission(types: pool.types)
@@ -91,7 +94,8 @@ private struct Slice: Sendable {
   var syntaxError: SyntaxError?
 
   init(_ elements: JSONElements, of bytes: [UInt8], _ types: TaskTypes) {
-    var (next, sum) = (elements, 0)
+    var next = elements
+    var sum = 0
     do throws(JSONError) {
       while tasks.count < Limits.tasksPerTurn, sum < Limits.taskBytesPerTurn {
         guard let task = try next.next() else {

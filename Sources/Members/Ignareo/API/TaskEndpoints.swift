@@ -16,7 +16,9 @@ final class TaskEndpoints {
   private let streamLimit: Int
 
   init(pool: TaskPool, values: WaitingValues, streamLimit: Int = Limits.maxStreams) {
-    (self.pool, self.values, self.streamLimit) = (pool, values, streamLimit)
+    self.pool = pool
+    self.values = values
+    self.streamLimit = streamLimit
   }
 
   /// Ends all NDJSON submission streams, because the node is draining.
@@ -83,7 +85,8 @@ final class TaskEndpoints {
 
   func list(_ exchange: HTTPExchange) {
     do throws(Problem) {
-      let (states, limit) = (try TaskQuery.state(exchange.request), try TaskQuery.limit(exchange.request))
+      let states = try TaskQuery.state(exchange.request)
+      let limit = try TaskQuery.limit(exchange.request)
       let records = states.map { pool.newest(limit, in: $0) } ?? pool.newest(limit)
       Self.respond(to: exchange, with: [pool.listing(of: records)[...]])
     } catch {

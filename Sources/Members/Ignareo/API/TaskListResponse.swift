@@ -22,7 +22,8 @@ final class TaskListResponse: @unchecked Sendable {
   ///   - members: writes the object's members other than `tasks`.
   ///   - next: returns the next element of the list, or nil after the last element.
   init(_ exchange: HTTPExchange, _ members: (inout JSONWriter) -> Void, next: @escaping () -> [ArraySlice<UInt8>]?) {
-    (self.exchange, self.next) = (exchange, next)
+    self.exchange = exchange
+    self.next = next
     var writer = JSONWriter()
     writer.object(members)
     chunk = Array(writer.bytes.dropLast())
@@ -45,7 +46,8 @@ final class TaskListResponse: @unchecked Sendable {
     while exchange.isOpen {
       exchange.write(chunk)
       for part in largeElementParts { exchange.write(part) }
-      (chunk, largeElementParts) = ([], [])
+      chunk = []
+      largeElementParts = []
       if isComplete {
         exchange.finish()
         return sent()

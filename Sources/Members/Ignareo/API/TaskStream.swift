@@ -31,7 +31,10 @@ final class TaskStream: LineConsumer, CapacityWaiter, @unchecked Sendable {
     _ exchange: HTTPExchange, _ pool: TaskPool, _ registered: RegisteredTasks,
     onFinished: @escaping (TaskStream) -> Void
   ) {
-    (self.exchange, self.pool, self.registered, self.onFinished) = (exchange, pool, registered, onFinished)
+    self.exchange = exchange
+    self.pool = pool
+    self.registered = registered
+    self.onFinished = onFinished
     validator = TaskSubmission(types: pool.types)
     lines = LineStream(exchange, limit: Limits.maxTaskBytes, consumer: self)
   }
@@ -84,7 +87,8 @@ final class TaskStream: LineConsumer, CapacityWaiter, @unchecked Sendable {
   private func register() {
     guard !pendingTasks.isEmpty else { return }
     let tasks = pendingTasks
-    (pendingTasks, pendingBytes) = ([], 0)
+    pendingTasks = []
+    pendingBytes = 0
     registered.add(pool.register(tasks, by: exchange.caller?.name))
   }
 

@@ -37,7 +37,8 @@ struct ChildSanitizer: Sendable {
           Spelling(text: Array(text.utf8), placeholder: Array("{{$secret.\(name.string)\(suffix)}}".utf8)))
       }
     }
-    (self.spellings, self.masks) = (spellings.sorted { $0.text.count > $1.text.count }, masks)
+    self.spellings = spellings.sorted { $0.text.count > $1.text.count }
+    self.masks = masks
   }
 
   func sanitized(_ additions: TaskAdditions) -> TaskAdditions {
@@ -100,7 +101,8 @@ struct ChildSanitizer: Sendable {
         offset = start + spelling.text.count
       }
     }
-    var (json, end) = ([UInt8(ascii: "\"")], 0)
+    var json = [UInt8(ascii: "\"")]
+    var end = 0
     func appendText(upTo start: Int) {
       let piece = JSONValue.string(String(decoding: text[end..<start], as: UTF8.self))
       json += SecretPlaceholder.escaped(masked(piece)).bytes.dropFirst().dropLast()

@@ -28,7 +28,8 @@ package struct CacheSource: Sendable {
   ///
   /// - Parameter usesSecrets: false if the response cannot depend on the secrets.
   func hash(of request: FetchRequest, usesSecrets: Bool) -> String {
-    let (shared, proxy) = (usesSecrets || includesProxy ? id : "", includesProxy ? nil : request.proxy)
+    let shared = usesSecrets || includesProxy ? id : ""
+    let proxy = includesProxy ? nil : request.proxy
     return String(Digest.identifier(shared, proxy ?? "").prefix(16))
   }
 }

@@ -58,7 +58,8 @@ final class RecordingSink: BodySink {
   }
 
   private func hash(_ route: inout BodyDestination) {
-    let (digest, tee) = (Digest(), route.tee)
+    let digest = Digest()
+    let tee = route.tee
     self.digest = digest
     route.tee = {
       digest.update($0[...])

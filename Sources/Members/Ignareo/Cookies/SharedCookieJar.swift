@@ -41,7 +41,10 @@ final class SharedCookieJar: CookieSource {
   private let maxHeaderBytes: Int
 
   /// - Parameter jar: the initial cookies. The caller must not use this jar afterward.
-  init(_ jar: CookieJar) { (state, maxHeaderBytes) = (Lock(State(jar: jar)), Self.maxAddedHeaderBytes + jar.byteCount) }
+  init(_ jar: CookieJar) {
+    state = Lock(State(jar: jar))
+    maxHeaderBytes = Self.maxAddedHeaderBytes + jar.byteCount
+  }
 
   /// Whether a response has set a cookie.
   var hasReceived: Bool { state.withLock { $0.hasReceived } }
@@ -55,7 +58,8 @@ final class SharedCookieJar: CookieSource {
     let origin = origin()
     state.withLock {
       $0.jar.storeCookies(headers, from: origin)
-      ($0.hasReceived, $0.isChanged) = (true, true)
+      $0.hasReceived = true
+      $0.isChanged = true
     }
   }
 

@@ -13,7 +13,8 @@ enum CrawlAlias {
     _ alias: CrawlSite, to plan: CrawlPlan, at url: CrawlURL, step: CrawlStep, _ request: FetchRequest,
     _ context: TaskContext
   ) async throws -> CrawlPlan {
-    var (site, fetch) = (alias, RobotsFetch())
+    var site = alias
+    var fetch = RobotsFetch()
     do { fetch = try await RobotsFetch(of: alias, like: request, plan.options, context) } catch let failure
       as TaskFailure
     {

@@ -48,7 +48,10 @@ struct CrawlPosition: Sendable {
     step.kind = kind
     addresses = crawl.guardsAddresses ? AddressLog() : nil
     takenKeys = context.run.shared.batch?.caches.takenKeys
-    (self.step, self.url, self.crawl, self.hasCredentials) = (step, url, crawl, hasCredentials)
+    self.step = step
+    self.url = url
+    self.crawl = crawl
+    self.hasCredentials = hasCredentials
   }
 
   /// Whether the request gets the crawl's cookies even if its URL is an action link. A logged-in crawl has tasks for
@@ -70,7 +73,8 @@ struct CrawlPosition: Sendable {
   /// The position after a redirect that this task follows itself.
   func redirected(to target: CrawlURL) -> CrawlPosition {
     var next = self
-    (next.step, next.url) = (step.redirected(from: url), target)
+    next.step = step.redirected(from: url)
+    next.url = target
     next.mayTestCookies = false
     return next
   }
@@ -133,11 +137,15 @@ struct CrawlPosition: Sendable {
     // A missing page is only reported, but a missing start URL or sitemap is a failure.
     case .start: if plan.request.expected == .crawled { plan.request.expected = .belowErrors }
     case .sitemap:
-      (plan.request.expected, plan.request.maxBodyBytes) = (.belowErrors, CrawlLimits.sitemapBytes)
-      (plan.save, plan.extraction, plan.markdown) = (nil, nil, nil)
+      plan.request.expected = .belowErrors
+      plan.request.maxBodyBytes = CrawlLimits.sitemapBytes
+      plan.save = nil
+      plan.extraction = nil
+      plan.markdown = nil
       plan.request.headers.remove("accept-encoding")
     case .external, .check:
-      (plan.save, plan.markdown) = (nil, nil)
+      plan.save = nil
+      plan.markdown = nil
       if checksAnchors { plan.extraction = nil }
     case .probe:
       plan.request.expected = .definite
@@ -145,7 +153,9 @@ struct CrawlPosition: Sendable {
       // A probe only checks whether a page still exists. Its request must time out before the attempt does, because the
       // attempt's timeout would fail the task even after a response has shown that the page exists.
       plan.request.timeout = [plan.request.timeout, context.run.timeout.map { $0 * 0.9 }].compactMap(\.self).min()
-      (plan.save, plan.extraction, plan.markdown) = (nil, nil, nil)
+      plan.save = nil
+      plan.extraction = nil
+      plan.markdown = nil
     case .page, .moved: break
     }
     let accepted = plan.request.expected

@@ -23,7 +23,9 @@ struct CrawlSeed: Sendable {
   private let context: TaskContext
 
   init(_ seed: CrawlArgument.Seed, _ request: FetchRequest, _ context: TaskContext) {
-    (self.seed, self.request, self.context) = (seed, request, context)
+    self.seed = seed
+    self.request = request
+    self.context = context
   }
 
   func run() async throws -> JSONValue {
@@ -113,7 +115,8 @@ struct CrawlSeed: Sendable {
     let sites = seed.origins.map { CrawlSite(origin: $0, isStart: startOrigins.contains($0)) }
     let fetches = sites.map { site in context.spawn { try await RobotsFetch(of: site, like: request, seed.options, $0) }
     }
-    var (found, failures) = ([(site: CrawlSite, fetch: RobotsFetch?)](), [TaskFailure]())
+    var found = [(site: CrawlSite, fetch: RobotsFetch?)]()
+    var failures = [TaskFailure]()
     var bytesLeft = Self.maxRulesBytes
     for (var site, handle) in zip(sites, fetches) {
       var fetch = RobotsFetch()

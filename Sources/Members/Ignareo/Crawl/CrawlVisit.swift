@@ -41,7 +41,10 @@ final class CrawlVisit {
       return nil
     }
     position.storedPages = StoredPages(like: template.plan.request, crawl.options, context)
-    (self.template, self.selectors, self.context, self.position) = (template, selectors, context, position)
+    self.template = template
+    self.selectors = selectors
+    self.context = context
+    self.position = position
     referrer = context.run.meta?["referrer"]?.string
   }
 
@@ -165,7 +168,8 @@ final class CrawlVisit {
   private func firstPipeline(
     _ cookies: CrawlCookies, _ jar: SharedCookieJar, site: CrawlSite, _ batch: ShardBatch, needsAllCookies: Bool = false
   ) throws -> FetchPipeline {
-    let (sources, step) = (position.crawl.cookieSources, position.step)
+    let sources = position.crawl.cookieSources
+    let step = position.step
     var refill = CookieLayer.Refill(
       jar: jar, urls: resolvingSecrets(sources.urls(for: site, before: step), in: batch),
       pendingURLs: resolvingSecrets(sources.pendingURLs(for: site, before: step), in: batch),

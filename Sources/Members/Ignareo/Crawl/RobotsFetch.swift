@@ -38,8 +38,11 @@ struct RobotsFetch: Sendable {
     }
     if !site.isStart { request.removeCredentials() }
     request.headers.remove("accept-encoding")
-    (request.expected, request.hasStrictScope, request.maxBodyBytes) = (.definite, true, CrawlLimits.robotsBytes)
-    (request.followsRedirects, request.maxRedirects) = (true, CrawlLimits.robotsRedirects)
+    request.expected = .definite
+    request.hasStrictScope = true
+    request.maxBodyBytes = CrawlLimits.robotsBytes
+    request.followsRedirects = true
+    request.maxRedirects = CrawlLimits.robotsRedirects
     request.staysPublic = true
     request.timeout = request.timeout ?? Self.timeout
     let addresses = AddressLog()
@@ -66,7 +69,8 @@ struct RobotsFetch: Sendable {
       movedTo = end
     }
     guard response.status / 100 == 2 else { return }
-    let (body, agents) = (response.body, request.robotsAgents)
+    let body = response.body
+    let agents = request.robotsAgents
     let isTruncated = response.bodyBytes > body.count
     let parse = { @Sendable in RobotsFile(body, agents: agents, isTruncated: isTruncated) }
     file = body.count <= Self.maxBytesParsedOnLoop ? parse() : try await context.offLoop(parse)

@@ -30,7 +30,9 @@ final class CoordinatorGate {
   private var lastContactAt: Instant
 
   init(on loop: EventLoop) {
-    (self.loop, gate, lastContactAt) = (loop, SharedGate(on: loop), loop.now)
+    self.loop = loop
+    gate = SharedGate(on: loop)
+    lastContactAt = loop.now
     session = LeaseSession(gate, on: loop)
   }
 

@@ -26,7 +26,10 @@ final class GateTicket: @unchecked Sendable {
   private var validityFactor = 1
 
   init(_ key: TaskKey, _ terms: Claim.Terms, at gate: SharedGate, on loop: EventLoop) {
-    (self.key, self.terms, self.gate, self.loop) = (key, terms, gate, loop)
+    self.key = key
+    self.terms = terms
+    self.gate = gate
+    self.loop = loop
   }
 
   /// The wait that the host itself currently imposes with `Retry-After` or a quota, if any.
@@ -68,7 +71,10 @@ final class GateTicket: @unchecked Sendable {
       $0.start(claim, at: $1, into: &$2)
       return claim
     }
-    if !isGranted { (resume, isStarting) = (retry, true) }
+    if !isGranted {
+      resume = retry
+      isStarting = true
+    }
     return isGranted
   }
 

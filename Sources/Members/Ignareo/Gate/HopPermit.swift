@@ -18,7 +18,10 @@ final class HopPermit: RequestPermit {
   private var wasSent = false
   private var isFinished = false
 
-  init(_ pass: TaskPass, _ ticket: GateTicket?) { (self.pass, self.ticket) = (pass, ticket) }
+  init(_ pass: TaskPass, _ ticket: GateTicket?) {
+    self.pass = pass
+    self.ticket = ticket
+  }
 
   func admit(orResume resume: @escaping () -> Void) -> Bool {
     ticket?.admit(.request, orResume: resume) ?? true

@@ -28,7 +28,8 @@ final class LeaseSession {
   private var pendingProbe: (stamp: Int, timer: LoopTimer, waiting: [(Bool) -> Void])?
 
   init(_ gate: SharedGate, on loop: EventLoop) {
-    (self.gate, self.loop) = (gate, loop)
+    self.gate = gate
+    self.loop = loop
     gate.onReports = { [weak self] in
       guard let self else { return }
       collectReports()
@@ -86,7 +87,8 @@ final class LeaseSession {
 
   private func reset(to session: Int) {
     endPoll()
-    (id, stream) = (session, LeaseStream())
+    id = session
+    stream = LeaseStream()
     gate.resync()
   }
 
@@ -102,9 +104,11 @@ final class LeaseSession {
 
   private func respond(_ exchange: HTTPExchange) {
     var message = LeaseMessage(session: id)
-    (message.received, message.offset) = (stream.received, stream.offset)
+    message.received = stream.received
+    message.offset = stream.offset
     message.reports = stream.nextItems()
-    (message.nodeTimestamp, respondedAt) = (Self.currentTimestamp, loop.now)
+    message.nodeTimestamp = Self.currentTimestamp
+    respondedAt = loop.now
     exchange.respond(json: message.bytes)
   }
 

@@ -16,14 +16,18 @@ final class ShardPolicy: Sendable {
   private let wildcardLimit: TaskLimit?
 
   init(gate: SharedGate, enforcesLimits: Bool, override: BatchOverride? = nil) {
-    (self.gate, self.enforcesLimits, priority) = (gate, enforcesLimits, override?.priority)
-    var (custom, hosts) = ([TaskKey: TaskLimit](), [TaskKey: TaskLimit]())
+    self.gate = gate
+    self.enforcesLimits = enforcesLimits
+    priority = override?.priority
+    var custom = [TaskKey: TaskLimit]()
+    var hosts = [TaskKey: TaskLimit]()
     wildcardLimit = override?.limits[BatchOverride.wildcardKey]
     for (name, limit) in override?.limits ?? [:] where name != BatchOverride.wildcardKey {
       custom[TaskKey(name.utf8)] = limit
       if let host = TaskKey(writtenHost: name) { hosts[host] = limit }
     }
-    (customLimits, hostLimits) = (custom, hosts)
+    customLimits = custom
+    hostLimits = hosts
   }
 
   func priority(of task: TaskPolicy) -> Int { Int(priority ?? task.priority) }

@@ -67,7 +67,11 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   var onChange: ((GateContext) -> Void)?
 
   init(_ task: CheckedTask, _ policy: ShardPolicy, group: Int, index: Int, order: Int, on loop: EventLoop) {
-    (self.task, self.policy, self.group, self.order, self.loop) = (task.policy, policy, group, order, loop)
+    self.task = task.policy
+    self.policy = policy
+    self.group = group
+    self.order = order
+    self.loop = loop
     timeoutSeconds = Float(task.timeout.inSeconds)
     hasRepeatableRequests = task.isRepeatable && task.type.name != FlowTask.type.name
     allowsRetries = task.attempts > 1
@@ -124,7 +128,8 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     ticket?.change(to: terms)
     for hop in hops.all { hop.change(to: terms(at: hop.key)) }
     guard ticket == nil, holdReason == nil, !hasLeft, isLimited, let key = task.key else { return }
-    (ticket, hasStarted) = (GateTicket(key, terms, at: policy.gate, on: loop), true)
+    ticket = GateTicket(key, terms, at: policy.gate, on: loop)
+    hasStarted = true
     ticket?.countRunningTask()
   }
 

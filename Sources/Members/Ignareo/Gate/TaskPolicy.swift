@@ -17,8 +17,12 @@ struct TaskPolicy: Sendable {
 
   init(key: String?, host: TaskKey?, limit: TaskLimit?, priority: Int8) {
     let custom = key.flatMap { $0 == "@host" ? nil : TaskKey($0.utf8) }
-    (self.key, self.host, isKeyed, hasCustomKey) = (custom ?? host, host, key != nil, custom != nil)
-    (self.limit, self.priority) = (limit ?? TaskLimit(), priority)
+    self.key = custom ?? host
+    self.host = host
+    isKeyed = key != nil
+    hasCustomKey = custom != nil
+    self.limit = limit ?? TaskLimit()
+    self.priority = priority
   }
 }
 

@@ -40,8 +40,13 @@ public struct Cookie: Sendable, Hashable, Codable {
     _ name: String, _ value: String, domain: String, includesSubdomains: Bool = false, path: String = "/",
     isSecure: Bool = false, isHTTPOnly: Bool = false, expiresAtUnixSeconds: Int? = nil
   ) {
-    (self.name, self.value, self.domain, self.includesSubdomains) = (name, value, domain, includesSubdomains)
-    (self.path, self.isSecure, self.isHTTPOnly) = (path, isSecure, isHTTPOnly)
+    self.name = name
+    self.value = value
+    self.domain = domain
+    self.includesSubdomains = includesSubdomains
+    self.path = path
+    self.isSecure = isSecure
+    self.isHTTPOnly = isHTTPOnly
     self.expiresAtUnixSeconds = expiresAtUnixSeconds
   }
 }

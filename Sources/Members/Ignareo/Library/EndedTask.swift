@@ -8,7 +8,10 @@ public struct EndedTask<Value: Sendable>: Sendable {
   /// The handle of the task.
   public let handle: TaskHandle<Value>
 
-  init(index: Int, handle: TaskHandle<Value>) { (self.index, self.handle) = (index, handle) }
+  init(index: Int, handle: TaskHandle<Value>) {
+    self.index = index
+    self.handle = handle
+  }
 
   /// The value that the task returned.
   ///

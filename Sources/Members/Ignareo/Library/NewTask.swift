@@ -38,7 +38,8 @@ public struct NewTask: Sendable {
   ///   - arguments: The task's arguments, which are encoded as JSON.
   /// - Throws: A `TaskFailure` with the code `internal` if JSON cannot represent the arguments.
   public init(_ type: String, _ arguments: some Encodable) throws {
-    (self.type, self.arguments) = (type, AnyJSON(try CodableArguments.encode(arguments)))
+    self.type = type
+    self.arguments = AnyJSON(try CodableArguments.encode(arguments))
   }
 
   /// The task in the JSON format in which clients submit tasks.

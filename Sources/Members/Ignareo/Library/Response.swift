@@ -30,8 +30,12 @@ public struct Response: Sendable {
   let wasRedirected: Bool
 
   init(_ response: HTTPClientResponse) {
-    (status, url, body, fields) = (response.status, response.url, response.body, response.headers)
-    (httpVersion, wasRedirected) = (response.httpVersion, response.wasRedirected)
+    status = response.status
+    url = response.url
+    body = response.body
+    fields = response.headers
+    httpVersion = response.httpVersion
+    wasRedirected = response.wasRedirected
   }
 
   /// The header fields, in the order in which they were received.
@@ -64,7 +68,8 @@ public struct Response: Sendable {
     var failure = TaskFailure(
       .httpStatus, "\(redactedURL) responded \(status)", isRetryable: advice.isRetryable,
       mayHaveTakenEffect: advice.mayHaveExecuted || wasRedirected)
-    (failure.retryAfter, failure.isAccessDenied) = (advice.delay, advice.isAccessDenied)
+    failure.retryAfter = advice.delay
+    failure.isAccessDenied = advice.isAccessDenied
     throw failure
   }
 

@@ -48,7 +48,8 @@ public struct Retry: Sendable {
   ) {
     self.tries = max(1, tries)
     backoff = Backoff(first: delay, longest: maxDelay, factor: factor, jitter: jitter)
-    (self.repeatable, self.isTransient) = (repeatable, isTransient)
+    self.repeatable = repeatable
+    self.isTransient = isTransient
   }
 
   /// Returns whether an error is a `TaskFailure` whose `isRetryable` is `true`. This is the default test for which

@@ -41,7 +41,10 @@ public final class Session: @unchecked Sendable {
   private let shared: TaskRun.Shared
   @exclusivity(unchecked) private var currentOptions: Options
 
-  init(_ shared: TaskRun.Shared, _ options: Options) { (self.shared, currentOptions) = (shared, options) }
+  init(_ shared: TaskRun.Shared, _ options: Options) {
+    self.shared = shared
+    currentOptions = options
+  }
 
   /// The object that runs the tasks of this session's event loop and owns the loop's HTTP client.
   var runner: LoopRunner { shared.runner }
@@ -113,7 +116,8 @@ public final class Session: @unchecked Sendable {
     let options = currentOptions
     runner.loop.assertCurrent()
     // The throwing calls come first, so that the request can be moved into the transfer instead of copied.
-    let (absoluteURL, fields) = (try options.url(url, query), try options.fields(headers))
+    let absoluteURL = try options.url(url, query)
+    let fields = try options.fields(headers)
     var request = HTTPClientRequest(absoluteURL, method: method)
     request.headers = fields
     options.apply(to: &request)

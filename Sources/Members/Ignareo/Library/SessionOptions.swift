@@ -55,7 +55,8 @@ extension Session {
 
     /// Creates options with the given base URL and headers. All other properties have their default values.
     public init(baseURL: String? = nil, headers: [String: String] = [:]) {
-      (self.baseURL, self.headers) = (baseURL, headers)
+      self.baseURL = baseURL
+      self.headers = headers
     }
   }
 }
@@ -63,9 +64,13 @@ extension Session {
 /// Applies the session's options to an individual request.
 extension Session.Options {
   func apply(to request: inout HTTPClientRequest) {
-    (request.timeout, request.connectTimeout) = (timeout, connectTimeout)
-    (request.followsRedirects, request.maxRedirects) = (followsRedirects, maxRedirects)
-    (request.maxBodyBytes, request.verifiesTLS, request.proxy) = (maxBodyBytes, verifiesTLS, proxy)
+    request.timeout = timeout
+    request.connectTimeout = connectTimeout
+    request.followsRedirects = followsRedirects
+    request.maxRedirects = maxRedirects
+    request.maxBodyBytes = maxBodyBytes
+    request.verifiesTLS = verifiesTLS
+    request.proxy = proxy
   }
 
   // MARK: URLs

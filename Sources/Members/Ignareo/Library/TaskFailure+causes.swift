@@ -71,6 +71,7 @@ extension TaskFailure {
     self.init(code, error.message, mayHaveTakenEffect: !error.isKnownUnprocessed)
     answer = error.response.map { Answer(url: $0.url, status: $0.status) }
     guard error.code == .forbidden else { return }
-    (isForbiddenTarget, isRetryable) = (true, false)
+    isForbiddenTarget = true
+    isRetryable = false
   }
 }

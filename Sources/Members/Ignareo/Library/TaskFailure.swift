@@ -106,7 +106,10 @@ public struct TaskFailure: Error, Sendable, Equatable {
     public var status: Int
 
     /// Creates a value with the given URL and HTTP status code.
-    public init(url: String, status: Int) { (self.url, self.status) = (url, status) }
+    public init(url: String, status: Int) {
+      self.url = url
+      self.status = status
+    }
   }
 
   /// Creates a failure.

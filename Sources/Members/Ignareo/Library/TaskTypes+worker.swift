@@ -38,7 +38,8 @@ extension TaskTypes {
     var worker = WorkerSpecification(name: name, command: command)
     worker.processes = processes ?? worker.processes
     worker.tasksPerProcess = tasksPerProcess
-    (worker.isRepeatable, worker.timeout) = (repeatable, timeout)
+    worker.isRepeatable = repeatable
+    worker.timeout = timeout
     precondition(
       Limits.workerProcesses.contains(worker.processes) && Limits.workerTasks.contains(tasksPerProcess),
       "the worker '\(name)' cannot have \(worker.processes) processes with \(tasksPerProcess) tasks each")

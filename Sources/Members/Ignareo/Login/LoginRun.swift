@@ -39,7 +39,9 @@ package final class LoginRun: @unchecked Sendable {
   ) async throws
     -> Outcome
   {
-    var (types, fields, http) = (TaskTypes(), TaskFields(for: .node), HTTPClientConfiguration())
+    var types = TaskTypes()
+    var fields = TaskFields(for: .node)
+    var http = HTTPClientConfiguration()
     types.add(FlowTask.type(purpose: .login(checksLanding: checksLanding)) { [self] in session = $0 })
     task.forEachMember { fields.parseMember($0, $1) }
     let checkedTask = try CheckedTask(fields, bytes: task.bytes.count, types: types, secrets: ShardSecrets(secrets))

@@ -125,8 +125,10 @@ struct LoginVerifier {
     async throws -> ProbeOutcome?
   {
     var probe = request.sideRequest(for: page.url)
-    (probe.followsRedirects, probe.maxRedirects) = (true, Self.maxRedirects)
-    (probe.maxBodyBytes, probe.hasStrictCredentialScope) = (PasswordField.maxSearchedBytes, true)
+    probe.followsRedirects = true
+    probe.maxRedirects = Self.maxRedirects
+    probe.maxBodyBytes = PasswordField.maxSearchedBytes
+    probe.hasStrictCredentialScope = true
     if asGuest { probe.cookies = CookieJar() }
     let text = ([page.url] + probe.headers.all.flatMap { [$0.name, $0.value] }).joined(separator: "\n")
     let key = LoginProbes.Key(login: login.identity, request: OnceKey(text.utf8), isGuest: asGuest)
@@ -159,7 +161,8 @@ extension LoginDenial {
   /// - Parameter originalRequest: the task's own request, from which `sent` differs at most in its URL and method.
   init?(_ sent: HTTPClientRequest, like originalRequest: FetchRequest, _ response: HTTPClientResponse) {
     var request = originalRequest
-    (request.target.url, request.method) = (sent.url, sent.method)
+    request.target.url = sent.url
+    request.method = sent.method
     let location = response.status / 100 == 3 ? response.headers["location"] : nil
     self.init(
       request, status: response.status, end: response.url, redirects: Int(response.redirects), location: location)

@@ -23,7 +23,9 @@ struct BearerToken: Sendable {
     guard (200..<300).contains(response.status), let token = fields["access_token"], !token.isEmpty,
       token.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
     else { return nil }
-    (header, mask, issuedAt) = ("Bearer \(token)", SecretMask([token]), sentAt)
+    header = "Bearer \(token)"
+    mask = SecretMask([token])
+    issuedAt = sentAt
     self.hadCredentialsInBody = hadCredentialsInBody
     expiresIn = fields["expires_in"].flatMap(Double.init).flatMap { $0.isFinite ? $0 : nil }
   }

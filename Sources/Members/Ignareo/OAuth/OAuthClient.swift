@@ -43,7 +43,10 @@ struct OAuthClient: Hashable, Sendable {
   }
 
   private func request(like apiRequest: HTTPClientRequest, inBody: Bool) -> HTTPClientRequest {
-    let (url, id, secret, scope) = (credentials.url, credentials.id, credentials.secret, credentials.scope)
+    let url = credentials.url
+    let id = credentials.id
+    let secret = credentials.secret
+    let scope = credentials.scope
     var form = credentials.parameters.map { (name: $0.name, value: $0.value) }
     if !form.contains(where: { $0.name == "grant_type" }) { form.insert(("grant_type", "client_credentials"), at: 0) }
     if let scope { form.append(("scope", scope)) }
@@ -55,9 +58,13 @@ struct OAuthClient: Hashable, Sendable {
       headers["Authorization"] = "Basic \(Base64.encode(Array(pair.utf8)))"
     }
     var request = HTTPClientRequest(url, method: "POST", headers: headers, body: .bytes(FormBody.bytes(form)))
-    (request.proxy, request.verifiesTLS) = (apiRequest.proxy, apiRequest.verifiesTLS)
-    (request.caBundle, request.clientCertificate) = (apiRequest.caBundle, apiRequest.clientCertificate)
-    (request.timeout, request.maxBodyBytes, request.followsRedirects) = (Self.timeout, 1 << 20, false)
+    request.proxy = apiRequest.proxy
+    request.verifiesTLS = apiRequest.verifiesTLS
+    request.caBundle = apiRequest.caBundle
+    request.clientCertificate = apiRequest.clientCertificate
+    request.timeout = Self.timeout
+    request.maxBodyBytes = 1 << 20
+    request.followsRedirects = false
     request.isIdempotent = true
     return request
   }
@@ -75,7 +82,8 @@ struct OAuthClient: Hashable, Sendable {
       "the OAuth 2 token endpoint \(URLTarget.forDisplay(url)) responded \(response.status) without a token\(reason)",
       isRetryable: isRetryable, mayHaveTakenEffect: false)
     failure.answer = TaskFailure.Answer(url: url, status: response.status)
-    (failure.retryAfter, failure.isAccessDenied) = (advice.delay, !isRetryable)
+    failure.retryAfter = advice.delay
+    failure.isAccessDenied = !isRetryable
     return failure.masked(by: SecretMask([credentials.secret] + credentials.parameters.filter(\.isSecret).map(\.value)))
   }
 }

@@ -43,8 +43,13 @@ struct TokenSchedule {
   }
 
   mutating func failed(_ cause: TaskFailure, at now: Instant) {
-    if failure?.isRetryable != true || now > nextRequestAt + Self.outageGap { (failures, blockedSince) = (0, nil) }
-    (failure, failures, hasResponded) = (cause, failures + 1, hasResponded || cause.answer != nil)
+    if failure?.isRetryable != true || now > nextRequestAt + Self.outageGap {
+      failures = 0
+      blockedSince = nil
+    }
+    failure = cause
+    failures = failures + 1
+    hasResponded = hasResponded || cause.answer != nil
     let pause = cause.isRetryable ? Self.backoff.basePause(afterFailures: failures) : Self.refusalRetention
     nextRequestAt = now + max(pause, cause.retryAfter ?? .zero)
   }
@@ -56,7 +61,9 @@ struct TokenSchedule {
   mutating func received(
     expiresIn: Double?, sentAt: Instant, at now: Instant
   ) -> (renewAt: Instant, expiresAt: Instant)? {
-    (failure, hasResponded, nextRequestAt) = (nil, true, now)
+    failure = nil
+    hasResponded = true
+    nextRequestAt = now
     let seconds = min(expiresIn ?? .infinity, Self.unlimitedSeconds)
     guard seconds > 0 else {
       zeroLifetimes += 1

@@ -103,7 +103,9 @@ final class TokenSource: Sendable {
       }
       guard MonotonicClock.now < state.expiresAt else { return true }
       if state.isOnProbation, MonotonicClock.now - used.issuedAt < Self.probation { return false }
-      (state.token, state.isOnProbation, state.discardedAt) = (nil, true, MonotonicClock.now)
+      state.token = nil
+      state.isOnProbation = true
+      state.discardedAt = MonotonicClock.now
       return true
     }
   }
@@ -133,7 +135,9 @@ final class TokenSource: Sendable {
         guard let times = state.schedule.received(expiresIn: token.expiresIn, sentAt: token.issuedAt, at: now) else {
           return nil
         }
-        (state.token, state.renewAt, state.expiresAt) = (token, times.renewAt, times.expiresAt)
+        state.token = token
+        state.renewAt = times.renewAt
+        state.expiresAt = times.expiresAt
         return token
       case .failure(let cause):
         state.schedule.failed(cause, at: now)

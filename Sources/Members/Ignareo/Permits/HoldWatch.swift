@@ -20,7 +20,9 @@ final class HoldWatch {
   private var heldSamples = 0
 
   init(_ ticket: GateTicket, threshold: Duration, report: @escaping (HostHold) -> Void) {
-    (self.ticket, interval, self.report) = (ticket, threshold / Self.samples, report)
+    self.ticket = ticket
+    interval = threshold / Self.samples
+    self.report = report
     sample()
   }
 

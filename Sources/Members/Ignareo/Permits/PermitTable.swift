@@ -31,7 +31,8 @@ final class PermitTable {
     }
 
     init(_ request: PermitRequest, _ owner: Owner, on loop: EventLoop) {
-      (self.request, self.owner) = (request, owner)
+      self.request = request
+      self.owner = owner
       ticket = GateTicket(request.host, owner.context.terms(of: request), at: owner.context.gate, on: loop)
     }
   }
@@ -47,7 +48,10 @@ final class PermitTable {
     on loop: EventLoop, capacity: Int = Limits.maxPermits, noticeDelay: Duration = Limits.permitNoticeDelay,
     reply: @escaping (_ permit: Int, PermitReply) -> Void
   ) {
-    (self.loop, self.capacity, self.noticeDelay, self.reply) = (loop, capacity, noticeDelay, reply)
+    self.loop = loop
+    self.capacity = capacity
+    self.noticeDelay = noticeDelay
+    self.reply = reply
   }
 
   /// Handles one message from the process.
@@ -116,7 +120,8 @@ final class PermitTable {
   private func start(_ number: Int) {
     guard let permit = permits[number] else { return }
     guard permit.ticket.start(orRetry: { [weak self] in self?.start(number) }) else { return wait(number, permit) }
-    (permit.isWaiting, permit.watch) = (false, nil)
+    permit.isWaiting = false
+    permit.watch = nil
     let hasRate = permit.ticket.terms.limit.ratePerSecond != nil
     let expiry = hasRate ? Timestamp(milliseconds: WallClock.now.milliseconds + Limits.permitMilliseconds) : nil
     reply(number, .granted(expires: expiry))

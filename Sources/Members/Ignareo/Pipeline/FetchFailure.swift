@@ -27,7 +27,8 @@ enum FetchFailure {
   }
 
   static func unexpected(_ response: HTTPClientResponse, _ request: FetchRequest) -> TaskFailure {
-    let (requested, final) = (URLTarget.forDisplay(request.url), URLTarget.forDisplay(response.url))
+    let requested = URLTarget.forDisplay(request.url)
+    let final = URLTarget.forDisplay(response.url)
     let redirect = requested == final ? "" : ", redirected to \(final)"
     let isProxy = response.status == 407 && request.proxy != nil
     let host = isProxy ? "the proxy" : (try? WebURL(response.url))?.authority ?? request.host
@@ -42,7 +43,8 @@ enum FetchFailure {
         + hint(response, request),
       isRetryable: advice.isRetryable, mayHaveTakenEffect: advice.mayHaveExecuted || response.wasRedirected)
     failure.answer = TaskFailure.Answer(url: response.url, status: response.status)
-    (failure.retryAfter, failure.isAccessDenied) = (advice.delay, advice.isAccessDenied)
+    failure.retryAfter = advice.delay
+    failure.isAccessDenied = advice.isAccessDenied
     if !text.isEmpty { failure.responseText = String(decoding: text, as: UTF8.self) }
     return failure
   }

@@ -151,7 +151,8 @@ final class FetchPipeline {
 
   @inline(never)
   private func makeProcessor(for response: HTTPClientResponse) -> @Sendable (Page) throws -> Processed {
-    var (steps, wants) = (isWrite ? steps + [ErrorInBody()] : steps, plan.wants)
+    var steps = isWrite ? steps + [ErrorInBody()] : steps
+    var wants = plan.wants
     if let cache = fetcher.cache {
       if let step = cache.step(comparing: response, by: steps, buffer) { steps.append(step) }
       if cache.acceptsRemoval, CachedResponse.isMissing(status: response.status) { wants.subtract(.content) }

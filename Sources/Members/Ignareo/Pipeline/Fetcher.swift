@@ -41,7 +41,8 @@ struct Fetcher {
   private func outgoing(for request: FetchRequest) -> HTTPClientRequest {
     var outgoing = HTTPClientRequest(request.target.url)
     outgoing.configure(for: request)
-    (outgoing.cookies, outgoing.addressLog) = (CookieJar(), addressLog)
+    outgoing.cookies = CookieJar()
+    outgoing.addressLog = addressLog
     context.run.shared.pass?.obeysRetryAfter = !request.expected.contains(429) && !request.expected.contains(503)
     context.run.shared.pass?.willFetch(request)
     if request.method == "POST" { checkRedirects(of: request, in: &outgoing) }
@@ -120,14 +121,21 @@ struct Fetcher {
 extension HTTPClientRequest {
   /// Sets the fields in place, because an initializer would copy both requests.
   mutating func configure(for request: borrowing FetchRequest) {
-    (method, headers) = (request.method, request.headers)
+    method = request.method
+    headers = request.headers
     if let bytes = request.body { body = .bytes(bytes) }
-    (timeout, idleTimeout, maxBodyBytes) = (request.timeout, request.idleTimeout, request.maxBodyBytes)
-    (followsRedirects, maxRedirects) = (request.followsRedirects, request.maxRedirects)
-    (proxy, verifiesTLS, hasStrictCredentialScope) = (request.proxy, request.verifiesTLS, request.hasStrictScope)
+    timeout = request.timeout
+    idleTimeout = request.idleTimeout
+    maxBodyBytes = request.maxBodyBytes
+    followsRedirects = request.followsRedirects
+    maxRedirects = request.maxRedirects
+    proxy = request.proxy
+    verifiesTLS = request.verifiesTLS
+    hasStrictCredentialScope = request.hasStrictScope
     forbidsPrivateAddresses = request.forbidsPrivateAddresses
     staysPublic = request.staysPublic
-    (caBundle, clientCertificate) = (request.caCertificates, request.clientCertificate)
+    caBundle = request.caCertificates
+    clientCertificate = request.clientCertificate
     if let wanted = request.version { version = wanted == .http1 ? .http1 : .http2 }
     let scheme = request.authorization
     if case .digest(let user, let password) = scheme {

@@ -26,7 +26,8 @@ struct MarkdownStep: PageStep {
     let (markdown, isUnmatched) = try page.select(steps: MarkdownArgument.steps) { work throws(SelectionTooLarge) in
       try argument.convert(document, work: work, resolve: resolve)
     }
-    (output.markdown, output.isConverted) = (markdown, true)
+    output.markdown = markdown
+    output.isConverted = true
     if isUnmatched {
       output.warnings.append(
         (.notExtracted, "the selector for the Markdown has no match in \(url); used its main content"))
@@ -47,7 +48,8 @@ struct MarkdownStep: PageStep {
   /// Handles a response that is not HTML. Markdown is passed through unchanged, and other text becomes a code block.
   private func applyToFile(_ page: Page, text: [UInt8], _ output: inout PageOutput) throws {
     guard expectsPage else { return }
-    let (response, type) = (page.response, page.response.head.mediaType)
+    let response = page.response
+    let type = page.response.head.mediaType
     guard !text.isEmpty else {
       let file = "\(URLTarget.forDisplay(response.url)) (\(type ?? "no type"))"
       return output.warnings.append((.notExtracted, "\(file) is not a page, so it has no Markdown"))

@@ -37,7 +37,10 @@ final class Page: @unchecked Sendable {
     _ response: HTTPClientResponse, to request: FetchRequest, masks: [SecretMask], collectsLinks: Bool,
     baseline: Baseline? = nil
   ) {
-    (self.response, self.request, self.masks, self.collectsLinks) = (response, request, masks, collectsLinks)
+    self.response = response
+    self.request = request
+    self.masks = masks
+    self.collectsLinks = collectsLinks
     self.baseline = baseline
   }
 
@@ -107,7 +110,8 @@ final class Page: @unchecked Sendable {
 
   /// The charset from which `text()` was decoded. For a pure ASCII page, this is the charset that the page declares.
   func charset() throws -> Charset {
-    let (body, type) = (response.body, response.headers.firstValue("content-type"))
+    let body = response.body
+    let type = response.headers.firstValue("content-type")
     let isASCII = body.allSatisfy { $0 < 0x80 }
     switch BodyText.of(body, type: type) {
     // If decoding left a non-ASCII body unchanged, the body was UTF-8 despite its declared charset.
@@ -121,7 +125,8 @@ final class Page: @unchecked Sendable {
   /// Like `text()`, but uses the charset in the XML declaration if the body is not UTF-8 and `Content-Type` names no
   /// charset.
   func xmlText() throws -> [UInt8]? {
-    let (text, type) = (try text(), response.headers.firstValue("content-type") ?? [])
+    let text = try text()
+    let type = response.headers.firstValue("content-type") ?? []
     guard response.body.starts(with: "<?xml".utf8), response.head.mediaType?.hasSuffix("xml") == false,
       CharsetName.value(of: "charset", in: type) == nil, text != response.body
     else { return text }

@@ -13,7 +13,8 @@ struct PagingStep: PageStep {
   let wantsJSON: Bool
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
-    let (response, extracted) = (page.response, output.fields)
+    let response = page.response
+    let extracted = output.fields
     var listed = PageResponse(
       status: response.status, url: response.url, headers: response.headers, body: response.body,
       document: try extracted ?? document(of: page))

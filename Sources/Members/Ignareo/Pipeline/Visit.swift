@@ -36,7 +36,10 @@ final class Visit: Sendable {
   ) {
     self.otherSite = otherSite
     self.traversal = traversal
-    (self.cookies, self.refill, self.referrer) = (cookies, refill, referrer)
-    (self.acceptsLoginPage, self.readsCookies) = (acceptsLoginPage, readsCookies)
+    self.cookies = cookies
+    self.refill = refill
+    self.referrer = referrer
+    self.acceptsLoginPage = acceptsLoginPage
+    self.readsCookies = readsCookies
   }
 }

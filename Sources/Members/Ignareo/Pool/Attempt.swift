@@ -103,8 +103,10 @@ final class Attempt: @unchecked Sendable {
     index = if case .shard(_, let index) = record.owner { UInt32(clamping: index) } else { nil }
     typeName = task.type.name
     prepared = task.prepared
-    (timeout, declaredRepeatable) = (task.timeout, task.declaredRepeatable)
-    (self.pass, attemptsLeft) = (pass, max(0, task.attempts - number))
+    timeout = task.timeout
+    declaredRepeatable = task.declaredRepeatable
+    self.pass = pass
+    attemptsLeft = max(0, task.attempts - number)
     isReportedAsWaiting = pass?.isLimited ?? false
     self.number = number
     self.runnerIndex = runnerIndex

@@ -68,7 +68,9 @@ package final class CheckedTask: Sendable {
     if let time = fields.startAt { prepared.start(at: time) }
     self.prepared = prepared
     self.type = type
-    (name, key, meta) = (fields.id?.string, fields.key, fields.meta?.detached)
+    name = fields.id?.string
+    key = fields.key
+    meta = fields.meta?.detached
     var host = prepared.authority.map { TaskKey(authority: $0) }
     if host == nil, fields.key == "@host" || typeName == FlowTask.type.name {
       host = FetchKind.host(type: typeName, args: fields.args).map { TaskKey(writtenHost: $0) ?? TaskKey($0.utf8) }
@@ -88,10 +90,17 @@ package final class CheckedTask: Sendable {
   init(like model: CheckedTask, _ prepared: consuming PreparedTask, name: String?, bytes: Int) {
     let host = prepared.authority.map { TaskKey(authority: $0) }
     policy = TaskPolicy(key: model.key, host: host, limit: model.policy.limit, priority: model.policy.priority)
-    (self.name, self.bytes) = (name, bytes + prepared.parsedBytes)
-    (type, meta, key, attempts) = (model.type, model.meta, model.key, model.attempts)
-    (timeout, deadline, delay) = (model.timeout, model.deadline, model.delay)
-    (isRepeatable, declaredRepeatable) = (model.isRepeatable, model.declaredRepeatable)
+    self.name = name
+    self.bytes = bytes + prepared.parsedBytes
+    type = model.type
+    meta = model.meta
+    key = model.key
+    attempts = model.attempts
+    timeout = model.timeout
+    deadline = model.deadline
+    delay = model.delay
+    isRepeatable = model.isRepeatable
+    declaredRepeatable = model.declaredRepeatable
     self.prepared = prepared
   }
 

@@ -22,7 +22,10 @@ final class ComputeBudget: @unchecked Sendable {
   /// Runs `body` and charges its duration to the current turn.
   func compute<Result>(_ body: () -> Result) -> Result {
     loop.assertCurrent()
-    if turn != loop.now { (turn, spent) = (loop.now, .zero) }
+    if turn != loop.now {
+      turn = loop.now
+      spent = .zero
+    }
     let begin = MonotonicClock.now
     defer { spent += MonotonicClock.now - begin }
     return body()

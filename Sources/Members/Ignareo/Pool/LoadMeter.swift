@@ -32,7 +32,8 @@ struct LoadMeter {
     guard elapsed > 0 else { return }
     recentRates.append(Double(endedSinceTick) / elapsed)
     if recentRates.count > Self.window { recentRates.removeFirst() }
-    (endedSinceTick, lastTick) = (0, now)
+    endedSinceTick = 0
+    lastTick = now
   }
 
   var ratePerSecond: Double { recentRates.isEmpty ? 0 : recentRates.reduce(0, +) / Double(recentRates.count) }

@@ -57,8 +57,11 @@ package final class LoopRunner: @unchecked Sendable {
     self.types = types
     self.log = log
     self.breakers = breakers
-    (self.workers, self.stores, self.tokens) = (workers, stores, tokens)
-    (self.attemptLog, self.cleanupTimeout) = (attemptLog, cleanupTimeout)
+    self.workers = workers
+    self.stores = stores
+    self.tokens = tokens
+    self.attemptLog = attemptLog
+    self.cleanupTimeout = cleanupTimeout
   }
 
   /// Whether the node's `ResultWindow` is full, which means that coordinators have yet to acknowledge too many results.
@@ -133,12 +136,14 @@ package final class LoopRunner: @unchecked Sendable {
     private let delivery: @Sendable ([AttemptReport]) -> Void
 
     init(_ attempt: Attempt, _ runner: LoopRunner, _ delivery: @escaping @Sendable ([AttemptReport]) -> Void) {
-      (self.attempt, self.delivery) = (attempt, delivery)
+      self.attempt = attempt
+      self.delivery = delivery
       super.init(
         Shared(
           runner: runner, attempt: attempt.number, saysRepeatable: attempt.declaredRepeatable,
           pass: attempt.pass, trace: attempt.startLine.trace))
-      (shared.attemptsLeft, shared.batch) = (attempt.attemptsLeft, attempt.startLine.batch)
+      shared.attemptsLeft = attempt.attemptsLeft
+      shared.batch = attempt.startLine.batch
       shared.origin = attempt.index.map { (attempt.startLine, $0) }
     }
 
@@ -161,7 +166,8 @@ package final class LoopRunner: @unchecked Sendable {
         ? await runner.outcomeOffLoop(result) : LoopRunner.outcome(of: result, cancellation, attempt)
       if !shared.masks.isEmpty { outcome = await runner.masked(outcome, of: shared, isLarge: isLarge) }
       if shared.additions != nil { outcome = await shared.attachAdditions(to: outcome) }
-      (attempt.bodyReservation, attempt.remarks) = (shared.bodyReservation, shared.remarks)
+      attempt.bodyReservation = shared.bodyReservation
+      attempt.remarks = shared.remarks
       runner.ended(attempt, shared.hasActed ? outcome.withEffect : outcome, reportTo: delivery)
     }
   }
@@ -189,7 +195,8 @@ package final class LoopRunner: @unchecked Sendable {
     }
     // Log the start of a worker task early, because its call may start on another loop before this loop is notified.
     if let attemptLog, FetchKind(type: attempt.typeName) == nil { attemptLog.recordStart(of: attempt) }
-    (attempt.phase, attempt.heldSince) = (.held(run), attempt.heldSince ?? MonotonicClock.now)
+    attempt.phase = .held(run)
+    attempt.heldSince = attempt.heldSince ?? MonotonicClock.now
     attempt.pass?.noteHold(.capacity)
     if !attempt.isReportedAsWaiting {
       // Drop attempts that have begun. They would otherwise stay in memory until the timer fires, long after they have

@@ -30,6 +30,7 @@ final class Reservation: @unchecked Sendable {
   private func resize(_ tasks: Int, _ bytes: Int) {
     pool.admission.reservedTasks += tasks - self.tasks
     pool.admission.reservedBytes += bytes - self.bytes
-    (self.tasks, self.bytes) = (tasks, bytes)
+    self.tasks = tasks
+    self.bytes = bytes
   }
 }

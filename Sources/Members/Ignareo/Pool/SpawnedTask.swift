@@ -60,7 +60,8 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
     // Owned by: this object.
     let storage = UnsafeMutablePointer<Value>.allocate(capacity: 1)
     storage.initialize(to: value)
-    (phase, content) = (.succeeded, UnsafeMutableRawPointer(storage))
+    phase = .succeeded
+    content = UnsafeMutableRawPointer(storage)
     waits?.notify(self)
     leaveParent()
   }
@@ -74,7 +75,8 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
   private final func end(_ error: any Error) async {
     await finishBody()
     let waits = takeWaits()
-    (phase, content) = (.failed, Unmanaged.passRetained(TaskError(error)).toOpaque())
+    phase = .failed
+    content = Unmanaged.passRetained(TaskError(error)).toOpaque()
     waits?.notify(self)
     leaveParent()
   }

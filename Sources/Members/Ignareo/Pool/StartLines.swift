@@ -24,7 +24,10 @@ final class StartLine: Sendable {
     sender: String?, batchID: String? = nil, trace: TraceParent? = nil, batch: ShardBatch? = nil,
     hasStorePeer: Bool = false
   ) {
-    (self.sender, self.batchID, self.trace, self.batch) = (sender, batchID, trace, batch)
+    self.sender = sender
+    self.batchID = batchID
+    self.trace = trace
+    self.batch = batch
     self.hasStorePeer = hasStorePeer
   }
 

@@ -267,7 +267,8 @@ package final class TaskPool: @unchecked Sendable {
     record.remarks = span.remarks
     record.attemptsBegun += span.remarks.stepRetries
     guard record.firstStart == nil else { return }
-    (record.firstStart, record.held) = (span.begin, span.held)
+    record.firstStart = span.begin
+    record.held = span.held
     record.type.note(queued: span.begin - record.acceptedAt)
   }
 

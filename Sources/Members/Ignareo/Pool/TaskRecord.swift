@@ -79,7 +79,8 @@ package final class TaskRecord: @unchecked Sendable {
     self.type = type
     self.createdAt = createdAt
     self.acceptedAt = acceptedAt
-    (name, meta) = (draft.name, draft.meta)
+    name = draft.name
+    meta = draft.meta
     bytes = draft.bytes
     attemptsBegun = attemptsBefore
   }

@@ -42,7 +42,9 @@ class TaskRun: PooledJob, @unchecked Sendable {
     func begin() {
       guard let whenBegun else { return }
       // Waits before the start must not extend the timeout.
-      (self.whenBegun, heldBefore, heldSince) = (nil, .zero, MonotonicClock.now)
+      self.whenBegun = nil
+      heldBefore = .zero
+      heldSince = MonotonicClock.now
       whenBegun()
     }
 
@@ -55,7 +57,8 @@ class TaskRun: PooledJob, @unchecked Sendable {
     func noteHeld(_ isHeld: Bool) {
       let now = MonotonicClock.now
       if activeWaitCount > 0 { heldBefore += now - heldSince }
-      (activeWaitCount, heldSince) = (activeWaitCount + (isHeld ? 1 : -1), now)
+      activeWaitCount = activeWaitCount + (isHeld ? 1 : -1)
+      heldSince = now
     }
 
     /// Returns the total duration of the waits that do not count toward the timeout.
@@ -100,8 +103,11 @@ class TaskRun: PooledJob, @unchecked Sendable {
     init(
       runner: LoopRunner, attempt: Int, saysRepeatable: Bool? = nil, pass: TaskPass? = nil, trace: TraceParent? = nil
     ) {
-      (self.runner, self.attempt, self.saysRepeatable) = (runner, attempt, saysRepeatable)
-      (self.pass, self.trace) = (pass, trace)
+      self.runner = runner
+      self.attempt = attempt
+      self.saysRepeatable = saysRepeatable
+      self.pass = pass
+      self.trace = trace
     }
   }
 
@@ -188,7 +194,8 @@ class TaskRun: PooledJob, @unchecked Sendable {
   func release(_ child: TaskRun) {
     if let previous = child.previous { previous.next = child.next } else { firstChild = child.next }
     child.next?.previous = child.previous
-    (child.previous, child.next) = (nil, nil)
+    child.previous = nil
+    child.next = nil
     guard firstChild == nil, case .children(let waiting) = suspension else { return }
     suspension = .none
     waiting.resume()

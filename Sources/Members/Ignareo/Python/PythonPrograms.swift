@@ -44,7 +44,10 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
 
   init(_ runtime: PythonRuntime, on loop: EventLoop, log: Log, ownGate: GateContext?) {
     self.ownGate = ownGate
-    (settings, store, self.loop, self.log) = (runtime.settings, runtime.store, loop, log)
+    settings = runtime.settings
+    store = runtime.store
+    self.loop = loop
+    self.log = log
     summary = Mutex(Summary(tasksPerProcess: runtime.settings.tasksPerProcess(.threads)))
   }
 
@@ -83,8 +86,10 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
     ]
     var worker = WorkerSpecification(
       name: ShippedCode.taskType, command: "exec " + words.map(Self.quoted).joined(separator: " "))
-    (worker.processes, worker.tasksPerProcess) = (settings.processes, settings.tasksPerProcess(program.engine))
-    (worker.resourceLimits, worker.startsOnDemand) = (settings.bounds, true)
+    worker.processes = settings.processes
+    worker.tasksPerProcess = settings.tasksPerProcess(program.engine)
+    worker.resourceLimits = settings.bounds
+    worker.startsOnDemand = true
     let pool = WorkerPool(worker, on: loop, log: log, defaultGate: ownGate)
     entries[program] = Entry(pool: pool, usedAt: loop.now)
     pool.start()

@@ -38,7 +38,9 @@ struct PythonRuntime: Sendable {
   }
 
   private func program(of arguments: JSONValue) throws(TaskFailure) -> PythonProgram {
-    var (code, attachment, engine): (String?, String?, PythonProgram.Engine?) = (nil, nil, .threads)
+    var code: String? = nil
+    var attachment: String? = nil
+    var engine: PythonProgram.Engine? = .threads
     arguments.forEachMember { key, value in
       switch key {
       case "code": code = value.string

@@ -58,7 +58,8 @@ package final class NodeService: @unchecked Sendable {
     // Stay within the file descriptor limit, so that excess requests wait for a connection slot instead of failing.
     http.maxConnections = min(
       http.maxConnections, max(1, Limits.connections(within: ProcessSetup.openFileLimit) / loops.count))
-    (http.targetGuard, http.prefersReuse) = (targets, true)
+    http.targetGuard = targets
+    http.prefersReuse = true
     http.bodyBudget = BodyBudget(total: min(Limits.maxInFlightBodyBytes, memory / 4))
     let window = ResultWindow(limit: Limits.resultWindowBytes * max(2, loops.count))
     http.isCongested = { window.isFull }
@@ -129,11 +130,15 @@ package final class NodeService: @unchecked Sendable {
   package func status(name: String, version: String, resources: MemberResources? = nil) -> [UInt8] {
     let load = load
     var memberLoad = load.memberLoad
-    (memberLoad.version, memberLoad.connectionsPerHost) = (MessageVersion.current, connectionsPerHost)
+    memberLoad.version = MessageVersion.current
+    memberLoad.connectionsPerHost = connectionsPerHost
     memberLoad.readStores = runners[0].stores.readableNames
-    (memberLoad.stores, memberLoad.process) = (runners[0].stores.names, process.update(lag: loop.lag))
-    (memberLoad.shardHistory, memberLoad.clockMicroseconds) = (api.shardHistory, WallClock.microseconds)
-    (memberLoad.taskTypes, memberLoad.repeatableTypes) = (pool.types.names, pool.types.repeatableNames)
+    memberLoad.stores = runners[0].stores.names
+    memberLoad.process = process.update(lag: loop.lag)
+    memberLoad.shardHistory = api.shardHistory
+    memberLoad.clockMicroseconds = WallClock.microseconds
+    memberLoad.taskTypes = pool.types.names
+    memberLoad.repeatableTypes = pool.types.repeatableNames
     memberLoad.resources = resources
     var writer = JSONWriter()
     writer.object { object in

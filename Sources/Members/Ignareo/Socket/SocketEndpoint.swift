@@ -29,7 +29,10 @@ final class SocketEndpoint {
   /// The number of sockets that have ever been opened.
   private(set) var opened = 0
 
-  init(pool: TaskPool, values: WaitingValues) { (self.pool, self.values) = (pool, values) }
+  init(pool: TaskPool, values: WaitingValues) {
+    self.pool = pool
+    self.values = values
+  }
 
   func open(_ exchange: HTTPExchange) {
     guard !pool.isDraining else { return exchange.respond(Problem(PoolRefusal.draining)) }

@@ -13,9 +13,9 @@ struct BodyPrefix {
 
   /// - Parameter pageBytes: how many bytes of the body the task processes as a page, or nil if it processes none.
   init(_ head: HTTPClientResponse.Head, pageBytes: Int?) {
-    (contentType, maxBytes, isPage) = (
-      head.headers["content-type"], pageBytes ?? StoreLimits.sniffedBytes, pageBytes != nil
-    )
+    contentType = head.headers["content-type"]
+    maxBytes = pageBytes ?? StoreLimits.sniffedBytes
+    isPage = pageBytes != nil
   }
 
   /// The bytes from which the file type is detected.

@@ -27,14 +27,18 @@ final class BodyPump: @unchecked Sendable {
   /// Whether the pump closed the connection because a write took too long. The caller should resume.
   private(set) var didDisconnect = false
 
-  init(to destination: any Destination, on loop: EventLoop) { (self.destination, self.loop) = (destination, loop) }
+  init(to destination: any Destination, on loop: EventLoop) {
+    self.destination = destination
+    self.loop = loop
+  }
 
   deinit { Self.totalBufferedBytes.subtract(buffer.count, ordering: .relaxed) }
 
   /// Starts pumping a transfer. Call this for each response head whose body should be saved, and call `settle()` when
   /// that transfer has ended.
   func attach(_ transfer: HTTPTransfer, isResumable: Bool) {
-    (self.transfer, self.isResumable) = (transfer, isResumable)
+    self.transfer = transfer
+    self.isResumable = isResumable
     slot = slot ?? Self.slots.tryAcquire(1)
     guard slot == nil else { return }
     transfer.pause()
@@ -71,7 +75,10 @@ final class BodyPump: @unchecked Sendable {
 
   /// Releases the slot. Call this before each request, because the request may have to wait for a connection whose
   /// current user is waiting for this slot.
-  func detach() { (slot, didDisconnect) = (nil, false) }
+  func detach() {
+    slot = nil
+    didDisconnect = false
+  }
 
   /// Writes the remaining bytes and commits the file. Call `settle()` first.
   func publish() async throws -> SavedFile {

@@ -14,7 +14,9 @@ package final class DownloadMeter {
     package let remaining: Int
 
     package init(received: Int, sized: Int, remaining: Int) {
-      (self.received, self.sized, self.remaining) = (received, sized, remaining)
+      self.received = received
+      self.sized = sized
+      self.remaining = remaining
     }
   }
 

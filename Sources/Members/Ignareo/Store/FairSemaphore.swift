@@ -18,14 +18,20 @@ final class FairSemaphore: Sendable {
   private let capacity: Int
   private let state: Lock<State>
 
-  init(_ capacity: Int) { (self.capacity, state) = (capacity, Lock(State(available: capacity))) }
+  init(_ capacity: Int) {
+    self.capacity = capacity
+    state = Lock(State(available: capacity))
+  }
 
   /// An acquired amount, which is returned to the semaphore when this object is deinitialized.
   final class Permit: Sendable {
     private let semaphore: FairSemaphore
     private let amount: Int
 
-    fileprivate init(_ amount: Int, of semaphore: FairSemaphore) { (self.amount, self.semaphore) = (amount, semaphore) }
+    fileprivate init(_ amount: Int, of semaphore: FairSemaphore) {
+      self.amount = amount
+      self.semaphore = semaphore
+    }
 
     deinit { semaphore.update { $0.available += amount } }
   }

@@ -29,7 +29,8 @@ final class FileOwner: Sendable {
     /// The hash including `account`. Its prefix, which appears in file names, comes from `anonymous`, so a file keeps
     /// its name when an account takes it over.
     var hash: String {
-      let (anonymous, prefix) = (anonymous, SavePath.shortSuffixLength)
+      let anonymous = anonymous
+      let prefix = SavePath.shortSuffixLength
       guard !account.isEmpty else { return anonymous }
       let whole = Digest.identifier(anonymous, account.joined(separator: "\n"))
       return String(anonymous.prefix(prefix) + whole.dropFirst(prefix))
@@ -51,9 +52,8 @@ final class FileOwner: Sendable {
   convenience init(_ request: FetchRequest, job: SaveArgument.Job?, masks: [SecretMask]) {
     let url = String(Substring(request.url.utf8.prefix { $0 != UInt8(ascii: "#") }))
     var exact = Self.traits(url, request.headers, masks)
-    (exact.method, exact.body) = (
-      request.method, request.body.map { Digest.sha256($0) } ?? request.fileBody?.identity ?? ""
-    )
+    exact.method = request.method
+    exact.body = request.body.map { Digest.sha256($0) } ?? request.fileBody?.identity ?? ""
     if case .digest(let user, _) = request.authorization { exact.users[0] = user }
     if case .oauth2(let client) = request.authorization { exact.users[1] = client.account }
     if let certificate = request.clientCertificate { exact.account.append(certificate) }
@@ -78,7 +78,8 @@ final class FileOwner: Sendable {
   ///
   /// - Parameter flowFile: the file's identity within the flow, from `FlowFiles`.
   convenience init(flowFile: String, _ overrides: FlowOverrides?, masks: [SecretMask]) {
-    let (headers, job) = (overrides?.headers ?? HTTPHeaders(), overrides?.save?.job)
+    let headers = overrides?.headers ?? HTTPHeaders()
+    let job = overrides?.save?.job
     var exact = Self.traits(flowFile, headers, masks)
     exact.account += Self.account(of: overrides?.login)
     var general = exact

@@ -49,6 +49,7 @@ struct ContentRange: Equatable {
     guard numbers.count == 3, let first = numbers[0], let last = numbers[1], let total = numbers[2],
       first <= last, last < total
     else { return nil }
-    (self.first, self.total) = (first, total)
+    self.first = first
+    self.total = total
   }
 }

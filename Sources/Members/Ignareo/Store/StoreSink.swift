@@ -77,7 +77,9 @@ final class StoreSink: ReplaySink {
       if !isMarkdown { target.cachedContents = fetcher.cache?.storedContents ?? [] }
       return target
     }
-    (self.request, self.buffer, self.fetcher) = (request, buffer, fetcher)
+    self.request = request
+    self.buffer = buffer
+    self.fetcher = fetcher
     maxBytes = save.maxBytes
     check = SubstituteCheck(
       request: request, target: try target(isMarkdown: false), store: store, context: context,
@@ -103,7 +105,8 @@ final class StoreSink: ReplaySink {
     {
       (version, offset) = partial
     }
-    var (furthest, stalls) = (offset, 0)
+    var furthest = offset
+    var stalls = 0
     while true {
       var failure: TaskFailure
       switch try await send() {
@@ -265,7 +268,8 @@ final class StoreSink: ReplaySink {
     } else if markdownFile != nil, head.isHTML {
       verdict = convert(head, &route)
     } else if head.status == 206, isResuming {
-      (verdict, route.use) = (resume(head), .counted)
+      verdict = resume(head)
+      route.use = .counted
     } else {
       verdict = begin(head, &route)
     }

@@ -19,7 +19,9 @@ struct PageCharset {
   private var position = 0
 
   private init(_ bytes: [UInt8], _ scanLength: ScanLength) {
-    (self.bytes, self.scanLength, end) = (bytes, scanLength, min(bytes.count, scanLength.rawValue))
+    self.bytes = bytes
+    self.scanLength = scanLength
+    end = min(bytes.count, scanLength.rawValue)
   }
 
   /// Returns nil if the page declares no known charset.
@@ -70,7 +72,9 @@ struct PageCharset {
   }
 
   private mutating func charsetOfMeta() -> Charset? {
-    var (isPragma, named, inContent): (Bool, Range<Int>?, ArraySlice<UInt8>?) = (false, nil, nil)
+    var isPragma: Bool = false
+    var named: Range<Int>? = nil
+    var inContent: ArraySlice<UInt8>? = nil
     while let (name, value) = attribute() {
       if equal(name, "http-equiv") { isPragma = equal(value, "content-type") }
       if equal(name, "charset"), named == nil { named = value }

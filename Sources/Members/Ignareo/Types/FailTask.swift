@@ -32,7 +32,8 @@ enum FailTask {
     }
     // A `badArguments` failure is not retryable, unless `times` says that a later attempt will succeed.
     let isRetryable = code != .badArguments || value["times"] != nil
-    let (failure, failures) = (TaskFailure(code, message, isRetryable: isRetryable, mayHaveTakenEffect: false), times)
+    let failure = TaskFailure(code, message, isRetryable: isRetryable, mayHaveTakenEffect: false)
+    let failures = times
     return PreparedTask(isRepeatable: true) { context in
       guard context.attempt > failures else { throw failure }
       return .object { $0.member("attempt", context.attempt) }

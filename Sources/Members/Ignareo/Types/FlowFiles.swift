@@ -42,7 +42,8 @@ final class FlowFiles {
     guard save.isDirectory else {
       // The first request for a path is identified by the path alone, because a rerun may reach the path through
       // another branch or with a newly signed URL.
-      let (key, request) = (OnceKey(path.utf8), OnceKey(step.utf8 + arguments.bytes))
+      let key = OnceKey(path.utf8)
+      let request = OnceKey(step.utf8 + arguments.bytes)
       if firstRequests[key] == nil { firstRequests[key] = request }
       return Digest.identifier(flowHash, path, firstRequests[key] == request ? "" : "\(request.hash)")
     }

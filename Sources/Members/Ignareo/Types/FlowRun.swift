@@ -29,7 +29,9 @@ struct FlowRun {
   }
 
   private init(_ machine: FlowMachine, _ session: FlowSession, _ context: TaskContext) {
-    (self.machine, self.session, self.context) = (machine, session, context)
+    self.machine = machine
+    self.session = session
+    self.context = context
   }
 
   private var shared: TaskRun.Shared { context.run.shared }
@@ -92,7 +94,8 @@ struct FlowRun {
     while true {
       do {
         let response = try await session.send(request, file: &fileIdentity, context)
-        (hasProgress, lastFailure) = (true, nil)
+        hasProgress = true
+        lastFailure = nil
         return .responded(response)
       } catch let failure as TaskFailure {
         lastFailure = failure
@@ -125,7 +128,10 @@ struct FlowRun {
     var tasks: [TaskHandle<Void>] = []
     var lastFailure: TaskFailure?
 
-    init(_ rounds: FlowRounds, _ session: FlowSession) { (self.rounds, self.session) = (rounds, session) }
+    init(_ rounds: FlowRounds, _ session: FlowSession) {
+      self.rounds = rounds
+      self.session = session
+    }
   }
 
   private mutating func run(_ rounds: FlowRounds) async throws -> FlowRounds {
@@ -138,7 +144,8 @@ struct FlowRun {
     defer { runners.tasks = [] }
     // Wait for every task even after a timeout, so that the failure names the step that was running.
     for task in runners.tasks { try await task.task.waitPropagatingCancellation() }
-    (hasProgress, lastFailure) = (true, runners.lastFailure)
+    hasProgress = true
+    lastFailure = runners.lastFailure
     return runners.rounds
   }
 
@@ -196,7 +203,8 @@ extension TaskFailure {
   fileprivate func withDetails(of requestFailure: TaskFailure?) -> TaskFailure {
     guard let requestFailure, requestFailure.code == code, requestFailure.answer == answer else { return self }
     var failure = self
-    (failure.responseText, failure.isAccessDenied) = (requestFailure.responseText, requestFailure.isAccessDenied)
+    failure.responseText = requestFailure.responseText
+    failure.isAccessDenied = requestFailure.isAccessDenied
     failure.pausesBatch = requestFailure.pausesBatch
     failure.failedStore = requestFailure.failedStore
     return failure

@@ -42,8 +42,10 @@ final class FlowSession {
   private var loginRedirect: LoginRedirect?
 
   init(flow: JSONValue, overrides: FlowOverrides?, isLogin: Bool) {
-    (self.flow, self.overrides) = (flow, overrides)
-    (cookies, trail) = (CookieJar(overrides?.login), isLogin ? LoginTrail() : nil)
+    self.flow = flow
+    self.overrides = overrides
+    cookies = CookieJar(overrides?.login)
+    trail = isLogin ? LoginTrail() : nil
   }
 
   /// - Parameter file: set to the identity of the saved file, if the response is saved. Pass the same value to repeat
@@ -53,7 +55,8 @@ final class FlowSession {
     loginRedirect = nil
     let earlierCookies = trail == nil ? nil : cookies.cookies
     let fetched = try await pipeline.run()
-    let (response, json) = (fetched.response, fetched.output.jsonText)
+    let response = fetched.response
+    let json = fetched.output.jsonText
     if let earlierCookies { record(response, to: pipeline.plan.request, after: earlierCookies) }
     if response.wasRedirected {
       loginRedirect = LoginRedirect(

@@ -49,7 +49,8 @@ extension TaskFailure {
       Code(failure.code), "/args\(failure.message)", isRetryable: failure.isRetryable,
       mayHaveTakenEffect: failure.mayHaveTakenEffect, pointer: "/args\(failure.pointer)")
     answer = failure.response.map { Answer(url: $0.url, status: $0.status) }
-    (retryAfter, isForbiddenTarget) = (failure.retryAfter, failure.isForbiddenTarget)
+    retryAfter = failure.retryAfter
+    isForbiddenTarget = failure.isForbiddenTarget
   }
 }
 
@@ -65,7 +66,8 @@ extension FlowFailure {
       Code(failure.code), failure.message, isRetryable: failure.isRetryable,
       mayHaveTakenEffect: failure.mayHaveTakenEffect)
     response = failure.answer.map { Response(url: $0.url, status: $0.status) }
-    (retryAfter, isForbiddenTarget) = (failure.retryAfter, failure.isForbiddenTarget)
+    retryAfter = failure.retryAfter
+    isForbiddenTarget = failure.isForbiddenTarget
   }
 }
 

@@ -23,7 +23,8 @@ enum HTTPTask {
     private let transfersFile: Bool
 
     init(_ plan: consuming FetchPlan) {
-      (isRepeatable, transfersFile) = (plan.isRepeatable, isDownload(plan) || plan.request.fileBody != nil)
+      isRepeatable = plan.isRepeatable
+      transfersFile = isDownload(plan) || plan.request.fileBody != nil
       self.plan = plan
     }
 

@@ -39,7 +39,11 @@ package final class TaskType: Sendable {
     name: String, summary: String, timeout: Duration = .seconds(60), schema: JSONValue,
     compile: @escaping @Sendable (JSONValue, FetchCompiler) throws(ArgumentError) -> PreparedTask
   ) {
-    (self.name, self.summary, self.timeout, self.schema, isRepeatable) = (name, summary, timeout, schema, false)
+    self.name = name
+    self.summary = summary
+    self.timeout = timeout
+    self.schema = schema
+    isRepeatable = false
     self.compile = compile
     prepare = { arguments throws(TaskFailure) in
       do throws(ArgumentError) { return try compile(arguments, FetchCompiler(urls: .client)) } catch {
@@ -83,7 +87,9 @@ package struct PreparedTask: Sendable {
     run: @escaping @Sendable (TaskContext) async throws -> JSONValue
   ) {
     self.boundsDepth = boundsDepth
-    (self.isRepeatable, self.waitsForSlot, self.authority) = (isRepeatable, waitsForSlot, authority)
+    self.isRepeatable = isRepeatable
+    self.waitsForSlot = waitsForSlot
+    self.authority = authority
     self.run = run
   }
 

@@ -14,7 +14,9 @@ struct BodyReader: Sendable {
 
     init(of file: File) throws(FileError) {
       let status = try file.status()
-      (inode, size, modified) = (status.inode, status.size, status.modified)
+      inode = status.inode
+      size = status.size
+      modified = status.modified
     }
   }
 

@@ -22,7 +22,9 @@ final class FileUpload: UploadSource {
   private var isActive = false
 
   private init(_ reader: BodyReader, _ thread: BackgroundThread, _ loop: EventLoop) {
-    (self.reader, self.thread, self.loop) = (reader, thread, loop)
+    self.reader = reader
+    self.thread = thread
+    self.loop = loop
   }
 
   deinit { setActive(false) }
@@ -35,7 +37,8 @@ final class FileUpload: UploadSource {
     guard let thread else { throw TaskFailure(.rejected, "cannot start a thread for uploads; raise ulimit -u") }
     let boundary = String(UInt128.random(in: 1 << 124 ... .max), radix: 16)
     let segments = body.segments(boundary: boundary, headers: &request.headers)
-    let (loop, stores) = (context.runner.loop, context.runner.stores)
+    let loop = context.runner.loop
+    let stores = context.runner.stores
     let upload = FileUpload(try await thread.perform(on: loop) { try BodyReader(segments, in: stores) }, thread, loop)
     request.body = .upload(HTTPUpload(source: upload))
     // An explicit timeout replaces the idle timeout, because the server may need that long to process the file.

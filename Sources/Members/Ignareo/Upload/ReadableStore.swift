@@ -35,7 +35,8 @@ package struct ReadableStore: Sendable {
   /// Returns a fingerprint that changes when the file's content changes. Jobs persist the fingerprint, so its format
   /// must not change.
   package func version(of path: String) throws -> String {
-    let (file, digest) = (try open(path), Digest())
+    let file = try open(path)
+    let digest = Digest()
     let status = try file.status()
     guard status.size <= Self.maxHashedBytes else {
       let modified = status.modified.components

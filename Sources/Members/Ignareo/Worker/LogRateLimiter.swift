@@ -20,7 +20,10 @@ struct LogRateLimiter {
   }
 
   mutating func take(at now: Instant) -> Verdict {
-    if now - windowStart >= Self.window { (windowStart, linesInWindow) = (now, 0) }
+    if now - windowStart >= Self.window {
+      windowStart = now
+      linesInWindow = 0
+    }
     if linesInWindow < maxLines {
       linesInWindow += 1
       return .allow

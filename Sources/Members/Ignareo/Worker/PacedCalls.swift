@@ -12,7 +12,10 @@ struct PacedCalls {
     let key: TaskKey
     let limit: TaskLimit
 
-    init(_ ticket: GateTicket) { (key, limit) = (ticket.key, ticket.terms.limit) }
+    init(_ ticket: GateTicket) {
+      key = ticket.key
+      limit = ticket.terms.limit
+    }
   }
 
   private var leaders: [Lane: WorkerCall] = [:]

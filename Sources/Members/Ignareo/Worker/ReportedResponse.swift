@@ -14,7 +14,8 @@ struct ReportedResponse: Sendable {
   /// Returns nil if there is no valid status. Invalid headers are skipped.
   init?(_ json: JSONValue) {
     guard let status = json["status"]?.int, (100...999).contains(status) else { return nil }
-    var (headers, count) = (HTTPHeaders(), 0)
+    var headers = HTTPHeaders()
+    var count = 0
     if let fields = json["headers"], fields.kind == .object {
       fields.forEachMember { key, field in
         count += 1
@@ -22,7 +23,8 @@ struct ReportedResponse: Sendable {
         if HTTPHeaders.isValidName(key.string), HTTPHeaders.isValidValue(value) { headers.add(key.string, value) }
       }
     }
-    (self.status, self.headers) = (status, headers)
+    self.status = status
+    self.headers = headers
   }
 
   func advice(at now: Timestamp) -> RetryAdvice { RetryAdvice(status: status, headers: headers, now: now) }

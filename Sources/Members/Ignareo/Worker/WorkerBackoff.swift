@@ -8,7 +8,10 @@ struct WorkerBackoff {
   private let first: Duration
   private let longest: Duration
 
-  init(_ limits: WorkerLimits) { (first, longest) = (limits.firstBackoff, limits.longestBackoff) }
+  init(_ limits: WorkerLimits) {
+    first = limits.firstBackoff
+    longest = limits.longestBackoff
+  }
 
   /// Whether the process has crashed so many times in a row that queued tasks should not wait for it.
   var isCrashLooping: Bool { consecutiveCrashes >= Limits.maxWorkerCrashes }

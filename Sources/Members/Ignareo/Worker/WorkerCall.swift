@@ -67,7 +67,8 @@ final class WorkerCall: @unchecked Sendable {
   private let handOver = Atomic(false)
 
   init(_ arguments: JSONValue, onFirstDispatch: @escaping () -> Void = {}) {
-    (self.arguments, self.onFirstDispatch) = (arguments, onFirstDispatch)
+    self.arguments = arguments
+    self.onFirstDispatch = onFirstDispatch
   }
 
   private var continuation: Continuation? {

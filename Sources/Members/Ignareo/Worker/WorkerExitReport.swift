@@ -10,7 +10,11 @@ struct WorkerExitReport {
   let lastLine: String
 
   init(_ worker: String, _ number: Int, _ pid: Int32, _ end: ProcessTermination, _ lastLine: String) {
-    (self.worker, self.number, self.pid, self.end, self.lastLine) = (worker, number, pid, end, lastLine)
+    self.worker = worker
+    self.number = number
+    self.pid = pid
+    self.end = end
+    self.lastLine = lastLine
   }
 
   /// Describes the exit status. A shell that runs a compound command reports death by signal N as exit status 128 + N.

@@ -134,7 +134,8 @@ enum WorkerMessage {
     var failure = TaskFailure(
       code, message, isRetryable: retryable?.bool ?? (code == .httpStatus ? advice?.isRetryable : nil),
       mayHaveTakenEffect: error["effect"]?.bool ?? true)
-    (failure.retryAfter, failure.diagnostics) = (advice?.delay, diagnostics(in: error))
+    failure.retryAfter = advice?.delay
+    failure.diagnostics = diagnostics(in: error)
     failure.hasFailedToLoad = error["load_failed"]?.bool == true
     return failure
   }
@@ -149,7 +150,8 @@ enum WorkerMessage {
 
   /// Extracts the ID from a response that cannot be parsed, so that the matching task can fail immediately.
   private static func id(inUnreadable line: ArraySlice<UInt8>) -> Int? {
-    var (depth, index) = (0, line.startIndex)
+    var depth = 0
+    var index = line.startIndex
     var key: ArraySlice<UInt8> = []
     var isAfterColon = false
     while index < line.endIndex {

@@ -19,7 +19,9 @@ final class WorkerOutputLogger: @unchecked Sendable {
 
   init(_ specification: WorkerSpecification, number: Int, loop: EventLoop, log: Log) {
     worker = specification.name
-    (self.number, self.loop, self.log) = (number, loop, log)
+    self.number = number
+    self.loop = loop
+    self.log = log
     rateLimiter = LogRateLimiter(linesPerSecond: specification.limits.maxLogLinesPerSecond)
   }
 

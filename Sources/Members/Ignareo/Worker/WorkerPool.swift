@@ -44,7 +44,9 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   /// Can be called from any thread. No process runs before `start()`.
   init(_ specification: WorkerSpecification, on loop: EventLoop, log: Log, defaultGate: GateContext? = nil) {
     self.defaultGate = defaultGate ?? .standalone(on: loop)
-    (self.specification, self.loop, self.log) = (specification, loop, log)
+    self.specification = specification
+    self.loop = loop
+    self.log = log
     resourceMonitor = WorkerResourceMonitor(specification.resourceLimits, on: loop)
     if !specification.startsOnDemand { processes = (1...specification.processes).map { WorkerProcess($0, of: self) } }
   }

@@ -16,9 +16,8 @@ extension WorkerProcess {
     cancels.removeAll()
     permits.releaseAll()
     let calls = inFlight.takeAll(readBytes: child.writtenBytes - child.unreadBytes)
-    let (previousState, report) = (
-      state, WorkerExitReport(specification.name, number, child.pid, end, outputLogger.lastLine)
-    )
+    let previousState = state
+    let report = WorkerExitReport(specification.name, number, child.pid, end, outputLogger.lastLine)
     if case .awaitingExit(_, let timer) = previousState { timer.cancel() }
     pool.noteEnd()
     for call in calls.read { call.finish(outcomeOfLostCall(call, report, previousState)) }

@@ -72,7 +72,8 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   init(_ number: Int, of pool: WorkerPool) {
     self.number = number
     self.pool = pool
-    (specification, log) = (pool.specification, pool.log)
+    specification = pool.specification
+    log = pool.log
     outputLogger = WorkerOutputLogger(specification, number: number, loop: pool.loop, log: log)
     lines = LineSplitter(limit: specification.limits.maxLineBytes)
     backoff = WorkerBackoff(specification.limits)
@@ -143,10 +144,14 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     mark = WorkerPools.nextMark()
     command.mark = mark
     command.openFileLimit = specification.resourceLimits.openFiles
-    (command.input, command.output, command.errors) = (.pipe, .pipe, .pipe)
+    command.input = .pipe
+    command.output = .pipe
+    command.errors = .pipe
     command.parentDeathSignal = SIGTERM
     lines = LineSplitter(limit: specification.limits.maxLineBytes)
-    (invalidLineCount, hello, unreadReplies) = (0, nil, UnreadReplies())
+    invalidLineCount = 0
+    hello = nil
+    unreadReplies = UnreadReplies()
     do throws(LoopError) {
       let child = try ChildProcess(command, on: pool.loop)
       child.delegate = self

@@ -15,7 +15,10 @@ final class WorkerResourceMonitor: @unchecked Sendable {
   /// responded.
   private var baselines: [pid_t: (responseCount: Int, time: Duration)] = [:]
 
-  init(_ bounds: WorkerResourceLimits, on loop: EventLoop) { (self.bounds, self.loop) = (bounds, loop) }
+  init(_ bounds: WorkerResourceLimits, on loop: EventLoop) {
+    self.bounds = bounds
+    self.loop = loop
+  }
 
   /// - Parameter processes: returns the processes that are currently running.
   func start(_ processes: @escaping () -> [(WorkerProcess, ChildProcess)]) {

@@ -60,7 +60,8 @@ enum WorkerTask {
     let call = WorkerCall(arguments) { loop.execute { attempt.begin() } }
     call.onPermitWait = { isWaiting in loop.execute { attempt.noteHeld(isWaiting) } }
     if let (line, index) = attempt.origin, let batch = line.batchID { call.origin = (batch, index) }
-    (call.masks, call.gateContext) = (attempt.masks, attempt.pass?.context)
+    call.masks = attempt.masks
+    call.gateContext = attempt.pass?.context
     call.ticket = attempt.pass?.delegateStart(to: poolLoop)
     attempt.pass?.onChange = { changed in poolLoop.execute { call.change(to: changed) } }
     attempt.startClaim = call.claim

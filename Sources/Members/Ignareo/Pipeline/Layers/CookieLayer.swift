@@ -99,7 +99,8 @@ struct CookieLayer: FetchLayer {
     case .failed(let fillError, _): return fillError
     case .filled, .inProgress: return nil
     }
-    var (request, outcome) = (originalRequest.sideRequest(for: url), SharedCookieJar.Claim?.none)
+    var request = originalRequest.sideRequest(for: url)
+    var outcome = SharedCookieJar.Claim?.none
     request.cookies = jar
     defer { jar.release(url, as: outcome) }
     let start = MonotonicClock.now

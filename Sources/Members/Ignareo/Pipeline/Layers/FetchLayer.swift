@@ -39,8 +39,11 @@ extension HTTPClientRequest {
   /// - Parameter url: must be within the `CredentialScope` of the request.
   func sideRequest(for url: String) -> HTTPClientRequest {
     var side = self
-    (side.method, side.url, side.body) = ("GET", url, .none)
-    (side.redirectToGetVeto, side.isErrorStatus) = (nil, nil)
+    side.method = "GET"
+    side.url = url
+    side.body = .none
+    side.redirectToGetVeto = nil
+    side.isErrorStatus = nil
     for name in Self.requestSpecificHeaders { side.headers.remove(name) }
     if exchange(&side.hasAutomaticReferrer, with: false) { side.headers.remove(Referrer.fieldName) }
     return side

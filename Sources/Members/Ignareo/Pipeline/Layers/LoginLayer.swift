@@ -16,7 +16,8 @@ struct LoginLayer: FetchLayer {
   let next: any FetchLayer
 
   func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
-    let (cookies, recorder) = (request.cookies, CookieRecorder(request.cookies))
+    let cookies = request.cookies
+    let recorder = CookieRecorder(request.cookies)
     request.cookies = recorder
     defer {
       request.cookies = cookies
@@ -63,7 +64,8 @@ struct LoginLayer: FetchLayer {
       var failure = TaskFailure(
         .httpStatus, CheckFailure([.loginPage], cause).message, isRetryable: false,
         mayHaveTakenEffect: !denial.hadNoEffect && !HTTPMethod.isSafe(request.method))
-      (failure.answer, failure.pausesBatch) = (TaskFailure.Answer(url: response.url, status: response.status), true)
+      failure.answer = TaskFailure.Answer(url: response.url, status: response.status)
+      failure.pausesBatch = true
       throw failure
     }
   }
@@ -93,7 +95,8 @@ struct LoginLayer: FetchLayer {
   /// factor redirects every request back to that step.
   private func warnIfSentBack(_ response: HTTPClientResponse, _ request: HTTPClientRequest) {
     guard response.wasRedirected, request.method == "GET", response.url == login.landingURL else { return }
-    let (url, landing) = (URLTarget.forDisplay(request.url), URLTarget.forDisplay(response.url))
+    let url = URLTarget.forDisplay(request.url)
+    let landing = URLTarget.forDisplay(response.url)
     context.run.shared.warn(
       .check(.loginPage), "GET \(url) was redirected to \(landing), where the login ended; it may lack a step")
   }

@@ -30,8 +30,11 @@ struct OAuthLayer: FetchLayer {
   private func sendWithToken(_ originalRequest: HTTPClientRequest, into sink: any BodySink) async throws
     -> (HTTPClientResponse, BearerToken)
   {
-    let (source, runner, shared) = (source, context.runner, context.run.shared)
-    var (request, withdrawn) = (originalRequest, 0)
+    let source = source
+    let runner = context.runner
+    let shared = context.run.shared
+    var request = originalRequest
+    var withdrawn = 0
     while true {
       let use = TokenUse(
         try await source.token(like: originalRequest, context), mayWithdraw: withdrawn < Self.maxWithdrawals)
@@ -56,12 +59,17 @@ private final class TokenUse: @unchecked Sendable {
   private(set) var isWithdrawn = false
   private var mayWithdraw: Bool
 
-  init(_ token: BearerToken, mayWithdraw: Bool) { (self.token, self.mayWithdraw) = (token, mayWithdraw) }
+  init(_ token: BearerToken, mayWithdraw: Bool) {
+    self.token = token
+    self.mayWithdraw = mayWithdraw
+  }
 
   /// Switches to the current token, and returns whether the request may be sent. Only the initial request can be
   /// withdrawn, not a redirect, because by then the server may have acted.
   func proceeds(with current: BearerToken?) -> Bool {
-    (token, isWithdrawn, mayWithdraw) = (current ?? token, current == nil && mayWithdraw, false)
+    token = current ?? token
+    isWithdrawn = current == nil && mayWithdraw
+    mayWithdraw = false
     return !isWithdrawn
   }
 }

@@ -16,14 +16,16 @@ struct Transport: FetchLayer {
       request.headers.add(TraceParent.field, trace.headerValue(.random(in: 1 ... .max)))
     }
     request.acceptsCompression = request.headers.acceptCompression
-    (request.gate, request.lookupGroup) = (attempt.pass, attempt.pass?.group ?? 0)
+    request.gate = attempt.pass
+    request.lookupGroup = attempt.pass?.group ?? 0
     request.isIdempotent = attempt.saysRepeatable
     if case .none = request.body {} else { request.requiresCompleteUpload = true }
     return attempt.runner.client.transfer(for: request, observer: attempt)
   }
 
   func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
-    let (attempt, pass) = (context.run.shared, context.run.shared.pass)
+    let attempt = context.run.shared
+    let pass = context.run.shared.pass
     request.notBefore = attempt.startTime
     var transfer: HTTPTransfer
     repeat {

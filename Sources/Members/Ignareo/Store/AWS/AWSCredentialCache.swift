@@ -30,7 +30,8 @@ final class AWSCredentialCache: Sendable {
   private let state: Lock<State>
 
   init(_ source: AWSSettings.CredentialSource, _ transport: S3Transport, readingOn thread: BackgroundThread) {
-    (self.transport, self.thread) = (transport, thread)
+    self.transport = transport
+    self.thread = thread
     var initial = State(latest: .failure(StoreSetupError("no credentials were requested yet")))
     if case .keys(let keys) = source { initial.latest = .success(keys) }
     state = Lock(initial)

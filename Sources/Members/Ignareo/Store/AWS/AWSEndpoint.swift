@@ -34,7 +34,8 @@ struct AWSEndpoint: Sendable {
 
   static func sts(_ settings: AWSSettings) throws(StoreSetupError) -> AWSEndpoint {
     if let url = try settings.endpointURL(of: "sts") { return try parse(url) }
-    let (region, isDualStack) = (settings.region, settings.isEnabled("use_dualstack_endpoint") == true)
+    let region = settings.region
+    let isDualStack = settings.isEnabled("use_dualstack_endpoint") == true
     // GovCloud's plain endpoints are its FIPS endpoints.
     let isFIPS = settings.isEnabled("use_fips_endpoint") == true && (isDualStack || !region.hasPrefix("us-gov-"))
     return AWSEndpoint(host: "sts\(isFIPS ? "-fips" : "").\(region).\(domain(of: region, isDualStack: isDualStack))")
@@ -44,7 +45,8 @@ struct AWSEndpoint: Sendable {
 
   private static func s3Host(in region: String, isLabel: Bool, _ settings: AWSSettings) -> String {
     let isDualStack = settings.isEnabled("s3.use_dualstack_endpoint") ?? settings.isEnabled("use_dualstack_endpoint")
-    let (stack, domain) = (isDualStack == true ? ".dualstack" : "", domain(of: region, isDualStack: false))
+    let stack = isDualStack == true ? ".dualstack" : ""
+    let domain = domain(of: region, isDualStack: false)
     if settings.isEnabled("use_fips_endpoint") == true { return "s3-fips\(stack).\(region).\(domain)" }
     let isAccelerated =
       settings.isEnabled("s3.use_accelerate_endpoint") == true && isLabel && settings["s3.addressing_style"] != "path"

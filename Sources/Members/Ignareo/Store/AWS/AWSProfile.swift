@@ -15,14 +15,17 @@ struct AWSProfile {
       if first == UInt8(ascii: "[") {
         let section = Self.trimmed(content.dropFirst().prefix { $0 != UInt8(ascii: "]") })
         let isPlain = section == "\(kind) \(name)" || kind == "profile" && section == name
-        (isSelected, parent) = (isPlain || CommandWords.split(section) == [kind, name], nil)
+        isSelected = isPlain || CommandWords.split(section) == [kind, name]
+        parent = nil
       } else if isSelected, let sign = content.firstIndex(where: "=:".utf8.contains) {
-        let (key, value) = (Self.trimmed(content[..<sign]).lowercased(), Self.trimmed(content[(sign + 1)...]))
+        let key = Self.trimmed(content[..<sign]).lowercased()
+        let value = Self.trimmed(content[(sign + 1)...])
         let indent = line.count - content.count
         if let parent, indent > parent.indent {
           settings["\(parent.key).\(key)"] = value
         } else {
-          (settings[key], parent) = (value, value.isEmpty ? (String(key.prefix(64)), indent) : nil)
+          settings[key] = value
+          parent = value.isEmpty ? (String(key.prefix(64)), indent) : nil
         }
       }
     }

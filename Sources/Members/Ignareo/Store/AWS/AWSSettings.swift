@@ -34,7 +34,9 @@ struct AWSSettings: Sendable {
     let shared = contents(variable("AWS_SHARED_CREDENTIALS_FILE") ?? "~/.aws/credentials")
     let profiles = [shared, config].map { AWSProfile(named: name, in: $0) }
     func setting(_ key: String) -> String? { profiles[0][key] ?? profiles[1][key] }
-    (self.variable, profileName, self.profiles) = (variable, name, profiles)
+    self.variable = variable
+    profileName = name
+    self.profiles = profiles
     services = setting("services").map { AWSProfile(named: $0, kind: "services", in: config) }
     region = variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? setting("region") ?? "us-east-1"
     let bundle = variable("AWS_CA_BUNDLE") ?? setting("ca_bundle")

@@ -25,7 +25,8 @@ final class CredentialProcess: ChildProcessDelegate {
     var command = ProcessCommand(
       executable: "/bin/sh", arguments: ["sh", "-c", #"exec "$@""#, "credential_process"] + words,
       environment: ProcessCommand.environment())
-    (command.output, command.parentDeathSignal) = (.pipe, SIGKILL)
+    command.output = .pipe
+    command.parentDeathSignal = SIGKILL
     let child: ChildProcess
     do { child = try ChildProcess(command, on: loop) } catch { throw failure("did not start: \(error)") }
     child.delegate = self

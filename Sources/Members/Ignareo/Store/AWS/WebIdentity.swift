@@ -33,7 +33,8 @@ struct WebIdentity: Sendable {
       switch await transport.fetch(request(token)) {
       case .failure(let error): cause = "did not respond: \(error.message)"
       case .success(let response):
-        let (document, status) = (S3Document(response.body), response.status)
+        let document = S3Document(response.body)
+        let status = response.status
         if status == 200, let found = SignatureV4.Credentials(fields: { document[$0] }) { return found }
         let code = document.errorCode ?? "without credentials"
         cause = "responded \(status) \(code)"
@@ -52,8 +53,12 @@ struct WebIdentity: Sendable {
     var request = HTTPClientRequest(
       url, method: "POST", headers: ["Content-Type": "application/x-www-form-urlencoded"],
       body: .bytes(FormBody.bytes(form)))
-    (request.isClusterInternal, request.followsRedirects, request.caBundle) = (true, false, caBundle)
-    (request.timeout, request.maxBodyBytes, request.isIdempotent) = (Self.timeout, 64 << 10, true)
+    request.isClusterInternal = true
+    request.followsRedirects = false
+    request.caBundle = caBundle
+    request.timeout = Self.timeout
+    request.maxBodyBytes = 64 << 10
+    request.isIdempotent = true
     return request
   }
 }

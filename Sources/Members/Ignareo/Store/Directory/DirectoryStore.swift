@@ -100,7 +100,9 @@ final class DirectoryStore: Store {
     private let loop: EventLoop
 
     init(store: DirectoryStore, staged: StagedFile, loop: EventLoop) {
-      (self.store, self.staged, self.loop) = (store, staged, loop)
+      self.store = store
+      self.staged = staged
+      self.loop = loop
     }
 
     func recover(isRetry: Bool) async throws -> (version: RemoteVersion, offset: Int)? {

@@ -20,7 +20,9 @@ final class GroupCommit: Sendable {
   private let pending = Lock<[Entry]>([])
 
   init(root: String, area: StagingArea) throws(StoreSetupError) {
-    (self.root, self.area, thread) = (root, area, try .forStore("store-commit"))
+    self.root = root
+    self.area = area
+    thread = try .forStore("store-commit")
   }
 
   /// Appends `tail` to the staged file, and returns once the file is durable under its final name.

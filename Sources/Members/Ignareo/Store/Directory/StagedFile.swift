@@ -28,7 +28,10 @@ final class StagedFile: @unchecked Sendable {
   private var writebackOffset = 0
   private(set) var size = 0
 
-  init(_ target: SaveTarget, in area: StagingArea) { (self.target, self.area) = (target, area) }
+  init(_ target: SaveTarget, in area: StagingArea) {
+    self.target = target
+    self.area = area
+  }
 
   /// The base name of the partial file. It depends only on the request, so every later attempt finds the file.
   private var key: String { target.owner.stableHash }
@@ -43,7 +46,8 @@ final class StagedFile: @unchecked Sendable {
     guard let text = try? File.contents(at: area.recordPath(key)), let file = try area.lockPartial(key) else {
       return nil
     }
-    (opened, hasResumeRecord) = (file, true)
+    opened = file
+    hasResumeRecord = true
     // Read the record again, because the first read happened before the lock was taken.
     guard text == (try? File.contents(at: area.recordPath(key))), let record = try? JSONValue.parse(text),
       record["boot"]?.string == Self.bootID, let validator = record["validator"]?.string
@@ -114,13 +118,16 @@ final class StagedFile: @unchecked Sendable {
   private func restart(_ version: RemoteVersion, isResumable: Bool) throws(FileError) {
     let isResumable = isResumable && version.validator != nil && version.length ?? .max >= StoreLimits.minResumableBytes
     if opened == nil, isResumable, let file = try area.lockPartial(key) {
-      (opened, hasResumeRecord) = (file, true)
+      opened = file
+      hasResumeRecord = true
     }
     guard let file = opened else { return opened = try area.createTemporary() }
     // Remove the record before truncating, so that a crash never leaves a record that describes different bytes.
     removeResumeRecord()
     try file.truncate(to: 0)
-    (digest, size, writebackOffset) = (Digest(), 0, 0)
+    digest = Digest()
+    size = 0
+    writebackOffset = 0
     guard isResumable, file.name == area.partialPath(key) else { return }
     let record = JSONValue.object {
       $0.member("boot", Self.bootID)

@@ -16,7 +16,8 @@ final class StagingArea: Sendable {
   private let lastSweep = Lock(MonotonicClock.now)
 
   init(in root: String) {
-    (self.root, path) = (root, "\(root)/\(SavePath.reservedPrefix)-partial")
+    self.root = root
+    path = "\(root)/\(SavePath.reservedPrefix)-partial"
     sweep()
   }
 

@@ -21,7 +21,9 @@ final class MultipartUpload: @unchecked Sendable {
   ///
   /// - Parameter length: the size of the whole file in bytes, if known.
   init(_ target: SaveTarget, length: Int?, metadata: [String: String], _ client: S3Client) async throws {
-    (self.client, self.target, self.metadata) = (client, target, metadata)
+    self.client = client
+    self.target = target
+    self.metadata = metadata
     key = try await Self.chooseKey(for: target, length: length, client)
     let request = S3Store.Request(method: "POST", key: key, query: "uploads=", headers: metadata)
     let response = try await client.send(request, requiring: "UploadId")

@@ -62,7 +62,8 @@ struct S3Commit {
       let earlier = key
       key = try await lookUp()
       guard let response else { continue }
-      let (status, code) = (response.status, S3Document(response.body).errorCode)
+      let status = response.status
+      let code = S3Document(response.body).errorCode
       // An earlier try may have completed the upload, even though its response was lost.
       isUploadGone = isMultipart && status == 404
       guard key == earlier else { continue }

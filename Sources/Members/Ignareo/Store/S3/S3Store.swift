@@ -40,9 +40,12 @@ final class S3Store: Store {
       !segments.contains("."), !segments.contains("..")
     else { throw StoreSetupError("\(location) is not of the form s3://bucket/prefix") }
     settings = try AWSSettings()
-    (self.location, self.bucket, prefix) = (location, bucket, Array(segments.dropFirst()))
+    self.location = location
+    self.bucket = bucket
+    prefix = Array(segments.dropFirst())
     address = Lock((settings.region, try AWSEndpoint.bucket(bucket, in: settings.region, settings)))
-    (thread, transport) = (try .forStore("store-hash"), try S3Transport.shared.get())
+    thread = try .forStore("store-hash")
+    transport = try S3Transport.shared.get()
     credentials = AWSCredentialCache(try settings.credentialSource(), transport, readingOn: thread)
   }
 
@@ -74,7 +77,8 @@ final class S3Store: Store {
     request: HTTPClientRequest, region: String
   ) {
     let (region, endpoint) = address.withLock { $0 }
-    let (scheme, host) = (endpoint.scheme, endpoint.host)
+    let scheme = endpoint.scheme
+    let host = endpoint.host
     let segments = prefix + Self.segments(request.key[...])
     let path = endpoint.path + segments.map { "/" + PercentEncoding.encoded($0) }.joined()
     var result = HTTPClientRequest(
@@ -86,8 +90,11 @@ final class S3Store: Store {
       request.method, path: path, query: request.query, headers: request.headers.merging(["host": host]) { $1 },
       payloadHash: payloadHash, at: WallClock.now)
     for (name, value) in headers { result.headers.add(name, value) }
-    (result.isClusterInternal, result.followsRedirects, result.caBundle) = (true, false, settings.caBundle)
-    (result.timeout, result.idleTimeout) = (StoreLimits.s3Timeout, StoreLimits.idleTimeout)
+    result.isClusterInternal = true
+    result.followsRedirects = false
+    result.caBundle = settings.caBundle
+    result.timeout = StoreLimits.s3Timeout
+    result.idleTimeout = StoreLimits.idleTimeout
     return (result, region)
   }
 

@@ -31,7 +31,10 @@ final class S3Upload: Destination, @unchecked Sendable {
   private var reservation: FairSemaphore.Permit?
   private var multipart: MultipartUpload?
 
-  init(_ target: SaveTarget, _ client: S3Client) { (self.target, self.client) = (target, client) }
+  init(_ target: SaveTarget, _ client: S3Client) {
+    self.target = target
+    self.client = client
+  }
 
   /// All parts but the last have the same size, as Cloudflare R2 requires.
   private var partBytes: Int { max(StoreLimits.minPartBytes, (length ?? 0) / StoreLimits.maxParts + 1) }
@@ -61,7 +64,12 @@ final class S3Upload: Destination, @unchecked Sendable {
 
   func publish(_ tail: [UInt8]) async throws -> SavedFile {
     try await restartIfNeeded()
-    if size == 0, tail.count <= partBytes { (buffer, size) = (tail, tail.count) } else { try await write(tail) }
+    if size == 0, tail.count <= partBytes {
+      buffer = tail
+      size = tail.count
+    } else {
+      try await write(tail)
+    }
     let last = await takePart()
     let sha256 = digest.finish()
     try target.verify(sha256: sha256)
@@ -72,7 +80,8 @@ final class S3Upload: Destination, @unchecked Sendable {
   }
 
   func abandon(keepingPartial: Bool) async {
-    (buffer, reservation) = ([], nil)
+    buffer = []
+    reservation = nil
     await multipart.take()?.abort()
     client.store.keys.releaseClaims(of: target)
   }
@@ -83,7 +92,9 @@ final class S3Upload: Destination, @unchecked Sendable {
       throw TaskFailure(.tooLarge, "a file for S3 may have at most \(StoreLimits.maxObjectBytes) bytes")
     }
     await abandon(keepingPartial: false)
-    (length, size, digest) = (version.length, 0, Digest())
+    length = version.length
+    size = 0
+    digest = Digest()
     metadata = Self.contentHeaders(of: version).merging([S3KeyState.ownerHeader: target.owner.id]) { $1 }
   }
 
@@ -102,7 +113,8 @@ final class S3Upload: Destination, @unchecked Sendable {
   }
 
   private func takePart() async -> S3Part {
-    let (bytes, share) = (exchange(&buffer, with: []), reservation.take())
+    let bytes = exchange(&buffer, with: [])
+    let share = reservation.take()
     return await client.store.thread.run(on: client.runner.loop) { [self] in
       digest.update(bytes[...])
       return S3Part(bytes: bytes, md5: Digest.md5(bytes), reservation: share)

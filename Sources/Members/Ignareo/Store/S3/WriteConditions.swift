@@ -33,6 +33,7 @@ struct WriteConditions: Sendable, Equatable {
   }
 
   mutating func restrict(to other: WriteConditions) {
-    (protectsNewKeys, match) = (protectsNewKeys && other.protectsNewKeys, min(match, other.match))
+    protectsNewKeys = protectsNewKeys && other.protectsNewKeys
+    match = min(match, other.match)
   }
 }
