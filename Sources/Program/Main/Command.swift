@@ -19,8 +19,13 @@ struct Command: Sendable {
     _ name: String, _ operands: String = "", _ summary: String, examples: [String] = [], details: String = "",
     flags: [Flag] = [], run: @escaping @Sendable (ScannedFlags) throws -> ExitCode
   ) {
-    (self.name, self.operands, self.summary, self.details) = (name, operands, summary, details)
-    (self.examples, self.flags, self.run) = (examples, flags, run)
+    self.name = name
+    self.operands = operands
+    self.summary = summary
+    self.details = details
+    self.examples = examples
+    self.flags = flags
+    self.run = run
   }
 
   /// The commands under one heading of `ignareo help`.

@@ -10,7 +10,9 @@ struct Failure: Error, Equatable, CustomStringConvertible {
   let code: String?
 
   init(_ text: String, status: ExitCode = .failed, code: String? = nil) {
-    (self.text, self.status, self.code) = (text, status, code)
+    self.text = text
+    self.status = status
+    self.code = code
   }
 
   init(_ error: FileError, _ action: String) { self.init("\(action): \(error.systemMessage)") }

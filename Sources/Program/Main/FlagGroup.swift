@@ -32,7 +32,8 @@ struct FlagGroup {
 
   /// - Parameter names: the names of the group's flags, separated by spaces.
   private init(_ heading: String, _ names: String) {
-    (self.heading, self.names) = (heading, names.split(separator: " ").map(String.init))
+    self.heading = heading
+    self.names = names.split(separator: " ").map(String.init)
   }
 
   /// Splits a command's flags into help sections. Each flag goes into the first group that lists it. Flags that no

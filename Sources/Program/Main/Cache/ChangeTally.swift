@@ -42,7 +42,8 @@ final class ChangeTally: ResultObserver, @unchecked Sendable {
 
   /// A warning if nearly all pages were removed or changed, which usually indicates a configuration problem.
   var warning: (code: String, text: String)? {
-    let (changed, missing) = (counts[.changed] ?? 0, (counts[.removed] ?? 0) + stillMissing)
+    let changed = counts[.changed] ?? 0
+    let missing = (counts[.removed] ?? 0) + stillMissing
     if let share = Self.nearlyAll(missing, against: changed + samePages) {
       let advice = "if the site hides its pages from visitors, check the credentials"
       return ("all_removed", "\(share) have been removed; \(advice)")

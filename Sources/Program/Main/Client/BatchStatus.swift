@@ -89,16 +89,26 @@ struct BatchStatus {
   init?(_ json: JSONValue) {
     let value = json.fields
     guard let id = value["id"]?.string, let state = value["state"]?.string else { return nil }
-    (self.id, self.state) = (id, state)
+    self.id = id
+    self.state = state
     func count(_ key: String) -> Int { value[key]?.int ?? 0 }
-    (total, ok, error) = (count("total"), count("ok"), count("error"))
-    (cancelled, unknown, running) = (count("cancelled"), count("unknown"), count("running"))
-    (queued, retried, hedged) = (count("queued"), count("retried"), count("hedged"))
-    (added, warnings) = (count("added"), WarningCounts(in: json))
+    total = count("total")
+    ok = count("ok")
+    error = count("error")
+    cancelled = count("cancelled")
+    unknown = count("unknown")
+    running = count("running")
+    queued = count("queued")
+    retried = count("retried")
+    hedged = count("hedged")
+    added = count("added")
+    warnings = WarningCounts(in: json)
     skipped = (value["skipped"]?.members ?? []).map { ($0.key.string, $0.value.int ?? 0) }
     skipped.sort { ($1.count, $0.reason) < ($0.count, $1.reason) }
-    (isPaused, isInDoubt) = (value["paused"]?.bool ?? false, value["in_doubt"]?.string != nil)
-    (name, owner) = (value["name"]?.string, value["owner"]?.string)
+    isPaused = value["paused"]?.bool ?? false
+    isInDoubt = value["in_doubt"]?.string != nil
+    name = value["name"]?.string
+    owner = value["owner"]?.string
     ratePerSecond = value["rate_per_s"]?.double
     secondsLeft = added > 0 ? nil : value["eta_s"]?.double
     createdAt = value["created_at"]?.string
@@ -107,9 +117,11 @@ struct BatchStatus {
     priority = value["priority"]?.int
     limits = (value["limits"]?.members ?? []).map { ($0.key.string, LimitText.formatted($0.value)) }
     waitingFor = value["waiting_for"]?.string
-    (detail, stopReason) = (value["detail"]?.string, value["stop_reason"]?.string)
+    detail = value["detail"]?.string
+    stopReason = value["stop_reason"]?.string
     failing = value["failing"].map(FailureCause.init)
-    (leadingError, until) = (value["leading_error"].map(FailureCause.init), value["until"]?.string)
+    leadingError = value["leading_error"].map(FailureCause.init)
+    until = value["until"]?.string
     awaited = value["awaited"].map { ($0["host"]?.string ?? "", $0["reason"]?.string ?? "") }
     journalError = value["journal_error"].map { ($0["code"]?.string == "no_space", $0["message"]?.string ?? "") }
     unservable = ["task_type", "where"].compactMap { value["waiting"]?[$0]?.int }.reduce(0, +)

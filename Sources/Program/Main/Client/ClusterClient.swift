@@ -158,7 +158,8 @@ struct ClusterClient: Sendable {
     _ path: String, silence: Duration? = Self.streamIdleTimeout, while chunk: @escaping ([UInt8]) -> Bool
   ) async throws(Failure) {
     var request = request(path)
-    (request.timeout, request.idleTimeout) = (nil, silence)
+    request.timeout = nil
+    request.idleTimeout = silence
     var failover = Failover(request, self)
     _ = try await failover.run { call throws(Failure) in try await call.stream(chunk) }
   }

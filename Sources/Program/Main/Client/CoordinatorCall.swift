@@ -20,7 +20,9 @@ struct CoordinatorCall: Sendable {
 
   /// - Parameter request: a request from `ClusterClient.request`, whose `url` is only a path.
   init(_ request: HTTPClientRequest, at url: CoordinatorURL, _ client: ClusterClient) {
-    (self.client, self.url, self.request) = (client, url, request)
+    self.client = client
+    self.url = url
+    self.request = request
     self.request.url = url.description + request.url
     self.request.followsRedirects = false
     client.access.authenticate(&self.request, at: url)

@@ -23,7 +23,9 @@ final class CoordinatorGroup: @unchecked Sendable {
   var notify: (String) -> Void = { Terminal.say($0) }
 
   init(_ listed: [CoordinatorURL], failoverTimeout: Duration = RetryBackoff.defaultTimeout) {
-    (self.listed, self.failoverTimeout, preferred) = (listed, failoverTimeout, listed[0])
+    self.listed = listed
+    self.failoverTimeout = failoverTimeout
+    preferred = listed[0]
   }
 
   /// The listed URLs in the format of `--coordinator`.
@@ -36,7 +38,11 @@ final class CoordinatorGroup: @unchecked Sendable {
     return !Set(first.split(separator: ",")).isDisjoint(with: second.split(separator: ","))
   }
 
-  func recordActive(_ url: CoordinatorURL) { (preferred, hasResponded, outageStart) = (url, true, nil) }
+  func recordActive(_ url: CoordinatorURL) {
+    preferred = url
+    hasResponded = true
+    outageStart = nil
+  }
 
   /// Records that a response from `url` was cut off, so that the next request starts with another coordinator.
   func recordInterruption(_ url: CoordinatorURL) {
@@ -50,7 +56,8 @@ final class CoordinatorGroup: @unchecked Sendable {
   /// - Returns: when the outage began.
   func recordOutage(_ cause: String?, at now: Instant) -> Instant {
     if let outageStart { return outageStart }
-    (hasResponded, outageStart) = (true, now)
+    hasResponded = true
+    outageStart = now
     if let cause, failoverTimeout > .zero {
       notify("waiting up to \(Int(failoverTimeout.inSeconds)) s for a coordinator: \(cause)")
     }
@@ -68,7 +75,8 @@ struct FailoverRound {
   private var unlisted: Set<CoordinatorURL> = []
 
   init(_ listed: [CoordinatorURL], first: CoordinatorURL) {
-    (self.listed, queue) = (listed, [first] + listed.filter { $0 != first })
+    self.listed = listed
+    queue = [first] + listed.filter { $0 != first }
     if !listed.contains(first) { unlisted.insert(first) }
   }
 

@@ -22,14 +22,16 @@ struct CoordinatorURL: Hashable, Sendable, CustomStringConvertible {
       path.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f && !"?#\\".utf8.contains($0) }),
       let authority = Authority(host.lowercased(), defaultPort: isHTTPS ? 443 : 80)
     else { return nil }
-    (description, self.authority) = (scheme + address, authority)
+    description = scheme + address
+    self.authority = authority
     basicAuth = userInfo.map { BasicCredentials.fieldValue(userInfo: Array($0.utf8)) }
   }
 
   /// Extracts a coordinator's URL from the `Location` header of a redirect for `path`. Returns nil if the redirect
   /// leads elsewhere, such as to a login page.
   init?(location: String, of path: String) {
-    let (target, path) = (location.prefix { $0 != "?" }, path.prefix { $0 != "?" })
+    let target = location.prefix { $0 != "?" }
+    let path = path.prefix { $0 != "?" }
     guard target.hasSuffix(path), !target.contains("@") else { return nil }
     self.init(String(target.dropLast(path.count)))
   }

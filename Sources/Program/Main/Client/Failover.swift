@@ -37,7 +37,9 @@ struct Failover {
   private(set) var hasConnected = false
 
   init(_ request: HTTPClientRequest, _ client: ClusterClient) {
-    (self.client, self.request, isWorthWaiting) = (client, request, client.group.hasResponded)
+    self.client = client
+    self.request = request
+    isWorthWaiting = client.group.hasResponded
     round = FailoverRound(client.group.listed, first: client.group.preferred)
   }
 
@@ -77,7 +79,9 @@ struct Failover {
       // This request keeps its first deadline, even if other requests succeed in the meantime and end the outage.
       backoff = backoff ?? RetryBackoff(client, since: start)
       try await backoff?.wait(after: unavailable)
-      (round, causes, advice) = (FailoverRound(client.group.listed, first: client.group.preferred), [], nil)
+      round = FailoverRound(client.group.listed, first: client.group.preferred)
+      causes = []
+      advice = nil
     }
   }
 
@@ -130,7 +134,8 @@ struct Failover {
       if refusal.status != .unreachable { client.group.recordActive(url) }
       throw refusal
     }
-    (isWorthWaiting, mayHaveArrived) = (true, mayHaveArrived || isProxy)
+    isWorthWaiting = true
+    mayHaveArrived = mayHaveArrived || isProxy
     if isProxy { resends.recordLostResponse(from: url, journal: client.group.journalIDs[url]) }
     causes.append(isProxy ? "the proxy at \(url) responds with \(response.status)" : "\(url): \(refusal)")
     return false

@@ -11,7 +11,8 @@ struct FullStorage {
   private let largest: (id: String, bytes: Int)?
 
   init(_ json: JSONValue) {
-    (limitBytes, runningBytes) = (json["limit_bytes"]?.int ?? 0, json["running_bytes"]?.int ?? 0)
+    limitBytes = json["limit_bytes"]?.int ?? 0
+    runningBytes = json["running_bytes"]?.int ?? 0
     queueBytes = json["queue_bytes"]?.int
     largest = json["largest_batch"]?.string.map { ($0, json["largest_batch_bytes"]?.int ?? 0) }
   }

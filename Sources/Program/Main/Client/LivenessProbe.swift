@@ -20,8 +20,12 @@ final class LivenessProbe: @unchecked Sendable {
 
   /// Starts polling, unless there is no other coordinator to fail over to.
   init(_ url: CoordinatorURL, _ client: ClusterClient, onFailure: @escaping () -> Void) {
-    (http, request, self.onFailure) = (client.http, HTTPClientRequest("\(url)/healthz"), onFailure)
-    (request.caBundle, request.timeout, request.followsRedirects) = (client.access.caBundle, Self.timeout, false)
+    http = client.http
+    request = HTTPClientRequest("\(url)/healthz")
+    self.onFailure = onFailure
+    request.caBundle = client.access.caBundle
+    request.timeout = Self.timeout
+    request.followsRedirects = false
     // Without these credentials, a reverse proxy would respond with 401 and never contact the coordinator.
     if let basicAuth = url.basicAuth { request.headers["Authorization"] = basicAuth }
     if client.group.listed != [url] { schedule() }

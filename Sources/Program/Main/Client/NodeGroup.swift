@@ -29,7 +29,8 @@ struct NodeGroup {
   }
 
   private static func groups(in response: JSONValue, by text: (JSONValue) -> String?) -> [NodeGroup] {
-    var (groups, offsets) = ([NodeGroup](), [String: Int]())
+    var groups = [NodeGroup]()
+    var offsets = [String: Int]()
     response["nodes"]?.forEachElement { node in
       guard let name = node["name"]?.string, let text = text(node) else { return }
       if let offset = offsets[text] { return groups[offset].members.append(name) }

@@ -8,7 +8,10 @@ struct ResendGuard {
 
   /// - Parameter journal: the coordinator's `journal_id`; nil if it reports none.
   mutating func recordLostResponse(from url: CoordinatorURL, journal: String?) {
-    if origin == nil { (origin, self.journal) = (url, journal) }
+    if origin == nil {
+      origin = url
+      self.journal = journal
+    }
   }
 
   func allows(_ url: CoordinatorURL, journal: String?) -> Bool {

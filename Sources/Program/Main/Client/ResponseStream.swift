@@ -27,7 +27,11 @@ final class ResponseStream: @unchecked Sendable {
     await withTaskCancellationHandler {
       await withUnsafeContinuation { (continuation: UnsafeContinuation<HTTPClientError?, Never>) in
         transfer = client.start(
-          request, onHead: { [self] head in (status, headers) = (head.status, head.headers) },
+          request,
+          onHead: { [self] head in
+            status = head.status
+            headers = head.headers
+          },
           onBody: { [self] bytes in take(bytes) },
           onEnd: { [self] result in
             transfer = nil

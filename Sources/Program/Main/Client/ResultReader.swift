@@ -35,8 +35,14 @@ final class ResultReader: @unchecked Sendable {
     onResult: @escaping (ArraySlice<UInt8>) -> Void,
     onIdle: @escaping () -> Void = {}
   ) {
-    (self.client, self.id, self.after, self.statuses) = (client, id, after, statuses)
-    (self.isInOrder, self.validates, self.onResult, self.onIdle) = (isInOrder, validates, onResult, onIdle)
+    self.client = client
+    self.id = id
+    self.after = after
+    self.statuses = statuses
+    self.isInOrder = isInOrder
+    self.validates = validates
+    self.onResult = onResult
+    self.onIdle = onIdle
   }
 
   /// - Parameter follow: whether to keep reading until the batch has ended.
@@ -103,7 +109,8 @@ final class ResultReader: @unchecked Sendable {
     let query = "\(isInOrder ? "order=index&from" : "after")=\(after)\(follow ? "&follow=true" : "")\(wanted)"
     do throws(Failure) {
       try await client.follow("/batches/\(id)/results?\(query)&heartbeat=true", silence: idleTimeout) { [self] chunk in
-        (isEmpty, idleTimeout) = (false, ClusterClient.streamIdleTimeout)
+        isEmpty = false
+        idleTimeout = ClusterClient.streamIdleTimeout
         try? lines.feed(chunk) { line, _ in
           // A line without a sequence number is a heartbeat or the final summary, not a result.
           guard let seq = seq(of: line), seq > after else { return }

@@ -15,7 +15,9 @@ struct RetryBackoff: Sendable {
   /// - Parameter initialDelay: the delay before the first retry.
   init(_ client: ClusterClient, initialDelay: Duration = .milliseconds(100), since start: Instant = MonotonicClock.now)
   {
-    (loop, nextDelay, deadline) = (client.loop, initialDelay, start + client.group.failoverTimeout)
+    loop = client.loop
+    nextDelay = initialDelay
+    deadline = start + client.group.failoverTimeout
   }
 
   /// Sleeps before the next attempt.

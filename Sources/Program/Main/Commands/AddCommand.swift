@@ -14,7 +14,8 @@ extension Command {
     guard let first = flags.operands.first, !first.isEmpty else { throw UsageError(origin: "ID", reason: "is missing") }
     try flags.expectOperands(atMost: 2)
     let id = try BatchID(first)
-    let (plan, wantsJSON) = (try AddPlan(flags, file: flags.operands.dropFirst().first), flags.has("json"))
+    let plan = try AddPlan(flags, file: flags.operands.dropFirst().first)
+    let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
       guard let response = try await plan.send(to: .tasks(batch: id.description), client) else { return .success }
       Terminal.write(wantsJSON ? response.line : BatchStatus(response).map(BatchCommand.text) ?? response.line)

@@ -22,7 +22,8 @@ extension Command {
         Terminal.write(response.line)
         return .success
       }
-      var (pages, next) = ([response], response["next"]?.string)
+      var pages = [response]
+      var next = response["next"]?.string
       // Beyond the first page, fetch only running batches, because users often look for a batch that has been running
       // for days.
       while let cursor = next, pages.count < 20 {

@@ -19,7 +19,8 @@ extension Command {
     flags: ClusterClient.flags + [Flag("wait", .boolean, "return when the node has left", readsEnvironment: false)]
   ) { flags in
     let name = try flags.operand("NODE")
-    let (wantsJSON, waits) = (flags.has("json"), flags.has("wait"))
+    let wantsJSON = flags.has("json")
+    let waits = flags.has("wait")
     return try ClusterClient.run(flags) { client in
       guard !waits else { return try await DrainCommand.wait(for: name, client, wantsJSON: wantsJSON) }
       let response = try await DrainCommand.requestDrain(name, client)
@@ -40,7 +41,8 @@ enum DrainCommand {
 
   static func wait(for name: String, _ client: ClusterClient, wantsJSON: Bool) async throws -> ExitCode {
     let path = "/nodes/\(PercentEncoding.encoded(name))"
-    let (serverStatus, node) = (try await client.fetchJSON("/status"), try await client.fetchJSON(path))
+    let serverStatus = try await client.fetchJSON("/status")
+    let node = try await client.fetchJSON(path)
     guard serverStatus["name"]?.string != name || node["role"]?.string != "node" else {
       throw Failure(
         "\(client.base) is that node itself, and cannot report its own end; pass the coordinator's address",

@@ -43,7 +43,8 @@ enum ErrorsCommand {
   static func text(_ response: JSONValue, nodes: JSONValue? = nil, showsExamples: Bool = true, width: Int = .max)
     -> String
   {
-    let (final, failing) = (FailureCause.all(in: response["groups"]), FailureCause.all(in: response["failing"]))
+    let final = FailureCause.all(in: response["groups"])
+    let failing = FailureCause.all(in: response["failing"])
     var sections: [String] = []
     if !final.isEmpty {
       let others = response["others"]?.int ?? 0

@@ -33,7 +33,8 @@ extension Command {
 
 private func runKeys(_ flags: ScannedFlags) throws -> ExitCode {
   let plan = try KeysPlan(flags)
-  let (directory, isSecured) = (flags.text("secure"), flags.has("secure") || flags.has("ca"))
+  let directory = flags.text("secure")
+  let isSecured = flags.has("secure") || flags.has("ca")
   return try ClusterClient.run(flags) { client in
     let before = try await client.fetchJSON("/keys")
     guard case .change(let change, let held, let file) = plan.action else {

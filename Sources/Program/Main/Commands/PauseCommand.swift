@@ -17,7 +17,8 @@ extension Command {
     ) { flags in
       let id = try BatchID(flags)
       let secrets = isPaused ? Secrets() : try SecretFlag.secrets(flags)
-      let (wantsJSON, resends) = (flags.has("json"), !isPaused && flags.has("resend"))
+      let wantsJSON = flags.has("json")
+      let resends = !isPaused && flags.has("resend")
       return try ClusterClient.run(flags) { client in
         let before = isPaused || resends ? nil : try await client.fetchJSON("/batches/\(id)")
         let response = try await client.setPaused(isPaused, id, secrets: secrets, resends: resends)

@@ -59,7 +59,8 @@ struct PoolPlan: Sendable {
   init(_ flags: ScannedFlags) throws(UsageError) {
     guard let name = flags.operands.first, !name.isEmpty else { throw UsageError(origin: "NAME", reason: "is missing") }
     try Self.check(name, of: "pool")
-    (self.name, wantsJSON) = (name, flags.has("json"))
+    self.name = name
+    wantsJSON = flags.has("json")
     let word = flags.operands.dropFirst().first
     switch word {
     case nil: work = .show

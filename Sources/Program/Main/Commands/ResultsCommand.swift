@@ -63,8 +63,10 @@ struct ResultsPlan {
   init(_ flags: ScannedFlags) throws(UsageError) {
     id = try BatchID(flags)
     after = try flags.integer("after", in: 0...Int.max) ?? 0
-    (follow, dataDirectory) = (flags.has("follow"), flags.text("data"))
-    (statuses, choice) = (flags.values("status"), try OutputChoice(flags))
+    follow = flags.has("follow")
+    dataDirectory = flags.text("data")
+    statuses = flags.values("status")
+    choice = try OutputChoice(flags)
     isInOrder = flags.has("in-order") || choice.needsInputOrder && !flags.has("after")
     conditions = try FailConditions(flags)
     mayBeTable = !flags.has("json") && choice.path == nil && choice.format == .lines && choice.split == nil

@@ -55,10 +55,14 @@ struct RetryPlan: Sendable {
   let conditions: FailConditions
 
   init(_ flags: ScannedFlags) throws(UsageError) {
-    (id, secrets) = (try BatchID(flags), try SecretFlag.secrets(flags))
-    (includesRetried, wantsJSON, detach) = (flags.has("again"), flags.has("json"), flags.has("detach"))
+    id = try BatchID(flags)
+    secrets = try SecretFlag.secrets(flags)
+    includesRetried = flags.has("again")
+    wantsJSON = flags.has("json")
+    detach = flags.has("detach")
     asksForConfirmation = !flags.has("yes") && Terminal.isInteractive
-    (output, conditions) = (try OutputChoice(flags), try FailConditions(flags))
+    output = try OutputChoice(flags)
+    conditions = try FailConditions(flags)
     for flag in OutputChoice.names + ["fail-if"] where detach && flags.has(flag) {
       throw flags.error(flag, "cannot be combined with --detach")
     }
@@ -81,7 +85,8 @@ struct RetryPlan: Sendable {
       guard !includesRetried, error.code == "nothing_to_retry", let found = try await findEarlierRetry(client) else {
         throw error
       }
-      (response, earlier) = (found, found)
+      response = found
+      earlier = found
     }
     guard let batch = BatchStatus(response) else { throw Failure("the coordinator's response is not a batch") }
     if earlier != nil {

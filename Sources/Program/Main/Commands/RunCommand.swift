@@ -54,7 +54,8 @@ extension RunPlan {
     Signals.block(signals)
     let body: @Sendable (ClusterClient) async throws -> ExitCode = { client in
       try await client.untilSignal(of: signals) { client in
-        var (plan, job) = (self, job)
+        var plan = self
+        var job = job
         if node == nil { job.coordinator = client.group.text }
         let cluster = node == nil && !submit.source.isDryRun ? client : nil
         let preflight = Preflight(submit, idempotencyHeader: job.idempotencyHeader, cluster)

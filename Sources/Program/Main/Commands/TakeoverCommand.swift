@@ -19,7 +19,8 @@ extension Command {
       """, flags: ClusterClient.flags + [reuseItems]
   ) { flags in
     try flags.expectOperands(atMost: 0)
-    let (wantsJSON, query) = (flags.has("json"), flags.has("reuse-items") ? "?reuse_items=true" : "")
+    let wantsJSON = flags.has("json")
+    let query = flags.has("reuse-items") ? "?reuse_items=true" : ""
     return try ClusterClient.run(flags) { client in
       let response = try await client.fetchJSON("/takeover\(query)", method: "POST")
       let isActive = response["standing"]?.string == "active"

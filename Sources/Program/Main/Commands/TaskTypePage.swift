@@ -34,7 +34,8 @@ struct TaskTypePage {
   }
 
   func text(width: Int) -> String {
-    let (name, schema) = (type["name"]?.string ?? "?", type["arguments"])
+    let name = type["name"]?.string ?? "?"
+    let schema = type["arguments"]
     var lines = ["\(Table.printable(name)): \(Table.printable(type["summary"]?.string ?? ""))", ""]
     let required = Set(schema?["required"]?.elements?.compactMap(\.string) ?? [])
     var arguments = HelpTable()

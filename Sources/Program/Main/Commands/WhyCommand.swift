@@ -119,8 +119,10 @@ enum WhyCommand {
 
   /// Explains that tasks are waiting because the node that holds their limit's lease has stopped responding.
   private static func unresponsiveLeaseHolder(_ lease: JSONValue) -> [String] {
-    let (node, key) = (lease["node"]?.string ?? "?", lease["key"]?.string ?? "a host")
-    let (silence, left) = (lease["silent_s"]?.double ?? 0, lease["expires_in_s"]?.double ?? 0)
+    let node = lease["node"]?.string ?? "?"
+    let key = lease["key"]?.string ?? "a host"
+    let silence = lease["silent_s"]?.double ?? 0
+    let left = lease["expires_in_s"]?.double ?? 0
     return [
       "Node \(node) holds the lease for the limit of \(key), "
         + "and has been silent for \(Quantity.span(seconds: silence)).",

@@ -40,7 +40,9 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
   }
 
   func begin() {
-    (pageCount, hasFailure, hasBegun) = (0, false, true)
+    pageCount = 0
+    hasFailure = false
+    hasBegun = true
     setups = CrawlSetup.Counts()
     if sites != nil { sites = SiteWatch() }
     follow.reset()

@@ -22,13 +22,17 @@ struct FollowWatch {
 
   init(_ flags: ScannedFlags) {
     selectors = flags.values("follow")
-    (unmatched, source) = (Array(selectors.indices), flags.has("sitemap") ? "--follow or of a sitemap" : "--follow")
+    unmatched = Array(selectors.indices)
+    source = flags.has("sitemap") ? "--follow or of a sitemap" : "--follow"
     if !flags.has("depth") { fixes.append((.depth, "--depth raises the limit")) }
   }
 
   var isWatching: Bool { !unmatched.isEmpty }
 
-  mutating func reset() { (unmatched, searchedPages) = (Array(selectors.indices), 0) }
+  mutating func reset() {
+    unmatched = Array(selectors.indices)
+    searchedPages = 0
+  }
 
   mutating func observe(_ result: JSONValue) {
     guard isWatching, let matches = result["value"]?[LinkSelectors.field]?.elements, matches.count == selectors.count

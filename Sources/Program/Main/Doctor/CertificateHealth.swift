@@ -20,7 +20,8 @@ enum CertificateHealth {
   /// - Parameter expiries: pairs of a member's name and a certificate's expiry, all of one kind, the earliest first.
   private static func diagnosis(_ expiries: [(String, CertificateExpiry)], now: Timestamp) -> Diagnosis? {
     guard let (name, first) = expiries.first else { return nil }
-    let (subject, date) = (first.kind == .ca ? "CA certificate" : "certificate", first.time.rfc3339.prefix(10))
+    let subject = first.kind == .ca ? "CA certificate" : "certificate"
+    let date = first.time.rfc3339.prefix(10)
     guard first.expiresSoon(at: now) else { return .ok(subject, "valid until \(date) or later on all members") }
     let others = expiries.dropFirst().filter { $0.1.expiresSoon(at: now) }.map(\.0)
     var othersText = others.isEmpty ? "" : "; also due: " + others.prefix(maxNamesShown).joined(separator: ", ")

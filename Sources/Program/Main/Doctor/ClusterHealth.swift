@@ -19,7 +19,8 @@ enum ClusterHealth {
     for url in client.group.listed {
       let (diagnosis, response) = await check(url, client)
       found.append(diagnosis)
-      (date, responds) = (date ?? response?.headers["Date"], responds || response != nil)
+      date = date ?? response?.headers["Date"]
+      responds = responds || response != nil
     }
     guard responds else { return found }
     let clock = [clock(date, now: Int(WallClock.now.milliseconds / 1_000))].compactMap { $0 }

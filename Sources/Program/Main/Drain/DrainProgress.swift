@@ -36,7 +36,8 @@ struct DrainProgress {
   /// - Parameter elapsed: the time since the drain was requested.
   /// - Returns: nil while the drain continues.
   mutating func update(_ node: JSONValue, elapsed: Duration) -> End? {
-    let (state, isSettled) = (node["state"]?.string, node["unsettled"]?.bool != true)
+    let state = node["state"]?.string
+    let isSettled = node["unsettled"]?.bool != true
     // A count below the initial one comes from a new coordinator, which counts from zero.
     lostBatchTasks = isSettled ? node["lost_tasks"]?.int.map { $0 >= lostBefore ? $0 - lostBefore : $0 } : nil
     lostDirectTasks = node["lost_direct_tasks"]?.int ?? lostDirectTasks

@@ -18,7 +18,9 @@ struct FollowedBatch: Sendable {
 
   /// - Parameter waitsForDisk: whether an embedded run waits on a full disk instead of ending.
   init(_ client: ClusterClient, _ id: String, _ view: any JobView, waitsForDisk: Bool = true) {
-    (self.client, self.id, self.view) = (client, id, view)
+    self.client = client
+    self.id = id
+    self.view = view
     progress = ProgressFollower(client, id, view, waitsForDisk: waitsForDisk)
   }
 
@@ -95,7 +97,8 @@ struct FollowedBatch: Sendable {
     guard columns.isWatching || selectors.isWatching else { return }
     try await client.loop.sleep(for: Self.sampleDelay)
     // Read up to twice the needed sample, because both checks ignore some results, such as a crawl's redirects.
-    var (lines, budget) = (LineSplitter(), FieldWatch.warningThreshold * 2)
+    var lines = LineSplitter()
+    var budget = FieldWatch.warningThreshold * 2
     try await client.follow("/batches/\(id)/results?follow=true&status=ok", silence: nil) { chunk in
       try? lines.feed(chunk) { line, _ in
         guard !choice.isCrawl || CrawlSetup(line) == nil, let result = try? JSONValue.parse(line) else { return }

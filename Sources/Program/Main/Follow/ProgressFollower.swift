@@ -45,7 +45,9 @@ final class ProgressFollower: @unchecked Sendable {
 
   /// - Parameter waitsForDisk: whether an embedded run waits on a full disk instead of ending.
   init(_ client: ClusterClient, _ id: String, _ view: any JobView, waitsForDisk: Bool = true) {
-    (self.client, self.id, self.view) = (client, id, view)
+    self.client = client
+    self.id = id
+    self.view = view
     tracker = ProgressTracker(isEmbedded: client.isEmbedded)
     journal = JournalWatch(!client.isEmbedded ? .cluster : waitsForDisk ? .wait : .end)
   }
@@ -162,7 +164,10 @@ struct ProgressLog {
   private var interval = Duration.seconds(10)
   private var logged: Set<String> = []
 
-  init(from start: Instant) { (self.start, due) = (start, start + interval) }
+  init(from start: Instant) {
+    self.start = start
+    due = start + interval
+  }
 
   /// Returns whether to log a line now. The first line is due after ten seconds, and the interval then doubles up to
   /// `maxInterval`.

@@ -52,7 +52,8 @@ struct FailCondition: Equatable {
     let compact = text.filter { $0 != " " }
     self.text = compact
     guard let operatorIndex = compact.firstIndex(where: "<>=!".contains) else { throw Self.withoutComparison(compact) }
-    let (name, remainder) = (compact[..<operatorIndex].lowercased(), compact[operatorIndex...])
+    let name = compact[..<operatorIndex].lowercased()
+    let remainder = compact[operatorIndex...]
     for (wrong, right) in ["=>": ">=", "=<": "<="] where remainder.hasPrefix(wrong) {
       throw ParseError("'\(compact)': write it as '\(name)\(right)\(remainder.dropFirst(2))'")
     }
@@ -60,7 +61,8 @@ struct FailCondition: Equatable {
       throw ParseError("'\(compact)' is not a valid operator; use >, >=, <, <=, == or !=, as in 'error>1%'")
     }
     guard let measure = Measure(rawValue: name) else { throw Self.unknown(name) }
-    (self.measure, self.comparison) = (measure, comparison)
+    self.measure = measure
+    self.comparison = comparison
     (limit, unit) = try Self.limit(remainder.dropFirst(comparison.rawValue.count), of: measure, comparison)
   }
 

@@ -14,10 +14,14 @@ enum ClockTime {
     let (second, fraction) = time.milliseconds.quotientAndRemainder(dividingBy: 1_000)
     tzset()
     for days: Int32 in 0...1 {
-      var (seconds, local) = (time_t(now.milliseconds / 1_000), tm())
+      var seconds = time_t(now.milliseconds / 1_000)
+      var local = tm()
       guard localtime_r(&seconds, &local) != nil else { return nil }
-      (local.tm_hour, local.tm_min, local.tm_sec) = (Int32(second / 3_600), Int32(second / 60 % 60), Int32(second % 60))
-      (local.tm_mday, local.tm_isdst) = (local.tm_mday + days, -1)
+      local.tm_hour = Int32(second / 3_600)
+      local.tm_min = Int32(second / 60 % 60)
+      local.tm_sec = Int32(second % 60)
+      local.tm_mday = local.tm_mday + days
+      local.tm_isdst = -1
       let candidate = Timestamp(milliseconds: Int64(mktime(&local)) * 1_000 + fraction)
       if candidate >= now { return candidate }
     }

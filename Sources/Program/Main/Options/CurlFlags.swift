@@ -56,7 +56,9 @@ struct CurlFlags {
     do throws(CurlError) {
       request = try CurlRequest(options, contentType: contentType ?? command?["content-type"]?.last, files: &files)
     } catch { throw UsageError(Table.printable(error.message)) }
-    (template, uploads, constantBodies) = (command?.task, files.paths, files.constantBodies)
+    template = command?.task
+    uploads = files.paths
+    constantBodies = files.constantBodies
     for text in flags.values("user") { CommandLineWiper.wipe(text) }
   }
 

@@ -30,7 +30,8 @@ enum PagingFlags {
       throw flags.error(
         "next", "with --each, fields belong to the items; to follow a link, use `ignareo crawl --follow SELECTOR`")
     }
-    let (rows, condition) = (try flags.pointer("rows"), try flags.parsed("next-while", PageCondition.init))
+    let rows = try flags.pointer("rows")
+    let condition = try flags.parsed("next-while", PageCondition.init)
     let maxPages = try flags.integer("max-pages", in: NextArgument.maxPagesRange)
     return .object {
       $0.member("by", rule)

@@ -38,7 +38,8 @@ struct ReadableFiles: Sendable {
       $0.hasPlaceholders ? .pattern(prefix: $0.literalPrefix, suffix: $0.literalSuffix) : .file($0.literalPrefix)
     }
     if !grants.isEmpty { stores[Self.commandStore] = ReadableStore(grants) }
-    (self.stores, checksPaths) = (stores, !flags.has("skip-invalid"))
+    self.stores = stores
+    checksPaths = !flags.has("skip-invalid")
   }
 
   /// Returns whether `file` is a regular file that the node may read.

@@ -82,20 +82,24 @@ struct RequestFlags: Sendable {
   let ignoredChecks: CheckSet
 
   init(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) {
-    let (attempts, timeout) = (try flags.integer("attempts", in: 1...1_000), try flags.duration("timeout"))
+    let attempts = try flags.integer("attempts", in: 1...1_000)
+    let timeout = try flags.duration("timeout")
     if timeout == .zero { throw flags.error("timeout", "must be more than 0") }
     ignoredChecks = try Self.ignoredChecks(flags)
-    let (headers, ignored) = (try Self.headers(flags), ignoredChecks.subtracting(Check.preflight))
+    let headers = try Self.headers(flags)
+    let ignored = ignoredChecks.subtracting(Check.preflight)
     let curl = try CurlFlags(
       flags, contentType: headers.first { $0.name.lowercased() == "content-type" }?.values.last,
       store: ReadableFiles.store(flags, isEmbedded: isEmbedded))
     files = isEmbedded ? try ReadableFiles(flags, uploads: curl.uploads) : nil
-    (template, defaults) = (curl.template, Self.defaults(flags, curl.request))
+    template = curl.template
+    defaults = Self.defaults(flags, curl.request)
     constantBodies = curl.constantBodies
     let oauth = try OAuthFlag.argument(flags)
     if oauth != nil, flags.has("user") { throw flags.error("user", "cannot be used with --oauth2") }
     let save = try SavePattern(flags, isEmbedded: isEmbedded, keepsBody: PagingFlags.defaults(flags) != nil)
-    let (extract, next) = (try ExtractFlag.arguments(flags), try PagingFlags.argument(flags))
+    let extract = try ExtractFlag.arguments(flags)
+    let next = try PagingFlags.argument(flags)
     paginates = next != nil
     if paginates, save?.isDirectory == false {
       throw flags.error("save", "needs a directory with --next, such as pages/")
@@ -130,7 +134,9 @@ struct RequestFlags: Sendable {
       task.member("start_at", ifPresent: startAt?.rfc3339)
       if arguments.members?.isEmpty == false { task.member("args", arguments) }
     }
-    (overrides, self.startAt, self.save) = (task.members?.isEmpty == false ? task : nil, startAt, save)
+    overrides = task.members?.isEmpty == false ? task : nil
+    self.startAt = startAt
+    self.save = save
   }
 
   /// Returns the stores of the embedded node, creating the `--save` directory if needed. `other` is the name and

@@ -33,12 +33,15 @@ struct SavePattern: Sendable {
     if flags.has("sha256"), ExtractFlag.wantsMarkdown(flags) {
       throw flags.error("sha256", "cannot be used with --markdown, which changes the file")
     }
-    (self.keepsBody, sha256) = (keepsBody, flags.text("sha256"))
+    self.keepsBody = keepsBody
+    sha256 = flags.text("sha256")
     guard isEmbedded else {
       guard let store = flags.text("store") else {
         throw flags.error("save", "on a cluster needs --store NAME, which nodes declare with --store NAME=DIR")
       }
-      (self.store, location, path) = (store, nil, pattern)
+      self.store = store
+      location = nil
+      path = pattern
       return
     }
     let isBucket = pattern.hasPrefix("s3://") && !pattern.dropFirst(5).contains("/")
@@ -48,7 +51,8 @@ struct SavePattern: Sendable {
     let literal = pattern[..<(pattern.firstRange(of: "{{")?.lowerBound ?? pattern.endIndex)]
     let end = literal.lastIndex(of: "/").map(pattern.index(after:)) ?? pattern.startIndex
     store = flags.text("store") ?? "local"
-    (location, path) = (end == pattern.startIndex ? "./" : String(pattern[..<end]), String(pattern[end...]))
+    location = end == pattern.startIndex ? "./" : String(pattern[..<end])
+    path = String(pattern[end...])
   }
 
   var isDirectory: Bool { path.isEmpty || path.hasSuffix("/") }

@@ -75,7 +75,9 @@ struct SourcePlan: Sendable {
       curl == nil ? $0.task : JSONValue(trusted: Array($0.task.text.replacing(#"\\{{"#, with: "{{").utf8)[...])
     }
     if file == nil { order.template = nil }
-    (self.file, self.conversionOptions, isDryRun) = (file, order, flags.has("dry-run"))
+    self.file = file
+    self.conversionOptions = order
+    isDryRun = flags.has("dry-run")
     decoder = try Self.decoder(flags)
   }
 
@@ -89,17 +91,22 @@ struct SourcePlan: Sendable {
     }
     if !areURLs { try flags.expectOperands(atMost: 1) }
     try self.init(flags, file: flags.operands.first.flatMap { $0.isEmpty ? nil : $0 }, curl: request.template)
-    (conversionOptions.overrides, conversionOptions.keepsColumns) = (request.overrides, flags.has("keep-columns"))
+    conversionOptions.overrides = request.overrides
+    conversionOptions.keepsColumns = flags.has("keep-columns")
     if isEmbedded, request.save != nil {
       conversionOptions.overrides = JobCredentials(request.overrides, template: task, flags).addingJobArgument(
         request.overrides)
     }
-    (conversionOptions.skipsInvalid, conversionOptions.defaults) = (flags.has("skip-invalid"), request.defaults)
+    conversionOptions.skipsInvalid = flags.has("skip-invalid")
+    conversionOptions.defaults = request.defaults
     for (key, text) in conversionOptions.format == .tasks ? try flags.pairs("arg") : [] {
       let arguments = (conversionOptions.defaults?["args"] ?? .null).setting(key, to: Self.httpArgument(key, text))
       conversionOptions.defaults = (conversionOptions.defaults ?? .null).setting("args", to: arguments)
     }
-    if areURLs { (urls, conversionOptions.format) = (flags.operands, .urls) }
+    if areURLs {
+      urls = flags.operands
+      conversionOptions.format = .urls
+    }
   }
 
   private static func isURL(_ operand: String) -> Bool { operand.contains("://") && !Directory.exists(operand) }

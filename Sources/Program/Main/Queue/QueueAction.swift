@@ -111,9 +111,8 @@ enum QueueAction: Sendable {
     if let priority = try flags.integer("priority", in: TaskLimits.priorityRange) {
       defaults = defaults.setting("priority", to: .int(priority))
     }
-    let (secrets, stopAfter) = (
-      try SecretFlag.secrets(flags), try flags.integer("stop-after", in: BatchChange.stopAfterRange)
-    )
+    let secrets = try SecretFlag.secrets(flags)
+    let stopAfter = try flags.integer("stop-after", in: BatchChange.stopAfterRange)
     return .object {
       $0.member("hold", flags.has("hold"))
       if defaults.members?.isEmpty == false { $0.member("defaults", defaults) }

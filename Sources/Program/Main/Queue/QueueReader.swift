@@ -19,7 +19,8 @@ struct QueueReader {
     private var lock: OutputFile?
 
     init(_ flags: ScannedFlags) throws(UsageError) {
-      (cursorPath, follows) = (flags.text("cursor"), flags.has("follow"))
+      cursorPath = flags.text("cursor")
+      follows = flags.has("follow")
       guard let path = cursorPath else { return }
       lock = try OutputFile("\(path).lock", flag: "cursor")
       let shown = "'\(Table.printable(path))'"
@@ -47,13 +48,16 @@ struct QueueReader {
   private let client: ClusterClient
 
   init(of queue: String, _ options: Options, _ client: ClusterClient) {
-    (path, self.options, self.client) = ("/queues/\(queue)", options, client)
+    path = "/queues/\(queue)"
+    self.options = options
+    self.client = client
   }
 
   func run() async throws(Failure) {
     let holds = try await client.fetchJSON(path)["hold"]?.bool == true
     guard let output = try? OutputFile("-") else { throw Failure("cannot write to standard output") }
-    var (cursor, acknowledges) = (options.cursor, holds && options.cursorPath != nil)
+    var cursor = options.cursor
+    var acknowledges = holds && options.cursorPath != nil
     if Self.endsInPartialLine { output.add([]) }
     while true {
       let (results, next) = try await page(after: cursor)
@@ -79,9 +83,9 @@ struct QueueReader {
   private func page(after cursor: String?) async throws(Failure) -> (results: [JSONValue], cursor: String) {
     let query = "wait=\(options.follows ? Self.waitSeconds : 0)" + (cursor.map { "&after=\($0)" } ?? "")
     var request = client.request("\(path)/results?\(query)")
-    (request.timeout, request.idleTimeout, request.maxBodyBytes) = (
-      nil, ClusterClient.streamIdleTimeout, Self.maxPageBytes
-    )
+    request.timeout = nil
+    request.idleTimeout = ClusterClient.streamIdleTimeout
+    request.maxBodyBytes = Self.maxPageBytes
     let body: [UInt8]
     do throws(Failure) { body = try await client.send(request).body } catch {
       guard error.code == "cursor_gone", let file = options.cursorPath else { throw error }

@@ -56,8 +56,12 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     _ plan: RunPlan, _ tasks: JobInput, inputName: String, _ client: ClusterClient, _ interruption: Interruption,
     _ view: any JobView
   ) {
-    (self.plan, self.tasks, self.inputName) = (plan, tasks, inputName)
-    (self.client, self.interruption, self.view) = (client, interruption, view)
+    self.plan = plan
+    self.tasks = tasks
+    self.inputName = inputName
+    self.client = client
+    self.interruption = interruption
+    self.view = view
     failures = FailureWatch(plan, tasks, client, view)
   }
 
@@ -166,7 +170,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     case .resendable(let batch):
       retry = client.request("/batches/\(batch)/retry?status=error,cancelled&resendable=true", method: "POST")
     }
-    (retry.headers["Idempotency-Key"], retry.timeout) = (request.key, nil)
+    retry.headers["Idempotency-Key"] = request.key
+    retry.timeout = nil
     SecretFlag.attach(submit.secrets, to: &retry)
     JobName(submit)?.attach(to: &retry)
     return (try await client.fetchJSON(retry), true)

@@ -30,7 +30,8 @@ final class EmbeddedCluster: @unchecked Sendable {
     ProcessSetup.raiseOpenFileLimit()
     ProcessSetup.retainFreedPages()
     ProcessSetup.growHeapsInLargeSteps()
-    let (nodeLoop, loop) = (try EventLoop.start(name: "node"), try EventLoop.start(name: "coordinator"))
+    let nodeLoop = try EventLoop.start(name: "node")
+    let loop = try EventLoop.start(name: "coordinator")
     // The coordinator logs only errors, because the command reports the same warnings itself.
     let coordinator = loop.spawn {
       try EmbeddedCoordinator(
@@ -40,7 +41,9 @@ final class EmbeddedCluster: @unchecked Sendable {
     let node = nodeLoop.spawn {
       try EmbeddedNode(configuration, port: Self.nodePort, on: nodeLoop, log: Log(level: logLevel, format: .text))
     }
-    (self.coordinator, self.node, tags) = (try await coordinator.value, try await node.value, configuration.tags)
+    self.coordinator = try await coordinator.value
+    self.node = try await node.value
+    tags = configuration.tags
   }
 
   /// Starts reporting the node's status to the coordinator. No task is dispatched before this call, so a resumed batch

@@ -13,7 +13,10 @@ struct FileVersions {
   /// Versions keyed by `[store, path]`. They are cached because many input rows may upload the same file.
   private var cache: [[String]: String] = [:]
 
-  init(_ stores: [String: ReadableStore], on loop: EventLoop) { (self.stores, self.loop) = (stores, loop) }
+  init(_ stores: [String: ReadableStore], on loop: EventLoop) {
+    self.stores = stores
+    self.loop = loop
+  }
 
   /// Nil if the file is unreadable, as when it was deleted after its upload.
   mutating func version(of file: StoredFile) async throws -> String? {

@@ -34,7 +34,8 @@ struct JobMessages: Sendable {
   }
 
   func notices(for event: JobEvent) -> [Notice] {
-    let (lines, warnings) = (information(for: event), warnings(for: event).map { Notice.warning(code: $0, $1) })
+    let lines = information(for: event)
+    let warnings = warnings(for: event).map { Notice.warning(code: $0, $1) }
     switch event {
     case .planned(let summary): return lines.map(Notice.info) + notes(summary) + warnings
     case .resuming, .batchFound, .takenOver: return lines.map(Notice.info) + warnings

@@ -32,8 +32,12 @@ struct JobRun: Sendable {
     _ plan: RunPlan, _ tasks: JobInput, inputName: String, _ warnings: WarningCounts, _ client: ClusterClient,
     to output: OutputFile?
   ) throws(UsageError) {
-    (inputWarnings, self.output) = (warnings, output)
-    (self.plan, self.tasks, self.client, interruption) = (plan, tasks, client, Interruption(on: client.loop))
+    inputWarnings = warnings
+    self.output = output
+    self.plan = plan
+    self.tasks = tasks
+    self.client = client
+    interruption = Interruption(on: client.loop)
     events = plan.job.emitsResults ? try EventWriter(plan.submit, on: client.loop, onClose: interruption.trigger) : nil
     changes = plan.cache.map { _ in ChangeTally() }
     let stream = plan.job.stateDirectory == nil ? output : nil
@@ -117,7 +121,8 @@ struct JobRun: Sendable {
   }
 
   private func runStateless() async throws -> ExitCode {
-    let (job, flag) = (stateless, events != nil ? "--resume" : plan.writesResults ? "--output FILE" : "--report FILE")
+    let job = stateless
+    let flag = events != nil ? "--resume" : plan.writesResults ? "--output FILE" : "--report FILE"
     if plan.job.first != nil, tasks.hasSideEffects {
       let text = "without \(flag) these rows are not remembered, and a later run sends them again"
       view.show(.warning(code: "not_remembered", text))
@@ -284,10 +289,13 @@ struct JobRun: Sendable {
     var status = last ?? BatchStatus(state: "done")
     if last?.total != totals.results { statistics?.apply(to: &status) }
     status.cancelled = totals.cancelled
-    (status.total, status.ok) = (totals.results, totals.ok)
+    status.total = totals.results
+    status.ok = totals.ok
     // A resend that failed without taking effect counts as an error, although its row keeps the earlier result.
-    (status.error, status.unknown) = (max(status.error, totals.failed - status.cancelled), totals.unknown)
-    (status.warnings, status.outputWarnings) = (warnings, jobWarnings)
+    status.error = max(status.error, totals.failed - status.cancelled)
+    status.unknown = totals.unknown
+    status.warnings = warnings
+    status.outputWarnings = jobWarnings
     return status
   }
 

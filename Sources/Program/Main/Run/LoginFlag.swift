@@ -54,7 +54,8 @@ struct LoginFlag: Sendable {
     // The user name may be a secret too. Fill in all secrets, and then redact passwords by their field names.
     let filled = (try? submit.secrets.fill(flow, isTemplate: true)) ?? flow
     account = String(OnceKey(RedactedTask(filled).document.bytes).hash, radix: 16)
-    (ignoresLoginFormCheck, secrets) = (submit.request.ignoredChecks.has(.loginForm), submit.secrets)
+    ignoresLoginFormCheck = submit.request.ignoredChecks.has(.loginForm)
+    secrets = submit.secrets
     ignoresLoginPageCheck = submit.request.ignoredChecks.has(.loginPage)
     template = ArraySlice((flags.text("template") ?? "").utf8)
   }

@@ -30,9 +30,12 @@ enum RerunFlags {
   ]
 
   static func read(_ flags: ScannedFlags, into job: inout JobDescription) throws(UsageError) {
-    (job.isFresh, job.sendsOnlyNew) = (flags.has("fresh"), flags.has("only-new") || flags.has("resume"))
-    (job.first, job.idColumn) = (try flags.integer("first", in: 0...1_000_000_000), flags.text("id-column"))
-    (job.idempotencyHeader, job.resend.safeFailures) = (flags.text("idempotency-header"), flags.has("retry-failed"))
+    job.isFresh = flags.has("fresh")
+    job.sendsOnlyNew = flags.has("only-new") || flags.has("resume")
+    job.first = try flags.integer("first", in: 0...1_000_000_000)
+    job.idColumn = flags.text("id-column")
+    job.idempotencyHeader = flags.text("idempotency-header")
+    job.resend.safeFailures = flags.has("retry-failed")
     if let name = job.idempotencyHeader, !HTTPHeaders.isValidName(name) {
       throw flags.error("idempotency-header", "takes a header's name, such as Idempotency-Key")
     }

@@ -21,7 +21,8 @@ struct RetryLookup: Sendable {
 
   /// Returns nil if the coordinator runs an older release, which neither records nor accepts links.
   private func linkedRetries(of id: String) async throws(Failure) -> [RetryBatch]? {
-    var (retries, query) = ([RetryBatch](), String?.some(""))
+    var retries = [RetryBatch]()
+    var query = String?.some("")
     while let current = query {
       let page: JSONValue
       do throws(Failure) { page = try await client.fetchJSON("/batches/\(id)/retries\(current)") } catch {
@@ -41,7 +42,8 @@ struct RetryLookup: Sendable {
   /// coordinator does not support them.
   func body(_ tasks: LineFile, _ links: [RetryLink]) async throws -> LineFile? {
     guard let first = links.first, try await linkedRetries(of: first.source.text) != nil else { return nil }
-    let (body, reader) = (LineFile(), LineFile.Reader(tasks))
+    let body = LineFile()
+    let reader = LineFile.Reader(tasks)
     while let piece = try reader.nextPiece() { try body.append(piece: piece) }
     for link in links { try body.append(link.json.bytes) }
     return body

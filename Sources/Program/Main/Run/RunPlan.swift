@@ -62,11 +62,13 @@ struct RunPlan: Sendable {
     submit.output.isCrawl = isCrawl
     resumeDirectory = flags.text("resume").map(ResumeDirectory.init)
     if let cache { use(cache) }
-    (job.limit, job.hasExplicitLimit) = (submit.limit ?? .null, flags.has("limit"))
-    (job.batchKey, job.saveLocation) = (submit.idempotencyKey, submit.request.save?.location)
-    (job.columns, job.isTable, job.summaryField) = (
-      submit.output.columns, submit.output.format != .lines, submit.summaryBy
-    )
+    job.limit = submit.limit ?? .null
+    job.hasExplicitLimit = flags.has("limit")
+    job.batchKey = submit.idempotencyKey
+    job.saveLocation = submit.request.save?.location
+    job.columns = submit.output.columns
+    job.isTable = submit.output.format != .lines
+    job.summaryField = submit.summaryBy
     // With `--each`, the columns name fields of the extracted items and not of the result, even a column called
     // `value`.
     if flags.has("each") { job.columns = nil }
@@ -114,7 +116,8 @@ struct RunPlan: Sendable {
       throw flags.error(
         "resume", "would ignore the rows that \(Table.printable(state)) remembers; use --only-new instead")
     }
-    (job.emitsResults, job.showsResponses) = (true, submit.output.path == nil)
+    job.emitsResults = true
+    job.showsResponses = submit.output.path == nil
     job.stateDirectory = resumeDirectory?.statePath ?? job.stateDirectory
   }
 

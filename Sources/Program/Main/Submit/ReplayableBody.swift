@@ -19,10 +19,17 @@ final class ReplayableBody: @unchecked Sendable {
   private var sourceFailure: Failure?
 
   /// - Parameter source: returns the next chunk. At the end, it must return nil on every call.
-  init(_ source: @escaping Source) { (self.source, buffer) = (source, LineFile()) }
+  init(_ source: @escaping Source) {
+    self.source = source
+    buffer = LineFile()
+  }
 
   /// Creates a body whose content is already complete in `lines`.
-  init(_ lines: LineFile) { (source, buffer, replay) = ({ nil }, lines, LineFile.Reader(lines)) }
+  init(_ lines: LineFile) {
+    source = { nil }
+    buffer = lines
+    replay = LineFile.Reader(lines)
+  }
 
   /// Returns the next chunk, or nil at the end.
   func next() async throws(Failure) -> [UInt8]? {

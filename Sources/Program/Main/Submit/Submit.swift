@@ -15,7 +15,10 @@ final class Submit: @unchecked Sendable {
   private let preflight: Preflight
 
   init(_ plan: SubmitPlan, _ client: ClusterClient, _ input: InputFile, _ output: OutputFile?) {
-    (self.plan, self.client, self.input, self.output) = (plan, client, input, output)
+    self.plan = plan
+    self.client = client
+    self.input = input
+    self.output = output
     preflight = Preflight(plan, client)
   }
 

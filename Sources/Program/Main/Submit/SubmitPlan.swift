@@ -69,11 +69,11 @@ struct SubmitPlan: Sendable {
     name = flags.text("name")
     idempotencyKey = flags.text("idempotency-key")
     detach = flags.has("detach")
-    (isOpen, resultsTo) = (flags.has("open"), flags.text("results-to"))
+    isOpen = flags.has("open")
+    resultsTo = flags.text("results-to")
     limit = try LimitText.values((flags.text("limit") ?? defaultLimit).map { [$0] } ?? [], flags).first { !$0.isNull }
-    (output, conditions) = (
-      try OutputChoice(flags, keepsColumns: flags.has("keep-columns"), isJob: isJob), try FailConditions(flags)
-    )
+    output = try OutputChoice(flags, keepsColumns: flags.has("keep-columns"), isJob: isJob)
+    conditions = try FailConditions(flags)
     summaryBy = flags.text("summary-by")
     wantsJSON = flags.has("json")
     for flag in OutputChoice.names + ["fail-if", "summary-by"] where detach && flags.has(flag) {

@@ -40,8 +40,10 @@ struct BatchConclusion {
       starts = try await StartSpan(batch, since: resumption, client)
     }
     let lateness = Lateness(starts, summary: summary, limit: plan.limit)
-    (self.batch, counts) = (batch, SummaryCounts(summary))
-    (self.batch.lateMilliseconds, self.batch.warnings) = (lateness.milliseconds, WarningCounts(in: summary))
+    self.batch = batch
+    counts = SummaryCounts(summary)
+    self.batch.lateMilliseconds = lateness.milliseconds
+    self.batch.warnings = WarningCounts(in: summary)
     self.batch.downloadedBytes = DownloadMeter.totals.received
     if plan.wantsJSON {
       Terminal.write(SummaryReport.json(response, summary, outputWarnings: batch.outputWarnings).line)

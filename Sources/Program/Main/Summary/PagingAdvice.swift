@@ -25,7 +25,8 @@ enum PagingAdvice {
   }
 
   private static func firstResult(of batch: BatchStatus, _ client: ClusterClient) async -> JSONValue? {
-    var (lines, first) = (LineSplitter(), JSONValue?.none)
+    var lines = LineSplitter()
+    var first = JSONValue?.none
     try? await client.follow("/batches/\(batch.id)/results?status=ok") { chunk in
       try? lines.feed(chunk) { line, _ in first = first ?? (try? JSONValue.parse(line)) }
       return first == nil

@@ -20,7 +20,10 @@ struct SummaryReport {
   private static let maxExampleLength = 300
 
   init(_ batch: BatchStatus, _ summary: JSONValue, field: String?, took: Duration?) {
-    (self.batch, self.summary, self.field, self.took) = (batch, summary, field, took)
+    self.batch = batch
+    self.summary = summary
+    self.field = field
+    self.took = took
   }
 
   /// The batch's JSON document with an additional `summary` member.

@@ -13,8 +13,12 @@ enum Quantity {
   /// In decimal units: `512 B`, `12.3 MB`.
   static func bytes(_ count: Int) -> String {
     guard count >= 1000 else { return "\(count) B" }
-    var (value, units) = (Double(count) / 1000, ["kB", "MB", "GB", "TB"][...])
-    while value >= 999.95, units.count > 1 { (value, units) = (value / 1000, units.dropFirst()) }
+    var value = Double(count) / 1000
+    var units = ["kB", "MB", "GB", "TB"][...]
+    while value >= 999.95, units.count > 1 {
+      value = value / 1000
+      units = units.dropFirst()
+    }
     return "\(decimal(value)) \(units[units.startIndex])"
   }
 

@@ -16,7 +16,10 @@ struct ResultTable: ResultPager {
   /// - Parameters:
   /// - names: the fields to show, or nil for the default columns.
   ///   - width: the terminal's width in columns.
-  init(names: [String]?, width: Int) { (self.names, self.width) = (names, width) }
+  init(names: [String]?, width: Int) {
+    self.names = names
+    self.width = width
+  }
 
   mutating func add(_ line: ArraySlice<UInt8>) {
     let result = JSONValue(trusted: line)

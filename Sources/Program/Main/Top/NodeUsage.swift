@@ -20,8 +20,11 @@ struct NodeUsage {
     func value(at index: Int) -> JSONValue? { values.dropFirst(index).first }
     // The stream reports sizes in MB, and CPU usage in percent of one core.
     func bytes(at index: Int) -> Int? { value(at: index)?.double.map { Int((max(0, min($0, 1e10)) * 1e6).rounded()) } }
-    (self.slot, self.severity) = (slot, severity)
-    (rate, cores) = (value(at: 2)?.double, value(at: 3)?.double.map { $0 / 100 })
-    (memoryBytes, freeBytes) = (bytes(at: 4), bytes(at: 5))
+    self.slot = slot
+    self.severity = severity
+    rate = value(at: 2)?.double
+    cores = value(at: 3)?.double.map { $0 / 100 }
+    memoryBytes = bytes(at: 4)
+    freeBytes = bytes(at: 5)
   }
 }

@@ -130,7 +130,8 @@ struct TopPage {
     ])
     for row in snapshot.batches {
       func count(_ name: String) -> Int { row[name]?.int ?? 0 }
-      let (total, left) = (count("total"), count("running") + count("queued"))
+      let total = count("total")
+      let left = count("running") + count("queued")
       let isPaused = row["paused"]?.bool == true
       let isGrowing = count("added") > 0 && left > 0
       let done = isGrowing ? Quantity.count(total - left) : total > 0 ? "\((total - left) * 100 / total)%" : "-"

@@ -37,7 +37,10 @@ final class LocalCluster: @unchecked Sendable {
   private var waiter: UnsafeContinuation<Void, Never>?
   private var hasChanged = false
 
-  init(_ plan: Plan, on loop: EventLoop) { (self.plan, self.loop) = (plan, loop) }
+  init(_ plan: Plan, on loop: EventLoop) {
+    self.plan = plan
+    self.loop = loop
+  }
 
   /// Runs the cluster until a signal stops it, or until the coordinator or the last node exits.
   func run() async -> ExitCode {

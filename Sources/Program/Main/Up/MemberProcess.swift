@@ -87,6 +87,10 @@ struct ReadyMember: Equatable {
       let role = value["role"]?.string, let name = value["name"]?.string, let http = value["http"]?.string,
       let gossip = value["gossip"]?.string, let pid = value["pid"]?.int
     else { return nil }
-    (self.role, self.name, self.http, self.gossip, self.pid) = (role, name, http, gossip, pid)
+    self.role = role
+    self.name = name
+    self.http = http
+    self.gossip = gossip
+    self.pid = pid
   }
 }

@@ -34,7 +34,9 @@ final class EventWriter: JobView, @unchecked Sendable {
   ///   more than once.
   init(_ plan: SubmitPlan, on loop: EventLoop, onClose: @escaping () -> Void) throws(UsageError) {
     let choice = plan.output
-    (output, isCrawl, self.onClose) = (try OutputFile("-"), choice.isCrawl, onClose)
+    output = try OutputFile("-")
+    isCrawl = choice.isCrawl
+    self.onClose = onClose
     let reserved =
       choice.isCrawl
       ? CrawlArgument.fieldNames + [LinkSelectors.field] : plan.request.paginates ? PageOutcome.fieldNames : []
@@ -42,7 +44,8 @@ final class EventWriter: JobView, @unchecked Sendable {
     let converted = choice.hasMarkdown ? [MarkdownArgument.field] : []
     let change = choice.hasChanges ? [PageChange.field] : []
     fields = ResultFields(expected: choice.extracted + converted + saved + change, reserved: reserved)
-    (pages, selectors) = (choice.split.map { PageReader($0, isCrawl: choice.isCrawl) }, SelectorWatch(choice))
+    pages = choice.split.map { PageReader($0, isCrawl: choice.isCrawl) }
+    selectors = SelectorWatch(choice)
     // Watch for a closed pipe, because a job may write nothing for hours. epoll rejects a regular file, which needs no
     // watch.
     watch = try? loop.watch(STDOUT_FILENO, .failed) { [self] _ in
@@ -80,7 +83,8 @@ final class EventWriter: JobView, @unchecked Sendable {
 
   func add(_ line: ArraySlice<UInt8>) {
     guard failure == nil else { return onClose() }
-    let (result, known) = (JSONValue(trusted: line), resultWarnings.entries.count)
+    let result = JSONValue(trusted: line)
+    let known = resultWarnings.entries.count
     resultWarnings.add(ofResult: line)
     for entry in resultWarnings.entries[known...] { show(.warning(code: entry.code, entry.example)) }
     if isCrawl, let setup = CrawlSetup(line) {

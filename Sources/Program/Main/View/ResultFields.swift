@@ -8,7 +8,8 @@ struct ResultFields {
 
   /// - Parameter reserved: the names of built-in members that the job's flags add to each value. They are left out.
   init(expected: [String], reserved: [String]) {
-    (self.expected, omitted) = (expected, Set(FieldSelectors.reservedNames + reserved))
+    self.expected = expected
+    omitted = Set(FieldSelectors.reservedNames + reserved)
   }
 
   /// Writes the selected members. A failure or a redirect gets null for each expected field, so that all results have

@@ -8,7 +8,10 @@ final class TerminalView: JobView {
   private let writer: ResultWriter?
 
   /// - Parameter writer: nil if results are not written as they arrive.
-  init(_ writer: ResultWriter? = nil) { (self.writer, printer) = (writer, NoticePrinter(sharingWith: writer?.output)) }
+  init(_ writer: ResultWriter? = nil) {
+    self.writer = writer
+    printer = NoticePrinter(sharingWith: writer?.output)
+  }
 
   var drawsProgress: Bool { printer.drawsProgress }
   var failure: JobError? { writer?.output.failure }
