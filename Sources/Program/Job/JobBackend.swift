@@ -64,7 +64,10 @@ package struct RetryBatch: Sendable {
   /// Maps the earlier batch's tasks to this batch's. Empty if the coordinator has not recorded that mapping.
   let links: [RetryLink]
 
-  package init(batch: String, links: [RetryLink]) { (self.batch, self.links) = (batch, links) }
+  package init(batch: String, links: [RetryLink]) {
+    self.batch = batch
+    self.links = links
+  }
 }
 
 package struct BatchRequest: Sendable {
@@ -102,11 +105,17 @@ package struct BatchRejection: Error {
   let mayHaveArrived: Bool
 
   package init(_ cause: any Error, isExplicit: Bool) {
-    (self.cause, self.isExplicit, mayHaveArrived) = (cause, isExplicit, true)
+    self.cause = cause
+    self.isExplicit = isExplicit
+    mayHaveArrived = true
   }
 
   /// For a submission that reached no coordinator.
-  package init(unsent cause: any Error) { (self.cause, isExplicit, mayHaveArrived) = (cause, true, false) }
+  package init(unsent cause: any Error) {
+    self.cause = cause
+    isExplicit = true
+    mayHaveArrived = false
+  }
 }
 
 package struct BatchState: Sendable {
@@ -120,7 +129,10 @@ package struct BatchState: Sendable {
 
   package init(submitted: Int, added: Int, ok: Int, hasEnded: Bool, isInDoubt: Bool = false) {
     self.isInDoubt = isInDoubt
-    (self.submitted, self.added, self.ok, self.hasEnded) = (submitted, added, ok, hasEnded)
+    self.submitted = submitted
+    self.added = added
+    self.ok = ok
+    self.hasEnded = hasEnded
   }
 }
 

@@ -31,7 +31,10 @@ package final class JobRunner {
   /// Nil for a job without a state directory.
   package init?(_ input: JobInput, on backend: any JobBackend, emit: @escaping (JobEvent) -> Void) {
     guard let path = input.job.stateDirectory else { return nil }
-    (self.input, store, self.backend, self.emit) = (input, JobStore(path: path), backend, emit)
+    self.input = input
+    store = JobStore(path: path)
+    self.backend = backend
+    self.emit = emit
     feed = input.job.emitsResults ? ResultFeed(store, backend, emit: emit) : nil
   }
 
@@ -136,7 +139,8 @@ package final class JobRunner {
     try await feed?.replay(ledger, input)
     // Mark the job as finished only after the output is written, because the next run of a finished job of repeatable
     // tasks starts over.
-    (ledger.record.isFinished, ledger.record.resend) = (job.first == nil, nil)
+    ledger.record.isFinished = job.first == nil
+    ledger.record.resend = nil
     if totals.isComplete, isDisposable(ledger) { store.forget() } else { try store.commitRecord(of: ledger) }
     return .done(totals)
   }
@@ -248,7 +252,8 @@ package final class JobRunner {
       store.forget()
       return .done(JobTotals(ok: state.ok))
     }
-    let (members, known) = (ledger.members, ledger.rows.count)
+    let members = ledger.members
+    let known = ledger.rows.count
     try await rounds.fold(into: &ledger, storesResults: true)
     outputIndexes = ledger.outputIndexes(of: members + Array(known..<ledger.rows.count))
     try store.commit(ledger)

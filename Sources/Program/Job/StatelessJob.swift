@@ -11,7 +11,9 @@ package final class StatelessJob: ResultSink, @unchecked Sendable {
   private let emit: (JobEvent) -> Void
 
   package init(_ input: JobInput, on backend: any JobBackend, emit: @escaping (JobEvent) -> Void) {
-    (self.input, self.backend, self.emit) = (input, backend, emit)
+    self.input = input
+    self.backend = backend
+    self.emit = emit
   }
 
   private var count: Int { min(input.count, input.job.first ?? .max) }
@@ -23,7 +25,8 @@ package final class StatelessJob: ResultSink, @unchecked Sendable {
 
   /// - Returns: the batch to `follow`.
   package func submit() async throws -> String {
-    let (id, count) = (input.job.batchKey ?? JobRounds.uniqueID(), count)
+    let id = input.job.batchKey ?? JobRounds.uniqueID()
+    let count = count
     let now = WallClock.now
     let lines = try RoundBuilder(input: input, now: now)
       .lines(

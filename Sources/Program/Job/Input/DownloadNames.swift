@@ -47,7 +47,8 @@ package struct DownloadNames: Sendable {
     for file in Self.files(of: task) {
       if file.isRenamable, stores.count < Self.maxStores { stores.insert(file.store) }
       let request = UInt32(truncatingIfNeeded: Digest(task["args"]?.bytes ?? []).bits)
-      let (key, claim) = (Digest(file.path), Claim(request: request, isRenamable: file.isRenamable))
+      let key = Digest(file.path)
+      let claim = Claim(request: request, isRenamable: file.isRenamable)
       guard let earlier = claims[key] else {
         if claims.count < Self.maxPaths { claims[key] = claim }
         continue

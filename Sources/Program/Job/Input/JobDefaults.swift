@@ -34,7 +34,8 @@ struct JobDefaults {
   private let wantMembers: [[UInt8]]
 
   init(_ job: JobDescription) {
-    (self.job, columnWants) = (job, job.columns.map(Self.wants))
+    self.job = job
+    columnWants = job.columns.map(Self.wants)
     summaryWants = Self.wants(of: job.summaryField.map { [$0] } ?? [])
     wantMembers = (0..<UInt8(1) << Self.names.count).map { bits in
       let names = Self.names.filter { Wants(rawValue: bits).contains($0.0) }.map { "\"\($0.1)\"" }

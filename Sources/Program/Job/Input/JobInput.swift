@@ -80,7 +80,9 @@ package struct JobInput: Sendable {
   private var line: [UInt8] = []
 
   package init(_ job: JobDescription) {
-    (self.job, defaults, unmatchedIDs) = (job, JobDefaults(job), job.resend.ids)
+    self.job = job
+    defaults = JobDefaults(job)
+    unmatchedIDs = job.resend.ids
     parts = TaskParts(job)
   }
 
@@ -88,7 +90,8 @@ package struct JobInput: Sendable {
 
   /// The digest of the request template, without credentials and settings.
   var template: Digest {
-    var (parts, digest) = (parts, Digest())
+    var parts = parts
+    var digest = Digest()
     for task in job.templates {
       let outline = TaskOutline(task.setting("task", to: task["task"] ?? .string("http")))
       parts.forEach(of: outline) { if $0 == .request { digest.insert($1, $2) } }
@@ -133,8 +136,10 @@ package struct JobInput: Sendable {
     line.removeAll(keepingCapacity: true)
     let wants = defaults.apply(to: task, hasSideEffects: task.hasSideEffects || isKeyed, into: &line)
     try lines.append(line[...])
-    (hasSideEffects, mayGrow) = (hasSideEffects || task.hasSideEffects || isKeyed, mayGrow || task.mayAddTasks)
-    (hasTimedFlows, hasOnlyFlows) = (hasTimedFlows || task.hasTimedStep, hasOnlyFlows && task.kind == .flow)
+    hasSideEffects = hasSideEffects || task.hasSideEffects || isKeyed
+    mayGrow = mayGrow || task.mayAddTasks
+    hasTimedFlows = hasTimedFlows || task.hasTimedStep
+    hasOnlyFlows = hasOnlyFlows && task.kind == .flow
     hasWrites = hasWrites || hasSideEffects || task.isWrite
     hasConditions = hasConditions || task.hasCondition
     hasPages = hasPages || task.kind == .http && task.mayAddTasks
@@ -144,7 +149,9 @@ package struct JobInput: Sendable {
     if task.choosesValue || task.kind == .flow, job.coordinator != nil { downloadNames.add(json) }
     guard job.stateDirectory != nil else { return }
     var row = try identify(task, content: content)
-    (row.shown, row.fetched, row.hasSideEffects) = (wants.shown, wants.fetched, task.hasSideEffects || isKeyed)
+    row.shown = wants.shown
+    row.fetched = wants.fetched
+    row.hasSideEffects = task.hasSideEffects || isKeyed
     tasksDigest = tasksDigest.appending(Digest(bits: UInt64(wants.fetched.rawValue)))
     if let normalized, task.isWrite || !job.emitsResults { row.normalized = normalized }
     hasUploads = hasUploads || task.mayUpload && !task.uploads.isEmpty
@@ -211,9 +218,9 @@ package struct JobInput: Sendable {
     // Two tasks that differ only in their accounts are different rows.
     let authorized = request.appending(digests[Role.credentials.rawValue])
     var row = InputRow(content: content.map(Digest.init(bits:)) ?? authorized.appending(task.echo), request: request)
-    (row.isNonRepeatable, row.isRead, row.mayAddTasks) = (
-      task.isRepeatable == false, task.isRead && task.kind == .http, task.mayAddTasks
-    )
+    row.isNonRepeatable = task.isRepeatable == false
+    row.isRead = task.isRead && task.kind == .http
+    row.mayAddTasks = task.mayAddTasks
     if digests[Role.remedies.rawValue] != Digest() { row.waived = Waiver.checks(of: task) }
     row.needsResponse = task.hasCondition && !task.isRead && !task.mayAddTasks
     row.echo = UInt32(truncatingIfNeeded: task.echo.bits)
@@ -231,7 +238,8 @@ package struct JobInput: Sendable {
       }
       row.isChosen = true
     }
-    (isTaskFile, requests) = (content == nil, requests.appending(authorized))
+    isTaskFile = content == nil
+    requests = requests.appending(authorized)
     if count > 1 { laterRequests = laterRequests.appending(authorized) }
     tasksDigest = digests[...Role.other.rawValue].reduce(tasksDigest) { $0.appending($1) }
       .appending(row.content).appending(row.id).appending(task.echo).appending(task.scheduling)

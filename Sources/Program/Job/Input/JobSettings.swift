@@ -66,7 +66,9 @@ struct JobSettings: Equatable, Sendable {
       return digests[role] == nil ? value : differs(in: role, from: new) ? value ?? .null : nil
     }
     var amendment = TaskAmendment()
-    (amendment.timeout, amendment.proxy, amendment.context) = (changed(.timeout), changed(.proxy), changed(.filters))
+    amendment.timeout = changed(.timeout)
+    amendment.proxy = changed(.proxy)
+    amendment.context = changed(.filters)
     amendment.attempts = changed(.attempts).map { $0.isNull ? .int(JobDescription.defaultAttempts) : $0 }
     let remedies = values[.remedies]?.fields ?? [:]
     for name in digests[.remedies] == nil ? remedies.keys.sorted() : new.changedRemedies(since: self) {

@@ -74,7 +74,8 @@ struct TaskOutline {
       case "task": type = value
       case "args": args = value
       case "id":
-        (id, echoWithoutID) = (value, echo)
+        id = value
+        echoWithoutID = echo
         echo.insert(key.raw, value)
       case "meta":
         var meta = Digest()
@@ -86,7 +87,8 @@ struct TaskOutline {
       case "start_at": break
       default:
         scheduling.insert(key.raw, value)
-        (hasKey, hasLimit) = (hasKey || key == "key", hasLimit || key == "limit")
+        hasKey = hasKey || key == "key"
+        hasLimit = hasLimit || key == "limit"
         if key == "repeatable" { isRepeatable = value.bool }
         if key == "once" { once = value.string }
       }
@@ -103,7 +105,9 @@ struct TaskOutline {
 
   /// Turns this outline into that of `line`, which differs from this task only in its URL and id.
   mutating func become(_ variant: URLVariants.Variant, of line: ArraySlice<UInt8>) {
-    (bytes, args, id) = (line, JSONValue(trusted: line[variant.args]), variant.id)
+    bytes = line
+    args = JSONValue(trusted: line[variant.args])
+    id = variant.id
     echo = echoWithoutID
     if let id { echo.insert(Self.idName, id) }
   }
@@ -127,7 +131,8 @@ struct TaskOutline {
 
   private mutating func readFlow() {
     let flow = FlowOutline(args)
-    (mayAddTasks, hasTimedStep) = (flow.addsTasks, flow.hasTimedStep)
+    mayAddTasks = flow.addsTasks
+    hasTimedStep = flow.hasTimedStep
     addsSideEffects = flow.addedTasks.contains { TaskOutline($0).hasSideEffects }
     hasWritingStep =
       flow.requests.contains { ($0["get"] ?? $0["head"]) == nil }

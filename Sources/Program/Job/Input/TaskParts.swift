@@ -30,7 +30,10 @@ struct TaskParts {
   /// Caches each header name's classification, which costs more than processing the remainder of a row.
   private var headers: [Digest: (name: ArraySlice<UInt8>, isCredential: Bool)] = [:]
 
-  init(_ job: JobDescription) { (saveLocation, cellHeaders) = (job.saveLocation, job.cellHeaders) }
+  init(_ job: JobDescription) {
+    saveLocation = job.saveLocation
+    cellHeaders = job.cellHeaders
+  }
 
   private static func name(_ text: String) -> ArraySlice<UInt8> { ArraySlice(text.utf8) }
 
@@ -132,7 +135,8 @@ struct TaskParts {
 
   private static func withoutCredentials(url: JSONValue, _ visit: Visitor) -> JSONValue {
     guard mayHaveCredentials(url.bytes), let text = url.string else { return url }
-    var (base, query) = (text.prefix { $0 != "?" }, [Substring]())
+    var base = text.prefix { $0 != "?" }
+    var query = [Substring]()
     for pair in text[base.endIndex...].dropFirst().split(separator: "&", omittingEmptySubsequences: false) {
       let key = pair.prefix { $0 != "=" }
       let isCredential = Sensitivity.isCredential(parameter: key)

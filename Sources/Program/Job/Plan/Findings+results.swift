@@ -53,7 +53,8 @@ extension RerunPlan.Findings {
     guard ledger.rows.contains(where: { $0.describedRequest(in: file)?["crawl"]?["separate_sites"] != nil }),
       try Restart.urlChange(ledger, input, results: file) != .query
     else { return nil }
-    let (sites, reader) = (try SiteRows(input), LineFile.Reader(file))
+    let sites = try SiteRows(input)
+    let reader = LineFile.Reader(file)
     var orphans: [Int: SiteRows.Fate] = [:]
     for (number, row) in ledger.rows.enumerated() where row.flags[.added] {
       let offset = row.resultOffset >= 0 ? row.resultOffset : row.requestOffset

@@ -13,7 +13,8 @@ enum Reassessment {
   static func update(_ ledger: inout JobLedger, _ input: JobInput, results: LineFile, _ summary: inout RerunSummary)
     throws(JobError)
   {
-    let (tasks, results) = (LineFile.Reader(input.lines), LineFile.Reader(results))
+    let tasks = LineFile.Reader(input.lines)
+    let results = LineFile.Reader(results)
     let isNew = input.hasConditions && summary.changedSettings.contains(SuccessCondition.argument)
     summary.changedSettings.removeAll { $0 == SuccessCondition.argument }
     for (position, number) in ledger.inputOrder.enumerated() {
@@ -35,7 +36,8 @@ enum Reassessment {
       row.outcome = isOK ? .ok : task.isWrite || row.flags[.sideEffects] ? .failedAfterSending : .failed
       let current = input.rows[position]
       if isOK, task.isWrite, row.hasRequest(of: current), !current.isChosen { row.flags[.queued] = false }
-      (ledger.rows[number], summary.reassessed) = (row, summary.reassessed + 1)
+      ledger.rows[number] = row
+      summary.reassessed = summary.reassessed + 1
     }
   }
 

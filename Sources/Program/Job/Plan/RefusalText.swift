@@ -79,7 +79,8 @@ struct RefusalText {
   private func difference(_ number: Int, _ position: Int) throws(JobError) -> String {
     var parts = TaskParts(input.job)
     let task = TaskOutline(try input.task(at: position))
-    let (new, stored) = (parts.object(.request, of: task), ledger.rows[number])
+    let new = parts.object(.request, of: task)
+    let stored = ledger.rows[number]
     if stored.request == input.rows[position].request, !stored.hasFiles(of: input.rows[position]) {
       return "  row \(position + 1): \(task.uploads.map(\.path).joined(separator: " or ")) has changed"
     }
@@ -90,7 +91,8 @@ struct RefusalText {
     guard let name = names.first(where: { old[$0]?.bytes != new[$0]?.bytes }) else {
       return "  row \(position + 1) has the same request as before, but other cells or credentials"
     }
-    let (before, after) = (Self.redacted(old)[name]?.text ?? "(none)", Self.redacted(new)[name]?.text ?? "(none)")
+    let before = Self.redacted(old)[name]?.text ?? "(none)"
+    let after = Self.redacted(new)[name]?.text ?? "(none)"
     let start = max(0, zip(before, after).prefix { $0 == $1 }.count - Self.context)
     return """
         row \(position + 1), \(name)

@@ -77,14 +77,18 @@ struct RerunPlan {
     guard input.requests == ledger.record.requests, ledger.rows.contains(where: { $0.outcome != .ok }) else {
       return false
     }
-    let (new, old) = (input.settings, ledger.record.settings)
+    let new = input.settings
+    let old = ledger.record.settings
     return new.condition != old.condition && input.hasConditions && input.hasWrites
       || new.ignoredChecks != old.ignoredChecks && input.rows.contains { !$0.isRead && !$0.waived.isEmpty }
   }
 
   init(_ ledger: JobLedger, _ input: JobInput, _ findings: Findings, now: Timestamp) throws(Refusal) {
     let job = input.job
-    (self.input, old, self.findings, self.now) = (input, ledger.record, findings, now)
+    self.input = input
+    old = ledger.record
+    self.findings = findings
+    self.now = now
     continuesResend = old.resend == job.resend.digest
     resend = continuesResend ? JobDescription.Resend(safeFailures: job.resend.safeFailures) : job.resend
     hasNewCredentials = input.settings.differs(in: .credentials, from: old.settings)
@@ -236,11 +240,16 @@ struct RerunPlan {
 
   /// Counts the rows by what this run does with them.
   func count(_ ledger: JobLedger, in summary: inout RerunSummary) {
-    (summary.toSend, summary.resent, summary.repeated) = (0, 0, 0)
-    (summary.postponed, summary.kept, summary.unsafe) = (0, 0, 0)
+    summary.toSend = 0
+    summary.resent = 0
+    summary.repeated = 0
+    summary.postponed = 0
+    summary.kept = 0
+    summary.unsafe = 0
     for row in ledger.rows where row.isInOutput {
       if row.isDue(first: input.job.first) {
-        (summary.toSend, summary.resent) = (summary.toSend + 1, summary.resent + (row.outcome == .pending ? 0 : 1))
+        summary.toSend = summary.toSend + 1
+        summary.resent = summary.resent + (row.outcome == .pending ? 0 : 1)
         if row.outcome == .ok, row.flags[.mayHaveActed] { summary.repeated += 1 }
       } else if row.isUnfinished {
         summary.postponed += 1
@@ -285,15 +294,23 @@ struct RerunPlan {
     } else if stored.echo != row.echo {
       stored.flags[.staleEcho] = true
     }
-    (stored.content, stored.echo, stored.position) = (row.content, row.echo, Int32(position))
-    if row.id != Digest() { (stored.id, stored.idColumn) = (row.id, idColumn) }
+    stored.content = row.content
+    stored.echo = row.echo
+    stored.position = Int32(position)
+    if row.id != Digest() {
+      stored.id = row.id
+      stored.idColumn = idColumn
+    }
     stored.normalized = row.normalized.resolved(by: input.dateOrder)
     if stored.files == Digest() { stored.files = row.files }
     let isExplicit = isExplicitlyResent(stored, as: row)
     if matching.respelled.contains(position), stored.isBoundToRequest, !isExplicit {
       summary.respelled += 1
       // An API provider may scope its idempotency keys by URL, so a respelled request is not retried automatically.
-      if stored.request != row.request { (stored.request, stored.flags[.keyed]) = (row.request, false) }
+      if stored.request != row.request {
+        stored.request = row.request
+        stored.flags[.keyed] = false
+      }
     }
     if stored.hasRequest(of: row), !isExplicit {
       waive(row.waived, for: &stored, number, needsResponse: row.needsResponse, &summary)
@@ -313,14 +330,19 @@ struct RerunPlan {
 
   private func update(_ record: inout JobRecord) {
     let job = input.job
-    (record.requests, record.target, record.settings) = (input.requests, input.target, input.settings)
-    (record.idColumns, record.idempotencyHeader) = (idColumns, job.idempotencyHeader?.lowercased())
+    record.requests = input.requests
+    record.target = input.target
+    record.settings = input.settings
+    record.idColumns = idColumns
+    record.idempotencyHeader = job.idempotencyHeader?.lowercased()
     record.template = input.template
     record.isRepeatable = job.isRepeatable
     record.resend = job.resend.repeatsEffects ? job.resend.digest : nil
     if record.isFinished || job.start?.text != record.startText {
-      (record.startText, record.startTime) = (job.start?.text, job.start?.time.rfc3339)
+      record.startText = job.start?.text
+      record.startTime = job.start?.time.rfc3339
     }
-    (record.isFinished, record.keepsResults) = (false, record.keepsResults || job.sendsOnlyNew)
+    record.isFinished = false
+    record.keepsResults = record.keepsResults || job.sendsOnlyNew
   }
 }

@@ -33,7 +33,8 @@ struct RespelledIDs {
       Self.isProtected(ledger.rows[$0]) && !current.contains(ledger.rows[$0].id)
     }
     guard !numbers.isEmpty else { return }
-    let (known, tasks) = (Set(ledger.rows.lazy.map(\.id)), LineFile.Reader(input.lines))
+    let known = Set(ledger.rows.lazy.map(\.id))
+    let tasks = LineFile.Reader(input.lines)
     for (position, row) in input.rows.enumerated() {
       guard let line = try tasks.nextLine(), !row.isRead, !known.contains(row.id) else { continue }
       if let id = Self.id(of: JSONValue(trusted: line)) { appeared.append((position, id)) }
@@ -88,7 +89,8 @@ struct RespelledIDs {
   }
 
   private func forms(of id: String) -> [Form] {
-    var (cell, ignored) = (NormalizedRow(), DateOrder())
+    var cell = NormalizedRow()
+    var ignored = DateOrder()
     cell.add(ArraySlice(id.utf8), seed: 0, order: &ignored)
     let orders: [DateOrder] = [.dayFirst, .monthFirst]
     return (orders.contains(order) ? [order] : orders).map { Form(cell: cell.resolved(by: $0), order: $0.rawValue) }

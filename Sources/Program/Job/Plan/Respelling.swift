@@ -21,7 +21,8 @@ struct Respelling {
     }
     return candidates.flatMap { form, positions -> [Pair] in
       let numbers = vanished[form] ?? []
-      let (old, new) = (stored[numbers[0]], input.rows[positions[0]])
+      let old = stored[numbers[0]]
+      let new = input.rows[positions[0]]
       // `01` and `001` were different rows, so either may have become `1`.
       guard numbers.allSatisfy({ stored[$0].content == old.content }),
         positions.allSatisfy({ input.rows[$0].content == new.content })

@@ -24,7 +24,8 @@ package enum Restart: Error, Sendable {
   /// How the URL of the first new row differs from that of the first removed row; nil if the job must not start over.
   static func urlChange(_ ledger: JobLedger, _ input: JobInput, results: LineFile) throws(JobError) -> URLChange? {
     guard isHarmless(ledger, input), input.job.resend.ids.isEmpty else { return nil }
-    let (stored, current) = (Set(ledger.rows.lazy.map(\.request)), Set(input.rows.lazy.map(\.request)))
+    let stored = Set(ledger.rows.lazy.map(\.request))
+    let current = Set(input.rows.lazy.map(\.request))
     // One edited row must not discard the results of a long list; `--only-new` continues such a job.
     guard input.hasPages || stored.isDisjoint(with: current),
       let position = input.rows.firstIndex(where: { !stored.contains($0.request) }),

@@ -17,7 +17,8 @@ struct RowMatching {
 
   /// - Parameter idColumn: the current id column, numbered as in `StoredRow.idColumn`; 0 for none.
   init(_ ledger: JobLedger, _ input: JobInput, idColumn: UInt8) {
-    let (stored, rows) = (ledger.rows, input.rows)
+    let stored = ledger.rows
+    let rows = input.rows
     numbers = [Int32](repeating: Int32(StoredRow.absent), count: rows.count)
     isTaken = stored.map { $0.flags[.added] }
     func hasID(_ number: Int) -> Bool { idColumn != 0 && stored[number].idColumn == idColumn }
@@ -31,7 +32,8 @@ struct RowMatching {
     }
     let respelling = Respelling(stored: stored, input: input)
     for pair in unmatched(stored).map(respelling.pairs) ?? [] {
-      (numbers[pair.position], isTaken[pair.number]) = (Int32(pair.number), true)
+      numbers[pair.position] = Int32(pair.number)
+      isTaken[pair.number] = true
     }
     matchByRequest(ledger, input, hasID: hasID)
     ambiguity = unmatched(stored).flatMap(respelling.ambiguity)
@@ -51,7 +53,8 @@ struct RowMatching {
   /// is new. It counts as the same row if all of the job's requests are unchanged, or if the user asks only for the
   /// rows that have not succeeded yet.
   private mutating func matchByRequest(_ ledger: JobLedger, _ input: JobInput, hasID: (Int) -> Bool) {
-    let (stored, rows) = (ledger.rows, input.rows)
+    let stored = ledger.rows
+    let rows = input.rows
     let isUnchanged = input.hasRequests(of: ledger.record)
     guard isUnchanged || input.job.sendsOnlyNew || input.job.resend.safeFailures else { return }
     let candidates = stored.indices.filter { !isTaken[$0] && !hasID($0) && stored[$0].position >= 0 }
@@ -93,7 +96,10 @@ struct RowMatching {
         isSorted = true
         continue
       }
-      if old == new { (numbers[position], isTaken[number]) = (Int32(number), true) }
+      if old == new {
+        numbers[position] = Int32(number)
+        isTaken[number] = true
+      }
       if old <= new { stored = stored.dropFirst() }
       if new <= old { rows = rows.dropFirst() }
     }

@@ -17,8 +17,12 @@ extension StoredRow {
     if flags[.keyed] { key.record(result, new) }
     // If a resend fails without effect, keep the earlier result of a row that may have taken effect.
     guard !new.isHarmlessFailure || !flags[.mayHaveActed] else { return }
-    (outcome, resultOffset) = (new, offset)
-    if let changed { (request, requestOffset) = (changed, Self.absent) }
+    outcome = new
+    resultOffset = offset
+    if let changed {
+      request = changed
+      requestOffset = Self.absent
+    }
     if let changedFiles { files = changedFiles }
     if flags[.sideEffects], !outcome.isHarmlessFailure { flags[.mayHaveActed] = true }
   }
@@ -27,7 +31,8 @@ extension StoredRow {
     let status = result["status"] ?? .null
     if status.isString("ok") { return .ok }
     if status.isString("unknown") { return flags[.sideEffects] ? .unknown : .failed }
-    let (code, http) = (result["error"]?["code"]?.string, result["error"]?["http"]?["status"]?.int ?? 0)
+    let code = result["error"]?["code"]?.string
+    let http = result["error"]?["http"]?["status"]?.int ?? 0
     if flags[.keyed] {
       // A 409 means that a request with this idempotency key is in progress.
       guard http != 409, ResendSafety.isSafe(result, isRepeatable: false) else { return .failedAfterSending }

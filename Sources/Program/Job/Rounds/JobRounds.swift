@@ -201,7 +201,10 @@ struct JobRounds {
     } catch let rejection as BatchRejection {
       guard await isCertain(rejection, of: request) else { throw rejection.cause }
       ledger.closeRound()
-      if isFirst { (ledger.rows, ledger.record.roundCount) = ([], 0) }
+      if isFirst {
+        ledger.rows = []
+        ledger.record.roundCount = 0
+      }
       // Keep the state if the output is incomplete, because an output without state counts as complete.
       if isFirst, ledger.record.isOutputComplete { store.forget() } else { try store.commit(ledger) }
       throw rejection.cause
@@ -232,12 +235,14 @@ struct JobRounds {
   ///   `ReceivedResults`.
   func fold(into ledger: inout JobLedger, storesResults: Bool, isProvisional: Bool = false) async throws {
     guard let round = ledger.record.round, let batch = round.batch else { return }
-    let (state, count) = (try await backend.state(of: batch), ledger.rows.count { $0.flags[.inRound] })
+    let state = try await backend.state(of: batch)
+    let count = ledger.rows.count { $0.flags[.inRound] }
     // `ignareo add` may have put more tasks into an open batch.
     guard state.submitted == count || state.submitted > count && !round.isCopied else {
       throw JobError("the batch \(batch) does not have this job's tasks; \(JobError.freshAdvice)")
     }
-    let (record, results) = (ledger.record, storesResults ? try store.results() : nil)
+    let record = ledger.record
+    let results = storesResults ? try store.results() : nil
     let received =
       storesResults
       ? try receivedResults(of: record) : try ReceivedResults(at: store.received(of: record), creates: false)

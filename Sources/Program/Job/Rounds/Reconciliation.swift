@@ -115,7 +115,8 @@ struct Reconciliation {
     let writes = numbers.filter { ledger.rows[$0].flags[.sideEffects] && ledger.rows[$0].outcome.isHarmlessFailure }
     guard !writes.isEmpty, !ledger.record.origins.contains(where: { $0.batch == batch }) else { return }
     for number in writes {
-      (ledger.rows[number].outcome, ledger.rows[number].key) = (.failedAfterSending, .inDoubt)
+      ledger.rows[number].outcome = .failedAfterSending
+      ledger.rows[number].key = .inDoubt
       ledger.rows[number].flags[.mayHaveActed] = true
     }
     emit(.possiblyTakenOver(by: batch, rows: writes.count))
@@ -143,9 +144,8 @@ struct Reconciliation {
   {
     let state = try await backend.state(of: batch)
     for number in tasks.values { ledger.rows[number].flags[.staleEcho] = true }
-    let (members, empty) = (
-      (0..<state.submitted).map { tasks[$0] ?? StoredRow.absent }, JobLedger(record: ledger.record)
-    )
+    let members = (0..<state.submitted).map { tasks[$0] ?? StoredRow.absent }
+    let empty = JobLedger(record: ledger.record)
     let fold = RoundFold(exchange(&ledger, with: empty), round, members: members, results: results)
     try await backend.readResults(of: batch, fold.take)
     ledger = try fold.finish(state)

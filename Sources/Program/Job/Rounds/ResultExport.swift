@@ -19,7 +19,9 @@ struct ResultExport {
   private var totals = JobTotals()
 
   init(_ input: JobInput, results: LineFile) throws(JobError) {
-    (self.input, self.results, tasks) = (input, LineFile.Reader(results), LineFile.Reader(input.lines))
+    self.input = input
+    self.results = LineFile.Reader(results)
+    tasks = LineFile.Reader(input.lines)
     shownByAdded = input.rows.first(where: \.mayAddTasks)?.shown ?? []
     sites = input.job.keepsSiteCells ? try SiteRows(input) : nil
   }
@@ -55,7 +57,8 @@ struct ResultExport {
     }
     var outcome = row.outcome
     if !adapt(&result, of: row, at: index), outcome == .ok {
-      (outcome, totals.notJSON) = (.failedAfterSending, totals.notJSON + 1)
+      outcome = .failedAfterSending
+      totals.notJSON = totals.notJSON + 1
     }
     count(outcome)
     if outcome != .ok, result["status"]?.isString("cancelled") == true { totals.cancelled += 1 }

@@ -29,12 +29,15 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
   private var round: Round?
 
   init(_ store: JobStore, _ backend: any JobBackend, emit: @escaping (JobEvent) -> Void) {
-    (self.store, self.backend, self.emit) = (store, backend, emit)
+    self.store = store
+    self.backend = backend
+    self.emit = emit
   }
 
   /// Emits what the ledger has, except for the rows whose results may still change.
   func replay(_ ledger: JobLedger, _ input: JobInput) async throws {
-    var (export, bytes) = (try ResultExport(input, results: store.results()), 0)
+    var export = try ResultExport(input, results: store.results())
+    var bytes = 0
     for (index, number) in ledger.outputOrder.enumerated() {
       let row = ledger.rows[number]
       // Another client may have retried a failure, which the job finds out only when no round is open.
@@ -55,7 +58,8 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
   func expect(_ batch: String, of ledger: JobLedger, _ input: JobInput, received: ReceivedResults?) async throws {
     // Ignore errors here, because an interruption must reach `follow`, which pauses the batch.
     let retries = input.job.coordinator == nil ? [] : try? await backend.retries(of: batch)
-    let (order, members) = (ledger.outputOrder, ledger.members)
+    let order = ledger.outputOrder
+    let members = ledger.members
     var indexes = [Int](repeating: StoredRow.absent, count: ledger.rows.count)
     for (index, number) in order.enumerated() { indexes[number] = index }
     round = Round(

@@ -31,7 +31,9 @@ struct RoundBuilder {
     var request: BatchRequest
     if let last = origins.last, !canAmend || lacksIndexes {
       try narrowToResendable(&due, in: &ledger)
-      (round.isCopied, round.limit, round.settings) = (true, last.limit, last.settings)
+      round.isCopied = true
+      round.limit = last.limit
+      round.settings = last.settings
       request = BatchRequest(tasks: .resendable(from: last.batch ?? ""), key: key)
     } else if due.allSatisfy({ ledger.rows[$0].flags[.added] }) {
       let number = ledger.rows[due[0]].origin
@@ -39,7 +41,8 @@ struct RoundBuilder {
         throw .refusal("the tasks that results added to this job are no longer stored; \(JobError.freshAdvice)")
       }
       due = Array(due.filter { ledger.rows[$0].origin == number }.prefix(Self.copiesPerRound))
-      (round.isCopied, round.limit) = (true, origin.limit)
+      round.isCopied = true
+      round.limit = origin.limit
       let body = retryBody(due.map { Int(ledger.rows[$0].index) }, from: origin, of: ledger.record)
       request = BatchRequest(tasks: .copies(from: origin.batch ?? "", body), key: key, inherits: origins.last?.batch)
     } else {
@@ -54,7 +57,8 @@ struct RoundBuilder {
     if ledger.record.startTime != job.start?.time.rfc3339 { request.earlierStart = ledger.record.startTime }
     request.isFirstRound = ledger.record.roundCount == 0
     request.isRetry = due.allSatisfy { ledger.rows[$0].outcome != .pending }
-    (ledger.record.round, ledger.record.coordinator) = (round, job.coordinator)
+    ledger.record.round = round
+    ledger.record.coordinator = job.coordinator
     ledger.record.roundCount += 1
     return request
   }
@@ -142,7 +146,8 @@ struct RoundBuilder {
 
   /// The tasks of the input's rows that are in the round.
   func lines(of ledger: JobLedger, results: LineFile? = nil) throws(JobError) -> LineFile {
-    let (order, record) = (ledger.inputOrder, ledger.record)
+    let order = ledger.inputOrder
+    let record = ledger.record
     var names = input.downloadNames
     if input.marksSharedNames, let reader = results.map({ LineFile.Reader($0) }) {
       for row in ledger.rows where row.position < 0 && row.outcome == .ok && row.resultOffset >= 0 {
@@ -168,7 +173,8 @@ struct RoundBuilder {
     let marks = input.marksSharedNames && names.sharedPath != nil
     let isUnchanged = startTime == nil && job.idempotencyHeader == nil && !marks && job.cacheMode == nil
     if isUnchanged, (0..<input.count).allSatisfy(includes) { return input.lines }
-    let (tasks, lines) = (LineFile.Reader(input.lines), LineFile())
+    let tasks = LineFile.Reader(input.lines)
+    let lines = LineFile()
     for position in 0..<input.count {
       guard let line = try tasks.nextLine(), includes(position) else { continue }
       var task = JSONValue(trusted: line)

@@ -33,8 +33,13 @@ final class RoundFold {
     let members = members ?? ledger.members
     addedRow = ledger.addedRow(after: members)
     for number in members where number >= 0 { ledger.rows[number].flags.subtract([.awaitsBatch, .presumedSent]) }
-    (self.members, hasResult, self.received) = (members, members.map { $0 < 0 }, received)
-    (self.ledger, self.round, self.results, self.attemptLog) = (ledger, round, results, attemptLog)
+    self.members = members
+    hasResult = members.map { $0 < 0 }
+    self.received = received
+    self.ledger = ledger
+    self.round = round
+    self.results = results
+    self.attemptLog = attemptLog
   }
 
   func take(_ line: ArraySlice<UInt8>) throws(JobError) {
@@ -79,7 +84,8 @@ final class RoundFold {
     }
     if batch.hasEnded {
       for (index, number) in members.enumerated() where number >= 0 {
-        (ledger.rows[number].index, ledger.rows[number].origin) = (Int32(index), UInt32(ledger.record.origins.count))
+        ledger.rows[number].index = Int32(index)
+        ledger.rows[number].origin = UInt32(ledger.record.origins.count)
       }
       if ledger.rows.contains(where: { $0.flags[.added] }) {
         ledger.record.origins.append(round)
@@ -109,7 +115,8 @@ final class RoundFold {
   }
 
   private func record(_ result: JSONValue, at index: Int) throws(JobError) {
-    let (number, offset) = (members[index], results?.byteCount ?? StoredRow.absent)
+    let number = members[index]
+    let offset = results?.byteCount ?? StoredRow.absent
     var result = result
     // If the response to a resend is lost, keep the row's earlier response.
     if let results, ledger.rows[number].resultOffset >= 0, result["status"]?.isString("unknown") == true {

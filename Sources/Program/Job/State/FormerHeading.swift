@@ -24,7 +24,8 @@ struct FormerHeading: Sendable {
       ledger.rows[number].content = input[position].content
       ledger.rows[number].normalized = input[position].normalized.resolved(by: dateOrder)
     }
-    let (contents, keys) = (Set(ledger.rows.lazy.map(\.content)), Set(ledger.rows.lazy.map(\.normalized.key)))
+    let contents = Set(ledger.rows.lazy.map(\.content))
+    let keys = Set(ledger.rows.lazy.map(\.normalized.key))
     for (position, row) in rows.enumerated()
     where input[position].normalized.key != 0 && keys.contains(row.normalized.key) {
       guard !contents.contains(input[position].content) else { continue }

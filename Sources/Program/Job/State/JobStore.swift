@@ -79,7 +79,10 @@ final class JobStore {
       let rows = json["rows"]?.integer(as: UInt32.self), let results = json["results"]?.int,
       let bytes = json["results_bytes"]?.int
     else { throw corruption }
-    (generation, checksum, resultsNumber, resultsBytes) = (Int(rows), sum, results, bytes)
+    generation = Int(rows)
+    checksum = sum
+    resultsNumber = results
+    resultsBytes = bytes
     let ledger = JobLedger(record: record, rows: try readRows(areShort: isShort, spare: input.count))
     needed = isShort ? nil : files(of: record)
     return ledger
@@ -89,7 +92,8 @@ final class JobStore {
   private func readRows(areShort: Bool, spare: Int) throws(JobError) -> [StoredRow] {
     let file = try LineFile(path: rowsPath)
     let rowBytes = areShort ? MemoryLayout<SIMD8<UInt64>>.size : MemoryLayout<StoredRow.Words>.size
-    var (rows, sum) = ([StoredRow](), Digest())
+    var rows = [StoredRow]()
+    var sum = Digest()
     rows.reserveCapacity(file.byteCount / rowBytes + spare)
     for start in stride(from: 0, to: file.byteCount, by: Self.rowsPerPiece * rowBytes) {
       let piece = try LineFile.Reader(file, bytes: start..<start + Self.rowsPerPiece * rowBytes).nextPiece() ?? []
@@ -115,9 +119,13 @@ final class JobStore {
   // MARK: Writing
 
   func commit(_ ledger: JobLedger) throws(JobError) {
-    let (results, oldRows) = (try results(), rowsPath)
+    let results = try results()
+    let oldRows = rowsPath
     if results.byteCount != resultsBytes { try results.sync() }
-    (generation, checksum, resultsBytes, needed) = (generation + 1, Digest(), results.byteCount, nil)
+    generation = generation + 1
+    checksum = Digest()
+    resultsBytes = results.byteCount
+    needed = nil
     try? Directory.removeFile(rowsPath)
     let file = try LineFile(path: rowsPath, length: 0)
     for start in stride(from: 0, to: ledger.rows.count, by: Self.rowsPerPiece) {
@@ -160,7 +168,11 @@ final class JobStore {
   /// missing. `prune` deletes the other files.
   func forget() {
     try? Directory.removeFile("\(path)/job.json")
-    (generation, resultsNumber, resultsBytes, openResults, needed) = (0, 0, 0, nil, [])
+    generation = 0
+    resultsNumber = 0
+    resultsBytes = 0
+    openResults = nil
+    needed = []
   }
 
   /// Deletes what the record does not need.

@@ -105,7 +105,9 @@ package final class LineFile: @unchecked Sendable {
     private var readAhead = LineFile.pieceBytes
 
     package init(_ file: LineFile, bytes: Range<Int> = 0..<Int.max) {
-      (self.file, offset, end) = (file, bytes.lowerBound, bytes.upperBound)
+      self.file = file
+      offset = bytes.lowerBound
+      end = bytes.upperBound
     }
 
     /// The next chunk, which need not end at a line break; nil at the end. Do not mix it with `nextLine`.
@@ -116,7 +118,8 @@ package final class LineFile: @unchecked Sendable {
 
     private func nextSlice() throws(JobError) -> ArraySlice<UInt8> {
       let piece = try file.piece(at: offset, before: min(end, offset + readAhead))
-      (offset, readAhead) = (offset + piece.count, min(2 * readAhead, LineFile.pieceBytes))
+      offset = offset + piece.count
+      readAhead = min(2 * readAhead, LineFile.pieceBytes)
       return piece
     }
 
@@ -124,7 +127,9 @@ package final class LineFile: @unchecked Sendable {
       if (offset - unread.count...offset).contains(start) {
         unread = unread.suffix(offset - start)
       } else {
-        (offset, unread, readAhead) = (start, [], 512)
+        offset = start
+        unread = []
+        readAhead = 512
       }
       guard let line = try nextLine() else { throw JobError("\(file.name) is truncated; \(JobError.freshAdvice)") }
       return line

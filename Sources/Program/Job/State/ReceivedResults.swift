@@ -17,10 +17,12 @@ package final class ReceivedResults: @unchecked Sendable {
     let lines = LineFile.Reader(file)
     var end = 0
     while let line = try lines.nextLine(), let index = Self.index(of: line) {
-      (offsets[index], end) = (end, end + line.count + 1)
+      offsets[index] = end
+      end = end + line.count + 1
     }
     file.truncate(to: end)
-    (self.file, reader) = (file, LineFile.Reader(file))
+    self.file = file
+    reader = LineFile.Reader(file)
   }
 
   /// Returns nil if the file is missing and `creates` is false.

@@ -20,16 +20,22 @@ struct ReleasedState {
     guard json["format"]?.int == 1, let digest = json["input"]?.string, let key = json["idempotency_key"]?.string,
       let number = json["round"]?.integer(as: UInt16.self).map(Int.init), let startedAt = json["started_at"]?.string
     else { return nil }
-    let (failed, grownIn) = (json["failed"]?.int, json["grown_in_round"]?.int)
-    (self.digest, succeeded) = (digest, json["succeeded"]?.string)
-    (isRepeatable, hasGrown) = (json["repeatable"]?.bool == true, grownIn != nil)
+    let failed = json["failed"]?.int
+    let grownIn = json["grown_in_round"]?.int
+    self.digest = digest
+    succeeded = json["succeeded"]?.string
+    isRepeatable = json["repeatable"]?.bool == true
+    hasGrown = grownIn != nil
     resultsNumber = failed != nil ? number : number > 0 ? number - 1 : nil
     record = JobRecord(
       id: key, startedAt: startedAt, coordinator: json["coordinator"]?.string, journal: "journal-\(grownIn ?? number)",
       isFinished: failed != nil, isOutputComplete: failed == 0, roundCount: number + 1)
     var round = JobRecord.Round(
       key: key, batch: json["batch"]?.string, limit: json["limit"]?.text ?? "null", isCopied: hasGrown)
-    if failed == nil { (record.round, round.batch) = (round, json["retry_of"]?.string) }
+    if failed == nil {
+      record.round = round
+      round.batch = json["retry_of"]?.string
+    }
     // That release deleted the journal of a job without errors.
     if hasGrown, failed != 0 { record.origins = [round] }
   }
@@ -45,14 +51,16 @@ struct ReleasedState {
     for (position, row) in input.rows[positions].enumerated() {
       var stored = StoredRow(
         content: row.content, request: row.request, position: Int32(position), echo: row.echo, flags: .staleEcho)
-      (stored.flags[.sideEffects], stored.flags[.nonRepeatable]) = (row.hasSideEffects, row.isNonRepeatable)
+      stored.flags[.sideEffects] = row.hasSideEffects
+      stored.flags[.nonRepeatable] = row.isNonRepeatable
       stored.flags[.inRound] = results == nil
       ledger.rows.append(stored)
     }
     if let results { try read(results, into: &ledger) }
     // The digest covers these settings, and no others.
     let settings = JobSettings(values: input.sharedParts.filter { $0.key == .credentials || $0.key == .filters })
-    (ledger.record.settings, ledger.record.target) = (settings, input.target)
+    ledger.record.settings = settings
+    ledger.record.target = input.target
     ledger.record.round?.settings = settings
     for index in ledger.record.origins.indices { ledger.record.origins[index].settings = settings }
     if positions.count == input.count { ledger.record.requests = input.requests }
@@ -62,7 +70,8 @@ struct ReleasedState {
   private func read(_ results: LineFile, into ledger: inout JobLedger) throws(JobError) {
     let reader = LineFile.Reader(results)
     let corruption = JobError("the job's stored results are corrupt; \(JobError.freshAdvice)")
-    var (number, offset) = (0, 0)
+    var number = 0
+    var offset = 0
     while let line = try reader.nextLine() {
       guard let result = try? JSONValue.parse(line), result["index"]?.int == number else { throw corruption }
       if number == ledger.rows.count {
@@ -76,7 +85,8 @@ struct ReleasedState {
         row.flags.formUnion([.queued, .inRound])
       }
       ledger.rows[number] = row
-      (number, offset) = (number + 1, offset + line.count + 1)
+      number = number + 1
+      offset = offset + line.count + 1
     }
     guard number == ledger.rows.count else { throw corruption }
   }
@@ -96,7 +106,8 @@ struct ReleasedState {
   }
 
   private func matchingPrefix(of tasks: LineFile.Reader, _ job: JobDescription) throws(JobError) -> Int? {
-    var (sum, count) = (BodyDigest(), 0)
+    var sum = BodyDigest()
+    var count = 0
     sum.update(ArraySlice((job.saveLocation ?? "").utf8))
     while let task = try tasks.nextLine() {
       Self.add(JSONValue(trusted: task), to: &sum)

@@ -93,11 +93,16 @@ struct StoredRow: Equatable, Sendable {
   /// earlier response.
   mutating func replaceSpentKey() {
     guard key == .spent else { return }
-    (keyGeneration, key, flags[.keyed]) = (keyGeneration &+ 1, .unused, false)
+    keyGeneration = keyGeneration &+ 1
+    key = .unused
+    flags[.keyed] = false
   }
 
   mutating func resetToUnsent() {
-    (outcome, resultOffset, key, flags[.mayHaveActed]) = (.pending, Self.absent, .unused, false)
+    outcome = .pending
+    resultOffset = Self.absent
+    key = .unused
+    flags[.mayHaveActed] = false
   }
 
   func isDue(first: Int?) -> Bool { isUnfinished && max(0, Int(position)) < first ?? .max }

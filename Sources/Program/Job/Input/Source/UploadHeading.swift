@@ -31,7 +31,8 @@ enum UploadHeading {
     func nextUploads() -> [StoredFile] {
       (try? maker.next()).flatMap { try? JSONValue.parse($0) }.map(StoredFile.all(inTask:)) ?? []
     }
-    let (first, second) = (nextUploads(), nextUploads())
+    let first = nextUploads()
+    let second = nextUploads()
     // Ignore fixed paths that every row uploads, because they say nothing about the first line.
     let filled = (0..<min(first.count, patterns.count)).filter { first[$0].path != patterns[$0].path }
     if let canUpload, filled.contains(where: { canUpload(first[$0]) }) {

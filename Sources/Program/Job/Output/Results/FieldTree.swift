@@ -49,7 +49,8 @@ struct FieldTree: Equatable {
       branches[branch].paths.append((steps.dropFirst(), column))
     }
     let children = nodes.count..<nodes.count + branches.count
-    (nodes[node].columns, nodes[node].children) = (firstColumn..<columns.count, children)
+    nodes[node].columns = firstColumn..<columns.count
+    nodes[node].children = children
     for (step, _) in branches {
       nodes.append(Node(name: names.count..<names.count + step.utf8.count))
       names += step.utf8
@@ -76,7 +77,8 @@ struct FieldTree: Equatable {
       if bytes[value.lowerBound] == UInt8(ascii: "[") { collectElements(value, of: result, at: node, into: &cells) }
       return false
     }
-    var (cursor, isCovered) = (MemberCursor(at: value.lowerBound, in: bytes), true)
+    var cursor = MemberCursor(at: value.lowerBound, in: bytes)
+    var isCovered = true
     while let member = cursor.next(in: bytes) {
       let hasColumns = child(of: node, for: member, in: bytes).map {
         collect(member.value, of: result, at: $0, into: &cells)

@@ -46,10 +46,12 @@ package struct FieldWatch {
 
   /// Records the members of the deepest object on the field's path as suggestions.
   private mutating func learn(along field: ResultField, _ parent: String, _ value: JSONValue) {
-    var (parent, value) = (parent, value)
+    var parent = parent
+    var value = value
     for name in field.path.tokens.dropFirst().dropLast() {
       guard let inner = value[name], inner.kind == .object else { break }
-      (parent, value) = ("\(parent).\(name)", inner)
+      parent = "\(parent).\(name)"
+      value = inner
     }
     value.forEachMember { key, _ in
       let name = "\(parent).\(key.string)"

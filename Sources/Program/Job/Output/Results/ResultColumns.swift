@@ -17,7 +17,8 @@ struct ResultColumns: Equatable {
     let input = input.map(\.heading)
     // Prefix a name that an input column also has, because a reader that looks up columns by heading would lose one of
     // the two.
-    (headings, inputCount) = (input + names.map { input.contains($0) ? "result.\($0)" : $0 }, input.count)
+    headings = input + names.map { input.contains($0) ? "result.\($0)" : $0 }
+    inputCount = input.count
     tree = FieldTree(fields)
   }
 

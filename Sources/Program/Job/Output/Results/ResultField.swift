@@ -30,7 +30,9 @@ package struct ResultField: Equatable {
   }
 
   init(inputColumn heading: String) {
-    (name, path, fallback) = ("meta.\(heading)", JSONPointer(tokens: ["meta", heading]), nil)
+    name = "meta.\(heading)"
+    path = JSONPointer(tokens: ["meta", heading])
+    fallback = nil
   }
 
   package func value(in result: JSONValue) -> JSONValue? { result.at(path) ?? fallback.flatMap { result.at($0) } }

@@ -37,7 +37,10 @@ package struct ResultRows {
   ///   - hasSites: `meta` has the input's columns as `SiteCells`.
   init(_ format: ResultFormat, columns: [String]?, hasMark: Bool, keepsColumns: Bool = false, hasSites: Bool = false) {
     self.hasSites = hasSites
-    (self.format, self.hasMark, named, self.keepsColumns) = (format, hasMark, columns, keepsColumns)
+    self.format = format
+    self.hasMark = hasMark
+    named = columns
+    self.keepsColumns = keepsColumns
     watch = columns.map { FieldWatch($0) }
     if let columns, !keepsColumns {
       state = .writing(ResultColumns(columns), nil)

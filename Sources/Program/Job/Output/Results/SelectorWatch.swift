@@ -44,7 +44,8 @@ package struct SelectorWatch {
     var isInItems = false
     if case .items(let selector) = choice.split {
       let flag = "--each" + (selector.map { " '\($0)'" } ?? "")
-      (unmatched, isInItems) = ([Watched(name: ItemSelectors.field, flag: flag, isInItems: false)], true)
+      unmatched = [Watched(name: ItemSelectors.field, flag: flag, isInItems: false)]
+      isInItems = true
     }
     unmatched += choice.extracted.map { Watched(name: $0, flag: "--extract \($0)", isInItems: isInItems) }
   }

@@ -23,7 +23,8 @@ final class PageWriter {
   private var rowCount = 0
 
   init(_ source: ResultSplit, _ choice: OutputChoice) {
-    (self.choice, reader) = (choice, PageReader(source, isCrawl: choice.isCrawl))
+    self.choice = choice
+    reader = PageReader(source, isCrawl: choice.isCrawl)
     var named = choice.columns
     if case .items = source, named == nil, choice.format != .lines, !choice.extracted.isEmpty {
       let shared = ["url"] + (choice.hasChanges ? [PageChange.field] : [])

@@ -35,7 +35,8 @@ struct RowColumns {
 
   init(named: [String]?, keepsInput: Bool) {
     self.named = named?.map { ($0, JSONPointer(tokens: $0.split(separator: ".").map(String.init))) }
-    (self.keepsInput, unseen) = (keepsInput, Set(named ?? []))
+    self.keepsInput = keepsInput
+    unseen = Set(named ?? [])
   }
 
   /// Every row must be observed before a table's heading is written, unless the columns are all named.
