@@ -89,7 +89,9 @@ package struct BatchScenario: Sendable {
   var forbidsRepeats = false
 
   package init(name: String, steps: [Step], end: Duration) {
-    (self.name, self.steps, self.end) = (name, steps, end)
+    self.name = name
+    self.steps = steps
+    self.end = end
   }
 
   /// The scenario's defects in order. Nil unless there is one coordinator, all defects affect the same node, and all

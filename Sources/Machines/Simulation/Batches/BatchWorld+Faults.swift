@@ -16,7 +16,9 @@ extension BatchWorld {
       chances[.released] = share
       if now == .zero { for node in workers.indices { workers[node].enforcesLimits = !happens(.released) } }
     case .chance(let chance, let share): chances[chance] = share
-    case .latency(let range): (latency, membership.network.latency) = (range, range)
+    case .latency(let range):
+      latency = range
+      membership.network.latency = range
     case .sync(let range): syncLatency = range
     case .drift(let maxDrift): drift(maxDrift)
     case .submit(let tasks):
@@ -81,7 +83,8 @@ extension BatchWorld {
   private mutating func observeOutages() {
     for seat in seats.indices {
       for node in workers.indices {
-        let (isUp, isCut) = (seats[seat].coordinator != nil, workers[node].isCut)
+        let isUp = seats[seat].coordinator != nil
+        let isCut = workers[node].isCut
         checkers.grace.observe(seat: seat, isUp: isUp, node: node, isCut: isCut, at: now)
       }
     }
@@ -126,7 +129,9 @@ extension BatchWorld {
 
   private mutating func restart(_ node: Int) {
     guard !workers[node].isUp else { return }
-    (workers[node].isUp, workers[node].isHostGone, workers[node].knowsSince) = (true, false, now)
+    workers[node].isUp = true
+    workers[node].isHostGone = false
+    workers[node].knowsSince = now
     workers[node].enforcesLimits = !happens(.released)
     beginMembership(of: node)
   }
@@ -207,8 +212,10 @@ extension BatchWorld {
     for node in workers.indices {
       heal(node)
       restart(node)
-      (workers[node].slowness, workers[node].defect) = (1, nil)
-      (workers[node].isRefusing, workers[node].isDraining) = (false, false)
+      workers[node].slowness = 1
+      workers[node].defect = nil
+      workers[node].isRefusing = false
+      workers[node].isDraining = false
     }
     for seat in seats.indices {
       selectSeat(seat)

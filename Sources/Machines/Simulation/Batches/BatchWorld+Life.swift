@@ -98,7 +98,8 @@ extension BatchWorld {
     var batch = VirtualCoordinator.Batch(
       manifest: manifest, number: number(of: manifest), total: recovery.table.count, isClosed: !recovery.isOpen)
     batch.published = recovery.resultCount
-    (batch.retriedBefore, batch.pauses) = (recovery.retried, recovery.keyPauses)
+    batch.retriedBefore = recovery.retried
+    batch.pauses = recovery.keyPauses
     for result in JournalRecord.results(in: results) { batch.lines[Int(result.seq)] = Array(result.line) }
     batch.ended = BatchProgress()
     batch.ended?.counts = recovery.table.counts
@@ -189,7 +190,9 @@ extension BatchWorld {
     batch.published = outcome.resultCount
     let results = disk.bytes(of: LogID(id, .results)) ?? []
     for result in JournalRecord.results(in: results) { batch.lines[Int(result.seq)] = Array(result.line) }
-    (batch.outcome, batch.pauses, batch.growth) = (outcome.progress, outcome.pauses, outcome.growth)
+    batch.outcome = outcome.progress
+    batch.pauses = outcome.pauses
+    batch.growth = outcome.growth
     coordinator?.adopt(batch)
     return true
   }

@@ -53,10 +53,18 @@ extension BatchWorld {
   private mutating func handleMemberEvent(_ event: MemberEvent) {
     let (member, change): (Member, MembershipChange)
     switch event {
-    case .joined(let subject), .refuted(let subject): (member, change) = (subject, .joined)
-    case .suspected(let subject): (member, change) = (subject, .suspected)
-    case .died(let subject, _): (member, change) = (subject, .died)
-    case .left(let subject): (member, change) = (subject, .left)
+    case .joined(let subject), .refuted(let subject):
+      member = subject
+      change = .joined
+    case .suspected(let subject):
+      member = subject
+      change = .suspected
+    case .died(let subject, _):
+      member = subject
+      change = .died
+    case .left(let subject):
+      member = subject
+      change = .left
     case .updated, .reaped, .nameConflict, .unreachableByDatagram, .versionMismatch, .joinFailing, .joinSucceeded:
       return
     }

@@ -23,7 +23,8 @@ extension BatchWorld {
       sources.append(pool(at: seat, upTo: items, use: use))
     }
     var batch = VirtualBatch(number: number, tasks: [], initialTaskCount: 0)
-    (batch.seat, batch.sources) = (seat, Array(Set(sources)).sorted())
+    batch.seat = seat
+    batch.sources = Array(Set(sources)).sorted()
     batches.append(batch)
     heap.plan(.submit(number), at: now)
   }
@@ -49,7 +50,8 @@ extension BatchWorld {
     heap.plan(.bring(number), at: now + generator.jitter(upTo: Self.maxAddInterval))
     guard let coordinator, !coordinator.store.isFailing else { return }
     let id = open(number)
-    let (first, total) = (coordinator.journal.offered(to: id), pools[number].total)
+    let first = coordinator.journal.offered(to: id)
+    let total = pools[number].total
     guard first < total else { return record(.close(id, coordinator.request(of: .poolCloser(number)))) }
     let items = (first..<Int.random(in: first + 1...total, using: &generator)).map { Array("\($0)".utf8)[...] }
     record(.addItems(id, ItemOffer(items, pools[number].use, from: nil), coordinator.request(of: .source)))
@@ -185,7 +187,8 @@ extension BatchWorld {
   }
 
   private mutating func recoverPool(_ id: UUIDv7) -> PoolRecovery? {
-    let (items, uses) = (LogID(id, .items), LogID(id, .uses))
+    let items = LogID(id, .items)
+    let uses = LogID(id, .uses)
     var recovery = PoolRecovery()
     _ = scan(disk.bytes(of: items) ?? [], { recovery.applyItemRecord($1, at: $0) }, { recovery.endItems($0) })
     guard recovery.manifest != nil else {
@@ -199,7 +202,8 @@ extension BatchWorld {
 
   private mutating func restoreTaking(for id: UUIDv7, _ recovery: BatchRecovery, _ restored: RestoredPools) {
     guard let number = coordinator?.batches[id]?.number, let joining = recovery.manifest?.poolJoin else { return }
-    let (width, sources) = (joining.sources.count, batches[number].sources.map { pools[$0] })
+    let width = joining.sources.count
+    let sources = batches[number].sources.map { pools[$0] }
     for index in recovery.seqs.indices {
       let uses = Array(recovery.takenItems[index * width..<(index + 1) * width])
       checkers.pools.made(BatchTask(batch: number, index: index), of: uses, from: sources)

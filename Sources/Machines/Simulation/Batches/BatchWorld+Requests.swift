@@ -19,7 +19,8 @@ extension BatchWorld {
     coordinator?.requests[shard.id] = number
     requests[number] = VirtualRequest(
       kind, life: life, shard: shard.id, wireID: wireID, node: node, nodeLife: workers[node].life)
-    let (isSilent, isDown) = (workers[node].isCut || workers[node].isHostGone, !workers[node].isUp)
+    let isSilent = workers[node].isCut || workers[node].isHostGone
+    let isDown = !workers[node].isUp
     guard isSilent || isDown || happens(.unreached) else {
       return heap.plan(.arrives(number), at: now + delay() + delay())
     }
@@ -98,7 +99,8 @@ extension BatchWorld {
 
   /// Attaches a request to a retained shard, and streams the shard's results, skipping the first `count`.
   private mutating func resume(_ number: Int, _ request: VirtualRequest, after count: Int) {
-    let (node, id) = (request.node, request.wireID)
+    let node = request.node
+    let id = request.wireID
     guard let retained = workers[node].shards[id], retained.owner == identity(ofLife: request.life) else {
       workers[node].denied.insert(id)
       if fault == .forgivesDeaths { return refuse(number, 400) }

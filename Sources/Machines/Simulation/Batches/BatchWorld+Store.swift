@@ -93,7 +93,8 @@ extension BatchWorld {
   /// Completes the group commit in progress. It fails, possibly with torn writes, if the disk is full.
   mutating func committed() {
     guard let coordinator else { return }
-    let (wasFailing, isFull) = (coordinator.store.isFailing, disk.isFull)
+    let wasFailing = coordinator.store.isFailing
+    let isFull = disk.isFull
     if isFull {
       seats[currentSeat].disk.writePartially(coordinator.store.group, using: &generator)
       heap.plan(.retryDisk(life: coordinator.life), at: now + VirtualStore.retryInterval)

@@ -113,7 +113,8 @@ extension BatchWorld {
       return heap.plan(.add(number), at: now + Self.retryInterval)
     }
     guard !batch.isClosed else { return }
-    let (first, count) = (coordinator.journal.offered(to: id), batches[number].tasks.count)
+    let first = coordinator.journal.offered(to: id)
+    let count = batches[number].tasks.count
     if first < count {
       offer(first..<Int.random(in: first + 1...count, using: &generator), to: id)
     } else {

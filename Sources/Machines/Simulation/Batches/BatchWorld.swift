@@ -128,7 +128,9 @@ struct BatchWorld {
   private(set) var haveBatchesEnded = false
 
   init(seed: UInt64, nodes: Int, scenario: BatchScenario, fault: PlantedBatchFault?) {
-    (self.seed, self.scenario, self.fault) = (seed, scenario, fault)
+    self.seed = seed
+    self.scenario = scenario
+    self.fault = fault
     let nodes = scenario.fleet?.nodes ?? nodes
     generator = SplitMix64(seed: seed)
     seats = (0..<scenario.coordinators).map { _ in Seat() }
@@ -164,9 +166,8 @@ struct BatchWorld {
     }
     statistics.batches = batches.count
     statistics.peakArrivals = checkers.arrivals.peak
-    (statistics.throughput, statistics.nodesTakenDown) = (
-      checkers.throughput.ratePerSecond, checkers.quarantine.highestCrashCount
-    )
+    statistics.throughput = checkers.throughput.ratePerSecond
+    statistics.nodesTakenDown = checkers.quarantine.highestCrashCount
     statistics.tasks = batches.reduce(0) { $0 + $1.tasks.count }
     return BatchReport(
       seed: seed, nodes: workers.count, scenario: scenario, failures: checkers.failures, trace: trace.lines,

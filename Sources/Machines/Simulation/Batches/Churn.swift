@@ -30,12 +30,14 @@ struct Churn {
   /// Generates the scenario's text, in the syntax of `BatchScenario.language`.
   func text(seed: UInt64) -> String {
     var generator = SplitMix64(seed: seed ^ 0x63_6875_726e)
-    var (live, spares) = (Array(0..<nodes), Array(nodes..<nodes + Self.spares))
+    var live = Array(0..<nodes)
+    var spares = Array(nodes..<nodes + Self.spares)
     var lines = ["fleet \(nodes + spares.count) \(capacity)", "throughput \(throughput)/s"]
     lines += spares.map { "at 0s crash \($0)" } + ["at \(Self.startMilliseconds)ms work \(work)"]
     var time = Self.startMilliseconds + Int.random(in: 0..<interval * 1_000, using: &generator)
     for _ in 0..<replacements {
-      let (slot, successor) = (Int.random(in: 0..<nodes, using: &generator), spares.removeFirst())
+      let slot = Int.random(in: 0..<nodes, using: &generator)
+      let successor = spares.removeFirst()
       let boot = Int.random(in: 0...5_000, using: &generator)
       lines += ["at \(time)ms crash \(live[slot])", "at \(time + boot)ms restart \(successor)"]
       spares.append(exchange(&live[slot], with: successor))

@@ -40,7 +40,8 @@ final class VirtualCoordinator {
     }
 
     mutating func add(_ line: ResultLine) {
-      (lines[line.seq], published) = (Array(line.bytes), max(published, line.seq))
+      lines[line.seq] = Array(line.bytes)
+      published = max(published, line.seq)
     }
   }
 
@@ -112,13 +113,19 @@ final class VirtualCoordinator {
   var released: Set<String> = []
 
   init(life: Int, at now: Instant, clock: VirtualClock, seed: UInt64, fault: PlantedBatchFault?) {
-    (self.life, beganAt, self.clock) = (life, now, clock)
+    self.life = life
+    beganAt = now
+    self.clock = clock
     machine = DispatchMachine(seed: seed, ejectsNodes: fault != .neverEjects, suspendsNodes: fault != .neverSuspends)
     broker = VirtualBroker(life: life)
     // The limits are small enough for simulated batches to reach them.
     var limits = JournalMachine.Limits()
-    (limits.tasksPerTurn, limits.itemBytesPerTurn, limits.coalescedResults, limits.groupResults) = (16, 4_000, 16, 32)
-    (limits.expansionBytes, limits.offerBytes) = (600, 60)
+    limits.tasksPerTurn = 16
+    limits.itemBytesPerTurn = 4_000
+    limits.coalescedResults = 16
+    limits.groupResults = 32
+    limits.expansionBytes = 600
+    limits.offerBytes = 60
     journal = JournalMachine(limits: limits)
   }
 

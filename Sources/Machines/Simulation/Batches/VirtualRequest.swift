@@ -32,7 +32,11 @@ struct VirtualRequest {
   var latestArrival = Instant.zero
 
   init(_ kind: Kind, life: Int, shard: ShardID, wireID: UUIDv7, node: Int, nodeLife: Int) {
-    (self.kind, self.life, self.shard, self.wireID) = (kind, life, shard, wireID)
-    (self.node, self.nodeLife) = (node, nodeLife)
+    self.kind = kind
+    self.life = life
+    self.shard = shard
+    self.wireID = wireID
+    self.node = node
+    self.nodeLife = nodeLife
   }
 }

@@ -26,7 +26,9 @@ struct VirtualSite {
       }
       return [page + 1] + others
     }
-    (self.pages, firstForbiddenPage, isBreadthFirst) = (pages, pages.count, generator.happens(0.25))
+    self.pages = pages
+    firstForbiddenPage = pages.count
+    isBreadthFirst = generator.happens(0.25)
     quota = generator.happens(0.25) ? Int.random(in: 1...pages.count, using: &generator) : nil
   }
 

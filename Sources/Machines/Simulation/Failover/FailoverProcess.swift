@@ -63,7 +63,10 @@ final class FailoverProcess {
   var isTrial = false
 
   init(number: Int, data: DataDirectory, fence: Fence, latencies: [Duration], seed: UInt64) {
-    (self.number, self.data, self.fence, self.latencies) = (number, data, fence, latencies)
+    self.number = number
+    self.data = data
+    self.fence = fence
+    self.latencies = latencies
     dispatch = DispatchMachine(seed: seed)
   }
 

@@ -92,7 +92,8 @@ extension FailoverWorld {
 
   private mutating func submit(to process: FailoverProcess) {
     let id = UUIDv7(at: wallClock, using: &generator)
-    var (log, table) = (TaskLog(id), TaskTable())
+    var log = TaskLog(id)
+    var table = TaskTable()
     let traits = TaskTraits(NodeConstraint(type: FailoverNode.taskType))
     for index in 0..<Int.random(in: 1...12 * nodes.count, using: &generator) {
       let spec = TaskSpec(traits, attempts: 1, isRepeatable: generator.happens(0.2), followsType: false)
@@ -130,7 +131,8 @@ extension FailoverWorld {
     old.isAlive = false
     if generator.happens(0.5) { old.data.losePower() }
     let next = start(on: old.data)
-    (next.hasIntactData, primary) = (true, next.number)
+    next.hasIntactData = true
+    primary = next.number
     guard timesLeft > 0 else { return awaitSettling() }
     heap.plan(.step(.restart(timesLeft: timesLeft - 1)), at: time(upTo: 600))
   }
@@ -138,9 +140,11 @@ extension FailoverWorld {
   /// Freezes the primary and starts a successor. The frozen process resumes before, while or after the successor claims
   /// the nodes.
   private mutating func freeze() {
-    let (first, isElected) = (processes[primary], generator.happens(0.25))
+    let first = processes[primary]
+    let isElected = generator.happens(0.25)
     trace.line(now, "-- \(first.name) freezes, and a successor starts from \(isElected ? "a database" : "a snapshot")")
-    (first.backlog, first.hasLostDatabase) = ([], isElected)
+    first.backlog = []
+    first.hasLostDatabase = isElected
     let second = start(on: first.data, isElected: isElected, mayBeCopy: isElected && generator.happens(0.5))
     second.hasIntactData = isElected
     let thaw = time(upTo: [300, 2_500, 2_500, 6_000].randomElement(using: &generator)!)

@@ -35,7 +35,8 @@ extension FailoverWorld {
     processes.append(process)
     statistics.processes += 1
     trace.line(now, "\(process.name) starts with \(found.count) batches")
-    (process.fence.expectedNodes, process.dispatch.expectedNodes) = (nodes.map(\.name), nodes.map(\.name))
+    process.fence.expectedNodes = nodes.map(\.name)
+    process.dispatch.expectedNodes = nodes.map(\.name)
     for (id, recovery) in found {
       process.batches[id] = .init(total: recovery.table.count, doubt: recovery.change.doubt, isInherited: true)
       let batch = RestoredBatch(id: id, recovery: recovery, acceptedAt: now, losses: [])

@@ -46,7 +46,9 @@ struct FailoverWorld {
   init(seed: UInt64, nodes count: Int, fault: PlantedFailoverFault?) {
     var generator = SplitMix64(seed: seed)
     nodes = (0..<count).map { FailoverNode(name: "n\($0)", capacity: Int.random(in: 1...4, using: &generator)) }
-    (self.seed, self.fault, self.generator) = (seed, fault, generator)
+    self.seed = seed
+    self.fault = fault
+    self.generator = generator
   }
 
   mutating func run() -> FailoverReport {

@@ -31,7 +31,10 @@ package struct MembershipStatistics: Sendable, Equatable {
     init?(_ times: [Duration]) {
       let sorted = times.sorted()
       guard let first = sorted.first, let last = sorted.last else { return nil }
-      (observers, self.first, median, self.last) = (sorted.count, first, sorted[sorted.count / 2], last)
+      observers = sorted.count
+      self.first = first
+      median = sorted[sorted.count / 2]
+      self.last = last
     }
   }
 

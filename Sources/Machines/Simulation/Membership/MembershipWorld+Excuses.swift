@@ -85,7 +85,8 @@ extension MembershipWorld {
   }
 
   private func sees(_ observer: VirtualNode, _ subject: VirtualNode) -> Bool {
-    let (seen, truth) = (observer.machine.member(named: subject.name), subject.machine.me)
+    let seen = observer.machine.member(named: subject.name)
+    let truth = subject.machine.me
     guard subject.condition == .running else { return seen?.state != .suspect }
     return seen?.state == .alive && seen?.incarnation == truth.incarnation && seen?.address == truth.address
   }

@@ -137,7 +137,8 @@ extension MembershipWorld {
   mutating func beginRepeatedPause(_ number: Int, _ round: Int) {
     guard let pausing, round == pausingRound else { return }
     pause(number)
-    let (least, most) = (pausing.lasts.lowerBound, pausing.lasts.upperBound)
+    let least = pausing.lasts.lowerBound
+    let most = pausing.lasts.upperBound
     heap.plan(.endRepeatedPause(number, round: round), at: now + least + generator.jitter(upTo: most - least))
   }
 

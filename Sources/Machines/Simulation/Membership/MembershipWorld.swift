@@ -81,7 +81,9 @@ struct MembershipWorld {
   private static let sampleInterval = Duration.seconds(5)
 
   init(seed: UInt64, members: Int, scenario: Scenario, fault: PlantedFault?) {
-    (self.seed, self.scenario, self.fault) = (seed, scenario, fault)
+    self.seed = seed
+    self.scenario = scenario
+    self.fault = fault
     generator = SplitMix64(seed: seed)
     network = VirtualNetwork(members: members)
     trace = Trace(isEnabled: scenario.isChecked)

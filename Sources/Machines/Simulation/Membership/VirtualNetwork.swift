@@ -95,7 +95,8 @@ struct VirtualNetwork {
   /// Returns the total delay of retransmissions with exponential backoff. Stops when the interval reaches 60 s, because
   /// the member has timed out by then.
   private func retransmissionDelay(first: Duration, packets: Int, _ generator: inout SplitMix64) -> Duration {
-    var (wait, step) = (Duration.zero, first)
+    var wait = Duration.zero
+    var step = first
     while step < .seconds(60), (0..<packets).contains(where: { _ in generator.happens(loss) }) {
       wait += step
       step = step * 2

@@ -14,9 +14,8 @@ extension DispatchScaling {
     let written = cpuTime()
     // Measure the overhead of reading the clock, in order to subtract it.
     let clockOverhead = cpuTime() - written
-    let (scheduling, writing) = (
-      max(.zero, scheduled - before - clockOverhead), max(.zero, written - scheduled - clockOverhead)
-    )
+    let scheduling = max(.zero, scheduled - before - clockOverhead)
+    let writing = max(.zero, written - scheduled - clockOverhead)
     busyUntil += scheduling
     // Under load, a separate thread writes the results. The event loop waits only if that thread lags by more than
     // `writingLag`.

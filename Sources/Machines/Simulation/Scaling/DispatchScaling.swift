@@ -88,7 +88,8 @@ package struct DispatchScaling {
   }
 
   private init(nodes: Int, overheadPerTask: Duration, cpuTime: @escaping () -> Duration) {
-    (self.overheadPerTask, self.cpuTime) = (overheadPerTask, cpuTime)
+    self.overheadPerTask = overheadPerTask
+    self.cpuTime = cpuTime
     statistics = ScalingStatistics(nodes: nodes)
     for number in 0..<nodes {
       // Vary the nodes' speeds, so that their results do not all arrive at the same instant.

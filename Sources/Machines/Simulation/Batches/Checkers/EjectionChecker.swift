@@ -35,7 +35,9 @@ struct EjectionChecker {
     // Stop checking if the node has a new defect, because that also keeps work away from it.
     guard workers[node].defect == nil else { return isWatching = false }
     if run.node == node {
-      (attemptsSinceRepair, workDue, hostsElsewhere) = (attemptsSinceRepair + 1, now + .seconds(1), [])
+      attemptsSinceRepair = attemptsSinceRepair + 1
+      workDue = now + .seconds(1)
+      hostsElsewhere = []
     }
     // Expect two attempts, because the first may be only a probe. Expect just one from a node with a single slot,
     // because other nodes take over the rest of its work.
@@ -50,7 +52,9 @@ struct EjectionChecker {
     if lastFailure >= probesOnlyFrom, now - lastFailure < Self.probeInterval.lowerBound {
       reportViolation("\(worker.name) gets more than probes after \(failedAttempts) failures", at: now)
     }
-    (brokenNode, lastFailure, failedAttempts) = (worker.number, now, failedAttempts + 1)
+    brokenNode = worker.number
+    lastFailure = now
+    failedAttempts = failedAttempts + 1
     // A request that started before the defect still succeeds, which resets the scheduler's failure count for the node.
     if worker.runs.values.contains(where: { $0.ending?.acts == true }) { failedAttempts = 0 }
     workDue = now + Self.probeInterval.upperBound

@@ -17,7 +17,8 @@ struct GrowthChecker {
   ///   - tasks: the bytes of the batch's task log.
   ///   - growth: the counts of added and skipped tasks that the coordinator reports.
   mutating func check(_ batch: Int, quota: Int?, tasks: [UInt8], results: [UInt8], growth: BatchGrowth?) {
-    var (found, skipped): (Set<String>, Set<String>) = ([VirtualSite.start], [])
+    var found: Set<String> = [VirtualSite.start]
+    var skipped: Set<String> = []
     for result in JournalRecord.results(in: results) where result.status == .ok {
       let run = JSONValue(trusted: result.line.dropLast())["value"]?["run"]?.int
       guard let reported = run.flatMap({ findings[$0] }) else { continue }

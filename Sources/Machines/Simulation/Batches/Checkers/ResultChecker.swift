@@ -11,7 +11,8 @@ struct ResultChecker {
   ///   - outcome: the final progress that clients see.
   mutating func check(_ batch: Int, total: Int, log: [UInt8], outcome: BatchProgress) {
     var results = Array(repeating: 0, count: total)
-    var (statuses, latest) = ([TaskState: Int](), 0)
+    var statuses = [TaskState: Int]()
+    var latest = 0
     for result in JournalRecord.results(in: log) {
       guard Int(result.index) < total else {
         reportViolation("batch \(batch) has a result for index \(result.index)")

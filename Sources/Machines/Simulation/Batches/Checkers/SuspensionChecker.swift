@@ -59,7 +59,10 @@ struct SuspensionChecker {
   /// then does not count against the node.
   private mutating func beganRequest(_ run: VirtualRun, on worker: VirtualWorker, at now: Instant) {
     guard worker.defect == .hangs, !Self.hasGoodRun(worker, withRequests: true) else {
-      return (hangs, hungHosts, evidenceCompleteAt) = (Streak(), [], .distantFuture)
+      hangs = Streak()
+      hungHosts = []
+      evidenceCompleteAt = .distantFuture
+      return
     }
     guard !run.task.isRepeatable else { return }
     hangs = extended(hangs, by: run, on: worker, at: now)

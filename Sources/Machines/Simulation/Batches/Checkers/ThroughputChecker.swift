@@ -19,7 +19,8 @@ struct ThroughputChecker {
   mutating func submitted(_ batch: VirtualBatch, at now: Instant) {
     guard minRate != nil else { return }
     batches.insert(batch.number)
-    (start, tasks) = (start ?? now, tasks + batch.tasks.count)
+    start = start ?? now
+    tasks = tasks + batch.tasks.count
   }
 
   mutating func ended(_ end: TaskEnd, of batch: Int, at now: Instant) {

@@ -103,7 +103,10 @@ struct VirtualBroker {
     lastID += 1
     let session = update(at: now) { $0.open(node: node, at: now, into: &$1) }
     var link = Link(session: session, sessionID: life << 32 | lastID)
-    if let old = links[node] { (link.failures, link.refusals) = (old.failures, old.refusals) }
+    if let old = links[node] {
+      link.failures = old.failures
+      link.refusals = old.refusals
+    }
     links[node] = link
     pollSoon(node, at: now)
   }
@@ -125,7 +128,9 @@ struct VirtualBroker {
     link.hasTimer = false
     guard link.polls.count < (link.stream.hasUnsentItems || link.failures > 0 ? 2 : 1) else { return }
     var message = LeaseMessage(session: link.sessionID)
-    (message.received, message.offset, message.nodeTimestamp) = (link.stream.received, link.stream.offset, link.stamp)
+    message.received = link.stream.received
+    message.offset = link.stream.offset
+    message.nodeTimestamp = link.stamp
     message.orders = link.stream.nextItems()
     lastID += 1
     link.polls.insert(lastID)
@@ -138,7 +143,9 @@ struct VirtualBroker {
     defer { pollSoon(node, at: now) }
     switch outcome {
     case .response(let response) where response.session == link.sessionID:
-      (link.failures, link.refusals, link.stamp) = (0, 0, max(link.stamp, response.nodeTimestamp))
+      link.failures = 0
+      link.refusals = 0
+      link.stamp = max(link.stamp, response.nodeTimestamp)
       let reports = link.stream.accept(response.reports, from: response.offset, acknowledging: response.received)
       links[node] = link
       update(at: now) { [link] in $0.receive(reports, from: link.session, at: now, into: &$1) }
@@ -150,7 +157,8 @@ struct VirtualBroker {
       if !link.isMember { update(at: now) { $0.nodeEnded(node, at: now, into: &$1) } }
       reopen(node, at: now)
     case .failure(let isRefused):
-      (link.failures, link.refusals) = (link.failures + 1, isRefused ? link.refusals + 1 : 0)
+      link.failures = link.failures + 1
+      link.refusals = isRefused ? link.refusals + 1 : 0
       links[node] = link
       guard link.refusals >= Self.refusalsOfEndedProcess else { return }
       update(at: now) { $0.nodeEnded(node, at: now, into: &$1) }

@@ -82,7 +82,8 @@ struct VirtualGate {
     }
     endPoll(at: now)
     if message.session != session {
-      (session, stream) = (message.session, LeaseStream())
+      session = message.session
+      stream = LeaseStream()
       update(at: now) { $0.resync(at: now, into: &$1) }
     }
     let orders = stream.accept(message.orders, from: message.offset, acknowledging: message.received)
@@ -99,7 +100,8 @@ struct VirtualGate {
   mutating func endPoll(at now: Instant) {
     guard let poll = poll.take() else { return }
     var message = LeaseMessage(session: session)
-    (message.received, message.offset) = (stream.received, stream.offset)
+    message.received = stream.received
+    message.offset = stream.offset
     message.reports = stream.nextItems()
     message.nodeTimestamp = max(1, Int(now.nanoseconds / 1_000_000))
     outputs.append(.respond(poll, message))

@@ -37,18 +37,22 @@ extension BatchWorld {
   private mutating func takeStep(_ run: VirtualRun) -> Bool {
     switch run.step {
     case .admitTask:
-      (run.step, run.hold) = (.takeProcess, .limit)
+      run.step = .takeProcess
+      run.hold = .limit
       return run.task.traits.key.map { admit(run, $0, .task, into: \.taskTicket) } ?? true
     case .takeProcess:
-      (run.step, run.hold) = (run.task.route.isEmpty ? .work : .admitRequest, .capacity)
+      run.step = run.task.route.isEmpty ? .work : .admitRequest
+      run.hold = .capacity
       return workers[run.node].slots.take(.process(type: run.task.type), for: run.number)
     case .admitRequest: return admitRequest(run)
     case .resolve:
-      (run.step, run.hold) = (.takeConnection, .dns)
+      run.step = .takeConnection
+      run.hold = .dns
       guard happens(.lookups) else { return true }
       resume(run, after: generator.jitter(upTo: Self.slowLookup))
     case .takeConnection:
-      (run.step, run.hold) = (.connect, .connection)
+      run.step = .connect
+      run.hold = .connection
       return workers[run.node].slots.take(.connection(host: run.host), for: run.number)
     case .connect: return connect(run)
     case .start: if start(run, \.taskTicket), start(run, \.requestTicket) { send(run) }
@@ -114,7 +118,8 @@ extension BatchWorld {
       resume(run, after: pause)
       return false
     }
-    (run.step, run.hold) = (.resolve, .limit)
+    run.step = .resolve
+    run.hold = .limit
     guard run.task.hasHostKey else { return true }
     return admit(run, TaskKey(VirtualTask.name(ofHost: run.host).utf8), .request, into: \.requestTicket)
   }
@@ -137,7 +142,8 @@ extension BatchWorld {
   }
 
   private mutating func send(_ run: VirtualRun) {
-    (run.step, run.hasActed) = (.receive, true)
+    run.step = .receive
+    run.hasActed = true
     let transit = generator.duration(in: Self.transitToHost)
     heap.plan(.reachesHost(run), at: now + transit)
     heap.plan(.leavesHost(run), at: now + transit + run.serviceTime)
@@ -170,7 +176,12 @@ extension BatchWorld {
       checkers.retryAfters.received(by: run, life: workers[run.node].life, until: now + length)
     }
     endRequest(of: run, .response(status: 200, latency: run.serviceTime, quotas: []))
-    if isLast { run.step = .finish } else { (run.step, run.responses) = (.admitRequest, run.responses + 1) }
+    if isLast {
+      run.step = .finish
+    } else {
+      run.step = .admitRequest
+      run.responses = run.responses + 1
+    }
   }
 
   /// Runs a task that makes no requests. Its side effect, if any, happens at a random time during the run.

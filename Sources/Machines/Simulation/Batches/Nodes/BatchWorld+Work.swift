@@ -42,8 +42,10 @@ extension BatchWorld {
 
   /// Begins an attempt, and randomly chooses its outcome and duration.
   mutating func begin(_ run: VirtualRun) {
-    let (node, task) = (run.node, run.task)
-    (run.ending, run.beganAt) = (ending(of: task, on: node), now)
+    let node = run.node
+    let task = run.task
+    run.ending = ending(of: task, on: node)
+    run.beganAt = now
     if case .unbegun = run.ending { return }
     statistics.attempts += 1
     checkers.ejection.began(run, among: workers, at: now)

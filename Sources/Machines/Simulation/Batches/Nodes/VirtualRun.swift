@@ -81,8 +81,15 @@ final class VirtualRun {
   init(
     number: Int, node: Int, shard: UUIDv7, owner: Int, batch: VirtualBatch, index: Int, arrivedAt: Instant
   ) {
-    (self.number, self.node, self.shard, self.owner, self.index) = (number, node, shard, owner, index)
-    (self.batch, seat, task, self.arrivedAt) = (batch.number, batch.seat, batch.tasks[index], arrivedAt)
+    self.number = number
+    self.node = node
+    self.shard = shard
+    self.owner = owner
+    self.index = index
+    self.batch = batch.number
+    seat = batch.seat
+    task = batch.tasks[index]
+    self.arrivedAt = arrivedAt
   }
 
   var hasBegun: Bool { ending != nil }

@@ -34,8 +34,14 @@ struct VirtualShard {
   private(set) var readerGeneration = 0
 
   init(_ shard: Shard, seat: Int, owner: Int, life: Int, isRepeatable: Bool, at now: Instant) {
-    (self.owner, sentBy, starts) = (owner, life, VirtualStartReporter(isUrgent: !isRepeatable))
-    (self.seat, self.life, name, batch, takenAt) = (seat, life, shard.id, shard.batch, now)
+    self.owner = owner
+    sentBy = life
+    starts = VirtualStartReporter(isUrgent: !isRepeatable)
+    self.seat = seat
+    self.life = life
+    name = shard.id
+    batch = shard.batch
+    takenAt = now
     indexes = shard.entries.map { Int($0.index) }
     open = Set(indexes)
   }
@@ -46,7 +52,10 @@ struct VirtualShard {
   }
 
   /// Records which coordinator process has attached to the shard.
-  mutating func take(up request: VirtualRequest) { (life, name) = (request.life, request.shard) }
+  mutating func take(up request: VirtualRequest) {
+    life = request.life
+    name = request.shard
+  }
 
   /// Whether the shard has had no reader since `round` had the given value.
   func isUnread(since round: Int) -> Bool { reader == nil && self.readerGeneration == round }

@@ -12,7 +12,8 @@ struct VirtualSlots {
   private let connectionsPerHost: Int?
 
   init(processes: [String: Int], connectionsPerHost: Int?) {
-    (self.processes, self.connectionsPerHost) = (processes, connectionsPerHost)
+    self.processes = processes
+    self.connectionsPerHost = connectionsPerHost
   }
 
   /// Acquires a slot, or queues the run for one.

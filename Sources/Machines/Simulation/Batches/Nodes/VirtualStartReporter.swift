@@ -19,7 +19,8 @@ struct VirtualStartReporter {
   ///
   /// - Returns: the time at which to call `report`, or nil if that time is unchanged.
   mutating func begin(at now: Instant) -> Instant? {
-    (reported, due) = (nil, .distantFuture)
+    reported = nil
+    due = .distantFuture
     return schedule(now)
   }
 

@@ -69,8 +69,12 @@ struct VirtualWorker {
     connectionsPerHost: Int? = nil,
     site: String? = Workload.site
   ) {
-    (self.number, self.capacity, self.types, self.workerSlots) = (number, capacity, types, workerSlots)
-    (self.connectionsPerHost, self.site) = (connectionsPerHost, site)
+    self.number = number
+    self.capacity = capacity
+    self.types = types
+    self.workerSlots = workerSlots
+    self.connectionsPerHost = connectionsPerHost
+    self.site = site
     name = Self.name(number)
     slots = VirtualSlots(processes: workerSlots, connectionsPerHost: connectionsPerHost)
   }
@@ -108,7 +112,8 @@ struct VirtualWorker {
     let waiting = queues.filter { !$0.value.isEmpty }.keys.sorted()
     let following = fault == .favorsFirstCoordinator ? nil : waiting.first { $0 >= nextSeat }
     guard let seat = following ?? waiting.first, let number = queues[seat]?.removeFirst() else { return nil }
-    (nextSeat, pickedUp) = (seat + 1, pickedUp + 1)
+    nextSeat = seat + 1
+    pickedUp = pickedUp + 1
     runs[number]?.pickedUpAt = now
     return runs[number]
   }
@@ -147,13 +152,22 @@ struct VirtualWorker {
 
   /// Simulates the exit of the process, which loses all in-memory state.
   mutating func die() {
-    (isUp, isDraining, isRefusing) = (false, false, false)
-    (runs, queues, pickedUp, gates) = ([:], [:], 0, [:])
+    isUp = false
+    isDraining = false
+    isRefusing = false
+    runs = [:]
+    queues = [:]
+    pickedUp = 0
+    gates = [:]
     slots = VirtualSlots(processes: workerSlots, connectionsPerHost: connectionsPerHost)
-    (epochs, shards, denied) = ([:], [:], [])
-    (stalledUntil, firstLoopStalledUntil) = (.zero, .zero)
+    epochs = [:]
+    shards = [:]
+    denied = []
+    stalledUntil = .zero
+    firstLoopStalledUntil = .zero
     life += 1
-    (history, taken) = (ShardHistory(id: UInt64(life)), [])
+    history = ShardHistory(id: UInt64(life))
+    taken = []
   }
 
   /// The status report that the node sends to the coordinator in `seat`.
