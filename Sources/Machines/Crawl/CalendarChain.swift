@@ -46,7 +46,8 @@ struct CalendarChain: Equatable, Sendable {
   private static func digest(of links: [FoundLink], on page: URLDate, at url: CrawlURL, in present: Int) -> UInt64 {
     // `/report/1975-03` may be an archive's content, but for the future it is as empty as `/add?date=2031-05-12`.
     let mayBeArchive = page.year <= present
-    var (others, details) = (Set<UInt64>(), Set<UInt64>())
+    var others = Set<UInt64>()
+    var details = Set<UInt64>()
     for link in links {
       guard let date = URLDate(link.url) else {
         others.insert(link.key.hash)

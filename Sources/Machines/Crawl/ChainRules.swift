@@ -26,7 +26,10 @@ struct ChainRules {
   /// - Parameter itemsHash: a hash of the page's items, if it has any and the user has chosen the links to follow. Such
   ///   a page is a trap only if its items repeat.
   init(_ plan: CrawlPlan, at url: CrawlURL, step: CrawlStep, itemsHash: UInt64?) {
-    (self.plan, self.url, self.step, hasItems) = (plan, url, step, itemsHash != nil)
+    self.plan = plan
+    self.url = url
+    self.step = step
+    hasItems = itemsHash != nil
     (shape, date) = plan.options.depth == nil ? (url.shape, hasItems ? nil : URLDate(url)) : (nil, nil)
     cachedDigest = itemsHash.map { Int($0 >> 32) }
   }
@@ -40,7 +43,9 @@ struct ChainRules {
     if hasItems || shape != nil && link.shape == shape {
       // Pagination lists other items on each page, whereas an empty page has only the site's navigation.
       let digest = cachedDigest ?? Int(links().reduce(0) { $1.url.shape != shape ? $0 ^ $1.key.hash : $0 } >> 32)
-      (next.run, next.digest, cachedDigest) = (digest == step.digest ? step.run + 1 : 1, digest, digest)
+      next.run = digest == step.digest ? step.run + 1 : 1
+      next.digest = digest
+      cachedDigest = digest
       guard next.run <= CrawlLimits.emptyRun else { return .emptyPages }
     }
     guard let date, plan.isInScope(link), let target = URLDate(link) else { return nil }

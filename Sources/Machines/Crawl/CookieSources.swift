@@ -73,7 +73,8 @@ package struct CookieSources: Sendable {
   {
     guard step.kind == .start else { return nil }
     let known = sources.filter { $0.origin.elementsEqual(url.originBytes) }.map(\.redirects)
-    let (isNew, wasPending) = (hasCookies && !known.contains(step.redirects), known.contains(Self.pending))
+    let isNew = hasCookies && !known.contains(step.redirects)
+    let wasPending = known.contains(Self.pending)
     guard isNew || wasPending || lacksCookies else { return nil }
     return .object { members in
       if isNew { members.member(Self.name(step.redirects, url), url.text) }

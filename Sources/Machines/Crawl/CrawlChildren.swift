@@ -44,7 +44,9 @@ package struct CrawlChildren: Sendable {
   /// - Parameter parent: nil for the crawl's first task.
   init(_ plan: CrawlPlan, parent: (url: CrawlURL, kind: CrawlStep.Kind)?) {
     let index = parent.flatMap { plan.siteIndex(of: $0.url) }
-    (self.plan, inheritedRate, report) = (plan, plan.rate(atSite: index), plan.options.listsLinks ? LinkReport() : nil)
+    self.plan = plan
+    inheritedRate = plan.rate(atSite: index)
+    report = plan.options.listsLinks ? LinkReport() : nil
     skipReport = plan.options.checksLinks ? LinkReport() : nil
     if plan.options.maxPagesPerSite != nil, let parent, parent.kind == .start, let index {
       parentSlot = (plan.sites[index].key, parent.url.exactKey)
@@ -98,7 +100,8 @@ package struct CrawlChildren: Sendable {
   /// credentials.
   package var mergeWarning: String? {
     guard let url = doubtfulMerge, let name = url.guessedSessionID?.prefix(while: { $0 != .equals }) else { return nil }
-    let (path, parameter) = (url.path.prefix { $0 != UInt8(ascii: ";") }, String(decoding: name, as: UTF8.self))
+    let path = url.path.prefix { $0 != UInt8(ascii: ";") }
+    let parameter = String(decoding: name, as: UTF8.self)
     return "links to \(String(decoding: path.prefix(100), as: UTF8.self)) count as one page, because their values of "
       + "\(parameter) look like session ids; if they are different pages, pass '\(parameter)=' to --include, "
       + "with --max-pages in case the site makes up such values"
@@ -159,7 +162,8 @@ package struct CrawlChildren: Sendable {
     var buffer: [UInt8] = []
     buffer.reserveCapacity(2 * url.bytes.count + (meta?.bytes.count ?? 0) + (step.site?.json.bytes.count ?? 0) + 96)
     var writer = JSONWriter(appendingTo: buffer)
-    let (text, rate) = (url.text, plan.rate(atSite: plan.siteIndex(of: url)))
+    let text = url.text
+    let rate = plan.rate(atSite: plan.siteIndex(of: url))
     writer.object { task in
       task.member("id", text)
       if let meta { task.member("meta", meta) }

@@ -51,8 +51,13 @@ package final class CrawlPlan: Sendable {
     self.row = row
     self.cookieSources = cookieSources
     self.abandonedOrigins = abandonedOrigins
-    (self.id, self.options, self.sites, self.pace, self.year) = (id, options, sites, pace, year)
-    (self.revision, aliasCount) = (revision, sites.count { $0.aliasOf != nil })
+    self.id = id
+    self.options = options
+    self.sites = sites
+    self.pace = pace
+    self.year = year
+    self.revision = revision
+    aliasCount = sites.count { $0.aliasOf != nil }
     scope = sites.reduce(into: options.within) { scope, site in
       guard let original = site.aliasOf else { return }
       scope += options.within.filter { $0.originBytes.elementsEqual(original) }
@@ -86,14 +91,18 @@ package final class CrawlPlan: Sendable {
       options.within = prefixes.compactMap { CrawlURL($0) }
     }
     options.maxPagesPerSite = fields["max_pages_per_site"]?.int.map { min(max(1, $0), CrawlLimits.largestBound) }
-    (options.exclude, options.include) = (patterns("exclude"), patterns("include"))
-    (options.readsSitemaps, options.listsLinks) = (fields["sitemap"]?.bool == true, fields["list_links"]?.bool == true)
-    (options.depth, options.maxPages) = (fields["depth"]?.int, fields["max_pages"]?.int ?? options.maxPages)
+    options.exclude = patterns("exclude")
+    options.include = patterns("include")
+    options.readsSitemaps = fields["sitemap"]?.bool == true
+    options.listsLinks = fields["list_links"]?.bool == true
+    options.depth = fields["depth"]?.int
+    options.maxPages = fields["max_pages"]?.int ?? options.maxPages
     options.checksExternal = fields["check_external"]?.bool == true
     options.checksLinks = revision == .checkingLinks || fields["check_links"]?.bool == true
     options.ignoresRobots = fields["ignore_robots"]?.bool == true
     options.followsActions = fields["follow_actions"]?.bool
-    (options.isAmended, options.hasLogin) = (fields["amended"]?.bool == true, fields["login"]?.bool == true)
+    options.isAmended = fields["amended"]?.bool == true
+    options.hasLogin = fields["login"]?.bool == true
     let limit = fields["limit"].flatMap { try? TaskLimit(json: $0) }
     let pace = Pace(
       limit ?? TaskLimit(ratePerSecond: fields["rate_per_s"]?.double), hasCustomKey: fields["custom_key"]?.bool == true)

@@ -17,13 +17,17 @@ package struct CrawlSite: Sendable {
   /// Why robots.txt could not be read, which forbids the whole site (RFC 9309, section 2.3.1.4).
   package var failure: String?
 
-  package init(origin: String, isStart: Bool) { (self.origin, self.isStart) = (Array(origin.utf8), isStart) }
+  package init(origin: String, isStart: Bool) {
+    self.origin = Array(origin.utf8)
+    self.isStart = isStart
+  }
 
   init(json: JSONValue) {
     self.init(origin: json["origin"]?.string ?? "", isStart: json["start"]?.bool == true)
     aliasOf = json["alias_of"]?.string.map { Array($0.utf8) }
     rules = RobotsRules(text: json["rules"]?.string ?? "")
-    (delay, failure) = (json["delay_s"]?.double, json["failure"]?.string)
+    delay = json["delay_s"]?.double
+    failure = json["failure"]?.string
   }
 
   package var name: String { String(decoding: origin, as: UTF8.self) }

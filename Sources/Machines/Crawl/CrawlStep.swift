@@ -56,11 +56,19 @@ package struct CrawlStep: Equatable, Sendable {
   /// The site of the task's input row, in a crawl with a separate site for each row.
   package var site: RowSite?
 
-  init(_ kind: Kind, crawl: Int, depth: Int = 0) { (self.kind, self.crawl, self.depth) = (kind, crawl, depth) }
+  init(_ kind: Kind, crawl: Int, depth: Int = 0) {
+    self.kind = kind
+    self.crawl = crawl
+    self.depth = depth
+  }
 
   package init?(json: JSONValue) {
-    var (kind, numbers, count) = (Kind?.none, SIMD16<UInt32>.zero, 0)
-    var (isValid, isFirst, withheld) = (true, true, CrawlURL?.none)
+    var kind = Kind?.none
+    var numbers = SIMD16<UInt32>.zero
+    var count = 0
+    var isValid = true
+    var isFirst = true
+    var withheld = CrawlURL?.none
     var site: RowSite?
     json.forEachElement { element in
       defer { isFirst = false }
@@ -69,7 +77,8 @@ package struct CrawlStep: Equatable, Sendable {
         kind = element.isString("page") ? .page : element.string.flatMap(Kind.init)
         isValid = isValid && kind != nil
       } else if count < Self.numberCount, let number = element.int.flatMap(UInt32.init(exactly:)) {
-        (numbers[count], count) = (number, count + 1)
+        numbers[count] = number
+        count = count + 1
       } else if element.kind == .object {
         site = RowSite(json: element)
       } else {
@@ -79,10 +88,15 @@ package struct CrawlStep: Equatable, Sendable {
     }
     guard isValid, let kind, count > 0 else { return nil }
     self.init(kind, crawl: Int(numbers[0]), depth: Int(numbers[1]))
-    (redirects, run, digest) = (Int(numbers[2]), Int(numbers[3]), Int(numbers[4]))
-    (firstKey, firstURL, previousURL) = (Int(numbers[5]), Int(numbers[6]), Int(numbers[7]))
+    redirects = Int(numbers[2])
+    run = Int(numbers[3])
+    digest = Int(numbers[4])
+    firstKey = Int(numbers[5])
+    firstURL = Int(numbers[6])
+    previousURL = Int(numbers[7])
     calendar = CalendarChain(length: Int(numbers[8]), lastChangeYear: Int(numbers[9]), digests: numbers[10])
-    (isOfPublicSite, withheldLink) = (numbers[11] != 0, withheld)
+    isOfPublicSite = numbers[11] != 0
+    withheldLink = withheld
     exhaustedQuota = Int(numbers[12])
     self.site = site
   }
@@ -106,7 +120,8 @@ package struct CrawlStep: Equatable, Sendable {
   /// The step for following the redirect of `url` within its own task.
   package func redirected(from url: CrawlURL) -> CrawlStep {
     var next = self
-    (next.redirects, next.previousURL) = (redirects + 1, Self.shortHash(url.exactKey))
+    next.redirects = redirects + 1
+    next.previousURL = Self.shortHash(url.exactKey)
     return next
   }
 

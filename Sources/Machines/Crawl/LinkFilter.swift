@@ -29,7 +29,10 @@ package struct LinkFilter: Sendable {
   ///   - steps: the budget for matching rules and patterns. The URLs beyond it are skipped.
   package init(_ plan: CrawlPlan, at url: CrawlURL, step: CrawlStep?, masks: [SecretMask], steps: Int) {
     children = CrawlChildren(plan, parent: step.map { (url, $0.kind) })
-    (self.plan, self.url, self.masks, resolver) = (plan, url, masks, LinkResolver(plan, steps: steps))
+    self.plan = plan
+    self.url = url
+    self.masks = masks
+    resolver = LinkResolver(plan, steps: steps)
     self.step = step ?? CrawlStep(.start, crawl: plan.id)
   }
 
@@ -76,7 +79,8 @@ package struct LinkFilter: Sendable {
     let unknown = unknownLinks(among: selection?.links ?? page.links, base: declared, isTaken)
     guard !unknown.isEmpty || step.withheldLink != nil else { return }
     resolver.decoder = decoder
-    let (base, own) = (declared ?? ParsedURL(url.bytes), resolver.link(to: url))
+    let base = declared ?? ParsedURL(url.bytes)
+    let own = resolver.link(to: url)
     let links = resolver.resolve(unknown, against: base)
     func linksInScope() -> [FoundLink] {
       let all =
@@ -88,7 +92,8 @@ package struct LinkFilter: Sendable {
       let all = unknown.count == page.links.count ? links : resolver.resolve(page.links, against: base)
       markChildren(unlessSpelledBy: all.lazy.filter { $0.key != own.key }.map(\.url))
     }
-    var (chains, meta) = (ChainRules(plan, at: url, step: step, itemsHash: selection?.itemsHash), JSONValue?.none)
+    var chains = ChainRules(plan, at: url, step: step, itemsHash: selection?.itemsHash)
+    var meta = JSONValue?.none
     for link in links where link.exactKey != own.exactKey && !isTaken(link.exactKey) {
       guard link.key != own.key else {
         children.recordDuplicate(link)
@@ -172,8 +177,13 @@ package struct LinkFilter: Sendable {
   @discardableResult
   package mutating func redirect(to target: CrawlURL) -> SkipReason? {
     let short = CrawlStep.shortHash
-    var (next, link, own) = (step.redirected(from: url), resolver.link(to: target), resolver.link(to: url))
-    if step.redirects == 0 { (next.firstKey, next.firstURL) = (short(own.key), short(own.exactKey)) }
+    var next = step.redirected(from: url)
+    var link = resolver.link(to: target)
+    var own = resolver.link(to: url)
+    if step.redirects == 0 {
+      next.firstKey = short(own.key)
+      next.firstURL = short(own.exactKey)
+    }
     let isLoop = target == url || [next.firstURL, step.previousURL].contains(short(link.exactKey))
     let isTrap = next.redirects > CrawlLimits.redirects && !link.isIncluded
     let objection: SkipReason? = isLoop || isTrap ? .redirects : nil
@@ -186,7 +196,8 @@ package struct LinkFilter: Sendable {
         plan = plan.adding(alias)
       } else if step.kind == .page, step.depth == 0, plan.row == nil, objection == nil, link.url.exceededLimit == nil {
         // A sitemap's pages run at the same time as the start URLs, unless the sites are separate.
-        (next.kind, link.key) = (.moved, OnceKey(Array("moved ".utf8) + target.bytes))
+        next.kind = .moved
+        link.key = OnceKey(Array("moved ".utf8) + target.bytes)
         children.add(link, next, meta: nil, waits: true)
         return nil
       }
@@ -250,7 +261,8 @@ package struct LinkFilter: Sendable {
   private mutating func add(page link: FoundLink, _ step: CrawlStep, meta: JSONValue?, objection: SkipReason?)
     -> SkipReason?
   {
-    var (step, link) = (step, link)
+    var step = step
+    var link = link
     if !plan.isInScope(link.url) {
       step.kind = .external
       // The duplicate rules keep a crawl from endless variants of its pages. Elsewhere, they only hide dead links.

@@ -26,7 +26,11 @@ struct LinkResolver: Sendable {
   private let include: [Pattern]
   private let revision: CrawlRevision
 
-  init(_ plan: CrawlPlan, steps: Int) { (include, revision, stepsLeft) = (plan.options.include, plan.revision, steps) }
+  init(_ plan: CrawlPlan, steps: Int) {
+    include = plan.options.include
+    revision = plan.revision
+    stepsLeft = steps
+  }
 
   mutating func link(to url: CrawlURL) -> FoundLink {
     var isIncluded = false
@@ -78,7 +82,8 @@ struct LinkResolver: Sendable {
         if let earlier, let session = resolved[earlier].url.guessedSessionID {
           found.isDoubtfulDuplicate = url.guessedSessionID ?? session != session
         }
-        (indexes[found.key.hash], position) = (resolved.count, resolved.count)
+        indexes[found.key.hash] = resolved.count
+        position = resolved.count
         resolved.append(found)
       }
     }

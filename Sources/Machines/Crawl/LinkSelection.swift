@@ -6,5 +6,8 @@ package struct LinkSelection: Sendable {
   /// A hash of the items (records) that the task's `each` selector has extracted. Nil if the page has none.
   let itemsHash: UInt64?
 
-  package init(links: [PageLinks.Link], itemsHash: UInt64?) { (self.links, self.itemsHash) = (links, itemsHash) }
+  package init(links: [PageLinks.Link], itemsHash: UInt64?) {
+    self.links = links
+    self.itemsHash = itemsHash
+  }
 }

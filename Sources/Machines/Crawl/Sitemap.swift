@@ -16,10 +16,12 @@ package struct Sitemap: Sendable {
       let lines = text.lazy.split { $0 == 0x0a || $0 == 0x0d }.map { ArraySlice($0).trimmed }
       let urls = lines.filter { $0.prefix(4).lowercased == "http" }
       guard !urls.isEmpty || text.isEmpty else { throw Invalid(message: "it is neither XML nor a list of URLs") }
-      (isIndex, locations) = (false, urls.map { String(decoding: $0, as: UTF8.self) })
+      isIndex = false
+      locations = urls.map { String(decoding: $0, as: UTF8.self) }
       return
     }
-    var (scanner, locations) = (SitemapScanner(), [String]())
+    var scanner = SitemapScanner()
+    var locations = [String]()
     do throws(XMLError) {
       scanner.append(Array(text))
       while let entry = try scanner.next() {
@@ -27,12 +29,14 @@ package struct Sitemap: Sendable {
       }
       try scanner.end()
     } catch { throw Invalid(message: error.message) }
-    (isIndex, self.locations) = (scanner.isIndex, locations)
+    isIndex = scanner.isIndex
+    self.locations = locations
   }
 
   private static func decompress(_ body: [UInt8]) throws(Invalid) -> [UInt8] {
     let reader = GzipReader()
-    var (text, offset) = ([UInt8](), 0)
+    var text = [UInt8]()
+    var offset = 0
     do throws(GzipError) {
       while text.count <= CrawlLimits.sitemapBytes, let piece = try reader.next(in: body.span, at: &offset) {
         text += piece

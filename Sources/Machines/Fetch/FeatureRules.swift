@@ -81,7 +81,8 @@ struct FeatureRules {
       throw ArgumentError("/next: \(error.message)", pointer: next.pointer)
     }
     request.target = try urls.target(Argument(.string(paginator.request.url), at: url.pointer))
-    (request.maxBodyBytes, request.isPage) = (NextArgument.defaultBodyBytes, true)
+    request.maxBodyBytes = NextArgument.defaultBodyBytes
+    request.isPage = true
     if request.body != nil { request.body = paginator.request.body }
     for status in paginator.extraStatuses { request.expected.insert(status) }
     if paginator.request.isForeign {
@@ -89,7 +90,8 @@ struct FeatureRules {
       request.removeCredentials()
       for field in negotiation { request.headers.add(field.name, field.value) }
     }
-    (plan.request, plan.follower) = (request, .pages(paginator))
+    plan.request = request
+    plan.follower = .pages(paginator)
   }
 
   private func apply(cache argument: Argument, to plan: inout FetchPlan) throws(ArgumentError) {

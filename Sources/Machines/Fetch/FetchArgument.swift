@@ -53,7 +53,11 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
     let feature: NodeFeature?
 
     init(_ argument: FetchArgument, _ name: String, _ role: Role, _ traits: Traits = [], needs: NodeFeature? = nil) {
-      (self.argument, self.name, self.role, self.traits, feature) = (argument, name, role, traits, needs)
+      self.argument = argument
+      self.name = name
+      self.role = role
+      self.traits = traits
+      feature = needs
     }
   }
 

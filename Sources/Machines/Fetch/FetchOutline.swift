@@ -32,7 +32,8 @@ package struct FetchOutline {
       let overrides = args?[FlowOverrides.name]
       for request in flow.requests { read(request: request) }
       if let overrides { read(request: overrides) }
-      (url, isRepeatable) = (flow.firstURL.map(JSONValue.string), flow.isRepeatable)
+      url = flow.firstURL.map(JSONValue.string)
+      isRepeatable = flow.isRepeatable
       forbidsHedging = forbidsHedging || flow.forbidsHedging
       if flow.hasTimedStep { require(MessageVersion.jobs) }
       if flow.usesScraping { require(MessageVersion.scraping) }

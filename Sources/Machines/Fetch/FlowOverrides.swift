@@ -56,7 +56,9 @@ package final class FlowOverrides: Sendable {
     do { compiled = try compiler.plan(sample) } catch {
       throw ArgumentError("/\(Self.name)\(error.message)", pointer: "/\(Self.name)\(error.pointer)")
     }
-    (headers, save, ignoredChecks) = (compiled.request.headers, compiled.save, compiled.request.ignoredChecks)
+    headers = compiled.request.headers
+    save = compiled.save
+    ignoredChecks = compiled.request.ignoredChecks
     login = compiled.request.login
     let urls =
       written["origins"]?.elements?.compactMap(\.string)

@@ -19,7 +19,8 @@ package struct SaveArgument: Sendable {
     package var parameters: [String] { headers.filter { $0.first == "?" }.map { String($0.dropFirst()) } }
 
     init(_ argument: Argument) throws(ArgumentError) {
-      var (id, headers) = (String?.none, [String]())
+      var id = String?.none
+      var headers = [String]()
       for (name, member) in try argument.members() {
         switch name {
         case "id": id = try member.string()
@@ -28,7 +29,8 @@ package struct SaveArgument: Sendable {
         }
       }
       guard let id else { throw argument.invalid("needs id: any text that is the same in each run of the job") }
-      (self.id, self.headers) = (id, headers)
+      self.id = id
+      self.headers = headers
     }
   }
 

@@ -16,7 +16,8 @@ struct Extractor {
   private var parsed: (text: [UInt8], isXML: Bool, trees: PageTrees)?
 
   mutating func extract(_ extraction: Extraction, _ variables: inout Variables) throws(FlowFailure) {
-    let (name, reference) = (extraction.name, extraction.reference)
+    let name = extraction.name
+    let reference = extraction.reference
     guard let found = try variables.find(reference) else {
       throw FlowFailure(
         .assertion, "no value at \(reference.text) for '\(name)': \(variables.absence(of: reference))")
@@ -25,18 +26,21 @@ struct Extractor {
     guard let search = extraction.search else {
       return try variables.set(name, to: try variables.copy(of: found), from: source)
     }
-    let (text, limit) = (try variables.text(of: found), extraction.takesAll ? FlowLimits.maxElements + 1 : 1)
+    let text = try variables.text(of: found)
+    let limit = extraction.takesAll ? FlowLimits.maxElements + 1 : 1
     let matches: [String]
     var areJSON = false
     let description: (kind: String, text: String)
     switch search {
     case .regex(let pattern):
-      (matches, description) = (try Self.matches(of: pattern, in: text, limit, &variables), ("regex", pattern.text))
+      matches = try Self.matches(of: pattern, in: text, limit, &variables)
+      description = ("regex", pattern.text)
     case .css(let selector, let written, let page):
       let url = try page.flatMap { page throws(FlowFailure) in try variables.find(page)?.searchable }
       let isXML = PageTrees.isXML(text, mediaType: variables.kind(ofBody: reference)?.mediaType)
       matches = try self.matches(of: selector, in: text, isXML: isXML, at: url, limit, &variables)
-      (description, areJSON) = (("selector", written), selector.yieldsJSON)
+      description = ("selector", written)
+      areJSON = selector.yieldsJSON
     }
     guard matches.count <= FlowLimits.maxElements else {
       throw FlowFailure(.tooLarge, "'\(name)' has more than \(FlowLimits.maxElements) matches")
@@ -58,7 +62,8 @@ struct Extractor {
   private static func matches(
     of pattern: Pattern, in text: [UInt8], _ limit: Int, _ variables: inout Variables
   ) throws(FlowFailure) -> [String] {
-    var (matches, start) = ([String](), 0)
+    var matches = [String]()
+    var start = 0
     while matches.count < limit, start <= text.count,
       let match = try variables.search(pattern, in: text, from: start, groups: 1), let whole = match.groups[0]
     {

@@ -39,7 +39,9 @@ package struct FlowResponse: Sendable {
   package init(
     members: JSONValue, body: [UInt8], json: [UInt8]? = nil, status: Int = 200, contentType: String? = nil
   ) {
-    (self.members, self.body, jsonText) = (members, body, json)
+    self.members = members
+    self.body = body
+    jsonText = json
     kind = ResponseSummary(status: status, contentType: contentType)
   }
 
@@ -84,6 +86,7 @@ package struct RequestRules {
   package init(
     fields: [String], problem: @escaping (JSONValue) -> (pointer: String, message: String)?
   ) {
-    (self.fields, self.problem) = (fields, problem)
+    self.fields = fields
+    self.problem = problem
   }
 }

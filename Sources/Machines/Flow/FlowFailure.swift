@@ -29,11 +29,16 @@ package struct FlowFailure: Error, Equatable, Sendable {
     package let url: String
     package let status: Int
 
-    package init(url: String, status: Int) { (self.url, self.status) = (url, status) }
+    package init(url: String, status: Int) {
+      self.url = url
+      self.status = status
+    }
   }
 
   package init(_ code: Code, _ message: String, isRetryable: Bool? = nil, mayHaveTakenEffect: Bool = false) {
-    (self.code, self.message) = (code, message)
-    (self.isRetryable, self.mayHaveTakenEffect) = (isRetryable, mayHaveTakenEffect)
+    self.code = code
+    self.message = message
+    self.isRetryable = isRetryable
+    self.mayHaveTakenEffect = mayHaveTakenEffect
   }
 }

@@ -31,7 +31,8 @@ extension FlowMachine {
 
   mutating func roundEnded(_ poll: Poll, _ response: FlowResponse, _ now: Instant) throws(FlowFailure) -> Effect {
     var poll = poll
-    (poll.hasServerResponded, poll.lastError) = (true, nil)
+    poll.hasServerResponded = true
+    poll.lastError = nil
     var holds = false
     do throws(FlowFailure) {
       try store(response, of: poll.request)

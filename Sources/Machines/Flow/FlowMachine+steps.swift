@@ -91,7 +91,9 @@ extension FlowMachine {
   private mutating func fork(_ step: RoundsStep) throws(FlowFailure) -> Effect {
     let elements = try Loops.elements(of: try variables.render(step.list))
     var template = self
-    (template.stepIndex, template.branch, template.loops) = (stepIndex + 1, Branch(step: step), Loops())
+    template.stepIndex = stepIndex + 1
+    template.branch = Branch(step: step)
+    template.loops = Loops()
     state = .joining(end: step.end)
     return .rounds(FlowRounds(step, over: elements, template: template, seed: variables.generator.next()))
   }
@@ -107,7 +109,8 @@ extension FlowMachine {
 
   /// Appends a value to a list. A concurrent round buffers its additions to the flow's shared lists until `join`.
   private mutating func collect(_ template: Template, into name: String) throws(FlowFailure) {
-    let (value, source) = (try assigned(template), variables.provenance(of: template))
+    let value = try assigned(template)
+    let source = variables.provenance(of: template)
     guard branch?.step.locals.contains(name) == false else {
       return try variables.append(value.bytes, to: name, from: source)
     }

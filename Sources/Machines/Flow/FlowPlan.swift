@@ -35,7 +35,8 @@ package struct FlowPlan: Sendable {
     do throws(FlowFailure) {
       for name in reader.lists { try variables.set(name, to: .strings([])) }
     } catch { throw FlowRefusal(pointer: field.pointer, message: "\(field.pointer) \(error.message)") }
-    (self.steps, self.variables) = (steps, variables)
+    self.steps = steps
+    self.variables = variables
     value = try fields["return"].map { field throws(FlowRefusal) in
       reader.step = "/return"
       return try reader.template(field)

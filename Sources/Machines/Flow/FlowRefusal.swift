@@ -8,6 +8,7 @@ package struct FlowRefusal: Error, Equatable, Sendable {
   package let message: String
 
   package init(pointer: String, message: String) {
-    (self.pointer, self.message) = (pointer, message)
+    self.pointer = pointer
+    self.message = message
   }
 }

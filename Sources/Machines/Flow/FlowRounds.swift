@@ -34,9 +34,12 @@ package struct FlowRounds: Sendable {
 
   /// - Parameter template: the machine at the first step of a round.
   init(_ step: RoundsStep, over elements: [JSONValue], template: FlowMachine, seed: UInt64) {
-    (self.template, self.elements, name) = (template, elements, step.name)
+    self.template = template
+    self.elements = elements
+    name = step.name
     source = template.variables.provenance(of: step.list)
-    (concurrency, generator) = (min(step.atOnce, elements.count), SplitMix64(seed: seed))
+    concurrency = min(step.atOnce, elements.count)
+    generator = SplitMix64(seed: seed)
   }
 
   package mutating func next() -> Round? {

@@ -19,7 +19,8 @@ extension LinksStep {
     let prefix = try within.map { pieces throws(FlowFailure) in try variables.text(pieces) } ?? ""
     let found = PageLinks(text)
     if let declared = found.base.flatMap({ ParsedURL($0, base: base) }) { base = declared }
-    var (seen, links) = (Set<ParsedURL>(), [String]())
+    var seen = Set<ParsedURL>()
+    var links = [String]()
     for link in found.links {
       try variables.spend(Self.linkCost + link.href.utf8.count + base.bytes.count)
       guard let target = ParsedURL(link.href, base: base)?.withoutFragment.withoutCredentials, target.isHTTP,

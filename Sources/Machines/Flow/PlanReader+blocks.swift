@@ -10,7 +10,8 @@ extension PlanReader {
       throw refused(field, "needs a condition for if, and steps for do")
     }
     func step(_ control: Control) -> Step { Step(pointer: field.pointer, verb: "if", action: .control(control)) }
-    let (condition, branch) = (try condition(test), steps.count)
+    let condition = try condition(test)
+    let branch = steps.count
     // Append a temporary jump, and replace it below once the index of its target is known.
     steps.append(step(.jump(to: branch)))
     try inBlock(body) { reader throws(FlowRefusal) in try reader.readSteps(body, into: &steps) }
@@ -29,10 +30,12 @@ extension PlanReader {
       throw refused(field, "needs a list for for_each, a name for as, and steps for do")
     }
     func step(_ control: Control) -> Step { Step(pointer: field.pointer, verb: "for_each", action: .control(control)) }
-    let (list, name) = (try template(source), try newName(try string(element), at: element))
+    let list = try template(source)
+    let name = try newName(try string(element), at: element)
     if case .text = list { throw refused(source, "must be a list, or one {{name}} that is a list") }
     if let value = try constantValue(list, in: source), value.kind != .array { throw refused(source, "must be a list") }
-    let (entry, atOnce) = (steps.count, try atOnce(fields["at_once"]))
+    let entry = steps.count
+    let atOnce = try atOnce(fields["at_once"])
     steps.append(step(.enter(list)))
     guard atOnce == 1 else {
       let locals = try readConcurrentRound(body, element: name, into: &steps)

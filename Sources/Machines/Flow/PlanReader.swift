@@ -152,7 +152,8 @@ struct PlanReader {
     constants = Constants(variables: Variables(workLeft: constants.workLeft))
     defer {
       let workLeft = constants.workLeft
-      (constants, step) = (outerConstants.removeLast(), outerStep)
+      constants = outerConstants.removeLast()
+      step = outerStep
       constants.workLeft = workLeft
     }
     return try read(&self)
@@ -164,14 +165,15 @@ struct PlanReader {
   {
     try checkDepth(field)
     var reader = PlanReader(rules: rules)
-    (reader.step, reader.outerDepth) = (step, outerDepth + outerConstants.count + 1)
-    (reader.stepsLeft, reader.patternSizeLeft, reader.constants.workLeft) = (
-      stepsLeft, patternSizeLeft, constants.workLeft
-    )
+    reader.step = step
+    reader.outerDepth = outerDepth + outerConstants.count + 1
+    reader.stepsLeft = stepsLeft
+    reader.patternSizeLeft = patternSizeLeft
+    reader.constants.workLeft = constants.workLeft
     try read(&reader)
-    (stepsLeft, patternSizeLeft, constants.workLeft) = (
-      reader.stepsLeft, reader.patternSizeLeft, reader.constants.workLeft
-    )
+    stepsLeft = reader.stepsLeft
+    patternSizeLeft = reader.patternSizeLeft
+    constants.workLeft = reader.constants.workLeft
   }
 
   private func checkDepth(_ field: Field) throws(FlowRefusal) {

@@ -11,7 +11,8 @@ package struct ResponseSummary: Sendable {
 
   package init(status: Int, contentType: String?) {
     let type = (contentType ?? "").prefix { $0 != ";" }.prefix(Self.maxMediaTypeLength)
-    (self.status, mediaType) = (status, type.filter { $0 != " " }.lowercased())
+    self.status = status
+    mediaType = type.filter { $0 != " " }.lowercased()
   }
 
   /// Returns a description such as `an HTML page (text/html, 200, 'Please log in')`.

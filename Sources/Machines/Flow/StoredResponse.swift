@@ -16,7 +16,8 @@ struct StoredResponse: Sendable {
 
   /// The size in bytes, which counts toward the limit on the flow's variables.
   var size: Int {
-    let (text, json) = (body?.count ?? 0, json?.bytes.count ?? 0)
+    let text = body?.count ?? 0
+    let json = json?.bytes.count ?? 0
     return members.bytes.count + (hasSeparateJSON ? text + json : max(text, json))
   }
 }

@@ -52,14 +52,16 @@ extension Variables {
 
   /// Follows the path in `tokens` as far as it exists, and describes the value there.
   private mutating func names(in value: JSONValue, called name: String, _ tokens: ArraySlice<String>) -> String {
-    var (value, path) = (value, name)
+    var value = value
+    var path = name
     for token in tokens {
       let pointer = JSONPointer(tokens: [token])
       guard (try? spend(value.bytes.count / 16)) != nil, let next = value.at(pointer) else {
         let hint = token.contains("|") ? "; functions are \(FlowPlan.functions.joined(separator: ", "))" : ""
         return Self.parts(of: value, called: path) + hint
       }
-      (value, path) = (next, path + pointer.description)
+      value = next
+      path = path + pointer.description
     }
     return Self.parts(of: value, called: path)
   }

@@ -48,7 +48,8 @@ package struct ErrorPage {
   }
 
   private init(message text: String, isOnlyFlagged: Bool = false) {
-    (cause, self.isOnlyFlagged) = ("the response has an error instead of rows: \(text)", isOnlyFlagged)
+    cause = "the response has an error instead of rows: \(text)"
+    self.isOnlyFlagged = isOnlyFlagged
   }
 
   private static func text(at names: [String], in document: JSONValue) -> String? {

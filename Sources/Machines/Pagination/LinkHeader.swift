@@ -16,7 +16,8 @@ package enum LinkHeader {
 
   /// Returns all links in the field, skipping malformed elements.
   package static func links(in field: String) -> [Link] {
-    var (links, input) = ([Link](), Array(field.utf8)[...])
+    var links = [Link]()
+    var input = Array(field.utf8)[...]
     while !input.isEmpty {
       _ = read(&input) { isSpace($0) || $0 == UInt8(ascii: ",") }
       guard skip("<", in: &input) else {

@@ -63,7 +63,10 @@ struct ListingTally: Sendable {
     if case .counter(let parameter, let step?) = rule, step > 1, Self.pageNames.contains(parameter.name) {
       isMidway = true
     }
-    if !isMidway { (rows, pages) = (0, 0) }
+    if !isMidway {
+      rows = 0
+      pages = 0
+    }
   }
 
   /// - Parameter pageNumber: the value of a counter that counts pages.
@@ -140,9 +143,14 @@ struct ListingTally: Sendable {
 extension ListingTally {
   init(json: JSONValue) {
     func count(_ name: String) -> Int? { json[name]?.int.flatMap { PageState.counts.contains($0) ? $0 : nil } }
-    (rows, pages, total, totalPages) = (count("rows"), count("pages"), count("total"), count("total_pages"))
-    (expectsMore, hasGap) = (json["more"]?.bool, json["gap"]?.bool == true)
-    (hasExplicitEnd, meetsTotal) = (json["ended"]?.bool == true, json["met"]?.bool == true)
+    rows = count("rows")
+    pages = count("pages")
+    total = count("total")
+    totalPages = count("total_pages")
+    expectsMore = json["more"]?.bool
+    hasGap = json["gap"]?.bool == true
+    hasExplicitEnd = json["ended"]?.bool == true
+    meetsTotal = json["met"]?.bool == true
     hasTotalHeader = json["total_header"]?.bool == true
     repeats = RecentIDs.Repeats(rows: count("repeats") ?? 0, ids: count("repeated_ids") ?? count("repeats") ?? 0)
     ids = RecentIDs(tally: json)

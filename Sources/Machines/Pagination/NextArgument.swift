@@ -32,7 +32,8 @@ package struct NextArgument: Sendable {
     guard let text = value.string ?? value["by"]?.string else {
       throw PagingError("must be a rule such as \"link\" or \"page=+1\", or an object with a rule in by")
     }
-    (ruleText, rule) = (text, try NextRule(text))
+    ruleText = text
+    rule = try NextRule(text)
     for (key, member) in value.members ?? [] where !member.isNull {
       switch key {
       case "by": break

@@ -25,7 +25,8 @@ package enum NextRule: Equatable, Sendable {
       self = .url(text == "link" ? .link : try Self.source(text[...]))
       return
     }
-    let (parameter, value) = (try PageParameter(String(text[..<sign])), text[sign...].dropFirst())
+    let parameter = try PageParameter(String(text[..<sign]))
+    let value = text[sign...].dropFirst()
     if !value.hasPrefix("+") {
       self = .cursor(parameter, try Self.source(value))
     } else if value == "+rows" {

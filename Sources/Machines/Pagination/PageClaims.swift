@@ -70,7 +70,10 @@ struct PageClaims {
   }
 
   private mutating func readDirections(_ fields: [Field], _ links: String) {
-    if let target = LinkHeader.target(of: "next", in: links) { (next, nextText) = ("the Link header", target) }
+    if let target = LinkHeader.target(of: "next", in: links) {
+      next = "the Link header"
+      nextText = target
+    }
     hasPrevious = LinkHeader.target(of: "prev", in: links) != nil
     for (name, path, value) in fields {
       if let flag = value.bool {
@@ -79,7 +82,8 @@ struct PageClaims {
         guard more == nil, meansMore || Self.endNames.contains(name) else { continue }
         more = (value: flag == meansMore, source: "\(JSONPointer(tokens: path)) is \(flag)")
       } else if Self.nextNames.contains(name), Self.isPosition(value), next == nil {
-        (next, nextText) = ("\(JSONPointer(tokens: path))", (value["href"] ?? value).string ?? value.text)
+        next = "\(JSONPointer(tokens: path))"
+        nextText = (value["href"] ?? value).string ?? value.text
       } else if name == "prev" || name == "previous", Self.isPosition(value) {
         hasPrevious = true
       }
@@ -107,7 +111,10 @@ struct PageClaims {
       hasTotalHeader = true
       hasPrevious = hasPrevious || range.isMidway
     }
-    if total == nil { (total, isTotalVague) = (find(Self.vagueTotalNames), true) }
+    if total == nil {
+      total = find(Self.vagueTotalNames)
+      isTotalVague = true
+    }
     pageCount = find(headers: ["x-total-pages", "x-wp-totalpages"], ["totalpages", "lastpage"])
   }
 
@@ -123,13 +130,15 @@ struct PageClaims {
 
   /// Returns the fields that may hold pagination metadata. The fields nearest to the rows come first.
   private static func fields(around rows: [String], in document: JSONValue?) -> [Field] {
-    var (fields, budget) = ([Field](), fieldLimit)
+    var fields = [Field]()
+    var budget = fieldLimit
     func visit(_ object: JSONValue, at path: [String]) {
       var own: [Field] = []
       object.forEachMember { key, value in
         guard budget > 0, value.kind != .array else { return }
         budget -= 1
-        let (name, inner) = (normalized(key.string), path + [key.string])
+        let name = normalized(key.string)
+        let inner = path + [key.string]
         own.append((name, inner, value))
         guard inner.count < depthLimit, rows.dropLast().starts(with: inner) || containerNames.contains(name) else {
           return

@@ -13,7 +13,9 @@ package struct PageRequest: Equatable, Sendable {
   private(set) var asksForEstimate = false
 
   package init(url: String, body: [UInt8] = [], contentType: String? = nil) {
-    (self.url, self.body, self.contentType) = (url, body, contentType?.lowercased() ?? "")
+    self.url = url
+    self.body = body
+    self.contentType = contentType?.lowercased() ?? ""
   }
 
   package init(url: String, body: [UInt8], headers: HTTPHeaders) {

@@ -16,7 +16,11 @@ package struct PageResponse: Sendable {
   package var hasCookies = false
 
   package init(status: Int, url: String, headers: HTTPHeaders, body: [UInt8], document: JSONValue?) {
-    (self.status, self.url, self.headers, self.body, self.document) = (status, url, headers, body, document)
+    self.status = status
+    self.url = url
+    self.headers = headers
+    self.body = body
+    self.document = document
   }
 
   /// Returns the value at `source`. Nil if the response lacks it, and JSON null if the response states that no page

@@ -34,7 +34,10 @@ package struct Paginator: Sendable {
 
   package init(_ argument: NextArgument, first: PageRequest, ignoring ignored: CheckSet = []) throws(PagingError) {
     self.ignored = ignored
-    (self.argument, self.first, request, current) = (argument, first, first, argument.state.position)
+    self.argument = argument
+    self.first = first
+    request = first
+    current = argument.state.position
     if let problem = argument.state.problem { throw PagingError(problem) }
     switch argument.rule {
     case .url:
@@ -89,7 +92,8 @@ package struct Paginator: Sendable {
       body: response.body, document: response.document, rows: argument.rows, hadRows: state.rowCount != nil)
     let claims = PageClaims(response, rows: content.pointer, argument, range: range(of: response))
     if state.number == 1 {
-      (state.listing, state.visited) = (listing, firstPositions(response, isSecret))
+      state.listing = listing
+      state.visited = firstPositions(response, isSecret)
       state.tally = ListingTally(
         startingAt: current.map(Self.text), of: first.url, rule: argument.rule, hasPrevious: claims.hasPrevious)
       state.tally.recordFirstPage(claims, rule: argument.rule)
@@ -173,13 +177,16 @@ package struct Paginator: Sendable {
     hashes: (content: UInt64, position: UInt64)
   ) -> ChildTask {
     var state = state
-    (state.number, state.rowCount) = (state.number + 1, content.rowCount ?? state.rowCount)
+    state.number = state.number + 1
+    state.rowCount = content.rowCount ?? state.rowCount
     state.contents = state.contents.prefix(1) + [hashes.content]
     state.visited =
       state.visited.prefix(2) + state.visited.dropFirst(2).suffix(Self.recentPositions) + [hashes.position]
     switch position {
     case .success(let position): state.position = position
-    case .failure(let error): (state.position, state.problem) = (nil, error.message)
+    case .failure(let error):
+      state.position = nil
+      state.problem = error.message
     }
     // If the position repeats, as in a scroll, mix in the page number so that the batch does not drop the task as a
     // duplicate.

@@ -17,7 +17,8 @@ enum CellSyntax: Hashable, Sendable {
   /// In a JSON array, where a cell may hold several elements or none.
   case jsonElements
 
-  private static let (quote, semicolon) = (UInt8(ascii: "\""), UInt8(ascii: ";"))
+  private static let quote = UInt8(ascii: "\"")
+  private static let semicolon = UInt8(ascii: ";")
 
   /// Returns nil outside a cookie's value, because the cell then holds entire cookies.
   init?(inCookiesAfter literal: [UInt8]) {
@@ -35,7 +36,8 @@ enum CellSyntax: Hashable, Sendable {
 
   /// Returns nil if the placeholder is in the middle of a number.
   init?(inJSONAfter literal: [UInt8]) {
-    var (isInString, isEscaped) = (false, false)
+    var isInString = false
+    var isEscaped = false
     for byte in literal {
       if byte == Self.quote, !isEscaped { isInString.toggle() }
       isEscaped = byte == UInt8(ascii: "\\") && !isEscaped

@@ -45,7 +45,8 @@ struct Columns: Sendable {
     return (0..<count).map { index in
       let heading = index < headings.count ? headings[index] : ""
       let base = heading.isEmpty ? "\(index + 1)" : heading
-      var (name, suffix) = (base, 1)
+      var name = base
+      var suffix = 1
       while used.contains(name) || name != heading && written.contains(name) {
         suffix += 1
         name = "\(base)_\(suffix)"

@@ -81,7 +81,8 @@ struct JSONRows: Sendable {
     if elements == nil { elements = JSONElements(buffer) }
     do throws(JSONError) {
       guard let row = try elements?.next() else { return nil }
-      (rowLine, rowNumber) = (lineCounter.line(at: row.bytes.startIndex, in: buffer), rowNumber + 1)
+      rowLine = lineCounter.line(at: row.bytes.startIndex, in: buffer)
+      rowNumber = rowNumber + 1
       return row
     } catch {
       throw TableError(.content, "\(error.position(in: buffer)): \(error.message)")
@@ -94,7 +95,8 @@ struct JSONRows: Sendable {
       line += 1
     }
     guard !buffer.allSatisfy(Whitespace.isSpaceOrControl) else { return nil }
-    (rowLine, problem) = (line, nil)
+    rowLine = line
+    problem = nil
     do throws(JSONError) { return try JSONValue.parse(buffer) } catch {
       problem = "\(error.message) (column \(error.position(in: buffer).column)); each line must be one JSON value"
       return .null

@@ -13,7 +13,8 @@ struct MethodColumn: Sendable {
 
   /// Nil if no row can have a method.
   init?(_ source: borrowing RowSource, urlColumn: String) {
-    (index, self.urlColumn) = (try? source.columns.index(of: RowPlaceholder(Self.name)), urlColumn)
+    index = try? source.columns.index(of: RowPlaceholder(Self.name))
+    self.urlColumn = urlColumn
     if index == nil, source.kind != .rows { return nil }
   }
 

@@ -70,7 +70,8 @@ struct RowDigest: Equatable, Sendable {
   }
 
   private static func hash(_ value: JSONValue) -> UInt64 {
-    var (sum, count): (UInt64, Int) = (0, 0)
+    var sum: UInt64 = 0
+    var count: Int = 0
     func add(_ cell: JSONValue, seed: UInt64) {
       if !cell.isNull, !cell.isString("") { sum &+= TaskKey.mix(seed ^ hash(cell)) }
     }

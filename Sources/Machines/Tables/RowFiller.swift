@@ -109,14 +109,16 @@ final class RowFiller: Sendable {
     _ text: [UInt8], isNumber: Bool, _ placeholder: RowPlaceholder, _ decimals: DecimalMark, _ writer: inout JSONWriter
   ) throws(TableError) {
     if placeholder.parsesJSON, Whitespace.isBlank(text[...]) { return writer.value(JSONValue.null) }
-    var (text, isNumber) = (text, isNumber)
+    var text = text
+    var isNumber = isNumber
     for function in placeholder.functions {
       do throws(TextFunction.Failure) {
         if function != .number {
           let changed = try function.applied(to: text)
           (text, isNumber) = (changed, isNumber && changed == text)
         } else if !isNumber {
-          (text, isNumber) = (try decimals.number(of: text), true)
+          text = try decimals.number(of: text)
+          isNumber = true
         }
       } catch {
         let advice = text.isEmpty ? ": fill the cell, add |null, or send the column as text, without |number" : ""

@@ -42,7 +42,8 @@ struct RowPlaceholder: Hashable, Sendable {
       }
       parts.removeLast()
     }
-    (column, self.functions) = (Heading.normalized(parts.joined(separator: "|").utf8), functions)
+    column = Heading.normalized(parts.joined(separator: "|").utf8)
+    self.functions = functions
   }
 
   /// The 1-based column number, if the placeholder refers to its column by number.
@@ -149,7 +150,8 @@ struct RowPlaceholder: Hashable, Sendable {
   private static func replaced(
     in text: [UInt8], at position: Position, _ body: (RowPlaceholder) throws(TableError) -> String?
   ) throws(TableError) -> [UInt8] {
-    let (isURL, isJSON) = (position.isURL, position == .field && CellSyntax.isJSON(text))
+    let isURL = position.isURL
+    let isJSON = position == .field && CellSyntax.isJSON(text)
     var result: [UInt8] = []
     // The text so far without its placeholders, whose names may contain `?` or `#`.
     var literal: [UInt8] = []
@@ -191,7 +193,9 @@ struct RowPlaceholder: Hashable, Sendable {
   ///
   /// - Parameter baseIsCell: whether the `?` may come from a cell, as in `{{url}}&q={{term}}`.
   private static func isInQuery(after literal: [UInt8], before remainder: ArraySlice<UInt8>, baseIsCell: Bool) -> Bool {
-    let (mark, ampersand, equals) = (UInt8(ascii: "?"), UInt8(ascii: "&"), UInt8(ascii: "="))
+    let mark = UInt8(ascii: "?")
+    let ampersand = UInt8(ascii: "&")
+    let equals = UInt8(ascii: "=")
     guard !literal.contains(UInt8(ascii: "#")),
       let query = literal.firstIndex(of: mark) ?? (baseIsCell ? literal.firstIndex(of: ampersand) : nil)
     else { return false }

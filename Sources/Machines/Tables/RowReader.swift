@@ -32,7 +32,10 @@ package struct RowReader: Sendable {
   private var isAfterReturn = false
 
   /// - Parameter hasQuotes: false to treat quotes as ordinary characters.
-  package init(separator: UInt8?, hasQuotes: Bool = true) { (self.separator, self.hasQuotes) = (separator, hasQuotes) }
+  package init(separator: UInt8?, hasQuotes: Bool = true) {
+    self.separator = separator
+    self.hasQuotes = hasQuotes
+  }
 
   /// The line that is being read.
   package var currentLine: Int { line }
@@ -112,7 +115,8 @@ package struct RowReader: Sendable {
     switch state {
     case .quoted:
       if byte == Self.quote {
-        (state, quoteEnd) = (.afterQuote, row.text.count)
+        state = .afterQuote
+        quoteEnd = row.text.count
       } else if isVerbatim {
         row.append(byte)
         isAfterReturn = false
@@ -134,7 +138,8 @@ package struct RowReader: Sendable {
     case .plain where byte == Self.quote:
       if hasQuotes, row.text[row.openCellStart...].allSatisfy({ $0 == 0x20 }) {
         row.truncate(to: row.openCellStart)
-        (state, quoteLine) = (.quoted, line)
+        state = .quoted
+        quoteLine = line
       } else {
         row.append(byte)
       }
@@ -157,7 +162,8 @@ package struct RowReader: Sendable {
     // Spaces after a closing quote are appended temporarily, so that a later quote is not read as a doubled quote.
     if byte != 0x20 {
       guard recovers, quoteLine == line else { throw TableError(line: line, textAfterQuoteMessage) }
-      (row.problem, state) = (textAfterQuoteMessage, .malformed(isInQuotes: byte == Self.quote))
+      row.problem = textAfterQuoteMessage
+      state = .malformed(isInQuotes: byte == Self.quote)
     }
     row.append(byte)
     return false

@@ -50,7 +50,10 @@ struct RowSource: Sendable {
     template: RowTemplate?, hasNoHeadings: Bool, isNamedTable: Bool
   ) throws(TableError) {
     let names = template?.requiredPlaceholders ?? []
-    (self.kind, self.coding, self.origin, reader) = (kind, coding, origin, TextReader(coding))
+    self.kind = kind
+    self.coding = coding
+    self.origin = origin
+    reader = TextReader(coding)
     lines = kind == .rows ? JSONRows(text, width: names.compactMap(\.number).max() ?? 0) : JSONRows()
     decimals = DecimalMark(isPoint: origin == .sheet)
     var separator: UInt8?
@@ -59,19 +62,23 @@ struct RowSource: Sendable {
     case .json, .rows, .tasks: break
     case .lines: columns = Columns(headings: ["line"], hasHeaderRow: true)
     case .list(let listSeparator):
-      (separator, hasSeenURL) = (listSeparator, hasNoHeadings || origin == .sitemap)
+      separator = listSeparator
+      hasSeenURL = hasNoHeadings || origin == .sitemap
       listHeading = hasSeenURL ? nil : URLList.heading(text, isWholeFile, listSeparator)
     case .table(let separators):
       let found =
         origin == .sheet
         ? try TableShape(ofSheet: text, isWholeFile: isWholeFile, template: template, hasNoHeadings)
         : try TableShape(of: text, isWholeFile: isWholeFile, separators: separators, template: template, hasNoHeadings)
-      (shape, separator, columns) = (found, found.separator, found.columns)
+      shape = found
+      separator = found.separator
+      columns = found.columns
     }
     self.shape = shape
     guessesHeadings = !names.isEmpty && names.allSatisfy { $0.number != nil }
     cells = RowReader(separator: separator)
-    (cells.isVerbatim, cells.recovers) = (origin != .file, true)
+    cells.isVerbatim = origin != .file
+    cells.recovers = true
     rowsToSkip = shape.map { $0.rowsAbove + ($0.columns.hasHeaderRow ? 1 : 0) } ?? 0
     cellNames = columns.uniqueNames(count: columns.headings.count)
     if isNamedTable, let listHeading { cellNames = [Heading.normalized(listHeading)] }
@@ -115,7 +122,8 @@ struct RowSource: Sendable {
 
   mutating func end() {
     text = reader.read([], isLast: true)
-    (offset, hasInputEnded) = (text.startIndex, true)
+    offset = text.startIndex
+    hasInputEnded = true
   }
 
   /// Returns the next chunk of a JSON file, transcoded to UTF-8; nil if no input is left.
@@ -140,7 +148,8 @@ struct RowSource: Sendable {
   }
 
   private mutating func setCurrentRow(_ row: JSONValue) -> Bool {
-    (value, problem) = (row, lines.problem)
+    value = row
+    problem = lines.problem
     if kind == .rows, SecretPlaceholder.occurrences(in: row) > 0 { problem = SecretPlaceholder.rejectionMessage }
     return true
   }
@@ -320,7 +329,8 @@ extension RowSource {
   mutating func learnDecimals(_ text: ArraySlice<UInt8>, _ placeholders: [RowPlaceholder]) {
     let columns = placeholders.indices.filter { placeholders[$0].makesNumber && shape != nil }.map { indexes[$0] }
     guard !columns.isEmpty else { return }
-    var (reader, next) = (cells, text.startIndex)
+    var reader = cells
+    var next = text.startIndex
     var rows = 0
     while rows < 10_000, (try? reader.next(in: text, at: &next)) == true {
       rows += 1
@@ -331,7 +341,8 @@ extension RowSource {
 
   /// The first valid rows of JSON.
   func firstValues(_ count: Int, in text: ArraySlice<UInt8>, _ isWholeFile: Bool) throws(TableError) -> [JSONValue] {
-    var (lines, next) = (lines, text.startIndex)
+    var lines = lines
+    var next = text.startIndex
     var values: [JSONValue] = []
     do throws(TableError) {
       while values.count < count, let row = try lines.next(in: text, at: &next) {

@@ -58,7 +58,8 @@ struct RowStamp: Sendable {
     }
     let pieces = task.text.replacing(Self.probeOrigin, with: "").utf8.split(
       separator: Self.probe.utf8, omittingEmptySubsequences: false)
-    (start, templateBytes) = (Array(pieces[0]), task.bytes.count)
+    start = Array(pieces[0])
+    templateBytes = task.bytes.count
     parts = pieces.dropFirst().map {
       (
         (Int(String(decoding: $0.prefix(2), as: UTF8.self)) ?? 0) - Self.placeholderNumbers.lowerBound,

@@ -48,7 +48,8 @@ struct RowTasks: Sendable {
     guard !options.keepsColumns || options.listsSites || template.value["meta"] == nil else {
       throw TableError(.usage, "--keep-columns sets each task's meta, and the template has one: remove one of them")
     }
-    let (columns, isJSON) = (source.columns, source.kind == .rows)
+    let columns = source.columns
+    let isJSON = source.kind == .rows
     // The match is case-sensitive, because a flow (a multi-step task) may have a variable that differs only in case.
     func isColumn(_ placeholder: RowPlaceholder) -> Bool {
       isJSON

@@ -21,7 +21,8 @@ package struct RowTemplate: Sendable {
       if !placeholders.contains(placeholder) { placeholders.append(placeholder) }
       return nil
     }
-    (self.value, self.placeholders) = (value, placeholders)
+    self.value = value
+    self.placeholders = placeholders
     isFlow = FetchKind(task: value) == .flow
     // Validate now, so that errors that do not depend on the rows are reported before the file is opened.
     if placeholders.isEmpty {
@@ -62,7 +63,8 @@ package struct RowTemplate: Sendable {
           value["args"]?.forEachMember { args.member($0.string, $1) }
         }
       })
-    (fetching.isNamedByURL, fetching.idIsURL) = (value["id"] == nil, value["id"] == nil && isList)
+    fetching.isNamedByURL = value["id"] == nil
+    fetching.idIsURL = value["id"] == nil && isList
     return fetching
   }
 
@@ -107,7 +109,8 @@ package struct RowTemplate: Sendable {
         writer.member("task", ifPresent: value["task"])
         writer.member("id", id)
       })
-    (alone.isNamedByURL, alone.idIsURL) = (isNamedByURL, idIsURL)
+    alone.isNamedByURL = isNamedByURL
+    alone.idIsURL = idIsURL
     return alone
   }
 

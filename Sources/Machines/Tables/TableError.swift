@@ -19,7 +19,10 @@ package struct TableError: Error, Equatable, Sendable, CustomStringConvertible {
   package private(set) var invalid = InvalidLines()
 
   /// Makes `text` printable, because it may quote cells with line breaks and a message must be one line.
-  package init(_ code: Code = .content, _ text: String) { (self.code, self.text) = (code, text.printable) }
+  package init(_ code: Code = .content, _ text: String) {
+    self.code = code
+    self.text = text.printable
+  }
 
   package init(line: Int, _ text: String) { self.init(.content, "line \(line): \(text)") }
 

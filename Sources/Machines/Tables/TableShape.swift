@@ -62,7 +62,9 @@ struct TableShape: Sendable {
   }
 
   private init(_ sample: Sample, above: Int, _ row: Int, _ columns: Columns) {
-    (separator, rowsAbove, self.columns) = (sample.separator, above + row, columns)
+    separator = sample.separator
+    rowsAbove = above + row
+    self.columns = columns
     maxCells = columns.hasHeaderRow && !sample.isSheet ? sample.rows[row].count : TableLimits.maxColumns
     self.sample = sample.rows.dropFirst(columns.hasHeaderRow ? row + 1 : row).filter { $0.filledCount > 0 }
     hasURLs = sample.rows.contains { URLLine.looksLikeURL($0[0]) }
@@ -115,7 +117,8 @@ private struct Sample {
   private(set) var rows: [TableRow] = []
 
   init(_ text: ArraySlice<UInt8>, _ isWholeFile: Bool, _ separator: UInt8?, isSheet: Bool = false) {
-    (self.separator, self.isSheet) = (separator, isSheet)
+    self.separator = separator
+    self.isSheet = isSheet
     var reader = RowReader(separator: separator)
     var next = text.startIndex
     // A parse error only ends the sample. It is reported later, when its row is read.

@@ -12,7 +12,10 @@ package struct TaskLayers: Sendable {
   let defaults: JSONValue?
   let overrides: JSONValue?
 
-  package init(defaults: JSONValue?, overrides: JSONValue?) { (self.defaults, self.overrides) = (defaults, overrides) }
+  package init(defaults: JSONValue?, overrides: JSONValue?) {
+    self.defaults = defaults
+    self.overrides = overrides
+  }
 
   /// Returns the layers for a file of complete tasks, which has no table rows. Escaped braces become literal braces.
   ///

@@ -123,7 +123,8 @@ package struct TaskMaker: Sendable {
     let template = options.makesItems ? nil : try RowTemplate.merged(options.template, layers)
     let kind = FileKind(options, name: name, origin: origin, text: text, isWholeFile: isWholeFile, template: template)
     pieceBytes = options.returnsTasksSingly ? 1 : TableLimits.pieceBytes
-    (skipsInvalid, self.head) = (options.skipsInvalid && !options.makesItems, kind == .json ? Array(text) : [])
+    skipsInvalid = options.skipsInvalid && !options.makesItems
+    self.head = kind == .json ? Array(text) : []
     let isNamedTable = origin == .sheet || FileKind.hasTableExtension(name)
     var source = try RowSource(
       kind, coding, origin, text, isWholeFile, template: template, hasNoHeadings: options.hasNoHeadings,
@@ -131,7 +132,8 @@ package struct TaskMaker: Sendable {
     if kind == .json || kind == .tasks {
       if options.rewritesTasks, !isWholeFile || !Whitespace.isBlank(text) { taskFile = try TaskFile(layers) }
       if kind == .tasks, options.treatsTasksAsRows, options.digestsRows {
-        (digest, normalizesRows) = (RowDigest(columns: []), true)
+        digest = RowDigest(columns: [])
+        normalizesRows = true
       }
     } else if let template {
       rowTasks = try RowTasks(template, options, &source, text, isWholeFile)

@@ -79,7 +79,8 @@ struct TextReader: Sendable {
     text.reserveCapacity(bytes.count)
     var index = bytes.startIndex
     while index + 1 < bytes.endIndex {
-      let (first, second) = (UInt32(bytes[index]), UInt32(bytes[index + 1]))
+      let first = UInt32(bytes[index])
+      let second = UInt32(bytes[index + 1])
       let unit = isBigEndian ? first << 8 | second : second << 8 | first
       switch (unit & 0xfc00, highSurrogate) {
       case (0xd800, 0): highSurrogate = unit

@@ -21,7 +21,8 @@ struct URLColumn: Sendable {
   ///   - table: a description of the file, for error messages.
   ///   - firstLine: the file's first line, for the error message about a file with one column.
   init(of shape: TableShape, table: String, firstLine: ArraySlice<UInt8>) throws(TableError) {
-    let (columns, rows) = (shape.columns, shape.sample.map(\.cells))
+    let columns = shape.columns
+    let rows = shape.sample.map(\.cells)
     let headings = columns.headings
     let named = headings.indices.filter { Columns.namesURL(headings[$0]) }
     let isOnly = headings.count == 1 && shape.hasURLs

@@ -17,7 +17,8 @@ enum WesternText {
   /// among ASCII characters. Text in a Central European, Turkish, classic Mac or DOS code page decodes to symbols
   /// inside words, or to words that mix the accented characters of different languages.
   static func isLikely(_ text: ArraySlice<UInt8>) -> Bool {
-    var (nonASCIICount, adjacentCount) = (0, 0)
+    var nonASCIICount = 0
+    var adjacentCount = 0
     var index = text.startIndex
     while let start = text[index...].firstIndex(where: { $0 >= 0x80 }) {
       var word = Word(text, around: start)
@@ -38,11 +39,13 @@ enum WesternText {
     private(set) var adjacentCount = 0
 
     init(_ text: ArraySlice<UInt8>, around index: Int) {
-      var (start, end) = (index, index)
+      var start = index
+      var end = index
       // Scan at most 64 bytes each way, because no western word is longer.
       while start > text.startIndex, index - start < 64, Self.isPart(text[start - 1]) { start -= 1 }
       while end < text.endIndex, end - index < 64, Self.isPart(text[end]) { end += 1 }
-      (self.text, range) = (text, start..<end)
+      self.text = text
+      range = start..<end
     }
 
     private static func isPart(_ byte: UInt8) -> Bool { byte >= 0x80 || (byte | 0x20) &- 0x61 < 26 }

@@ -23,7 +23,9 @@ package struct RobotsFile: Sendable {
   ///   - isTruncated: the last line may be incomplete, which would widen its rule.
   package init(_ bytes: [UInt8], agents: [String], isTruncated: Bool = false) {
     var groups = (agents.map { $0.lowercased() }.filter { !$0.isEmpty } + ["*"]).map { Group(agent: $0) }
-    var (sitemaps, followsRule, followsDelay) = ([String](), false, false)
+    var sitemaps = [String]()
+    var followsRule = false
+    var followsDelay = false
     let text = bytes.dropFirst(zip(bytes, [0xef, 0xbb, 0xbf]).prefix { $0 == $1 }.count)
     let lines = text.split(omittingEmptySubsequences: false) { $0 == 0x0a || $0 == 0x0d }
     for case let (name, value)? in lines.dropLast(isTruncated ? 1 : 0).lazy.map(Self.record) {
@@ -35,9 +37,12 @@ package struct RobotsFile: Sendable {
           // `Crawl-delay` ends no group (section 2.2.4), yet its author means only the agents just before it.
           if followsRule || followsDelay { groups[index].takesDelay = false }
           guard groups[index].agent == agent else { continue }
-          (groups[index].exists, groups[index].isCurrent, groups[index].takesDelay) = (true, true, true)
+          groups[index].exists = true
+          groups[index].isCurrent = true
+          groups[index].takesDelay = true
         }
-        (followsRule, followsDelay) = (false, false)
+        followsRule = false
+        followsDelay = false
       case "allow", "disallow":
         followsRule = true
         guard !value.isEmpty else { continue }
@@ -56,7 +61,9 @@ package struct RobotsFile: Sendable {
       }
     }
     let group = groups.first(where: \.exists)
-    (rules, delay, self.sitemaps) = (RobotsRules(group?.rules ?? []), group?.delay, sitemaps)
+    rules = RobotsRules(group?.rules ?? [])
+    delay = group?.delay
+    self.sitemaps = sitemaps
   }
 
   /// The name at the start of a `User-Agent`, in lower case.

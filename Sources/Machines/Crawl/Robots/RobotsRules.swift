@@ -32,7 +32,9 @@ package struct RobotsRules: Sendable {
   private let hasPrefixOfLength: [Bool]
 
   init(_ rules: [Rule]) {
-    var (bytes, entries, lengths) = ([UInt8](), [Entry](), Set<Int>())
+    var bytes = [UInt8]()
+    var entries = [Entry]()
+    var lengths = Set<Int>()
     bytes.reserveCapacity(rules.reduce(0) { $0 + $1.pattern.count + 2 })
     entries.reserveCapacity(rules.count)
     for rule in rules {
@@ -68,7 +70,8 @@ package struct RobotsRules: Sendable {
   package func allow(_ url: CrawlURL, steps: inout Int) -> Bool {
     guard !entries.isEmpty, !url.pathAndQuery.elementsEqual("/robots.txt".utf8) else { return true }
     let target = Self.comparable(url.pathAndQuery, escapingStars: true)
-    var (best, hash) = (1, UInt64(0))
+    var best = 1
+    var hash = UInt64(0)
     for length in 0..<min(target.count + 1, hasPrefixOfLength.count) {
       if length > 0 { hash = Self.hash(hash, target[length - 1]) }
       guard hasPrefixOfLength[length] else { continue }
@@ -85,7 +88,8 @@ package struct RobotsRules: Sendable {
 
   /// The index of the first entry whose hash is not lower.
   private func firstEntry(from hash: UInt64) -> Int {
-    var (low, high) = (0, entries.count)
+    var low = 0
+    var high = entries.count
     while low < high {
       let middle = (low + high) / 2
       if entries[middle].prefixHash < hash { low = middle + 1 } else { high = middle }
@@ -105,7 +109,8 @@ package struct RobotsRules: Sendable {
 
   /// After a mismatch only the last `*` takes another byte, so the cost is at most the product of the lengths.
   private static func matches(_ pattern: ArraySlice<UInt8>, _ target: [UInt8], steps: inout Int) -> Bool {
-    var (index, offset) = (pattern.startIndex, 0)
+    var index = pattern.startIndex
+    var offset = 0
     var retry: (index: Int, offset: Int)?
     while index < pattern.endIndex, steps > 0 {
       steps -= 1
@@ -115,7 +120,8 @@ package struct RobotsRules: Sendable {
       } else if offset == target.count {
         return pattern[index] == .dollar
       } else if pattern[index] == target[offset] {
-        (index, offset) = (index + 1, offset + 1)
+        index = index + 1
+        offset = offset + 1
       } else if let last = retry {
         (index, offset) = last
         retry = (index, offset + 1)

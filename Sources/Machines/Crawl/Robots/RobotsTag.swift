@@ -14,7 +14,8 @@ package enum RobotsTag {
         let name = item[..<colon].trimmed
         // The date of `unavailable_after` has a comma, and then a time with colons.
         if directivesWithValues.contains(name.lowercased) || name.contains(where: \.isSpace) { continue }
-        (applies, directive) = (agents.contains(name.lowercased), item[(colon + 1)...])
+        applies = agents.contains(name.lowercased)
+        directive = item[(colon + 1)...]
       }
       let words = directive.split(whereSeparator: \.isSpace).map(\.lowercased)
       if applies, !directive.contains(.colon), words.contains("nofollow") || words.contains("none") { return true }

@@ -48,7 +48,8 @@ package enum ActionLink {
   private static func isAction(segment: ArraySlice<UInt8>) -> Bool {
     let segment = segment.prefix { $0 != UInt8(ascii: ";") }
     let dot = segment.lastIndex(of: UInt8(ascii: ".")) ?? segment.endIndex
-    let (stem, ending) = (words(segment[..<dot]), segment[dot...].dropFirst().lowercased)
+    let stem = words(segment[..<dot])
+    let ending = segment[dot...].dropFirst().lowercased
     if isLogout(stem) { return true }
     if ending.isEmpty { return isCommand(stem) }
     if scriptExtensions.contains(ending) { return isCommand(stem) || stem.contains(where: verbs.contains) }
@@ -57,7 +58,8 @@ package enum ActionLink {
   }
 
   private static func isOperation(_ parameter: ArraySlice<UInt8>) -> Bool {
-    let (name, value) = (words(split(parameter).name), words(split(parameter).value))
+    let name = words(split(parameter).name)
+    let value = words(split(parameter).value)
     if isLogout(name) || isLogout(value) || isCommand(name) { return true }
     return name.contains(where: selectors.contains) && (isCommand(value) || value.contains(where: beginsWithVerb))
   }

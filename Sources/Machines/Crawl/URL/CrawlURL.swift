@@ -13,7 +13,9 @@ package struct CrawlURL: Equatable, Sendable {
     guard url.isHTTP else { return nil }
     let url = url.hasCredentials ? url.withoutFragment.withoutCredentials : url.withoutFragment
     let path = url.pathBytes
-    (bytes, pathStart, pathEnd) = (url.bytes, path.startIndex, path.endIndex)
+    bytes = url.bytes
+    pathStart = path.startIndex
+    pathEnd = path.endIndex
   }
 
   package init?(_ text: String) {

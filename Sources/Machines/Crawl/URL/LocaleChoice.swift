@@ -88,7 +88,8 @@ package struct LocaleChoice: Equatable, Sendable {
   ///   codes such as `deu` or `USA` count too.
   private static func isCode(_ text: String, isLabeled: Bool) -> Bool {
     let tags = text.split(separator: "-", omittingEmptySubsequences: false)
-    let (first, subtags) = (tags[0], tags.dropFirst())
+    let first = tags[0]
+    let subtags = tags.dropFirst()
     guard (2...3).contains(first.count), first.utf8.allSatisfy(\.isLetter), subtags.allSatisfy(isSubtag) else {
       return false
     }

@@ -37,7 +37,8 @@ package enum ParameterRole {
   /// Whether the value is long enough for a session id, unlike `10000001` or `2026-spring`.
   private static func isLongEnough(_ value: ArraySlice<UInt8>) -> Bool {
     guard value.count < tokenLength else { return true }
-    let (letters, digits) = (value.count(where: \.isLetter), value.count(where: \.isDigit))
+    let letters = value.count(where: \.isLetter)
+    let digits = value.count(where: \.isDigit)
     return letters + digits == value.count && digits > 0 && value.count >= (letters > 0 ? 8 : 10)
   }
 

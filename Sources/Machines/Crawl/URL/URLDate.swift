@@ -25,7 +25,9 @@ struct URLDate {
     guard url.pathAndQuery.contains(where: \.isDigit) else { return nil }
     let text = PercentEncoding.decoded(url.pathAndQuery, plusIsSpace: false)
     guard let year = Self.firstYear(in: text) else { return nil }
-    var (subject, precision, rest) = (TaskKey.Builder(url.originBytes), 0, text[...])
+    var subject = TaskKey.Builder(url.originBytes)
+    var precision = 0
+    var rest = text[...]
     func isLetter(_ byte: UInt8) -> Bool { byte.isLetter || byte >= 0x80 }
     while let start = rest.firstIndex(where: { $0.isDigit || isLetter($0) }) {
       let isNumber = rest[start].isDigit
@@ -41,7 +43,9 @@ struct URLDate {
         isExport = isExport || Self.exportWords.contains(word.lowercased)
       }
     }
-    (self.year, self.subject, self.precision) = (year, subject.hash, precision)
+    self.year = year
+    self.subject = subject.hash
+    self.precision = precision
   }
 
   private static func firstYear(in text: [UInt8]) -> Int? {

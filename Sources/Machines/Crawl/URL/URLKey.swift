@@ -36,7 +36,8 @@ extension CrawlURL {
   private func canonical(_ revision: CrawlRevision) -> [UInt8] {
     func namesPage(_ parameter: ArraySlice<UInt8>) -> Bool { ParameterRole(parameter, revision) == .content }
     var text = Array(originBytes)
-    let (path, query) = (PercentEncoding.normalized(path), PercentEncoding.normalized(query))
+    let path = PercentEncoding.normalized(path)
+    let query = PercentEncoding.normalized(query)
     for segment in path.split(separator: .slash, omittingEmptySubsequences: false).dropFirst() {
       // ASP.NET without cookies: `/(S(lit3py55t21z5v55vlm25s55))/page.aspx`.
       if segment.starts(with: "(S(".utf8), segment.last == UInt8(ascii: ")") { continue }

@@ -32,7 +32,8 @@ extension CrawlURL {
     guard originBytes == prefix.originBytes, pathAndQuery.contains(.percent) || prefix.bytes.contains(.percent) else {
       return false
     }
-    let (own, start) = (PercentEncoding.normalized(pathAndQuery), PercentEncoding.normalized(prefix.pathAndQuery))
+    let own = PercentEncoding.normalized(pathAndQuery)
+    let start = PercentEncoding.normalized(prefix.pathAndQuery)
     // `?tag=R&` ends a value, and so excludes `?tag=R%26D`.
     guard prefix.query.last != UInt8(ascii: "&") else { return own.starts(with: start) }
     return Self.decoded(own[...], plusIsSpace: false).starts(with: Self.decoded(start[...], plusIsSpace: false))

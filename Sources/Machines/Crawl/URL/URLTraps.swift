@@ -20,7 +20,8 @@ extension CrawlURL {
     guard pathAndQuery.contains(where: \.isDigit) else { return nil }
     var shape: [UInt8] = []
     shape.reserveCapacity(bytes.count)
-    var (wordStart, isNumber) = (0, false)
+    var wordStart = 0
+    var isNumber = false
     for byte in pathAndQuery {
       if byte.isDigit, !isNumber {
         // A counter that runs backward gets a sign.
@@ -30,7 +31,8 @@ extension CrawlURL {
         isNumber = true
       } else if !byte.isDigit, !byte.isLetter {
         shape.append(byte)
-        (wordStart, isNumber) = (shape.count, false)
+        wordStart = shape.count
+        isNumber = false
       } else if !isNumber {
         shape.append(byte)
       }

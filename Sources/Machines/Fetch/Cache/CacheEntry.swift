@@ -33,7 +33,8 @@ package struct CacheEntry: Equatable, Sendable {
   /// A copy without the bodies, to hold while a request waits. It must not be stored, because its metadata still has
   /// the bodies' sizes.
   package var withoutBodies: CacheEntry {
-    var (current, previous) = (current, previous)
+    var current = current
+    var previous = previous
     current.body = []
     previous?.body = []
     return CacheEntry(current: current, previous: previous)
@@ -64,7 +65,8 @@ package struct CacheEntry: Equatable, Sendable {
 
   /// The entry after a response; nil if it stays as it is.
   package func adding(_ received: Version) -> CacheEntry? {
-    let (new, old) = (received.response, current.response)
+    let new = received.response
+    let old = current.response
     if new.isSameVersion(as: old, trustsDates: !received.sources.isDisjoint(with: current.sources)) {
       return refreshed(by: received).map { CacheEntry(current: $0, previous: previous) }
     }
@@ -78,7 +80,8 @@ package struct CacheEntry: Equatable, Sendable {
 
   /// The current version with new validators, another source, or more of its body; nil if the response adds nothing.
   private func refreshed(by received: Version) -> Version? {
-    var (new, body) = (received.response, received.body)
+    var new = received.response
+    var body = received.body
     let old = current.response
     new.since = old.since
     // Keep the stored locale cookies (`choice`) if the new response has none, because only a crawl records them.

@@ -18,7 +18,8 @@ package struct Validators: Equatable, Sendable {
 
   /// Returns nil if the headers have no validator that can distinguish two versions.
   package init?(_ headers: HTTPHeaders) {
-    let (tag, date) = (headers.values("etag").first, headers.values("last-modified").first)
+    let tag = headers.values("etag").first
+    let date = headers.values("last-modified").first
     guard let seconds = date.flatMap(HTTPDate.unixSeconds), seconds < Self.earliestModification else {
       self.init(tag: tag, date: date)
       return
@@ -61,7 +62,8 @@ package struct Validators: Equatable, Sendable {
 
   /// Whether the ETag consists only of the modification time and a size, both in hexadecimal, as nginx generates it.
   private static func isNginxTag(_ tag: String, modifiedAt seconds: Int64) -> Bool {
-    let (text, time) = (opaque(tag), "\"\(String(seconds, radix: 16))-")
+    let text = opaque(tag)
+    let time = "\"\(String(seconds, radix: 16))-"
     return text.hasPrefix(time) && UInt64(text.dropFirst(time.count).dropLast(), radix: 16) != nil
   }
 

@@ -26,7 +26,10 @@ package struct LoginDenial: Equatable, Sendable {
   /// A phrase such as "got status 404", for a message whose subject is the request.
   package let cause: String
 
-  private init(_ kind: Kind, _ cause: String) { (self.kind, self.cause) = (kind, cause) }
+  private init(_ kind: Kind, _ cause: String) {
+    self.kind = kind
+    self.cause = cause
+  }
 
   /// Returns nil if the response is not such a denial. The caller must check the body for a password field itself.
   ///

@@ -35,9 +35,11 @@ package struct LoginRedirect: Sendable {
     guard let source = ParsedURL(request.url.utf8.prefix(Self.examinedBytes)),
       let target = ParsedURL(url.utf8.prefix(Self.examinedBytes))
     else { return nil }
-    let (isNamed, returns) = (Self.isLoginPage(target), Self.parameters(of: target, naming: source))
+    let isNamed = Self.isLoginPage(target)
+    let returns = Self.parameters(of: target, naming: source)
     // A resource that a write has created is below its collection's path, and may well link back to the collection.
-    let (parent, segments) = (source.path.split(separator: "/"), target.path.split(separator: "/"))
+    let parent = source.path.split(separator: "/")
+    let segments = target.path.split(separator: "/")
     let isChild = !parent.isEmpty && segments.starts(with: parent) && target.hasSameOrigin(as: source)
     leadsBack =
       !returns.isEmpty
@@ -54,7 +56,9 @@ package struct LoginRedirect: Sendable {
     isRefusal = leadsBack || isNamed && !isRead && request.headers["content-type"]?.contains("json") == true
     guard isRefusal || !isRead || hasCredentials else { return nil }
     cause = "\(request.summary) was redirected to the login page \(URLTarget.forDisplay(url))"
-    (self.url, self.status, isIgnored) = (url, status, request.ignoredChecks.has(.loginPage))
+    self.url = url
+    self.status = status
+    isIgnored = request.ignoredChecks.has(.loginPage)
   }
 
   /// Returns the failure for the task, or nil if the redirect causes only a warning.

@@ -18,8 +18,12 @@ package struct LoginTrail: Sendable {
     package init(
       method: String, url: ParsedURL, end: ParsedURL, wasRedirected: Bool, hasPasswordField: Bool, changedCookies: Bool
     ) {
-      (self.method, self.url, self.end, self.wasRedirected) = (method, url, end, wasRedirected)
-      (self.hasPasswordField, self.changedCookies) = (hasPasswordField, changedCookies)
+      self.method = method
+      self.url = url
+      self.end = end
+      self.wasRedirected = wasRedirected
+      self.hasPasswordField = hasPasswordField
+      self.changedCookies = changedCookies
     }
 
     fileprivate var summary: String { "\(method) \(URLTarget.forDisplay(url.text))" }
@@ -45,7 +49,10 @@ package struct LoginTrail: Sendable {
 
   package mutating func add(_ step: Step) {
     visit(step.url)
-    if !HTTPMethod.isSafe(step.method) { (submission, forms) = (step, visited) }
+    if !HTTPMethod.isSafe(step.method) {
+      submission = step
+      forms = visited
+    }
     visit(step.end)
     latest = step
   }

@@ -10,7 +10,8 @@ package struct BashWords {
   private var word: [UInt8] = []
 
   package static func split(_ command: [UInt8]) throws(CurlError) -> [[UInt8]] {
-    var (reader, words) = (BashWords(remaining: command[...]), [[UInt8]]())
+    var reader = BashWords(remaining: command[...])
+    var words = [[UInt8]]()
     _ = reader.skip("\u{feff}")
     while reader.skipToWord() { words.append(try reader.readWord()) }
     return words

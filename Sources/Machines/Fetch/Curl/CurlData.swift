@@ -88,7 +88,10 @@ struct CurlData {
   /// Parses the text as a JSON template, in which a placeholder outside a string becomes a typed value. Returns nil if
   /// the result is invalid, or has a placeholder in a key.
   private static func json(_ text: OptionText) -> JSONValue? {
-    var (json, isInString, isEscaped, stringHasPlaceholder) = ("", false, false, false)
+    var json = ""
+    var isInString = false
+    var isEscaped = false
+    var stringHasPlaceholder = false
     for token in text.tokens {
       guard case .scalar(let scalar) = token else {
         let placeholder = isInString ? token.text : token.applying("json", unless: "number", "null")
@@ -109,7 +112,8 @@ struct CurlData {
   private static func urlEncoded(_ text: OptionText, _ files: CurlFiles) throws(CurlError) -> String {
     var (name, content) = text.cut(at: "=") ?? (OptionText(""), text)
     if text.cut(at: "=") == nil, let (before, path) = text.cut(at: "@") {
-      (name, content) = (before, OptionText(try CurlOption("data-urlencode", contents(of: path, files)).text()))
+      name = before
+      content = OptionText(try CurlOption("data-urlencode", contents(of: path, files)).text())
     }
     let encoded = content.tokens.map { token -> String in
       if token.isPlaceholder { return token.applying("url", unless: "raw") }

@@ -27,7 +27,8 @@ package struct CurlFiles {
   /// - Parameter store: the name of the readable store (a directory that nodes may read) that contains the files to
   ///   upload, if there is one.
   package init(store: String?, contents: @escaping (String) throws(CurlError) -> [UInt8]) {
-    (self.store, self.contents) = (store, contents)
+    self.store = store
+    self.contents = contents
   }
 
   /// - Parameter type: the media type of a body, if one is stated.

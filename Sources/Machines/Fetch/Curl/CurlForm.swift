@@ -75,8 +75,10 @@ struct CurlForm {
 
   /// Consumes the text up to the next attribute, and returns it without surrounding double quotes.
   private static func word(_ rest: inout ArraySlice<OptionText.Token>) -> OptionText {
-    let (quote, backslash) = (OptionText.Token.scalar("\""), OptionText.Token.scalar("\\"))
-    var (inside, tail) = ([OptionText.Token](), rest.first == quote ? rest.dropFirst() : [])
+    let quote = OptionText.Token.scalar("\"")
+    let backslash = OptionText.Token.scalar("\\")
+    var inside = [OptionText.Token]()
+    var tail = rest.first == quote ? rest.dropFirst() : []
     while let token = tail.popFirst() {
       if token == quote {
         guard tail.isEmpty || attribute(at: tail) != nil else { break }

@@ -26,7 +26,10 @@ package struct CurlOption {
   let name: String
   let value: [UInt8]
 
-  package init(_ name: String, _ value: some Sequence<UInt8>) { (self.name, self.value) = (name, Array(value)) }
+  package init(_ name: String, _ value: some Sequence<UInt8>) {
+    self.name = name
+    self.value = Array(value)
+  }
 
   package static func parse(command: [UInt8]) throws(CurlError) -> [CurlOption] {
     var words = try BashWords.split(command)[...]

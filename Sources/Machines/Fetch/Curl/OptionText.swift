@@ -36,7 +36,8 @@ package struct OptionText {
   init(tokens: ArraySlice<Token>) { self.tokens = tokens }
 
   init(_ text: String) {
-    var (tokens, rest) = ([Token](), Array(text.unicodeScalars)[...])
+    var tokens = [Token]()
+    var rest = Array(text.unicodeScalars)[...]
     while let scalar = rest.popFirst() {
       if scalar == "\\", rest.starts(with: ["{", "{"]) {
         tokens.append(.braces)

@@ -36,7 +36,8 @@ package struct FieldSelectors: Sendable {
   func write(
     from trees: inout PageTrees, into object: inout JSONWriter, bytes: Int, work: Int, resolve: URLResolver
   ) throws(SelectionTooLarge) {
-    var (bytesLeft, work) = (bytes, work)
+    var bytesLeft = bytes
+    var work = work
     for field in fields {
       let values = trees.values(of: field.selector, limit: field.limit, work: &work, resolve: resolve)
       try field.write(values, areJSON: field.selector.yieldsJSON, into: &object, bytesLeft: &bytesLeft)

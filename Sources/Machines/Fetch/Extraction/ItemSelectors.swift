@@ -35,7 +35,8 @@ package struct ItemSelectors: Sendable {
   func write(
     from trees: inout PageTrees, into object: inout JSONWriter, bytes: Int, work: Int, resolve: URLResolver
   ) throws(SelectionTooLarge) {
-    var (bytesLeft, work) = (bytes, work)
+    var bytesLeft = bytes
+    var work = work
     let columns = fields.map { ItemRows.Field($0.selector, limit: $0.limit) }
     guard var rows = trees.rows(items, fields: columns, work: &work) else {
       throw SelectionTooLarge(outOfStepsAt: FetchArgument.each.pointer)

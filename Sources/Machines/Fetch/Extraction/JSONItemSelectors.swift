@@ -27,7 +27,8 @@ package struct JSONItemSelectors: Sendable {
   func write(from trees: inout PageTrees, into object: inout JSONWriter, bytes: Int, work: Int)
     throws(SelectionTooLarge)
   {
-    var (bytesLeft, work) = (bytes, work)
+    var bytesLeft = bytes
+    var work = work
     guard let found = trees.values(of: items, limit: 1, work: &work, resolve: { reference, _ in reference }) else {
       throw SelectionTooLarge(outOfStepsAt: FetchArgument.each.pointer)
     }

@@ -31,7 +31,8 @@ package final class MarkdownArgument: Sendable {
   package func convert(_ document: HTMLDocument, work: Int, resolve: URLResolver) throws(SelectionTooLarge)
     -> (markdown: String, isUnmatched: Bool)
   {
-    var (work, pointer) = (work, FetchArgument.markdown.pointer)
+    var work = work
+    var pointer = FetchArgument.markdown.pointer
     var chosen: MainContent?
     if let selector {
       guard let items = selector.items(in: document, work: &work) else {

@@ -59,6 +59,7 @@ package struct FetchRequest: Sendable {
   /// Call this when the URL came from a response and is outside the `CredentialScope`.
   package mutating func removeCredentials() {
     CredentialScope(isStrict: true).removeCredentials(from: &headers, hasProxy: proxy != nil)
-    (authorization, clientCertificate) = (nil, nil)
+    authorization = nil
+    clientCertificate = nil
   }
 }

@@ -31,7 +31,10 @@ package final class LoginCookies: Sendable {
     cookies: [StoredCookie], account: String?, formURLs: [String], landingURL: String?, landingOpensAgain: Bool,
     hasFormEverywhere: Bool
   ) {
-    (self.cookies, self.account, self.formURLs, self.landingURL) = (cookies, account, formURLs, landingURL)
+    self.cookies = cookies
+    self.account = account
+    self.formURLs = formURLs
+    self.landingURL = landingURL
     self.landingOpensAgain = landingOpensAgain
     self.hasFormEverywhere = hasFormEverywhere
     identity = OnceKey(cookies.flatMap { $0.value + [0] })
@@ -41,7 +44,8 @@ package final class LoginCookies: Sendable {
   convenience init(_ argument: Argument) throws(ArgumentError) {
     guard let given = argument.value.string else { throw argument.invalid("\(Self.form), or false. \(Self.advice)") }
     let text = given == Secrets.dummyValue ? "" : given
-    var (cookies, comments) = ([StoredCookie](), [Substring: [String]]())
+    var cookies = [StoredCookie]()
+    var comments = [Substring: [String]]()
     guard text.utf8.count <= Secrets.maximumBytes else { throw argument.invalid("is longer than 64 KiB") }
     for (index, bytes) in text.utf8.split(separator: 0x0a, omittingEmptySubsequences: false).enumerated() {
       let line = Array(bytes.dropLast(bytes.last == 0x0d ? 1 : 0))[...]

@@ -26,7 +26,8 @@ package struct MultipartForm: Sendable {
   /// Adjacent bytes are one segment.
   func segments(boundary proposed: String, headers: inout HTTPHeaders) -> [FileBody.Segment] {
     let boundary = boundary(proposed, &headers)
-    var (segments, bytes) = ([FileBody.Segment](), [UInt8]())
+    var segments = [FileBody.Segment]()
+    var bytes = [UInt8]()
     func begin(_ name: String) {
       bytes += "--\(boundary)\r\nContent-Disposition: form-data; name=\"\(Self.quoted(name, lineEnd: "\r\n"))\"".utf8
     }

@@ -42,7 +42,9 @@ package struct OAuthCredentials: Hashable, Sendable {
     guard let url = member("token_url"), let id = member("client_id"), let secret = member("client_secret") else {
       throw argument.invalid("must have token_url, client_id and client_secret")
     }
-    (self.url, self.id, self.secret) = (try urls.target(url).url, try id.string(), try secret.string())
+    self.url = try urls.target(url).url
+    self.id = try id.string()
+    self.secret = try secret.string()
     scope = try member("scope")?.string()
     parameters = try member("params").map(Self.parameters) ?? []
   }

@@ -53,7 +53,8 @@ enum PEMText {
       else {
         throw argument.invalid("has a PEM block without an -----END line")
       }
-      let (label, content) = (String(rest[..<labelEnd.lowerBound]), rest[labelEnd.upperBound..<end.lowerBound])
+      let label = String(rest[..<labelEnd.lowerBound])
+      let content = rest[labelEnd.upperBound..<end.lowerBound]
       if content.contains("ENCRYPTED") { throw encrypted(argument) }
       let block = Block(label: label, bytes: Base64Text.bytes(content.utf8) ?? [])
       // Certificates and keys are DER sequences (tag 0x30). Other blocks, such as a key's curve parameters or usage,

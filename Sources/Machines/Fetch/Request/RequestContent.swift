@@ -30,7 +30,9 @@ struct RequestContent {
     case .bodyFile:
       fileBody = .raw(try StoredFile(argument, others: ["append_name"]))
       appendsName = try argument.members().first { $0.name == "append_name" }?.argument.bool() ?? false
-    case .json: (bytes, mediaType) = (Array(argument.value.bytes), "application/json")
+    case .json:
+      bytes = Array(argument.value.bytes)
+      mediaType = "application/json"
     case .form: fields = try FormBody.pairs(argument)
     case .files: for file in try argument.elements() { files.append(try UploadedFile(file)) }
     default: preconditionFailure("/\(name.text) is nothing that a request carries")

@@ -13,7 +13,8 @@ package struct StoredFile: Sendable {
 
   /// - Parameter others: further members, which the caller reads.
   init(_ argument: Argument, others: [String] = []) throws(ArgumentError) {
-    var (store, path) = (String?.none, String?.none)
+    var store = String?.none
+    var path = String?.none
     for (name, member) in try argument.members() where !others.contains(name) {
       switch name {
       case "store": store = try member.string()
@@ -24,7 +25,9 @@ package struct StoredFile: Sendable {
     guard let store, let path else {
       throw argument.invalid("needs path, and store: a name that a node declares with --read-store")
     }
-    (self.store, self.path, pointer) = (store, path, argument.pointer)
+    self.store = store
+    self.path = path
+    pointer = argument.pointer
   }
 
   /// Returns the well-formed file references in the arguments of a request.

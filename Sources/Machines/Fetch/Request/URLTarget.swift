@@ -6,7 +6,10 @@ package struct URLTarget: Sendable {
   /// `host:port`, without user and password, because it goes into messages.
   package let host: String
 
-  package init(url: String, host: String) { (self.url, self.host) = (url, host) }
+  package init(url: String, host: String) {
+    self.url = url
+    self.host = host
+  }
 
   /// Returns the URL with these parameters appended to its query. Their names and values are fully percent-encoded.
   package static func adding(_ query: [(name: String, value: String)], to url: String) -> String {

@@ -32,11 +32,15 @@ struct UploadedFile {
     let defaults: (filename: String, type: String?)
     switch (given["text"], given["base64"], given["file"]) {
     case (let text?, nil, nil):
-      (content, defaults) = (.bytes(Array(try FormBody.text(text).utf8)), (self.name, "text/plain; charset=utf-8"))
-    case (nil, let base64?, nil): (content, defaults) = (.bytes(try Base64Text.bytes(base64)), (self.name, nil))
+      content = .bytes(Array(try FormBody.text(text).utf8))
+      defaults = (self.name, "text/plain; charset=utf-8")
+    case (nil, let base64?, nil):
+      content = .bytes(try Base64Text.bytes(base64))
+      defaults = (self.name, nil)
     case (nil, nil, let stored?):
       let file = try StoredFile(stored)
-      (content, defaults) = (.file(file), (file.name, filename.flatMap(Self.type) ?? Self.type(of: file.name)))
+      content = .file(file)
+      defaults = (file.name, filename.flatMap(Self.type) ?? Self.type(of: file.name))
     default: throw argument.invalid("needs one of text, base64 and file, the file's content")
     }
     self.filename = filename ?? defaults.filename

@@ -31,7 +31,8 @@ extension FlowOutline {
 
   private static func replacing(_ pattern: String, with text: String, in url: String) -> String {
     var result: [UInt8] = []
-    let (bytes, wanted) = (Array(url.utf8), Array(pattern.utf8))
+    let bytes = Array(url.utf8)
+    let wanted = Array(pattern.utf8)
     var index = 0
     while index < bytes.count, result.count <= maxURLBytes {
       if bytes[index...].starts(with: wanted) {

@@ -109,7 +109,8 @@ package struct AdaptiveLimit: Sendable {
         return fail(url, ticket, isSilent: false, at: now)
       }
       if breaker.recordResponse(sentAt: ticket.sentAt, isHealthCheck: url == HealthCheck.identity) {
-        (window, overload) = (LatencyWindow(), OverloadLimit())
+        window = LatencyWindow()
+        overload = OverloadLimit()
       }
       switch status {
       case 429 where isTooSoon || quotas.notBefore(traffic) > now: break  // The wait is the remedy.

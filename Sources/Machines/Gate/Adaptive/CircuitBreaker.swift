@@ -62,7 +62,10 @@ struct CircuitBreaker: Sendable {
   mutating func recordResponse(sentAt: Instant, isHealthCheck: Bool) -> Bool {
     if !isHealthCheck { newFailures = 0 }
     healthyAt = max(healthyAt, sentAt)
-    if !streak.isEmpty { (streak, refusedProbe) = ([], nil) }
+    if !streak.isEmpty {
+      streak = []
+      refusedProbe = nil
+    }
     defer { state = .closed }
     switch state {
     case .unreachable: return true
@@ -123,7 +126,8 @@ struct CircuitBreaker: Sendable {
       guard now - (latestFailures.last ?? .zero) > Self.urlRetention else { return false }
       firstFailures = [:]
     }
-    (firstFailures[url], latestFailures) = (now, latestFailures.suffix(Self.urlsToOpen - 1) + [now])
+    firstFailures[url] = now
+    latestFailures = latestFailures.suffix(Self.urlsToOpen - 1) + [now]
     newFailures += 1
     return true
   }

@@ -14,6 +14,8 @@ package struct HealthCheck: Equatable, Sendable {
   package let headers: HTTPHeaders
 
   package init(url: String, group: Int, headers: HTTPHeaders = HTTPHeaders()) {
-    (self.url, self.group, self.headers) = (url, group, headers)
+    self.url = url
+    self.group = group
+    self.headers = headers
   }
 }

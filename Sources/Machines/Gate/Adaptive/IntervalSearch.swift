@@ -23,7 +23,8 @@ struct IntervalSearch: Sendable {
   private var successesSinceRefusal = 0
 
   init(refused: Double, accepted: Double, at now: Instant) {
-    (interval, changedAt) = (min(accepted, max(Self.firstInterval, 2 * refused)), now)
+    interval = min(accepted, max(Self.firstInterval, 2 * refused))
+    changedAt = now
   }
 
   var hasSucceeded: Bool { accepted != nil }
@@ -40,7 +41,9 @@ struct IntervalSearch: Sendable {
     } else if successesSinceProbe < successesPerProbe {
       return
     }
-    (accepted, interval, changedAt) = (max(interval, gap), interval * (1 - step), now)
+    accepted = max(interval, gap)
+    interval = interval * (1 - step)
+    changedAt = now
     shortestAccepted = min(shortestAccepted, gap)
   }
 
@@ -51,12 +54,15 @@ struct IntervalSearch: Sendable {
     changedAt = now
     guard let accepted else { return interval = max(1.5 * interval, gap) }
     if interval < accepted {
-      (interval, step) = (accepted, max(Self.smallestStep, step / 3))
-      (successesPerProbe, successesSinceProbe) = (min(Self.maxSuccessesPerProbe, 3 * successesPerProbe), 0)
+      interval = accepted
+      step = max(Self.smallestStep, step / 3)
+      successesPerProbe = min(Self.maxSuccessesPerProbe, 3 * successesPerProbe)
+      successesSinceProbe = 0
     } else if (1..<20).contains(successes) {
       // Rarer refusals cost less than a longer interval, and consecutive ones may be broken pages or an outage.
       interval *= 1 + Self.smallestStep
-      (self.accepted, successesPerProbe) = (interval, max(1, successesPerProbe * 2 / 3))
+      self.accepted = interval
+      successesPerProbe = max(1, successesPerProbe * 2 / 3)
     }
   }
 }

@@ -46,7 +46,12 @@ struct LatencyWindow: Sendable {
 
   mutating func raise(to size: Double) { window = max(window, min(size, Self.maximumSize)) }
 
-  mutating func restart() { (window, growth, round, congested) = (Self.initialSize, 1, Round(), nil) }
+  mutating func restart() {
+    window = Self.initialSize
+    growth = 1
+    round = Round()
+    congested = nil
+  }
 
   /// - Parameter inFlight: the number of requests that were in flight when this request was sent.
   mutating func record(_ latency: Duration, inFlight: Int, sequence: Int) {
@@ -76,15 +81,20 @@ struct LatencyWindow: Sendable {
     baseline = base
     let doublings = (round.mean - error(round)) - (base.mean + error(base))
     guard doublings > 1 else {
-      (growth, congested) = (doublings < 0.3 ? 1 : 0.1, nil)
+      growth = doublings < 0.3 ? 1 : 0.1
+      congested = nil
       return
     }
     let worst = congested.flatMap { $0.mean + 0.4 > round.mean ? $0 : nil } ?? round
     if window <= Self.initialSize || round.load < worst.load / 3 && round.mean > worst.mean - 0.4 {
       // Less load did not help, so the host or its pages have become slower.
-      (baseline, congested, growth) = (round, nil, 1)
+      baseline = round
+      congested = nil
+      growth = 1
     } else {
-      (window, congested, growth) = (max(Self.initialSize, 0.75 * min(window, round.load + 1)), worst, 0)
+      window = max(Self.initialSize, 0.75 * min(window, round.load + 1))
+      congested = worst
+      growth = 0
     }
   }
 }

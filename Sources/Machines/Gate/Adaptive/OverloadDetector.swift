@@ -37,7 +37,9 @@ struct OverloadDetector: Sendable {
     let share = futile.errors / (futile.errors + futile.successes)
     futile = (0, 0, 0)
     guard !decreaseHelped, share < Self.maximumBackground else { return false }
-    (background, recentErrorRate, score) = (share, share, 0)
+    background = share
+    recentErrorRate = share
+    score = 0
     return true
   }
 }

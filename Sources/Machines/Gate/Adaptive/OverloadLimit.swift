@@ -56,8 +56,12 @@ struct OverloadLimit: Sendable {
     cycle.successes += 1
     detector.recordSuccess()
     guard let decreasedAt, admittedAt >= decreasedAt else { return }
-    (hasRecovered, backoffRate) = (true, nil)
-    if acceptedConcurrency == 0 { (acceptedConcurrency, hasCollapsed) = (nil, true) }
+    hasRecovered = true
+    backoffRate = nil
+    if acceptedConcurrency == 0 {
+      acceptedConcurrency = nil
+      hasCollapsed = true
+    }
     // A rate that was measured from a few responses may be far too low, so it is probed sooner. Without a 429
     // to end it, a probe costs too many errors for that.
     let successesPerProbe = limitsRate ? min(Self.probeInterval, 20 + 4 * evidence) : Self.probeInterval
@@ -75,15 +79,20 @@ struct OverloadLimit: Sendable {
     if signal == .tooFast, !limitsRate,
       refusals.revealsRateLimit(inFlight: inFlight, bound: acceptedConcurrency, isOnset: isOnset)
     {
-      (acceptedConcurrency, limitsRate) = (nil, true)
+      acceptedConcurrency = nil
+      limitsRate = true
     }
     if isOnset {
       if detector.reclassify(decreaseHelped: decreasedAt == nil || progress > 0.6) {
         removeBounds()
         return false
       }
-      (goodput, evidence) = (cycle.successes / max(cycle.seconds, 0.01), cycle.successes)
-      (acceptedConcurrency, cycle, progress, hasRecovered) = (concurrency, (0, 0), 0, false)
+      goodput = cycle.successes / max(cycle.seconds, 0.01)
+      evidence = cycle.successes
+      acceptedConcurrency = concurrency
+      cycle = (0, 0)
+      progress = 0
+      hasRecovered = false
       decreasedAt = now
     }
     // One collapse may be a restart or a run of broken URLs. Errors soon after it suggest a rate limiter that responds
@@ -112,7 +121,11 @@ struct OverloadLimit: Sendable {
   }
 
   private mutating func removeBounds() {
-    (acceptedConcurrency, acceptedRate, decreasedAt, hasCollapsed, progress) = (nil, nil, nil, false, 0)
+    acceptedConcurrency = nil
+    acceptedRate = nil
+    decreasedAt = nil
+    hasCollapsed = false
+    progress = 0
   }
 
   private mutating func advance(to now: Instant) -> Double {

@@ -15,7 +15,8 @@ package struct Quota: Equatable, Sendable {
 
   package init(name: some StringProtocol, remaining: Double, reset: Duration? = nil) {
     id = TaskKey(name.utf8).hash
-    (self.remaining, self.reset) = (remaining, reset)
+    self.remaining = remaining
+    self.reset = reset
   }
 
   /// Reads the IETF draft's `RateLimit`, the `*RateLimit-{Remaining,Reset}*` families and Shopify's call limit.

@@ -39,7 +39,9 @@ struct QuotaBudget: Sendable {
   /// request must learn the balance before the others follow.
   mutating func distrustBalances(_ traffic: Traffic, at now: Instant) {
     for index in accounts.indices where accounts[index].affordableRequests(traffic) >= 1 {
-      (accounts[index].remaining, accounts[index].resetAt, accounts[index].concurrentThrough) = (0, now, traffic.sent)
+      accounts[index].remaining = 0
+      accounts[index].resetAt = now
+      accounts[index].concurrentThrough = traffic.sent
     }
   }
 
@@ -80,15 +82,21 @@ struct QuotaBudget: Sendable {
   private static func update(_ account: inout Account, with report: Account) {
     let isConcurrent = report.sequence <= account.concurrentThrough
     if report.sequence <= account.sequence, report.resetAt + probeDelay < account.resetAt { return }
-    let (spent, requests) = (account.remaining - report.remaining, max(0, report.sequence - account.sequence))
+    let spent = account.remaining - report.remaining
+    let requests = max(0, report.sequence - account.sequence)
     if spent > 0 || isConcurrent {
       let decay = requests > 0 ? 0.95 : 1
       account.spent = decay * account.spent + max(0, spent)
       account.requests = decay * account.requests + Double(requests)
     }
-    if requests > 0 { (account.sequence, account.probe) = (report.sequence, nil) }
+    if requests > 0 {
+      account.sequence = report.sequence
+      account.probe = nil
+    }
     guard spent > 0 || !isConcurrent else { return }
-    (account.remaining, account.concurrentThrough) = (report.remaining, report.concurrentThrough)
-    (account.observedAt, account.resetAt) = (report.observedAt, report.resetAt)
+    account.remaining = report.remaining
+    account.concurrentThrough = report.concurrentThrough
+    account.observedAt = report.observedAt
+    account.resetAt = report.resetAt
   }
 }

@@ -78,7 +78,11 @@ struct QuotaFields {
     let number = Self.number(value.prefix { $0 != "," && $0 != ";" })
     switch role {
     case "remaining", "r": update(name) { $0.remaining = number }
-    case "reset", "t": update(name) { ($0.reset, $0.isInMilliseconds) = (value, isInMilliseconds) }
+    case "reset", "t":
+      update(name) {
+        $0.reset = value
+        $0.isInMilliseconds = isInMilliseconds
+      }
     default: break
     }
   }

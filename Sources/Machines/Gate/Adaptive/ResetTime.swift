@@ -22,7 +22,8 @@ enum ResetTime {
   private static let units: [Substring: Double] = ["d": 86_400, "h": 3_600, "m": 60, "s": 1, "ms": 1e-3]
 
   private static func withUnits(_ text: Substring) -> Double? {
-    var (remaining, seconds) = (text, 0.0)
+    var remaining = text
+    var seconds = 0.0
     repeat {
       let digits = remaining.prefix { !$0.isLetter }
       let unit = remaining[digits.endIndex...].prefix(while: \.isLetter)

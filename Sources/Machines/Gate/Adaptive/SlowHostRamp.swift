@@ -33,13 +33,15 @@ struct SlowHostRamp: Sendable {
 
   mutating func didSend(timeoutSeconds: Double, at now: Instant) {
     guard !isStopped else { return }
-    (self.timeoutSeconds, lastResponseAt) = (timeoutSeconds, lastResponseAt ?? now)
+    self.timeoutSeconds = timeoutSeconds
+    lastResponseAt = lastResponseAt ?? now
     if responses < Self.responsesPerEstimate { silentSince = now }
   }
 
   mutating func advance(inFlight: Int, to now: Instant) {
     guard let due = nextIncrease, due <= now else { return }
-    (guess, silentSince) = (min(guessLimit, max(guess, inFlight + 2)), nil)
+    guess = min(guessLimit, max(guess, inFlight + 2))
+    silentSince = nil
   }
 
   /// - Parameter overtaken: how many earlier requests are still in flight.
@@ -54,5 +56,9 @@ struct SlowHostRamp: Sendable {
   }
 
   /// Call at the first sign of overload.
-  mutating func stop() { (isStopped, guess, silentSince) = (true, 0, nil) }
+  mutating func stop() {
+    isStopped = true
+    guess = 0
+    silentSince = nil
+  }
 }

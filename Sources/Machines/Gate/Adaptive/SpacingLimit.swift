@@ -39,7 +39,10 @@ struct SpacingLimit: Sendable {
     if case .pacing(let search) = state { lastSentAt + Duration(secondsClamped: search.interval) } else { .zero }
   }
 
-  mutating func ruleOut() { (state, recent) = (.ruledOut, []) }
+  mutating func ruleOut() {
+    state = .ruledOut
+    recent = []
+  }
 
   mutating func didSend(sequence: Int, at now: Instant) {
     if case .ruledOut = state { return }

@@ -28,7 +28,8 @@ struct Lease: Sendable {
   /// Restores a lease that was compacted.
   init(_ compacted: Remainder) {
     debt = PaceMark.Point.allCases.map { PaceMark(point: $0, rate: nil, age: .zero) }
-    (releasedAt, settled) = (compacted.lastStart, compacted.settled)
+    releasedAt = compacted.lastStart
+    settled = compacted.settled
   }
 
   /// A compact form of an unused lease, which takes a thirtieth of the memory. It assumes that the last start counted
@@ -65,7 +66,9 @@ struct Lease: Sendable {
   /// - Returns: false if another node holds the lease.
   mutating func adopt(by session: Session, interval: Duration) -> Bool {
     guard holder == nil || holder?.node == session.node else { return false }
-    (holder, recalledAt, announced) = (session, nil, nil)
+    holder = session
+    recalledAt = nil
+    announced = nil
     self.interval = max(self.interval, interval)
     return true
   }
@@ -74,13 +77,17 @@ struct Lease: Sendable {
     guard holder == session else { return }
     holder = nil
     // A holder that started nothing reports no debt, and the earlier one still applies.
-    if !debt.isEmpty { (self.debt, settled) = ([], now) }
+    if !debt.isEmpty {
+      self.debt = []
+      settled = now
+    }
     add(debt, at: now)
   }
 
   /// Adds to the debt that the next holder must wait for.
   mutating func add(_ debt: [PaceMark], at now: Instant) {
-    (self.debt, releasedAt) = (agedDebt(at: now) + debt, now)
+    self.debt = agedDebt(at: now) + debt
+    releasedAt = now
     for mark in debt {
       guard let rate = mark.rate else { continue }
       settled = max(settled, now + (Duration(secondsClamped: 1 / rate) + GateLimits.settling - mark.age))
@@ -107,7 +114,9 @@ struct Lease: Sendable {
     if holder == nil, !queue.isEmpty {
       let next = queue.removeFirst()
       setUsage(SlotUsage(), of: next)
-      (holder, recalledAt, announced) = (next, nil, elsewhere)
+      holder = next
+      recalledAt = nil
+      announced = elsewhere
       effects.append(.order(next, .grant(key, elsewhere: elsewhere, debt: agedDebt(at: now))))
     }
     guard let holder else { return }

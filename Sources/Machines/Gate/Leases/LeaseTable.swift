@@ -142,7 +142,12 @@ package struct LeaseTable: Sendable {
       switch timer {
       case .settled(let key): if let expiry = leases[key]?.expiry, expiry <= now { leases[key] = nil }
       case .remainders:
-        if remaindersSettled > now { timers.add(remaindersSettled, timer) } else { (remainders, nextSweep) = ([:], 0) }
+        if remaindersSettled > now {
+          timers.add(remaindersSettled, timer)
+        } else {
+          remainders = [:]
+          nextSweep = 0
+        }
       case .silence(let session):
         guard let lastContactAt = peers[session]?.lastContactAt else { continue }
         if lastContactAt + GateLimits.expiry > now {

@@ -23,7 +23,8 @@ struct AdaptivePacer: Sendable {
   func healthCheck(after url: UInt64) -> HealthCheck? { limit.isEmpty ? nil : limit[0].healthCheck(after: url) }
 
   mutating func setCeiling(highestOf limits: [TaskLimit]) {
-    let (rates, slots) = (limits.compactMap(\.ratePerSecond), limits.compactMap(\.concurrency))
+    let rates = limits.compactMap(\.ratePerSecond)
+    let slots = limits.compactMap(\.concurrency)
     let ceiling = TaskLimit(
       ratePerSecond: rates.count == limits.count ? rates.max() : nil,
       concurrency: slots.count == limits.count ? slots.max() : nil, isAuto: true,

@@ -20,7 +20,10 @@ package struct Claim: Hashable, Sendable {
     package var timeoutSeconds: Float
 
     package init(limit: TaskLimit, priority: Int = 0, order: Int = 0, timeoutSeconds: Float = 0) {
-      (self.limit, self.priority, self.order, self.timeoutSeconds) = (limit, priority, order, timeoutSeconds)
+      self.limit = limit
+      self.priority = priority
+      self.order = order
+      self.timeoutSeconds = timeoutSeconds
     }
   }
 

@@ -8,7 +8,11 @@ struct ClaimQueue: Sendable {
     let order: Int
     let id: Int
 
-    init(_ id: Int, _ terms: Claim.Terms) { (priority, order, self.id) = (terms.priority, terms.order, id) }
+    init(_ id: Int, _ terms: Claim.Terms) {
+      priority = terms.priority
+      order = terms.order
+      self.id = id
+    }
 
     static func < (left: Entry, right: Entry) -> Bool {
       (right.priority, left.order, left.id) < (left.priority, right.order, right.id)

@@ -200,9 +200,15 @@ package struct HostGate: Sendable {
   }
 
   private mutating func remove(_ key: TaskKey, _ index: Int) {
-    (indices[key], gates[index], latest) = (nil, KeyGate(key), nil)
+    indices[key] = nil
+    gates[index] = KeyGate(key)
+    latest = nil
     vacancies.append(index)
-    if indices.isEmpty { (indices, gates, vacancies) = ([:], [], []) }
+    if indices.isEmpty {
+      indices = [:]
+      gates = []
+      vacancies = []
+    }
   }
 
   private mutating func requestWakeup(into effects: inout [Effect]) {

@@ -50,7 +50,8 @@ struct KeyGate: Sendable {
     switch order {
     case .grant(_, let usage, let debt):
       tenure.granted(at: now)
-      (elsewhere, hasNewDebt) = (usage, false)
+      elsewhere = usage
+      hasNewDebt = false
       tasks.assume(debt, at: now)
       requests.assume(debt, at: now)
     case .recall: tenure.recall()
@@ -60,7 +61,8 @@ struct KeyGate: Sendable {
 
   mutating func resync(isValid: Bool, at now: Instant, into effects: inout [HostGate.Effect]) {
     tenure.resync(isValid: isValid)
-    (reportedUsage, hasNewDebt) = (SlotUsage(), true)
+    reportedUsage = SlotUsage()
+    hasNewDebt = true
     if tenure.isHeld {
       effects.append(.report(.hold(key, interval: interval)))
     } else if !debt(at: now).isEmpty {
@@ -75,7 +77,8 @@ struct KeyGate: Sendable {
   /// - Returns: when to call this again.
   mutating func advance(isValid: Bool, at now: Instant, into effects: inout [HostGate.Effect]) -> Instant {
     idleSince = tasks.isEmpty && requests.isEmpty ? idleSince ?? now : nil
-    let (key, effectsBefore) = (key, effects.count)
+    let key = key
+    let effectsBefore = effects.count
     var conditions = Meter.Conditions(
       hasLease: isValid && tenure.isHeld, elsewhere: elsewhere.requests, pausedUntil: pausedUntil)
     let ofRequests = requests.serve(conditions, at: now) {

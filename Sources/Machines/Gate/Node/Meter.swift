@@ -109,7 +109,8 @@ struct Meter: Sendable {
 
   /// Adds a claim to the queue and the counters of its stage, or removes it from them.
   private mutating func count(_ id: Int, _ state: State, by step: Int) {
-    let (lane, entry) = (lane(for: state.terms.limit), ClaimQueue.Entry(id, state.terms))
+    let lane = lane(for: state.terms.limit)
+    let entry = ClaimQueue.Entry(id, state.terms)
     if state.stage == .awaitingAdmission || state.stage == .awaitingStart { queued += step }
     switch state.stage {
     case .awaitingAdmission:
@@ -234,7 +235,8 @@ struct Meter: Sendable {
       let earliest = scope == .task ? state.since : .zero
       if let rate = limit.ratePerSecond { admissionPacer.charge(rate, earliest: earliest, at: now) }
       if adapts(limit) { adaptive.admit(waitingSince: state.since, at: now) }
-      (state.stage, state.since) = (.admitted, now)
+      state.stage = .admitted
+      state.since = now
     }
     claims.values[index] = state
     count(id, state, by: 1)

@@ -56,7 +56,8 @@ struct Pacer: Sendable {
   /// Takes over the debt of the lease's previous holder. A debt that names no rate comes from a lost node, which may
   /// have used any of the rates.
   mutating func assume(_ debt: [PaceMark], at now: Instant) {
-    var (isOwed, namesRates) = (false, false)
+    var isOwed = false
+    var namesRates = false
     for mark in debt where mark.point == point {
       let moment = now + (.zero - mark.age)
       if let rate = mark.rate {

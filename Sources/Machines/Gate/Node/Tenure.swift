@@ -31,7 +31,8 @@ struct Tenure: Sendable {
   var isAsked: Bool { phase == .asked }
 
   mutating func granted(at now: Instant) {
-    (phase, sliceEnd) = (.held, nil)
+    phase = .held
+    sliceEnd = nil
     let jitter = TaskKey.mix(UInt64(truncatingIfNeeded: now.nanoseconds)) % UInt64(GateLimits.lead.inNanoseconds)
     lead = GateLimits.lead + .nanoseconds(jitter)
   }

@@ -21,10 +21,13 @@ package final class ArchiveReader: @unchecked Sendable {
   package init(_ bytes: [UInt8], sheet: String? = nil, entryLimit: Int = .max) throws(TableError) {
     let archive = try ZipArchive(bytes, entryLimit: entryLimit)
     if let workbook = try Workbook(archive, sheet: sheet) {
-      (name, note, content) = (nil, workbook.note, .sheet(try SheetReader(workbook)))
+      name = nil
+      note = workbook.note
+      content = .sheet(try SheetReader(workbook))
     } else {
       let entry = try Self.dataFile(in: archive)
-      (name, note) = (entry.name, "\(TableError.quoted(entry.name.utf8)) in the zip archive")
+      name = entry.name
+      note = "\(TableError.quoted(entry.name.utf8)) in the zip archive"
       content = .file(try archive.reader(of: entry))
     }
   }

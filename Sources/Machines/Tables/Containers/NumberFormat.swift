@@ -50,7 +50,8 @@ enum NumberFormat: Equatable {
 
   /// The first section of a format code without literals, colors and locales. `[` stands for elapsed time.
   private static func symbols(of code: String) -> String {
-    var (symbols, remaining) = ("", code[...])
+    var symbols = ""
+    var remaining = code[...]
     while let symbol = remaining.popFirst(), symbol != ";" {
       switch symbol {
       case "\\", "_", "*": remaining = remaining.dropFirst()
@@ -135,7 +136,12 @@ private struct DecimalDigits {
     digits.removeSubrange(count...)
     guard carries else { return }
     while digits.last == 9 { digits.removeLast() }
-    if digits.isEmpty { (digits, point) = ([1], point + 1) } else { digits[digits.count - 1] += 1 }
+    if digits.isEmpty {
+      digits = [1]
+      point = point + 1
+    } else {
+      digits[digits.count - 1] += 1
+    }
   }
 
   func text(_ integerDigits: Int, _ fractionDigits: Int) -> String {

@@ -46,7 +46,8 @@ struct RichText {
       return UInt16(String(decoding: text[(index + 2)..<(index + 6)], as: UTF8.self), radix: 16)
     }
     guard text[...].offset(after: "_x") != nil else { return text }
-    var (result, index) = ([UInt8](), 0)
+    var result = [UInt8]()
+    var index = 0
     while index < text.count {
       var units: [UInt16] = []
       while let unit = unit(at: index) {

@@ -38,7 +38,8 @@ final class SheetReader {
   private var uncomputed = UncomputedCells()
 
   init(_ workbook: Workbook) throws(TableError) {
-    (self.workbook, source) = (workbook, try workbook.archive.reader(of: workbook.sheet))
+    self.workbook = workbook
+    source = try workbook.archive.reader(of: workbook.sheet)
   }
 
   /// Returns the next chunk of CSV, which is empty if the XML just read held no text; nil at the end.
@@ -71,7 +72,10 @@ final class SheetReader {
         throw TableError(.content, "the sheet is corrupt: row \(number) follows row \(lastRow)")
       }
       text += repeatElement(0x0a, count: number - row)
-      (row, lastRow, lastColumn, writtenColumn) = (number, number, 0, 1)
+      row = number
+      lastRow = number
+      lastColumn = 0
+      writtenColumn = 1
       totals = workbook.totals.filter { $0.rows.contains(number) }.map(\.columns)
     case .end(let tag) where isInData && tag.isNamed("row"): markOmittedCells(before: .max)
     case .start(let tag) where isInData && tag.isNamed("c"):
@@ -88,7 +92,9 @@ final class SheetReader {
     guard var cell = cell.take() else { return }
     switch event {
     case .end(let tag) where tag.isNamed("c"): return try write(cell)
-    case .start(let tag) where tag.isNamed("v"): (cell.value, cell.isInValue) = ([], true)
+    case .start(let tag) where tag.isNamed("v"):
+      cell.value = []
+      cell.isInValue = true
     case .end(let tag) where tag.isNamed("v"): cell.isInValue = false
     case .start(let tag) where tag.isNamed("f"):
       cell.hasFormula = true
@@ -162,7 +168,8 @@ final class SheetReader {
   }
 
   private func problem(_ column: Int, _ cause: String) -> TableError {
-    var (letters, remaining) = ([UInt8](), column)
+    var letters = [UInt8]()
+    var remaining = column
     while remaining > 0 {
       letters.insert(UInt8(ascii: "A") + UInt8((remaining - 1) % 26), at: 0)
       remaining = (remaining - 1) / 26

@@ -36,7 +36,8 @@ struct Workbook {
     let parts = try Self.relationships(of: entry.name, in: archive)
     let worksheets = Dictionary(parts.filter { $0.type.hasSuffix("/worksheet") }.map { ($0.id, $0.path) }) { $1 }
     var sheets: [(name: String, path: String, isVisible: Bool)] = []
-    var (uses1904, needsCalculation) = (false, false)
+    var uses1904 = false
+    var needsCalculation = false
     try Self.scan(entry, in: archive) { event throws(TableError) in
       guard case .start(let tag) = event else { return }
       if tag.isNamed("workbookPr"), let flag = try tag["date1904"] {
@@ -56,7 +57,9 @@ struct Workbook {
       }
       return entry
     }
-    (self.archive, self.uses1904, sheet) = (archive, uses1904, try part((chosen ?? first).path))
+    self.archive = archive
+    self.uses1904 = uses1904
+    sheet = try part((chosen ?? first).path)
     self.needsCalculation = needsCalculation
     totals = Self.totals(of: sheet, in: archive)
     note =
@@ -137,7 +140,8 @@ struct Workbook {
     var custom: [Int: NumberFormat] = [:]
     var formats: [NumberFormat] = []
     // Named styles and conditional formats have elements of the same names.
-    var (isInFormats, isInCellStyles) = (false, false)
+    var isInFormats = false
+    var isInCellStyles = false
     try scan(styles, in: archive) { event throws(TableError) in
       switch event {
       case .start(let tag) where tag.isNamed("numFmts"), .end(let tag) where tag.isNamed("numFmts"):

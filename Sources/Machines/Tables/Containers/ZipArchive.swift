@@ -23,7 +23,8 @@ package struct ZipArchive: Sendable {
 
   /// - Parameter entryLimit: the maximum decompressed size of any entry, in bytes.
   package init(_ bytes: [UInt8], entryLimit: Int = .max) throws(TableError) {
-    (self.bytes, self.entryLimit) = (bytes, entryLimit)
+    self.bytes = bytes
+    self.entryLimit = entryLimit
     var (count, offset) = try Self.directory(in: bytes)
     guard count <= TableLimits.maxArchiveEntries else {
       throw TableError(.content, "the zip archive has \(count) entries; the limit is \(TableLimits.maxArchiveEntries)")
@@ -88,7 +89,8 @@ package struct ZipArchive: Sendable {
   private static func entry(in bytes: [UInt8], at offset: inout Int) throws(TableError) -> Entry {
     let record = Record(bytes: bytes, start: offset)
     guard try record.integer(0, 4) == 0x0201_4b50 else { throw corrupt("a directory entry is missing") }
-    let (nameLength, extraLength) = (try record.integer(28, 2), try record.integer(30, 2))
+    let nameLength = try record.integer(28, 2)
+    let extraLength = try record.integer(30, 2)
     // The size, compressed size and header offset, in the order of the zip64 extra field. That field holds only the
     // values that overflow 32 bits.
     var values = [try record.integer(24, 4), try record.integer(20, 4), try record.integer(42, 4)]

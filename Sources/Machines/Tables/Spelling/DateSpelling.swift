@@ -24,7 +24,8 @@ struct DateSpelling {
     if let colon = text.firstIndex(of: UInt8(ascii: ":")) {
       guard let gap = text[..<colon].lastIndex(where: " T".utf8.contains), let time = Self.seconds(text[(gap + 1)...])
       else { return nil }
-      (date, secondOfDay) = (text[..<gap], time)
+      date = text[..<gap]
+      secondOfDay = time
     }
     var parts = date.split(whereSeparator: "-/., ".utf8.contains)
     let isYearFirst = parts.count == 3 && parts[0].count == 4 && Self.number(parts[0]) != nil
@@ -37,8 +38,12 @@ struct DateSpelling {
     guard parts.count == 2 else { return nil }
     switch (Self.number(parts[0]), Self.number(parts[1])) {
     case (nil, nil): return nil
-    case (let number?, nil): (day, month) = (number, Self.month(named: parts[1]))
-    case (nil, let number?): (day, month) = (number, Self.month(named: parts[0]))
+    case (let number?, nil):
+      day = number
+      month = Self.month(named: parts[1])
+    case (nil, let number?):
+      day = number
+      month = Self.month(named: parts[0])
     case (let first?, let second?):
       let separator = Unicode.Scalar(date[parts[0].endIndex])
       guard separator == "/" || year != 0 && (separator == "-" || separator == ".") else { return nil }

@@ -28,7 +28,11 @@ package struct NormalizedRow: Hashable, Sendable {
   /// Restores a digest from its stored `key` and `details`.
   package init(key: UInt64, details: UInt64) {
     func field<Field: FixedWidthInteger>(_ bit: Int) -> Field { Field(truncatingIfNeeded: details >> bit) }
-    (self.key, dayFirst, monthFirst, trailingZeros, seconds) = (key, field(0), field(16), field(32), field(48))
+    self.key = key
+    dayFirst = field(0)
+    monthFirst = field(16)
+    trailingZeros = field(32)
+    seconds = field(48)
     longNumbers = LongNumbers(rawValue: field(40)) ?? .absent
   }
 

@@ -23,7 +23,8 @@ package struct NumberSpelling {
       integerPart += remaining.dropFirst().prefix(3)
       remaining = remaining.dropFirst(4)
     }
-    let (mark, fraction) = (remaining.first, remaining.dropFirst())
+    let mark = remaining.first
+    let fraction = remaining.dropFirst()
     guard mark == nil || mark == UInt8(ascii: ".") || mark == UInt8(ascii: ","),
       integerPart.count + fraction.count > 0, fraction.allSatisfy({ $0 &- zero < 10 })
     else { return nil }
@@ -33,7 +34,8 @@ package struct NumberSpelling {
     isLong = integerPart.count >= Self.digitsOfLongNumber
     digits += integerPart
     digits.append(UInt8(ascii: "."))
-    (canonical, hasFraction) = (digits + significant, !significant.isEmpty)
+    canonical = digits + significant
+    hasFraction = !significant.isEmpty
     trailingZeros = hasFraction ? fraction.count - significant.count : 0
   }
 
