@@ -56,7 +56,8 @@ import Testing
       let hasBegun = try await Program.wait { try await commandJSON(url, "batch", ids.last!)["running"]?.int ?? 0 > 0 }
       #expect(hasBegun)
     }
-    let (first, second) = (ids[0], ids[1])
+    let first = ids[0]
+    let second = ids[1]
     let isDone = try await Program.wait { try await commandJSON(urls[1], "batch", second)["state"]?.string == "done" }
     #expect(isDone)
     let other = try await commandJSON(urls[0], "batch", first)

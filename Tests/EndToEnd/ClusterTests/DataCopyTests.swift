@@ -26,7 +26,10 @@ import Testing
     private let client: HTTPClient
     let directory = FileManager.default.temporaryDirectory.appending(path: "ignareo-copies-\(UUID())")
 
-    private init(_ ledger: Ledger) { (self.ledger, client) = (ledger, HTTPClient(loop: ledger.loop)) }
+    private init(_ ledger: Ledger) {
+      self.ledger = ledger
+      client = HTTPClient(loop: ledger.loop)
+    }
 
     static func run(_ body: @escaping @Sendable (Fixture, _ first: Member) async throws -> Void) async throws {
       try await Ledger.open(delay: .zero) { ledger in

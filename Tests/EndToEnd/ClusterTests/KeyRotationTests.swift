@@ -68,7 +68,8 @@ import Testing
   @Test("any member can rotate the key without downtime, every key file is updated, and a restart uses the new key")
   func rotation() async throws {
     defer { try? FileManager.default.removeItem(at: directory) }
-    let (old, new) = (try await keygen(), try await keygen())
+    let old = try await keygen()
+    let new = try await keygen()
     let first = try await start("coordinator", "c", key: old)
     var members = [first]
     for name in ["n1", "n2"] { members.append(try await start("node", name, key: old, join: [first])) }
@@ -120,7 +121,8 @@ import Testing
     plain.send(SIGTERM)
     try await plain.exitStatus()
 
-    let (key, stranger) = (try await keygen(), try await keygen())
+    let key = try await keygen()
+    let stranger = try await keygen()
     let member = try await start("node", "n", key: key)
     let foreign = directory.appending(path: "foreign.key").path
     try Data(stranger.utf8).write(to: URL(filePath: foreign))

@@ -36,7 +36,8 @@ final class Ledger: HTTPHandler, @unchecked Sendable {
   }
 
   private init(_ loop: EventLoop, delay: Duration, _ host: String) throws {
-    (self.loop, self.delay) = (loop, delay)
+    self.loop = loop
+    self.delay = delay
     server = try HTTPServer(loop: loop, address: SocketAddress(ip: host, port: 0)!, handler: self)
   }
 

@@ -45,7 +45,8 @@ final class RestartableCluster: @unchecked Sendable {
   }
 
   private init(_ directory: URL, _ client: HTTPClient, nodes: Int, _ nodeFlags: [String]) async throws {
-    (self.directory, self.client) = (directory, client)
+    self.directory = directory
+    self.client = client
     let (coordinator, ready) = try await Self.start("coordinator", "c", [], directory)
     coordinatorURL = "http://\(ready.http)"
     members.append(coordinator)
@@ -62,7 +63,8 @@ final class RestartableCluster: @unchecked Sendable {
     let program = try launch(
       role, common + ["--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0"], directory)
     let ready = try JSONValue.parse(try await program.firstLine())
-    let (http, gossip) = (ready["http"]?.string ?? "", ready["gossip"]?.string ?? "")
+    let http = ready["http"]?.string ?? ""
+    let gossip = ready["gossip"]?.string ?? ""
     let member = Member(
       role: role, name: name, program: program, flags: common + ["--http", http, "--gossip", gossip])
     return (member, (http, gossip))

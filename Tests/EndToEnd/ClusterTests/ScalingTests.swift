@@ -11,7 +11,8 @@ import Testing
     #expect(program.outputLines.count == 1)
     let statistics = try JSONValue.parse(program.output)
     #expect(statistics["nodes"]?.int == 1)
-    let (rate, offered) = (statistics["rate_per_s"]?.double ?? 0, statistics["offered_per_s"]?.double ?? 0)
+    let rate = statistics["rate_per_s"]?.double ?? 0
+    let offered = statistics["offered_per_s"]?.double ?? 0
     #expect(rate > 0.9 * offered && offered > 900, "\(rate) of \(offered)")
     for name in ["scheduler_us", "records_us", "busy"] { #expect(statistics[name]?.double ?? 0 > 0, "\(name)") }
     for name in ["lag_ms", "probe_ms"] { #expect(statistics[name]?["p50"] != nil && statistics[name]?["p99"] != nil) }

@@ -121,7 +121,8 @@ import Testing
     func token(_ name: String) async throws -> String {
       try await run(["token", "new", "--role", "submit", "--name", name, "--secure", cluster]).outputLines[0]
     }
-    let (ann, bob) = (try await token("ann"), try await token("bob"))
+    let ann = try await token("ann")
+    let bob = try await token("bob")
     // SIGHUP makes the coordinator reload its credentials directory.
     boss.program.send(SIGHUP)
     let flags = ["--ca", cluster + "/authorities.pem", "--coordinator", boss.http]

@@ -40,7 +40,8 @@ import Testing
         }
         try #require(isDone, "seed \(seed): the batch does not end: \(last?.text ?? "no answer")")
         await seen.read(crew, path)
-        let (counts, effects) = (ledger.counts, ledger.total)
+        let counts = ledger.counts
+        let effects = ledger.total
         // The scheduler quarantines (gives up on) a task that seems to crash nodes. It suspects a task after two node
         // deaths, and each quarantined task takes one more death.
         let verdict = Verdict(seen.results, counts, maxQuarantined: max(0, kills.nodes - 2))

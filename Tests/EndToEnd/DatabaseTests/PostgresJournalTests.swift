@@ -22,7 +22,8 @@ import Testing
   /// Runs a test against a PostgreSQL server. The test's `make` argument opens the journal for one coordinator, given
   /// the name of that coordinator's data directory.
   static func run(on server: PostgresServer? = nil, _ body: @escaping TestBody) async throws {
-    let (server, directory) = (try server ?? PostgresServer(), TemporaryDirectory())
+    let server = try server ?? PostgresServer()
+    let directory = TemporaryDirectory()
     defer { directory.remove() }
     let loop = try EventLoop.start(name: "journal")
     defer { loop.stop() }
@@ -46,7 +47,8 @@ import Testing
   @Test("a standby replays every write, truncation and drop, whether it followed from the start or starts empty")
   func replay() async throws {
     try await Self.run { make, loop in
-      let (active, warm) = (try await make("active"), try await make("warm"))
+      let active = try await make("active")
+      let warm = try await make("warm")
       let engine = try await active.win()
       var random = SplitMix64(seed: 1)
       var expected: [LogID: [UInt8]] = [:]
@@ -97,9 +99,11 @@ import Testing
   func fence() async throws {
     try await Self.run { make, loop in
       for round in 0..<10 {
-        let (old, new) = (try await make("a\(round)"), try await make("b\(round)"))
+        let old = try await make("a\(round)")
+        let new = try await make("b\(round)")
         let log = LogID(UUIDv7(at: Timestamp(milliseconds: Int64(round)), random: 1, 1), .results)
-        let (engine, acknowledged) = (try await old.win(), Notifications())
+        let engine = try await old.win()
+        let acknowledged = Notifications()
         engine.engine.create(log)
         func write() {
           engine.engine.append([UInt8(truncatingIfNeeded: acknowledged.count)], to: log)
@@ -176,7 +180,8 @@ import Testing
     let server = try PostgresServer()
     try await Self.run(on: server) { make, loop in
       let active = try await make("a")
-      let (engine, completions) = (try await active.win(), Notifications())
+      let engine = try await active.win()
+      let completions = Notifications()
       engine.engine.create(Self.log)
       engine.engine.append([1], to: Self.log)
       await engine.makeDurable(Self.log)
@@ -200,7 +205,8 @@ import Testing
     let server = try PostgresServer()
     try await Self.run(on: server) { make, loop in
       let active = try await make("a")
-      let (engine, completions) = (try await active.win(), Notifications())
+      let engine = try await active.win()
+      let completions = Notifications()
       let other = LogID(UUIDv7(at: Timestamp(milliseconds: 1), random: 1, 1), .results)
       for log in [Self.log, other] { engine.engine.create(log) }
       engine.engine.append([UInt8](repeating: 1, count: 3 << 20), to: other)
@@ -229,7 +235,8 @@ import Testing
     let server = try PostgresServer()
     try await Self.run(on: server) { make, _ in
       let active = try await make("a")
-      let (engine, completions) = (try await active.win(), Notifications())
+      let engine = try await active.win()
+      let completions = Notifications()
       engine.engine.create(Self.log)
       engine.engine.append([1], to: Self.log)
       await engine.makeDurable(Self.log)
@@ -300,8 +307,10 @@ import Testing
   @Test("a truncated or extended cache is rebuilt without truncating the database", arguments: [0, 2, 9])
   func tamperedCache(length: Int) async throws {
     try await Self.run { make, loop in
-      let (old, standby) = (try await make("a"), try await make("b"))
-      let (engine, log) = (try await old.win(), LogID(Self.log.owner, .tasks))
+      let old = try await make("a")
+      let standby = try await make("b")
+      let engine = try await old.win()
+      let log = LogID(Self.log.owner, .tasks)
       var record = RecordWriter()
       let manifest = BatchManifest(
         id: log.owner, name: nil, createdAt: WallClock.now, hasIDs: false, idempotencyKey: nil, digest: nil,

@@ -41,7 +41,8 @@ final class PostgresServer: Sendable {
 
   /// - Parameter settings: further lines of postgresql.conf.
   init(authentication: Authentication = .scram, tls: Bool = false, settings: [String] = []) throws {
-    (directory, port) = (try ServerDirectory(), try Self.freePort())
+    directory = try ServerDirectory()
+    port = try Self.freePort()
     try directory.run("cp -a \(try Self.template.get().path)/data data")
     var lines = [
       "listen_addresses = '127.0.0.1'", "fsync = off", "shared_buffers = 16MB", "dynamic_shared_memory_type = mmap",
@@ -61,7 +62,8 @@ final class PostgresServer: Sendable {
 
   /// Starts a streaming replica of `primary`.
   init(replicaOf primary: PostgresServer) throws {
-    (directory, port) = (try ServerDirectory(), try Self.freePort())
+    directory = try ServerDirectory()
+    port = try Self.freePort()
     let source = "-h \(primary.directory.path) -p \(primary.port) -U postgres"
     try directory.run("pg_basebackup \(source) --no-sync --checkpoint fast --write-recovery-conf -D data")
     try start()
@@ -130,7 +132,8 @@ final class PostgresServer: Sendable {
       let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
       defer { close(descriptor) }
       var address = sockaddr_in()
-      (address.sin_family, address.sin_port) = (sa_family_t(AF_INET), port.bigEndian)
+      address.sin_family = sa_family_t(AF_INET)
+      address.sin_port = port.bigEndian
       address.sin_addr.s_addr = INADDR_LOOPBACK.bigEndian
       let status = withUnsafeBytes(of: address) {
         bind(descriptor, $0.baseAddress!.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count))

@@ -12,10 +12,13 @@ struct ClientHTTP2Tests {
   func multiplexed() async throws {
     let server = try Nginx()
     try await withClient { client in
-      var (done, versions, bodies): (Int, Set<String>, Set<String>) = (0, [], [])
+      var done: Int = 0
+      var versions: Set<String> = []
+      var bodies: Set<String> = []
       for number in 0..<50 {
         var request = HTTPClientRequest("https://localhost:\(server.port)/\(number)")
-        (request.verifiesTLS, request.version) = (false, .http2)
+        request.verifiesTLS = false
+        request.version = .http2
         var body: [UInt8] = []
         client.start(
           request, onHead: { versions.insert($0.httpVersion) }, onBody: { body += $0 },
@@ -37,7 +40,8 @@ struct ClientHTTP2Tests {
       var results: [Result<HTTPClientTiming, HTTPClientError>] = []
       func post() {
         var request = HTTPClientRequest("https://localhost:\(server.port)/", method: "POST", body: .bytes([1]))
-        (request.verifiesTLS, request.version) = (false, .http2)
+        request.verifiesTLS = false
+        request.version = .http2
         client.start(request, onBody: { _ in }) {
           results.append($0)
           if results.count + client.transferCount < 600 { post() }
@@ -57,7 +61,8 @@ struct ClientHTTP2Tests {
     let server = try Nginx()
     try await withClient { client async throws in
       var request = HTTPClientRequest("https://localhost:\(server.port)/x")
-      (request.verifiesTLS, request.version) = (false, .http1)
+      request.verifiesTLS = false
+      request.version = .http1
       #expect(try await client.fetch(request).httpVersion == "1.1")
     }
   }

@@ -20,7 +20,8 @@ import Testing
     try #require(status == 0, "\(output)")
 
     let seen = try JSONValue.parse(output)
-    let (plain, open) = (try #require(seen["prometheus"]), try #require(seen["openmetrics"]))
+    let plain = try #require(seen["prometheus"])
+    let open = try #require(seen["openmetrics"])
     #expect(plain["content_type"]?.string == "text/plain; version=0.0.4; charset=utf-8")
     #expect(open["content_type"]?.string == "application/openmetrics-text; version=1.0.0; charset=utf-8")
     #expect(plain["families"] == open["families"])

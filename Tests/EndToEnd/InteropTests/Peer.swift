@@ -95,7 +95,8 @@ final class PeerOutput: Sendable {
   /// Reads the pipe on a dedicated thread. Foundation's `readabilityHandler` is unsafe here. If a child of another test
   /// inherits the descriptor, the descriptor stays in Dispatch's epoll set and the test process crashes.
   init() {
-    let (handle, state) = (pipe.fileHandleForReading, state)
+    let handle = pipe.fileHandleForReading
+    let state = state
     Thread.detachNewThread {
       while case let bytes = handle.availableData, !bytes.isEmpty { Self.append(bytes, to: state) }
     }

@@ -13,7 +13,10 @@ func fuzzBatchLogs(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   guard let form = bytes.first else { return 0 }
   checkTerm(bytes)
   var (tasks, results) = halves(Array(bytes.dropFirst()))
-  if form & 1 == 0 { (tasks, results) = (framed(tasks), framed(results)) }
+  if form & 1 == 0 {
+    tasks = framed(tasks)
+    results = framed(results)
+  }
   let whole = scan(tasks, .whole)
   for chunking in [Chunking.uneven, .single] {
     require(scan(tasks, chunking) == whole, "pieces of a log are read otherwise than the whole")
@@ -103,7 +106,8 @@ private func scan(_ log: [UInt8], _ chunking: Chunking) -> Scanned {
   }
   for piece in chunking.chunks(log) { _ = scanner.feed(piece, take) }
   scanned.end = scanner.finish(take)
-  (scanned.corruption, scanned.corruptBytes) = (scanner.corruptRanges, scanner.corruptBytes)
+  scanned.corruption = scanner.corruptRanges
+  scanned.corruptBytes = scanner.corruptBytes
   let recordBytes = scanned.records.reduce(0) { $0 + RecordFrame.headerBytes + $1.payload.count }
   require(recordBytes + scanned.corruptBytes == scanned.end && scanned.end <= log.count, "bytes that are neither")
   require(zip(scanned.records, scanned.records.dropFirst()).allSatisfy { $0.offset < $1.offset }, "records go back")
@@ -163,7 +167,8 @@ private func takeOver(_ recovery: BatchRecovery) {
       survived: $0.survivedSeconds)
   }
   let total = table.count
-  var (results, seen) = (finishedTaskCount(recovery) + ends.count, Set(ends.map(\.index)))
+  var results = finishedTaskCount(recovery) + ends.count
+  var seen = Set(ends.map(\.index))
   require(seen.count == ends.count, "two results from the journal alone")
   var scheduler = Scheduler(seed: 1)
   var effects: [Scheduler.Effect] = []

@@ -18,7 +18,9 @@ func fuzzDNSResolver(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
 
   var machine = ResolverMachine(configuration, random: SplitMix64(seed: 1))
   var inputs = [ResolverInput.lookUp(WaiterID(1), host: "a.test", group: 0)]
-  var (now, ids, results) = (Instant.zero, Set<UInt16>(), 0)
+  var now = Instant.zero
+  var ids = Set<UInt16>()
+  var results = 0
   while let deadline = inputs.isEmpty ? machine.nextDeadline : now {
     now = deadline
     require(now < .zero + .seconds(600), "a lookup without an end")

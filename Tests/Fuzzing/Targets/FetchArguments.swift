@@ -17,7 +17,8 @@ func fuzzFetchArguments(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   _ = CrawlStep(json: arguments)?.site?.sites
   _ = CheckFailure(message: arguments.string ?? "")
   if let flow = try? compiler.flow(arguments) { _ = try? FlowOverrides(flow: arguments, flow, compiler) }
-  let (cold, warm) = (try? compiler.plan(arguments), try? compiler.plan(arguments))
+  let cold = try? compiler.plan(arguments)
+  let warm = try? compiler.plan(arguments)
   precondition(cold?.request.headers == warm?.request.headers, "the cache changed a request")
   let outline = FetchOutline(type: "http", args: arguments)
   var collisions = WriteCollisions(generatedHeader: nil)

@@ -33,7 +33,8 @@ private func decodeAll(_ bytes: [UInt8], _ chunking: Chunking) -> DecodeOutcome 
   var outcome = DecodeOutcome()
   do throws(GzipError) {
     for piece in chunking.chunks(bytes) {
-      var (offset, before) = (0, 0)
+      var offset = 0
+      var before = 0
       while let part = try reader.next(in: piece.span, at: &offset) {
         outcome.take(part)
         require(before <= offset && offset <= piece.count, "the place left the input")

@@ -39,7 +39,8 @@ private func checkReferences(of page: [UInt8], links: PageLinks) {
 private func checkXML(_ text: String, on page: [UInt8]) {
   guard let document = try? HTMLDocument(xml: page) else { return }
   checkTree(document, of: page)
-  var (trees, work) = (PageTrees(xml: document, source: page), 1_000_000)
+  var trees = PageTrees(xml: document, source: page)
+  var work = 1_000_000
   guard let selector = try? Selector(text), selector.values(in: HTMLDocument(page), limit: 1, work: &work)?.count == 1
   else { return }
   require(trees.values(of: selector, limit: 1, work: &work) { url, _ in url } != [], "a selector has lost its match")
@@ -48,7 +49,8 @@ private func checkXML(_ text: String, on page: [UInt8]) {
 /// Extracting the main content must never drop all of the text, and the size of the Markdown must be bounded by the
 /// work spent.
 private func checkMarkdown(of page: [UInt8], isXML: Bool) {
-  let (document, steps) = (HTMLDocument(page, isXHTML: isXML), 10_000_000)
+  let document = HTMLDocument(page, isXHTML: isXML)
+  let steps = 10_000_000
   var work = steps
   guard let content = MainContent(of: document, work: &work)?.markdown(work: &work, resolve: { url, _ in url }) else {
     return
@@ -112,7 +114,10 @@ private func checkStart(_ text: String, on page: [UInt8]) {
 
 private func checkTree(_ document: HTMLDocument, of bytes: [UInt8]) {
   require(document.nodeCount <= bytes.count + 300, "\(bytes.count) bytes give \(document.nodeCount) nodes")
-  var (pending, visited, textBytes, roots) = ([HTMLDocument.Node(0)], 0, 0, 0)
+  var pending = [HTMLDocument.Node(0)]
+  var visited = 0
+  var textBytes = 0
+  var roots = 0
   while let parent = pending.popLast() {
     textBytes += document.data(of: parent).count
     let names = document.attributes(of: parent).map(\.name)

@@ -5,9 +5,14 @@ import HTTP
 func fuzzHTTPRequests(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   var tight = HTTPLimits()
-  (tight.maxStartLineBytes, tight.maxHeaderBlockBytes, tight.maxHeaderFields) = (40, 100, 4)
-  (tight.maxChunkLineBytes, tight.maxTrailerBlockBytes, tight.maxTrailerFields) = (8, 20, 2)
-  (tight.maxBodyBytes, tight.maxEmptyLines) = (16, 2)
+  tight.maxStartLineBytes = 40
+  tight.maxHeaderBlockBytes = 100
+  tight.maxHeaderFields = 4
+  tight.maxChunkLineBytes = 8
+  tight.maxTrailerBlockBytes = 20
+  tight.maxTrailerFields = 2
+  tight.maxBodyBytes = 16
+  tight.maxEmptyLines = 2
   for limits in [HTTPLimits.standard, tight] {
     let whole = parseEvents(bytes, .whole, limits)
     require(parseEvents(bytes, .single, limits) == whole, "single bytes say something else")
@@ -85,7 +90,8 @@ private func parseEvents(_ bytes: [UInt8], _ chunking: Chunking, _ limits: HTTPL
 /// Serializes the leading complete HTTP/1.1 requests, and returns the bytes with the events that parsing them must
 /// yield.
 private func rewritten(_ all: [ParseEvent]) -> (events: [ParseEvent], bytes: [UInt8]) {
-  var (events, bytes): ([ParseEvent], [UInt8]) = ([], [])
+  var events: [ParseEvent] = []
+  var bytes: [UInt8] = []
   var rest = all[...]
   while case .head(let head)? = rest.popFirst(), head.version == .http11 {
     var body: [UInt8] = []

@@ -104,7 +104,8 @@ private func closesIrregularly(_ head: HTTPResponseHead) -> Bool {
 /// Serializes the leading complete HTTP/1.1 responses, and returns the bytes with the events that parsing them must
 /// yield.
 private func rewritten(_ all: [ParseEvent]) -> (events: [ParseEvent], bytes: [UInt8]) {
-  var (events, bytes): ([ParseEvent], [UInt8]) = ([], [])
+  var events: [ParseEvent] = []
+  var bytes: [UInt8] = []
   var rest = all[...]
   while case .head(let head, let isFinal)? = rest.popFirst(), head.version == .http11, !closesIrregularly(head) {
     var message: [ParseEvent] = [.head(head, isFinal: isFinal)]

@@ -21,7 +21,8 @@ func fuzzPostgresWire(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
 }
 
 private func frames(_ bytes: [UInt8]) -> [[UInt8]] {
-  var (frames, rest): ([[UInt8]], ArraySlice<UInt8>) = ([], bytes[...])
+  var frames: [[UInt8]] = []
+  var rest: ArraySlice<UInt8> = bytes[...]
   while !rest.isEmpty {
     let length = 1 + rest.dropFirst().prefix(4).reduce(0) { $0 << 8 | Int($1) }
     frames.append(Array(rest.prefix(length)))

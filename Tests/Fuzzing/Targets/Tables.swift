@@ -15,7 +15,9 @@ func fuzzTables(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   if !options.makesItems, choice & 0x20 != 0 { options.template = choice & 0x40 == 0 ? byName : byColumnNumber }
   // The low four bits have more values than there are formats, so the higher values enable additional options.
   if choice & 0xf >= 6, !options.makesItems {
-    (options.skipsInvalid, options.keepsColumns, options.digestsRows) = (true, true, true)
+    options.skipsInvalid = true
+    options.keepsColumns = true
+    options.digestsRows = true
     if choice & 0x60 == 0x40 { options.template = typed }
     options.defaults = try! JSONValue.parse(#"{"attempts":2,"args":{"headers":{"A":"b"}}}"#)
   }

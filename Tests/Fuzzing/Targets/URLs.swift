@@ -4,7 +4,8 @@
 /// URL, and the fast paths must agree with the full parser.
 func fuzzURLs(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let lines = input(start, count).split(separator: 10, maxSplits: 1, omittingEmptySubsequences: false)
-  let (link, baseText) = (Array(lines[0]), Array(lines.last ?? []))
+  let link = Array(lines[0])
+  let baseText = Array(lines.last ?? [])
   let base = ParsedURL(baseText)
   let url = ParsedURL(link, base: base)
   require(isSame(url, try? URLParser.parseInFull(link[...], base: base, dialect: .standard)), "the fast path differs")

@@ -6,7 +6,9 @@ import HTTP
 func fuzzWebSocket(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   var tight = WebSocketLimits()
-  (tight.maxFrameBytes, tight.maxMessageBytes, tight.maxMessageFragments) = (8, 12, 3)
+  tight.maxFrameBytes = 8
+  tight.maxMessageBytes = 12
+  tight.maxMessageFragments = 3
   for role in [WebSocketRole.server, client] {
     for limits in [WebSocketLimits.standard, tight] {
       let whole = readEvents(bytes, .whole, role, limits)
@@ -83,7 +85,8 @@ private func checkWriting(_ all: [ReadEvent]) {
 
 private func checkMachine(_ bytes: [UInt8]) {
   var machine = WebSocketMachine(role: .server)
-  var (output, ends): ([UInt8], Int) = ([], 0)
+  var output: [UInt8] = []
+  var ends: Int = 0
   for piece in Chunking.uneven.chunks(bytes) {
     var offset = 0
     while let event = machine.next(in: piece.span, at: &offset, output: &output) {

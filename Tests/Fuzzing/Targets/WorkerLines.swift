@@ -34,7 +34,8 @@ private func requirePause(_ pause: Duration?) {
 /// Checks a message about a permit (the node's permission for a worker to send one request to a host) by feeding it to
 /// a `HostGate`, which enforces the per-host limits.
 private func check(_ message: PermitMessage) {
-  var (gate, effects) = (HostGate(leasesExpire: false), [HostGate.Effect]())
+  var gate = HostGate(leasesExpire: false)
+  var effects = [HostGate.Effect]()
   func enter(_ request: PermitRequest) -> Claim {
     let terms = Claim.Terms(limit: request.limit, timeoutSeconds: request.timeoutSeconds)
     let claim = gate.enter(request.host, .request, terms, at: .zero, into: &effects)

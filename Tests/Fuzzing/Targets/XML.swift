@@ -5,7 +5,8 @@ import XML
 /// decoded text must never be longer than the input.
 func fuzzXML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
-  let (whole, urls) = (events([bytes]), sitemap([bytes]))
+  let whole = events([bytes])
+  let urls = sitemap([bytes])
   let afterDoctype = events([bytes], skipsDoctype: true)
   for cut in [Chunking.uneven, .single] {
     require(events(cut.chunks(bytes)) == whole, "pieces give other events")
@@ -23,7 +24,8 @@ func fuzzXML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
 
 private func events(_ pieces: [[UInt8]], skipsDoctype: Bool = false) -> Result<[XMLScanner.Event], XMLError> {
   Result { () throws(XMLError) in
-    var (scanner, events) = (XMLScanner(skipsDoctype: skipsDoctype), [XMLScanner.Event]())
+    var scanner = XMLScanner(skipsDoctype: skipsDoctype)
+    var events = [XMLScanner.Event]()
     for piece in pieces {
       scanner.append(piece)
       while let event = try scanner.next() { events.append(event) }
@@ -35,7 +37,8 @@ private func events(_ pieces: [[UInt8]], skipsDoctype: Bool = false) -> Result<[
 
 private func sitemap(_ pieces: [[UInt8]]) -> Result<[UInt8], TableError> {
   Result { () throws(TableError) in
-    var (reader, text) = (SitemapReader(), [UInt8]())
+    var reader = SitemapReader()
+    var text = [UInt8]()
     for piece in pieces { text += try reader.read(piece) }
     try reader.end()
     return text

@@ -47,7 +47,8 @@ private func uncompressedArchive(_ files: [(String, [UInt8])]) -> [UInt8] {
   func fields(_ values: (value: Int, bytes: Int)...) -> [UInt8] {
     values.flatMap { field in (0..<field.bytes).map { UInt8(truncatingIfNeeded: field.value >> (8 * $0)) } }
   }
-  var (body, directory) = ([UInt8](), [UInt8]())
+  var body = [UInt8]()
+  var directory = [UInt8]()
   for (name, data) in files {
     let crc = ~data.reduce(UInt32.max) { $0 >> 8 ^ crcTable[Int(UInt8(truncatingIfNeeded: $0) ^ $1)] }
     let common = fields((0, 10), (Int(crc), 4), (data.count, 4), (data.count, 4), (name.utf8.count, 4))

@@ -38,7 +38,8 @@ struct Manifest: Equatable {
   init(_ text: String) {
     let code = SourceText(text).code.joined(separator: "\n")
     // In `code`, comments are replaced by spaces and offsets are unchanged, so a match there is never inside a comment.
-    let (all, codeBytes) = (Array(text.utf8), Array(code.utf8))
+    let all = Array(text.utf8)
+    let codeBytes = Array(code.utf8)
     let layers = Self.layers(in: text)
     var found: [Target] = []
     for (opening, kind) in Self.openings {

@@ -24,7 +24,8 @@ private struct Scan {
   init(bytes: [UInt8]) {
     self.bytes = bytes
     let blank = bytes.map { $0 == UInt8(ascii: "\n") ? $0 : UInt8(ascii: " ") }
-    (codeBytes, commentBytes) = (blank, blank)
+    codeBytes = blank
+    commentBytes = blank
   }
 
   func at(_ offset: Int) -> UInt8 { position + offset < bytes.count ? bytes[position + offset] : 0 }

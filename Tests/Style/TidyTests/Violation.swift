@@ -16,7 +16,8 @@ struct TreeFile {
   let swift: SourceText?
 
   init(_ path: String, _ text: String) {
-    (self.path, self.text) = (path, text)
+    self.path = path
+    self.text = text
     var lines = String.lines(of: Array(text.utf8))
     if lines.last == "" { lines.removeLast() }
     self.lines = lines

@@ -27,7 +27,8 @@ package final class TestAuthority: @unchecked Sendable {
     let key: OpaquePointer = shim_make_key()
     let x509 = Self.make(
       name, key, from: -3600, to: 86_400, isAuthority: true, names: [], by: issuer.map { ($0.x509, $0.key) })
-    (self.key, self.x509) = (key, x509)
+    self.key = key
+    self.x509 = x509
     certificate = Self.text { PEM_write_bio_X509($0, x509) }
   }
 

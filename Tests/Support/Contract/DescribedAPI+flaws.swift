@@ -63,7 +63,8 @@ extension DescribedAPI {
 
   /// Validates the document's examples against their schemas. `seen` is the number of examples checked.
   package var exampleFlaws: (seen: Int, flaws: [String]) {
-    var (seen, flaws): (Int, [String]) = (0, [])
+    var seen: Int = 0
+    var flaws: [String] = []
     func check(_ example: JSONValue, _ schema: JSONValue) {
       seen += 1
       flaws += faults(inRequest: example, by: schema).map { "\(example): \($0)" }

@@ -17,8 +17,11 @@ package final class DescribedAPI: Sendable {
     let body: [UInt8]
 
     package init(method: String, path: String, status: Int, headers: HTTPHeaders, body: [UInt8]) {
-      (self.method, self.path, self.status) = (method, path, status)
-      (self.headers, self.body) = (headers, body)
+      self.method = method
+      self.path = path
+      self.status = status
+      self.headers = headers
+      self.body = body
     }
   }
 
@@ -41,8 +44,10 @@ package final class DescribedAPI: Sendable {
     self.document = document
     items = members(document["paths"])
     let components = document["components"]
-    (schemas, responses) = (members(components?["schemas"]), members(components?["responses"]))
-    (headers, parameters) = (members(components?["headers"]), members(components?["parameters"]))
+    schemas = members(components?["schemas"])
+    responses = members(components?["responses"])
+    headers = members(components?["headers"])
+    parameters = members(components?["parameters"])
     strictChecker = SchemaChecker(schemas: schemas, isStrict: true)
     lenientChecker = SchemaChecker(schemas: schemas, isStrict: false)
   }
@@ -176,7 +181,8 @@ package final class DescribedAPI: Sendable {
 
   /// Splits a body into its non-empty lines. In an unoptimized build, `split` takes seconds for a large body.
   private static func lines(of body: [UInt8]) -> [ArraySlice<UInt8>] {
-    var (lines, rest) = ([ArraySlice<UInt8>](), body[...])
+    var lines = [ArraySlice<UInt8>]()
+    var rest = body[...]
     while !rest.isEmpty {
       let end = rest.firstMatch(of: [0x0a]) ?? rest.endIndex
       if end > rest.startIndex { lines.append(rest[..<end]) }

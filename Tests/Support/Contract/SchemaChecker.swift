@@ -10,7 +10,10 @@ package struct SchemaChecker: Sendable {
   /// documented.
   let isStrict: Bool
 
-  package init(schemas: [String: JSONValue], isStrict: Bool) { (self.schemas, self.isStrict) = (schemas, isStrict) }
+  package init(schemas: [String: JSONValue], isStrict: Bool) {
+    self.schemas = schemas
+    self.isStrict = isStrict
+  }
 
   /// The result of validating one value against one schema.
   private struct Verdict {

@@ -107,7 +107,8 @@ enum EngineRule: CaseIterable, Sendable {
   private func checkReadTransforms(_ engine: TestEngine) async throws {
     engine.engine.create(Self.log)
     engine.engine.append(Array(repeating: 1, count: 100_000), to: Self.log)
-    let (callbacks, loop) = (Notifications(), engine.loop)
+    let callbacks = Notifications()
+    let loop = engine.loop
     engine.engine.read(Self.log, from: 0, count: 100_000, transform: { _ in loop.isCurrent }) { wasOnLoop in
       #expect(!wasOnLoop && callbacks.count == 0)
       callbacks.count += 1

@@ -20,7 +20,10 @@ final class TestEngine: @unchecked Sendable {
   let engine: any JournalEngine
   let loop: EventLoop
 
-  init(_ engine: any JournalEngine, _ loop: EventLoop) { (self.engine, self.loop) = (engine, loop) }
+  init(_ engine: any JournalEngine, _ loop: EventLoop) {
+    self.engine = engine
+    self.loop = loop
+  }
 
   func makeDurable(_ log: LogID) async {
     await withUnsafeContinuation { continuation in engine.makeDurable(log) { continuation.resume() } }

@@ -13,11 +13,15 @@ import Testing
   }
 
   private static func extract(_ bytes: [UInt8], step: Int = 4_096) throws(BackupReader.Failure) -> [String: [UInt8]] {
-    var (reader, files, name) = (BackupReader(), [String: [UInt8]](), "")
+    var reader = BackupReader()
+    var files = [String: [UInt8]]()
+    var name = ""
     for start in stride(from: 0, to: bytes.count, by: step) {
       for event in try reader.read(bytes[start...].prefix(step)) {
         switch event {
-        case .member(let next): (name, files[next]) = (next, [])
+        case .member(let next):
+          name = next
+          files[next] = []
         case .data(let data): files[name]? += data
         }
       }

@@ -168,7 +168,8 @@ import Testing
   @Test("a truncated result log yields each of its complete results once")
   func tornResults() {
     let logs = Self.logs(total: 4, results: [3, 1, 0, 2])
-    let (tasks, results) = (logs.tasks.flatMap { $0 }, logs.results.flatMap { $0 })
+    let tasks = logs.tasks.flatMap { $0 }
+    let results = logs.results.flatMap { $0 }
     var known = 0
     for count in 0...results.count {
       let recovery = Self.recover(tasks, Array(results[..<count]))
@@ -214,7 +215,8 @@ import Testing
     let order = (0..<40).map { $0 }.shuffled(using: &random)
     let logs = Self.logs(
       total: 40, results: Array(order.prefix(30)), also: [.sent(shard: Self.shard, node: "n2", indexes: [35])])
-    var (tasks, results) = (logs.tasks.flatMap { $0 }, logs.results.flatMap { $0 })
+    var tasks = logs.tasks.flatMap { $0 }
+    var results = logs.results.flatMap { $0 }
     for _ in 0..<Int.random(in: 0...4, using: &random) {
       switch Int.random(in: 0..<4, using: &random) {
       case 0: results.removeLast(Int.random(in: 0..<results.count / 2, using: &random))
@@ -238,7 +240,8 @@ import Testing
     var progress = BatchProgress()
     progress.counts.add(.ok, 5)
     progress.counts.add(.unknown, 2)
-    (progress.retried, progress.isCancelled) = (3, true)
+    progress.retried = 3
+    progress.isCancelled = true
     var durations = Histogram()
     for value in [1, 63, 64, 1_000, 123_456_789] as [UInt64] { durations.record(value) }
     let outcome = BatchOutcome(

@@ -146,7 +146,8 @@ import Testing
 
   @Test("a shard carries its first deadline, and cancelling an overdue task is retried until the node is reached")
   func deadlineOnTheNode() {
-    var (driver, table) = (DispatchDriver(), TaskTable())
+    var driver = DispatchDriver()
+    var table = TaskTable()
     _ = driver.node("a", capacity: 3)
     for deadline: UInt32 in [0, 900_000, 5_000, 4_000] {
       table.append(TaskTraits(NodeConstraint(type: "echo"), deadline: deadline), repeatable: true)

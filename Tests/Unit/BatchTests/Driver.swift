@@ -92,7 +92,8 @@ struct Driver {
   ) -> NodeReport {
     var report = NodeReport(
       name: name, capacity: capacity, taskTypes: ["echo", "http", "flow"] + workers.keys.sorted(), workerSlots: workers)
-    (report.enforcesLimits, report.connectionsPerHost) = (true, connections)
+    report.enforcesLimits = true
+    report.connectionsPerHost = connections
     for store in ["files", "other"] { report.tags[NodeTag.store(store).name] = "" }
     return report
   }

@@ -16,7 +16,8 @@ import Testing
   func total(seed: UInt64) {
     var random = SplitMix64(seed: seed)
     var writer = LogWriter(LogID(BatchRecoveryTests.id, .tasks))
-    var (expected, unfinished) = (ExpectedResults(), [Int: Int]())
+    var expected = ExpectedResults()
+    var unfinished = [Int: Int]()
     var resultCount = 0
     for _ in 0..<100 {
       let mark = writer.mark
@@ -86,7 +87,8 @@ import Testing
 
   @Test("an item is pending until its task is durable, and again when it is returned")
   func pendingItems() {
-    let (pool, batch) = (PoolMachineTests.ids[0], PoolMachineTests.ids[1])
+    let pool = PoolMachineTests.ids[0]
+    let batch = PoolMachineTests.ids[1]
     var machine = PoolMachine()
     func pending(after input: PoolMachine.Input) -> Int? {
       var effects: [PoolMachine.Effect] = []

@@ -52,7 +52,9 @@ private struct Bench {
       return "store \(term.epoch)"
     case .skip(let node): return "skip \(node)"
     case .holdTasks: holdsTasks = true
-    case .releaseTasks(let nodes): (holdsTasks, unclaimed) = (false, nodes)
+    case .releaseTasks(let nodes):
+      holdsTasks = false
+      unclaimed = nodes
     case .changed, .wake: break
     }
     return nil
@@ -66,7 +68,8 @@ private struct Bench {
     -> [String]
   {
     var record = ClaimRecord()
-    (record.holder, record.durableBytes) = (ClaimHolder(epoch: epoch, token: token), [batch: bytes])
+    record.holder = ClaimHolder(epoch: epoch, token: token)
+    record.durableBytes = [batch: bytes]
     record.isHolderAlive = isActive
     return take(.inspected(node, request: requests[node] ?? 0, record))
   }
@@ -130,7 +133,9 @@ private struct Bench {
 
   @Test("the wait for claims ends when the node is declared dead or after 20 s, and is skipped after an election")
   func deadNode() {
-    var (dead, silent, elected) = (halfClaimed(second), halfClaimed(second), second)
+    var dead = halfClaimed(second)
+    var silent = halfClaimed(second)
+    var elected = second
     dead.fence.expectedNodes = ["a"]
     #expect(dead.take(.wake, after: .milliseconds(250)) == [] && !dead.holdsTasks && dead.unclaimed == [])
     #expect(silent.take(.wake, after: .seconds(20)) == [] && !silent.holdsTasks && silent.unclaimed == ["b"])
@@ -196,8 +201,10 @@ private struct Bench {
     var first = second
     first.mayBeCopy = true
     var next = term(3, after: JournalTerm(text: first.text))
-    (next.isElected, next.isRestored) = (true, true)
-    var (trial, alone) = (Bench(next), Bench(next))
+    next.isElected = true
+    next.isRestored = true
+    var trial = Bench(next)
+    var alone = Bench(next)
     _ = trial.see("a") + trial.respond("a", token: 1, isActive: true)
     #expect(trial.fence.standing == .twin(node: "a"))
     #expect(alone.see("a").contains("probe a") && alone.respond("a", token: 1) == ["store 1002"])
@@ -235,7 +242,8 @@ private struct Bench {
   @Test("a group that has noticed that its database lost commits keeps its nodes, with its batches in doubt")
   func lostCommits() {
     var own = second
-    (own.isElected, own.isRestored) = (true, true)
+    own.isElected = true
+    own.isRestored = true
     var bench = Bench(own)
     _ = bench.take(.wake) + bench.see("a") + bench.respond("a", token: 1, bytes: 101)
     #expect(bench.fence.standing == .active)

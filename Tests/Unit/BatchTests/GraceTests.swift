@@ -12,7 +12,8 @@ import Testing
 
   /// Returns a driver whose node `a` runs one shard, with one task for each element of `repeatable`.
   private func running(repeatable: [Bool], grace: Duration = .seconds(60)) -> DispatchDriver {
-    var (driver, table) = (DispatchDriver(), TaskTable())
+    var driver = DispatchDriver()
+    var table = TaskTable()
     driver.machine.grace = grace
     driver.respond("a")
     for isRepeatable in repeatable { table.append(type: "echo", repeatable: isRepeatable) }

@@ -45,7 +45,8 @@ import Testing
 
     private mutating func report(_ process: UInt64) {
       var report = NodeReport(name: "n\(process)", capacity: 10_000, taskTypes: ["echo", "http"])
-      (report.process, report.enforcesLimits) = (process, true)
+      report.process = process
+      report.enforcesLimits = true
       driver.take(.node(report))
     }
   }
@@ -86,7 +87,8 @@ import Testing
   func bystanders(nodes: Int) {
     var fleet = Fleet(nodes: nodes)
     let id = fleet.driver.batch(of: 60)
-    var (host, age) = (ShardID?.none, 0)
+    var host = ShardID?.none
+    var age = 0
     for _ in 0..<1_000 where fleet.driver.status(id, 17) == nil {
       let shard = fleet.driver.open.first { $0.entries.contains { $0.index == 17 } }
       (host, age) = (shard?.id, shard?.id == host ? age + 1 : 0)

@@ -10,9 +10,11 @@ import Testing
     ejected: [String] = [],
     suspended: [String: [String]] = [:]
   ) throws -> [String] {
-    var (errors, results) = (ErrorGroups(), ok)
+    var errors = ErrorGroups()
+    var results = ok
     for index in 0..<8 {
-      let (host, node) = ("shop\(index % hosts).test", nodes[index % nodes.count])
+      let host = "shop\(index % hosts).test"
+      let node = nodes[index % nodes.count]
       let http = status.map { #","http":{"url":"http://\#(host)/","status":\#($0)}"# } ?? ""
       let error = try JSONValue.parse(#"{"code":"x","message":"\#(host):80: failed"\#(http)}"#)
       errors.add(error, of: index, on: node, at: Timestamp(milliseconds: 0))

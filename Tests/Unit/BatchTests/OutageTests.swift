@@ -8,7 +8,8 @@ import Testing
 
   @Test("the delay between retries doubles up to a maximum, and retries stop after a minute")
   func pauses() {
-    var (outage, now) = (Outage(), begin)
+    var outage = Outage()
+    var now = begin
     var pauses: [Duration] = []
     while let pause = outage.nextRetryDelay(at: now, isRefused: false, isLast: false) {
       pauses.append(pause)

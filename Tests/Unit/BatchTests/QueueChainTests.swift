@@ -71,7 +71,9 @@ private struct QueueWorld {
   private(set) var chain: QueueChain
   /// Segment number `n` is at index `n - 1`.
   private(set) var segments: [Segment] = []
-  private(set) var (produced, read, lost) = (Set<Result>(), Set<Result>(), Set<Result>())
+  private(set) var produced = Set<Result>()
+  private(set) var read = Set<Result>()
+  private(set) var lost = Set<Result>()
   private(set) var expirations = 0
   private var limits = QueueChain.Limits(keepBytes: 400)
   private var random: SplitMix64
@@ -89,10 +91,11 @@ private struct QueueWorld {
   }
 
   init(seed: UInt64, holds: Bool) {
-    (limits.maxSegmentTasks, limits.maxUnfinishedSegments, limits.predecessorRetention) = (5, 4, 30)
-    (random, chain) = (
-      SplitMix64(seed: seed), QueueChain(id: Self.id(1), holdsResults: holds, limits: limits, generation: 0)
-    )
+    limits.maxSegmentTasks = 5
+    limits.maxUnfinishedSegments = 4
+    limits.predecessorRetention = 30
+    random = SplitMix64(seed: seed)
+    chain = QueueChain(id: Self.id(1), holdsResults: holds, limits: limits, generation: 0)
     cursor = chain.oldestCursor
     rotate(.ordinary)
   }
@@ -178,9 +181,8 @@ private struct QueueWorld {
   }
 
   private mutating func restart() {
-    (chain, released) = (
-      QueueChain(id: Self.id(1), holdsResults: chain.holdsResults, limits: limits, generation: UInt32(now)), []
-    )
+    chain = QueueChain(id: Self.id(1), holdsResults: chain.holdsResults, limits: limits, generation: UInt32(now))
+    released = []
     for number in undeleted.shuffled(using: &random) {
       chain.insert(Self.id(number), number: number, kind: segments[number - 1].kind, at: now)
       report(number)
@@ -204,7 +206,9 @@ private struct QueueWorld {
       if left > 0 { #expect(read.union(lost) == produced, "a result is held up") }
     } catch {
       guard case .expired(let resume) = error else { throw error }
-      (cursor, expirations, unreported) = (resume, expirations + 1, 0)
+      cursor = resume
+      expirations = expirations + 1
+      unreported = 0
     }
     #expect(QueueCursor(cursor.text) == cursor && cursor.positions.count <= 5)
     // Some acknowledgements are lost.
@@ -218,7 +222,9 @@ private struct QueueWorld {
       let successor = segments[number...].first { $0.kind == segments[number - 1].kind }
       #expect(segments[number - 1].isFinished && successor.map { $0.isClosed || now - $0.createdAt >= 30 } == true)
       let unread = produced.filter { $0.x == number }.subtracting(read)
-      (lost, unreported, segments[number - 1].isDeleted) = (lost.union(unread), unreported + unread.count, true)
+      lost = lost.union(unread)
+      unreported = unreported + unread.count
+      segments[number - 1].isDeleted = true
       chain.remove(number)
     }
     let finished = undeleted.filter { segments[$0 - 1].isFinished }

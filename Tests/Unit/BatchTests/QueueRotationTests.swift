@@ -45,7 +45,8 @@ import Testing
 
   @Test("a segment rotates even when no tasks are added, if that allows it to be freed")
   func due() {
-    let (empty, idle) = (head(tasks: 0, age: 86_400_000), head(tasks: 9, results: 9, bytes: 8 << 20))
+    let empty = head(tasks: 0, age: 86_400_000)
+    let idle = head(tasks: 9, results: 9, bytes: 8 << 20)
     #expect(rotation(empty, head(age: 86_400_000)).due(isPinned: false) == .delayed)
     #expect(rotation(empty, empty).due(isPinned: true) == nil)
     #expect([true, false].map(rotation(idle, head()).due) == [.ordinary, nil])

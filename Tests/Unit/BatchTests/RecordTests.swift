@@ -22,7 +22,8 @@ import Testing
         ]))
     driver.end(shard, .broken)
     var bytes = Array("x\n".utf8)
-    let (created, name) = (Timestamp(milliseconds: 1_000), Array(#""mine-7""#.utf8))
+    let created = Timestamp(milliseconds: 1_000)
+    let name = Array(#""mine-7""#.utf8)
     TaskResult.write(
       try #require(driver.ends[id]?[0]?[0]), seq: 1, id: name[...], created: created, into: &bytes)
     TaskResult.write(try #require(driver.ends[id]?[1]?[0]), seq: 2, id: nil, created: created, into: &bytes)
@@ -38,7 +39,9 @@ import Testing
   @Test("quantiles are accurate to one percent, and merged partial histograms equal the histogram of all values")
   func histogram() throws {
     var generator = SplitMix64(seed: 5)
-    var (whole, first, second) = (Histogram(), Histogram(), Histogram())
+    var whole = Histogram()
+    var first = Histogram()
+    var second = Histogram()
     var values: [UInt64] = []
     for index in 0..<20_000 {
       let value = UInt64.random(in: 0...(1 << UInt64.random(in: 0...40, using: &generator)), using: &generator)

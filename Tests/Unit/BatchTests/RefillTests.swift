@@ -11,7 +11,8 @@ import Testing
     var driver = Driver()
     driver.recounts = false
     driver.gatedNode("a")
-    let (hosts, tasksPerHost) = (50, 20)
+    let hosts = 50
+    let tasksPerHost = 20
     let id = driver.batch { table in
       for host in 0..<hosts {
         let address = HostAddress(integerLiteral: host)
@@ -20,7 +21,8 @@ import Testing
         for _ in 0..<tasksPerHost { table.append(traits, attempts: 1, repeatable: true) }
       }
     }
-    var (shards, queues) = (Set<ShardID>(), Array(repeating: [(shard: ShardID, index: Int)](), count: hosts))
+    var shards = Set<ShardID>()
+    var queues = Array(repeating: [(shard: ShardID, index: Int)](), count: hosts)
     // Each host finishes a task every half second, and no two hosts finish one at the same time.
     for step in 0..<hosts * tasksPerHost {
       for shard in driver.open where shards.insert(shard.id).inserted {
@@ -53,7 +55,8 @@ import Testing
     driver.recounts = false
     driver.gatedNode("a", capacity: 100_000)
     _ = driver.batch(of: 100_000)
-    var (sizes, random) = ([Int](), SplitMix64(seed: 1))
+    var sizes = [Int]()
+    var random = SplitMix64(seed: 1)
     // The node starts about 8,000 tasks a second, so its send window stays just above the minimum of 256.
     while sizes.count < 200 {
       let shard = try #require(driver.open.first)

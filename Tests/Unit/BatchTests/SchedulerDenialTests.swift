@@ -22,7 +22,8 @@ import Testing
 
   private static func refusal(pausesBatch: Bool = false) -> AttemptResult.Outcome {
     var error = AttemptError(code: .httpStatus, json: Array("{}".utf8)[...], isRetryable: false, mayHaveActed: false)
-    (error.isAccessDenied, error.pausesBatch) = (!pausesBatch, pausesBatch)
+    error.isAccessDenied = !pausesBatch
+    error.pausesBatch = pausesBatch
     return .error(error)
   }
 

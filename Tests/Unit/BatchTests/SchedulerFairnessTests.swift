@@ -50,7 +50,8 @@ import Testing
     driver.complete(driver.open[0])
     #expect(driver.ended[first] != nil)
     for _ in 0..<170 { driver.complete(driver.open[0]) }
-    let (highDone, lowDone) = (driver.ends[high]?.count ?? 0, driver.ends[low]?.count ?? 0)
+    let highDone = driver.ends[high]?.count ?? 0
+    let lowDone = driver.ends[low]?.count ?? 0
     #expect(highDone + lowDone == 170)
     #expect((150...165).contains(highDone), "\(highDone) of the high, \(lowDone) of the low")
   }
@@ -93,7 +94,8 @@ import Testing
 
   @Test("two coordinators that use the same node converge on equal shares of its capacity")
   func twoCoordinators() {
-    var (first, second) = (Driver(), Driver())
+    var first = Driver()
+    var second = Driver()
     func report(load: Int, coordinators: Int) -> Scheduler.Input {
       .node(NodeReport(name: "a", capacity: 100, load: load, coordinators: coordinators, taskTypes: ["echo"]))
     }

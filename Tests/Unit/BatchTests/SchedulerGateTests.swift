@@ -12,7 +12,8 @@ import Testing
   ///
   /// - Returns: the shards that were sent.
   private func run(_ driver: inout Driver, rate: Double, until isDone: (Driver) -> Bool) -> [Shard] {
-    var (shards, queue) = ([Shard](), ArraySlice<(shard: Shard, index: Int)>())
+    var shards = [Shard]()
+    var queue = ArraySlice<(shard: Shard, index: Int)>()
     for _ in 0..<10_000 where !isDone(driver) {
       while let shard = driver.open.first(where: { open in !shards.contains { $0.id == open.id } }) {
         shards.append(shard)

@@ -40,10 +40,12 @@ import Testing
     #expect(worst.key == TaskKey("k0".utf8) && worst.limit == TaskLimit(concurrency: 1))
     #expect(worst.batch == id && worst.example % 3 == 0)
     #expect(driver.scheduler.throttledKey(worst.key)?.tasks == 9)
-    var (slot, seen): (Int, [Int]) = (0, [])
+    var slot: Int = 0
+    var seen: [Int] = []
     repeat {
       let part = driver.scheduler.throttledKeys(from: slot, examining: 1)
-      (slot, seen) = (part.next, seen + part.keys.map(\.tasks))
+      slot = part.next
+      seen = seen + part.keys.map(\.tasks)
     } while slot != 0
     #expect(seen.sorted() == [1, 5, 9])
     driver.drain()

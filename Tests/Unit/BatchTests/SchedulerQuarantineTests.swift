@@ -14,7 +14,8 @@ import Testing
     let capacity: Int
 
     init(_ killers: Set<Int>, nodes: [String], capacity: Int = 100) {
-      (self.killers, self.capacity) = (killers, capacity)
+      self.killers = killers
+      self.capacity = capacity
       driver.recounts = capacity <= 100
       for name in nodes { driver.node(name, capacity: capacity) }
     }

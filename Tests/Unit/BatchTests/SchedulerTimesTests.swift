@@ -174,7 +174,8 @@ import Testing
     let wireID = try #require(UUIDv7("0197a000-0000-7000-8000-000000000011"))
     let id = driver.batch { table in
       for _ in 0..<3 { table.append(TaskTraits(Self.echo, deadline: 3_000), attempts: 5, repeatable: true) }
-      (table.acceptedAt, table.adopted) = (.zero, [AdoptedShard(wireID: wireID, node: "a", indexes: [0, 1, 2])])
+      table.acceptedAt = .zero
+      table.adopted = [AdoptedShard(wireID: wireID, node: "a", indexes: [0, 1, 2])]
     }
     let shard = try #require(driver.attached[wireID])
     driver.take(.wake)

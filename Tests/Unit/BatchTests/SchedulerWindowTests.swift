@@ -14,7 +14,9 @@ private struct VirtualNode {
   private var freeAt = Instant.zero
 
   init(work: Duration, pause: Duration = .zero, latency: Duration = .microseconds(500)) {
-    (self.work, self.pause, self.latency) = (work, pause, latency)
+    self.work = work
+    self.pause = pause
+    self.latency = latency
   }
 
   /// Runs a task that was sent at `sentAt`. Returns its result and the time at which the coordinator receives it.
@@ -135,10 +137,12 @@ private struct Bench {
     _ = bench.batch(of: 200_000)
     bench.run(until: .zero + .seconds(2))
     let before = bench.done
-    var (least, most) = (Int.max, 0)
+    var least = Int.max
+    var most = 0
     for tenth in 21...40 {
       bench.run(until: .zero + .milliseconds(Int64(tenth) * 100))
-      (least, most) = (min(least, bench.inFlight("a")), max(most, bench.inFlight("a")))
+      least = min(least, bench.inFlight("a"))
+      most = max(most, bench.inFlight("a"))
     }
     #expect(most < 1_500 && least > 0, "\(least) to \(most)")
     #expect(bench.done - before >= 39_000, "\(bench.done - before) in two seconds")
@@ -149,7 +153,8 @@ private struct Bench {
     var bench = Bench(["a": VirtualNode(work: .microseconds(50))])
     _ = bench.batch(of: 200_000)
     bench.run(until: .zero + .seconds(2))
-    let (began, id) = (bench.driver.now, bench.batch(of: 1))
+    let began = bench.driver.now
+    let id = bench.batch(of: 1)
     while bench.driver.ended[id] == nil, bench.driver.now < began + .seconds(1) {
       bench.run(until: bench.driver.now + .milliseconds(1))
     }

@@ -20,7 +20,8 @@ import Testing
         #expect(slot.state == .queued && slot.attempts == 0)
         for state in TaskState.allCases {
           for attempts in [0, 1, 999, 1_000, 1_001] as [UInt16] {
-            (slot.state, slot.attempts) = (state, attempts)
+            slot.state = state
+            slot.attempts = attempts
             #expect(slot.state == state && slot.attempts == attempts && slot.attemptsAllowed == allowed)
             #expect(slot.isRepeatable == repeatable && slot.lane == LaneID(7))
           }

@@ -33,7 +33,8 @@ import Testing
     _ records: [JournalRecord] = [intent], corrupting corrupt: Int? = nil, kept: [RetainedShard] = [],
     history: UInt64 = history
   ) -> DispatchDriver {
-    var (desk, logs) = (DispatchDriver(), Logs.logs(total: 2, results: [0], also: records))
+    var desk = DispatchDriver()
+    var logs = Logs.logs(total: 2, results: [0], also: records)
     if let corrupt { logs.results[2 + corrupt][RecordFrame.headerBytes + 1] ^= 1 }
     let recovery = Logs.recover(logs.tasks.flatMap { $0 }, logs.results.flatMap { $0 })
     desk.take(.restored(RestoredBatch(id: Logs.id, recovery: recovery, acceptedAt: desk.now, losses: [])))

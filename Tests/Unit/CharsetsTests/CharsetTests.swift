@@ -72,11 +72,14 @@ struct CharsetTests {
     guard let descriptor = iconv_open(charset, "UTF-8"), descriptor != iconv_t(bitPattern: -1) else { return [] }
     defer { iconv_close(descriptor) }
     return scalars.compactMap { scalar in
-      var (input, output) = (Array(String(scalar).utf8).map { CChar(bitPattern: $0) }, [CChar](repeating: 0, count: 16))
-      var (inputLeft, outputLeft) = (input.count, 16)
+      var input = Array(String(scalar).utf8).map { CChar(bitPattern: $0) }
+      var output = [CChar](repeating: 0, count: 16)
+      var inputLeft = input.count
+      var outputLeft = 16
       let result = input.withUnsafeMutableBufferPointer { input in
         output.withUnsafeMutableBufferPointer { output in
-          var (from, to) = (input.baseAddress, output.baseAddress)
+          var from = input.baseAddress
+          var to = output.baseAddress
           return iconv(descriptor, &from, &inputLeft, &to, &outputLeft)
         }
       }

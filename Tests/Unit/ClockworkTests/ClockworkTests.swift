@@ -29,7 +29,8 @@ import Testing
 
   @Test("the same seed gives the same numbers, and jitter stays within its limit")
   func seeded() {
-    var (one, two) = (SplitMix64(seed: 7), SplitMix64(seed: 7))
+    var one = SplitMix64(seed: 7)
+    var two = SplitMix64(seed: 7)
     for _ in 0..<100 {
       let jitter = one.jitter(upTo: .milliseconds(5))
       #expect(jitter == two.jitter(upTo: .milliseconds(5)))

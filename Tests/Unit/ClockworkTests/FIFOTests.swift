@@ -5,7 +5,8 @@ struct FIFOTests {
   @Test("a queue agrees with an array under random operations", arguments: 1...5 as ClosedRange<UInt64>)
   func model(seed: UInt64) {
     var random = SplitMix64(seed: seed)
-    var (queue, array) = (FIFO<Int>(), [Int]())
+    var queue = FIFO<Int>()
+    var array = [Int]()
     for value in 0..<1_000 {
       switch random.next() % 40 {
       case 0:

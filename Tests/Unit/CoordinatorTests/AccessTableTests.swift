@@ -13,7 +13,8 @@ import Testing
     #expect(described == Set(CoordinatorRoute.Template.allCases.map(\.path)))
     var open: Set<String> = []
     for template in CoordinatorRoute.Template.allCases {
-      let (look, change) = (template.role(isSafe: true), template.role(isSafe: false))
+      let look = template.role(isSafe: true)
+      let change = template.role(isSafe: false)
       if look == nil { open.insert(template.path) }
       guard let look, let change, template.methods.contains(where: { !["GET", "HEAD"].contains($0) }) else { continue }
       #expect(look == .read && change > .read, "\(template.path)")

@@ -30,7 +30,9 @@ final class CallbackReceiver: HTTPHandler, @unchecked Sendable {
   private var held: [HTTPExchange]?
 
   private init(_ loop: EventLoop, _ statuses: [Int], _ retryAfter: String?, holds: Bool) throws {
-    (self.loop, self.statuses, self.retryAfter) = (loop, statuses, retryAfter)
+    self.loop = loop
+    self.statuses = statuses
+    self.retryAfter = retryAfter
     held = holds ? [] : nil
     server = try HTTPServer(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!, handler: self)
   }

@@ -102,7 +102,8 @@ import Testing
         var rules = Self.rules
         // A retry in ten minutes would be past `givesUpAfter`, so the callback fails at once. This shows that the
         // header was honored, without waiting for the retry.
-        (rules.maxBackoff, rules.givesUpAfter) = (longest, .seconds(300))
+        rules.maxBackoff = longest
+        rules.givesUpAfter = .seconds(300)
         try await TestCoordinator.run(callbacks: rules) { [rules] coordinator in
           #expect(rules.maxBackoff == longest)
           try coordinator.node("n1")

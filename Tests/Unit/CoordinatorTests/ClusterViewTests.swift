@@ -126,7 +126,8 @@ final class CoordinatorTestClient: @unchecked Sendable {
   private let address: SocketAddress
 
   init(_ loop: EventLoop, _ address: SocketAddress) {
-    (self.loop, self.address) = (loop, address)
+    self.loop = loop
+    self.address = address
     client = HTTPClient(loop: loop)
   }
 

@@ -132,7 +132,8 @@ import Testing
 
   @Test("a torn tail is truncated and reported, while a corrupt tail is kept and new records follow it")
   func tails() throws {
-    let (tasks, whole) = (Self.tasks().bytes, Self.result())
+    let tasks = Self.tasks().bytes
+    let whole = Self.result()
     try Self.open(["tasks.log": tasks, "results.log": whole + whole.dropLast()]) { contents, path in
       let cut = JournalOpening.Truncation(
         path: "\(path)/results.log", offset: whole.count, bytes: whole.count - 1, copy: nil)

@@ -50,7 +50,10 @@ final class FakeNode: HTTPHandler, @unchecked Sendable {
   init(
     _ loop: EventLoop, name: String, capacity: Int, types: [String], _ behave: @escaping (FakeShard) -> Void
   ) throws {
-    (self.name, self.capacity, self.types, self.behave) = (name, capacity, types, behave)
+    self.name = name
+    self.capacity = capacity
+    self.types = types
+    self.behave = behave
     server = try HTTPServer(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!, handler: self)
   }
 
@@ -143,7 +146,8 @@ final class FakeShard {
   private(set) var wasCancelled = false
 
   init(_ exchange: HTTPExchange, id: String, _ body: [UInt8]) {
-    (self.exchange, self.id) = (exchange, id)
+    self.exchange = exchange
+    self.id = id
     tasks = body.split(separator: 0x0a).compactMap { try? JSONValue.parse($0) }
   }
 
@@ -205,7 +209,8 @@ final class FakeShard {
 
   /// Continues the stream on a new exchange, and replays the results after the first `count`.
   func resume(_ exchange: HTTPExchange, after count: Int) {
-    (self.exchange, isOpen) = (exchange, false)
+    self.exchange = exchange
+    isOpen = false
     begin()
     for line in results.dropFirst(count) { send(line) }
   }

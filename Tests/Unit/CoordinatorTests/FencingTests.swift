@@ -81,7 +81,8 @@ import Testing
   func deposed() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1") { $0.begin() }
-      (node.attachRefusal, node.refusalDetail) = (409, "epoch 5 is older than 9999999999999.")
+      node.attachRefusal = 409
+      node.refusalDetail = "epoch 5 is older than 9999999999999."
       let path = try await coordinator.submit(Self.mixed(3))
       try await coordinator.until { node.begun.count == 3 }
       // Only a result proves that the coordinator has received the response, and thus knows that the node accepted its

@@ -28,7 +28,8 @@ import Testing
   @Test("fetches that complete synchronously do not recurse")
   func synchronous() {
     let queue = FetchQueue(byteLimit: 0)
-    var (endFirst, count) = ({}, 0)
+    var endFirst = {}
+    var count = 0
     queue.add(to: large, bytes: 1) { endFirst = $0 }
     for _ in 0..<50_000 {
       queue.add(to: large, bytes: 1) { end in

@@ -19,7 +19,9 @@ enum GzipWriter {
   /// Encodes `1 + 258 * copies` repetitions of `byte` in a small fraction of that size. The output is one block with
   /// fixed Huffman codes: a literal followed by `copies` back-references of 258 bytes each.
   static func run(of byte: UInt8, copies: Int) -> [UInt8] {
-    var (bits, free, bytes) = (0, 0, header)
+    var bits = 0
+    var free = 0
+    var bytes = header
     func put(_ value: Int, _ count: Int) {
       bits |= value << free
       free += count

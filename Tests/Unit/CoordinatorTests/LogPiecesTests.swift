@@ -8,7 +8,8 @@ import Testing
   func likeAnArray() {
     var generator = SplitMix64(seed: 11)
     for _ in 0..<8 {
-      var (pieces, bytes) = (LogPieces(from: 7), Array(repeating: UInt8(0), count: 7))
+      var pieces = LogPieces(from: 7)
+      var bytes = Array(repeating: UInt8(0), count: 7)
       for round in 0..<80 {
         switch UInt8.random(in: 0..<10, using: &generator) {
         case 0:

@@ -97,7 +97,8 @@ import Testing
       #expect(try await coordinator.send("POST", "/pools/n/close").status == 200)
       #expect(try await coordinator.done(path)["ok"]?.int == 25_000)
       let results = try await coordinator.get("\(path)/results").lines
-      let (count, values) = (results.count, results.compactMap { $0["value"]?.int })
+      let count = results.count
+      let values = results.compactMap { $0["value"]?.int }
       #expect(count == 25_000)
       #expect(values.count == 25_000)
       let same = Set(values) == Set(0..<25_000)

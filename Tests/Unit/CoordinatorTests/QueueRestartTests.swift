@@ -24,12 +24,12 @@ import Testing
     let ids = taskCounts.indices.map { UUIDv7(at: created, random: 0, UInt64($0) << 2) }
     for (number, count) in zip(1..., taskCounts) {
       var manifest = BatchManifest(id: ids[number - 1], name: "q", createdAt: created)
-      (manifest.isOpen, manifest.queue) = (
-        true, QueueMembership(queue: ids[0], name: "q", holdsResults: false, options: "")
-      )
+      manifest.isOpen = true
+      manifest.queue = QueueMembership(queue: ids[0], name: "q", holdsResults: false, options: "")
       manifest.queue?.number = number
       manifest.queue?.kind = delayed.contains(number) ? .delayed : .ordinary
-      var (tasks, results) = (TaskLog(manifest.id), RecordWriter())
+      var tasks = TaskLog(manifest.id)
+      var results = RecordWriter()
       for _ in 0..<count { _ = tasks.append(try TaskSpec(parsing: Array(#"{"task":"echo"}"#.utf8)[...])) }
       for record in number == 1 ? firstResults : [] { record.write(into: &results) }
       if cancelled.contains(number) { JournalRecord.cancelled.write(into: &results) }

@@ -122,7 +122,8 @@ import Testing
   func connectionRefused() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1") { $0.begin() }
-      let (once, again) = (try await coordinator.submit(tasks(3)), try await coordinator.submit(tasks(3, type: "echo")))
+      let once = try await coordinator.submit(tasks(3))
+      let again = try await coordinator.submit(tasks(3, type: "echo"))
       try await coordinator.until { node.begun.count == 6 }
       node.close()
       try coordinator.node("n2")
@@ -165,10 +166,12 @@ import Testing
       #expect(done["ok"]?.int == 3 && done["retried"]?.int == 0 && node.begun.count == 6)
       // The node's history is too short to cover the shard: the node started while the shard was in flight, or has
       // forgotten shards since.
-      (drops, node.historyWindowMilliseconds) = (1, 50)
+      drops = 1
+      node.historyWindowMilliseconds = 50
       #expect(try await coordinator.done(try await coordinator.submit(tasks(3)))["unknown"]?.int == 3)
       for knows in [-1, .min, .max] {
-        (drops, node.historyWindowMilliseconds) = (1, knows)
+        drops = 1
+        node.historyWindowMilliseconds = knows
         let lost = try await coordinator.done(try await coordinator.submit(tasks(3)))
         #expect(lost["unknown"]?.int == (knows == .max ? 0 : 3))
       }

@@ -62,7 +62,8 @@ import Testing
 
   @Test("the cache of recent results is bounded, and never skips over a missing result")
   func recent() {
-    let (batch, other) = (WallClock.newIdentifier(), WallClock.newIdentifier())
+    let batch = WallClock.newIdentifier()
+    let other = WallClock.newIdentifier()
     var recent = RecentResults(maxBytes: 100)
     for (seqs, bytes) in [(1...2, 40), (3...5, 40), (6...6, 101), (7...8, 40)] {
       recent.add(seqs.map { ResultLine(seq: $0, status: .ok, bytes: [0x0a]) }, bytes: bytes, of: batch)

@@ -23,7 +23,8 @@ import Testing
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1")
       #expect(try await list(coordinator, node).get() == [])
-      let (id, batch) = ("0197a000-0000-7000-8000-000000000000", "0197a000-0000-7000-8000-000000000001")
+      let id = "0197a000-0000-7000-8000-000000000000"
+      let batch = "0197a000-0000-7000-8000-000000000001"
       let shard =
         #""id":"\#(id)","coordinator":"c1","epoch":7,"tasks":2,"ended":1,"indexes":[3,9],"attached":true"#
       node.held = #"{"shards":[{\#(shard),"batch":"\#(batch)"},{\#(shard)}]}"#

@@ -26,14 +26,16 @@ import Testing
 
   @Test("a closed service is freed, with its unfinished batches, pools and journal")
   func freed() async throws {
-    let (directory, loop) = (TemporaryDirectory(), try EventLoop.start(name: "lifetime"))
+    let directory = TemporaryDirectory()
+    let loop = try EventLoop.start(name: "lifetime")
     defer {
       loop.stop()
       directory.remove()
     }
     let leaked = try await loop.spawn { () async throws -> [String] in
       var options = MembershipOptions(role: .coordinator)
-      (options.name, options.gossip) = ("c1", Authority(host: "127.0.0.1", port: 0))
+      options.name = "c1"
+      options.gossip = Authority(host: "127.0.0.1", port: 0)
       let address = SocketAddress(ip: "127.0.0.1", port: 0)!
       let membership = try await Membership.start(options, role: .coordinator, http: address, on: loop, log: .silent)
       defer { membership.close() }
@@ -49,7 +51,8 @@ import Testing
   private static func serve(
     in path: String, at address: SocketAddress, _ membership: Membership
   ) async throws -> [Watched] {
-    let (loop, opening) = (membership.loop, try JournalOpening(path))
+    let loop = membership.loop
+    let opening = try JournalOpening(path)
     defer { opening.close() }
     let engine = try DurableEngine(directory: opening.directory, on: loop, log: .silent)
     let service = CoordinatorService(loop: loop, journal: Journal(engine), log: .silent, keep: .standard)

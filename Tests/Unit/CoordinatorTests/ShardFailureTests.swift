@@ -85,7 +85,8 @@ import Testing
   func brokenRefusal() async throws {
     try await TestCoordinator.run { coordinator in
       var peers: [RawPeer] = []
-      let (loop, anywhere) = (coordinator.loop, SocketAddress(ip: "127.0.0.1", port: 0)!)
+      let loop = coordinator.loop
+      let anywhere = SocketAddress(ip: "127.0.0.1", port: 0)!
       let broken = try TCPListener(loop: loop, address: anywhere) { connection in
         let peer = RawPeer(connection)
         peers.append(peer)
@@ -109,7 +110,8 @@ import Testing
   func staleEpoch() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1")
-      (node.refusal, node.refusalDetail) = (409, "The coordinator was replaced: epoch 5 is older than 9999999999999.")
+      node.refusal = 409
+      node.refusalDetail = "The coordinator was replaced: epoch 5 is older than 9999999999999."
       let path = try await coordinator.submit(tasks(1))
       try await coordinator.until { node.epochs.last == 10_000_000_000_000 }
       node.refusal = nil

@@ -169,7 +169,8 @@ import Testing
   @Test("the same idempotency key and body return the same batch, and a different body is refused")
   func idempotency() async throws {
     try await TestCoordinator.run { coordinator in
-      let (body, key) = (#"{"tasks":[{"task":"echo"}]}"#, HTTPHeaders(dictionaryLiteral: ("Idempotency-Key", "k1")))
+      let body = #"{"tasks":[{"task":"echo"}]}"#
+      let key = HTTPHeaders(dictionaryLiteral: ("Idempotency-Key", "k1"))
       let first = try await coordinator.send("POST", "/batches", body: body, headers: key)
       let again = try await coordinator.send("POST", "/batches", body: body, headers: key)
       #expect(first.status == 202 && again.status == 200)

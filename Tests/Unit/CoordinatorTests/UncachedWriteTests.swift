@@ -34,13 +34,15 @@ import Testing
 
   @Test("large writes to a long log bypass the page cache until its file is read, and lose no byte")
   func longLog() async throws {
-    let (directory, loop) = (TemporaryDirectory(), try EventLoop.start(name: "journal"))
+    let directory = TemporaryDirectory()
+    let loop = try EventLoop.start(name: "journal")
     defer {
       loop.stop()
       directory.remove()
     }
     try await loop.spawn { () async throws -> Void in
-      let (opening, log) = (try JournalOpening(directory.path), JournalEngineTests.log)
+      let opening = try JournalOpening(directory.path)
+      let log = JournalEngineTests.log
       let store = RecordingStore(try FileStore(opening.directory, on: loop, log: .silent))
       let test = TestEngine(try DurableEngine(store, on: loop, log: .silent), loop)
       func append(_ bytes: [UInt8]) async -> Bool? {

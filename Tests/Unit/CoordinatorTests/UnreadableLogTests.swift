@@ -170,7 +170,8 @@ import Testing
       let opening = try JournalOpening(directory.path)
       let engine = try DurableEngine(directory: opening.directory, on: loop, log: .silent)
       let test = TestEngine(engine, loop)
-      let (log, pipe) = (JournalEngineTests.log, LogID(JournalEngineTests.log.owner, .ended))
+      let log = JournalEngineTests.log
+      let pipe = LogID(JournalEngineTests.log.owner, .ended)
       engine.create(log)
       let part = Array(repeating: UInt8(7), count: 1 << 20)
       _ = engine.append(part, to: log)

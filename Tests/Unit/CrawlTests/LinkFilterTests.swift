@@ -121,9 +121,8 @@ struct LinkFilterTests {
   }
 
   @Test mutating func includeOverrulesTrapsAndDuplicatesOnly() throws {
-    (crawl.options.include, crawl.options.exclude) = (
-      [try Pattern("utm_|/a/a|private|b.example")], [try Pattern("zip")]
-    )
+    crawl.options.include = [try Pattern("utm_|/a/a|private|b.example")]
+    crawl.options.exclude = [try Pattern("zip")]
     crawl.sites[0].rules = RobotsRules(text: "-/private")
     let wanted = ["/p?utm_id=1", "/p?utm_id=2", "/p", "/a/a/a/a/a"]
     try crawl.run { _ in .links(wanted + ["/p?utm_id=%31", "/b/b/b/b/b", "/private", "//b.example/", "/a/a.zip"]) }
@@ -133,13 +132,16 @@ struct LinkFilterTests {
 
   @Test(arguments: [(nil, 0.5, 1_000_000), (0.1, nil, nil), (4, 0.5, 4)] as [(Double?, Double?, Double?)])
   mutating func aDelayOnlyTightensTheLimit(own: Double?, atSite: Double?, elsewhere: Double?) throws {
-    (crawl.rate, crawl.sites[0].delay, crawl.options.checksExternal) = (own, 2, true)
+    crawl.rate = own
+    crawl.sites[0].delay = 2
+    crawl.options.checksExternal = true
     try crawl.run { _ in .links(["/a", "//b.example/"]) }
     #expect(crawl.tasks.map { $0["limit"]?["rate_per_s"]?.double } == [atSite, nil, elsewhere])
   }
 
   @Test mutating func aSecretStaysWithItsOrigin() throws {
-    (crawl.masks, crawl.options.checksExternal) = ([SecretMask(["hunter2"])], true)
+    crawl.masks = [SecretMask(["hunter2"])]
+    crawl.options.checksExternal = true
     try crawl.run { _ in .links(["/?key=hunter2", "//b.example/?key=hunter2"]) }
     #expect(crawl.paths == ["/", "/?key=hunter2"] && crawl.skipped == [.secret: 1])
   }

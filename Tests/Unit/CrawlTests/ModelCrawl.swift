@@ -36,8 +36,10 @@ struct ModelCrawl {
     let pace = CrawlPlan.Pace(TaskLimit(ratePerSecond: rate), hasCustomKey: false)
     let original = CrawlPlan(id: 7, options: options, sites: sites, pace: pace, year: 2026, revision: revision)
     let plan = try #require(CrawlPlan(json: original.json))
-    var (taken, reasons) = (Set<OnceKey>(), [OnceKey: SkipReason]())
-    var (added, merges) = ([JSONValue](), [String]())
+    var taken = Set<OnceKey>()
+    var reasons = [OnceKey: SkipReason]()
+    var added = [JSONValue]()
+    var merges = [String]()
     // The keys of the tasks that a node has received.
     var received = Set<OnceKey>()
     /// Follows a page's links. Also checks that omitting links whose tasks a node has already received does not change
@@ -84,7 +86,8 @@ struct ModelCrawl {
       }
       commit(filter)
     }
-    (tasks, warnings) = (added, merges)
+    tasks = added
+    warnings = merges
     for (key, reason) in reasons where !taken.contains(key) { skipped[reason, default: 0] += 1 }
   }
 }

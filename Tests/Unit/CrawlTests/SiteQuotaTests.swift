@@ -15,7 +15,8 @@ import Testing
   }
 
   private func children(of links: [String], _ plan: CrawlPlan) throws -> CrawlChildren {
-    let (url, step) = (try #require(CrawlURL(Self.origin)), CrawlStep(json: try .parse(#"[4,"start",7,0]"#)))
+    let url = try #require(CrawlURL(Self.origin))
+    let step = CrawlStep(json: try .parse(#"[4,"start",7,0]"#))
     var filter = LinkFilter(plan, at: url, step: step, masks: [], steps: .max)
     filter.follow(PageLinks(Array(links.map { "<a href='\($0)'>" }.joined().utf8)), isNofollow: false) { _ in false }
     return filter.children
@@ -36,7 +37,8 @@ import Testing
 
   @Test("a page's links are ignored if its siblings fill the quota, unless the crawl lists or checks links")
   func exhausted() throws {
-    let (many, few) = (try children(of: (0..<50).map { "/\($0)" }, plan()), try children(of: ["/a", "/b"], plan()))
+    let many = try children(of: (0..<50).map { "/\($0)" }, plan())
+    let few = try children(of: ["/a", "/b"], plan())
     #expect(try steps(of: many).map(plan().ignoresLinks) == many.tasks.indices.map { $0 > 0 })
     #expect(try steps(of: few).map(plan().ignoresLinks) == [false, false])
     for other in try [plan(quota: 6), plan(#","list_links":true"#), plan(#","check_external":true"#)] {

@@ -9,7 +9,8 @@ import Testing
   @Test("callers share a query, one may cancel, and the result is cached for its TTL")
   func sharing() {
     let world = World { ($0.packet.found, 50) }
-    let (first, _) = (world.lookUp("a.test"), world.lookUp("A.test", group: 1))
+    let first = world.lookUp("a.test")
+    _ = world.lookUp("A.test", group: 1)
     world.handle(.cancel(first))
     world.run(for: 150_050)
     let cached = world.lookUp("a.test")

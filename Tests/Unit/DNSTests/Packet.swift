@@ -4,7 +4,8 @@ struct Packet {
 
   var type: UInt8 { query[query.count - 3] }
   var host: String {
-    var (labels, offset) = ([String](), 12)
+    var labels = [String]()
+    var offset = 12
     while query[offset] > 0 {
       labels.append(String(decoding: query[(offset + 1)...].prefix(Int(query[offset])), as: UTF8.self))
       offset += Int(query[offset]) + 1
@@ -24,8 +25,10 @@ struct Packet {
 
   func response(_ answers: [[UInt8]] = [], authority: [[UInt8]] = [], flags: UInt16 = 0x8180) -> [UInt8] {
     var bytes = query
-    (bytes[2], bytes[3]) = (UInt8(flags >> 8), UInt8(flags & 255))
-    (bytes[7], bytes[9]) = (UInt8(answers.count), UInt8(authority.count))
+    bytes[2] = UInt8(flags >> 8)
+    bytes[3] = UInt8(flags & 255)
+    bytes[7] = UInt8(answers.count)
+    bytes[9] = UInt8(authority.count)
     return bytes + (answers + authority).joined()
   }
 

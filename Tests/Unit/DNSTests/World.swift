@@ -40,7 +40,8 @@ final class World {
   private(set) var results: [WaiterID: (resolution: Resolution, at: Int)] = [:]
 
   init(_ configuration: ResolverConfiguration = .init(""), respond: @escaping (Sent) -> (bytes: [UInt8], after: Int)?) {
-    (machine, self.respond) = (ResolverMachine(configuration, random: SplitMix64(seed: 1)), respond)
+    machine = ResolverMachine(configuration, random: SplitMix64(seed: 1))
+    self.respond = respond
   }
 
   var successes: Int { results.values.count { (try? $0.resolution.result.get()) != nil } }
@@ -76,7 +77,8 @@ final class World {
   }
 
   func handle(_ input: ResolverInput) {
-    var (effects, immediate) = ([ResolverEffect](), [ResolverInput]())
+    var effects = [ResolverEffect]()
+    var immediate = [ResolverInput]()
     machine.handle(input, at: instant, into: &effects)
     for effect in effects {
       switch effect {

@@ -83,7 +83,8 @@ import Testing
 
   @Test func aFileThatWasNotDownloadedChangesOnlyWithEvidence() {
     func change(_ before: HTTPHeaders, _ after: HTTPHeaders) -> PageChange? {
-      let (first, second) = (Timestamp(milliseconds: 1), Timestamp(milliseconds: 2))
+      let first = Timestamp(milliseconds: 1)
+      let second = Timestamp(milliseconds: 2)
       return PageChange(
         of: CachedResponse(since: second, status: 200, httpVersion: "1.1", headers: after),
         since: CachedResponse(since: first, status: 200, httpVersion: "1.1", headers: before), hasSameContent: nil)

@@ -14,7 +14,8 @@ import Testing
   }
 
   @Test func equalTextIsCompiledOnce() throws {
-    var (cache, compilations) = (CompileCache<Int>(), 0)
+    var cache = CompileCache<Int>()
+    var compilations = 0
     for number in [1, 2, 1, 1, 2] {
       let value = try cache.value(of: Argument(.int(number))) { _ in
         compilations += 1

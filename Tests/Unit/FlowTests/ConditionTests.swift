@@ -40,7 +40,8 @@ struct ConditionTests {
 
   @Test("all, any and not combine conditions to any depth")
   func joined() throws {
-    let (yes, no) = (#"{"from":"n","equals":7}"#, #"{"from":"n","equals":8}"#)
+    let yes = #"{"from":"n","equals":7}"#
+    let no = #"{"from":"n","equals":8}"#
     #expect(try holds(#"{"all":[\#(yes),\#(yes)]}"#))
     #expect(try !holds(#"{"all":[\#(yes),\#(no)]}"#))
     #expect(try holds(#"{"any":[\#(no),\#(yes)]}"#))

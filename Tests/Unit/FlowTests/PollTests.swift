@@ -176,7 +176,8 @@ struct TransientFailureTests {
     let until = { (condition: String) in
       #"{"steps":[{"poll":{"get":"http://h/","as":"i"},"until":\#(condition),"for_s":1}]}"#
     }
-    let (ready, queued) = (#"{"from":"i.json/ready","equals":true}"#, #"{"from":"i.json/queue","less_than":1}"#)
+    let ready = #"{"from":"i.json/ready","equals":true}"#
+    let queued = #"{"from":"i.json/queue","less_than":1}"#
     for (condition, seen) in [
       (#"{"all":[\#(queued),\#(ready)]}"#, ": i.json/ready was false; "),
       (

@@ -176,7 +176,8 @@ final class GateWorld {
       let session = $0.open(node: node, at: now, into: &$1)
       after(transit, on: node) { [self] in
         guard nodes[node].isConnected else { return }
-        (nodes[node].session, seen[node]) = (session, generation)
+        nodes[node].session = session
+        seen[node] = generation
         withGate(node) { $0.resync(at: now, into: &$1) }
       }
     }
@@ -214,7 +215,8 @@ final class GateWorld {
   /// Returns the highest number of arrivals in any period of `window` seconds.
   func peakCount(within window: Double, tag: Int? = nil) -> Double {
     let times = arrivals.filter { $0.tag == tag ?? $0.tag }.map(\.seconds)
-    var (first, most) = (0, 0)
+    var first = 0
+    var most = 0
     for last in times.indices {
       while times[last] - times[first] >= window { first += 1 }
       most = max(most, last - first + 1)

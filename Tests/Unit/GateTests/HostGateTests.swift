@@ -5,7 +5,8 @@ import Testing
 
 struct HostGateTests {
   @Test(arguments: [2.0, 7, 20, 35, 200, 5_000]) func rateIsReachedButNotExceededWithLateTimers(rate: Double) {
-    let (world, seconds) = (GateWorld(), rate > 1_000 ? 2.0 : 10)
+    let world = GateWorld()
+    let seconds = rate > 1_000 ? 2.0 : 10
     world.timerLateness = 0.015
     world.submit(Int(rate * (seconds + 1.2)), TaskLimit(ratePerSecond: rate))
     world.run(for: seconds + 1)

@@ -53,7 +53,8 @@ struct LeaseTests {
   }
 
   @Test func debtOfManyUnusedLeasesIsKeptUntilItIsSettled() throws {
-    var (table, effects) = (LeaseTable(), [LeaseTable.Effect]())
+    var table = LeaseTable()
+    var effects = [LeaseTable.Effect]()
     let session = table.open(node: 1, at: .zero, into: &effects)
     table.startGranting(at: .zero, into: &effects)
     let debt = [PaceMark(point: .requestStart, rate: 0.1, age: .seconds(1))]
@@ -73,7 +74,9 @@ struct LeaseTests {
   }
 
   @Test func unresponsiveLeaseHolderIsReportedWhileAnotherNodeWaits() {
-    var (table, effects, key) = (LeaseTable(), [LeaseTable.Effect](), TaskKey(hash: 1))
+    var table = LeaseTable()
+    var effects = [LeaseTable.Effect]()
+    var key = TaskKey(hash: 1)
     let sessions = [1, 2].map { table.open(node: $0, at: .zero, into: &effects) }
     func receive(_ reports: [LeaseReport], from node: Int, at second: Int) {
       table.receive(reports[...], from: sessions[node - 1], at: .zero + .seconds(second), into: &effects)
@@ -145,7 +148,8 @@ struct LeaseTests {
   @Test(arguments: Seeds.of(UInt64(1)...40)) func limitsHoldAndWorkEndsUnderRandomFaults(seed: UInt64) {
     var random = SplitMix64(seed: seed)
     let world = GateWorld(nodes: .random(in: 1...5, using: &random), seed: seed)
-    let (rate, slots) = (Double(Int.random(in: 1...20, using: &random)), Int.random(in: 1...6, using: &random))
+    let rate = Double(Int.random(in: 1...20, using: &random))
+    let slots = Int.random(in: 1...6, using: &random)
     world.connectTime = { [unowned world] in .random(in: -1...0.5, using: &world.random) }
     world.responseTime = { [unowned world] in .random(in: 0...0.3, using: &world.random) }
     var expected = 0
@@ -173,8 +177,10 @@ struct LeaseTests {
 
   @Test func streamDeliversOnceAndInOrderOverLossyMessages() {
     var random = SplitMix64(seed: 1)
-    var (sender, receiver) = (LeaseStream<Int>(), LeaseStream<Int>())
-    var (messages, delivered) = ([(offset: Int, items: [Int])](), [Int]())
+    var sender = LeaseStream<Int>()
+    var receiver = LeaseStream<Int>()
+    var messages = [(offset: Int, items: [Int])]()
+    var delivered = [Int]()
     for item in 0..<500 {
       sender.append(item)
       messages.append((sender.offset, sender.nextItems()))

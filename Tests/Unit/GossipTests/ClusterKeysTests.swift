@@ -131,7 +131,8 @@ import Testing
     _ = try await three.make(.install(three.new))
     _ = try await three.make(.use(three.new.fingerprint))
     let second = ClusterKeys(membership: three.parties[1].membership)
-    let (old, loop) = (three.old.fingerprint, three.parties[1].loop)
+    let old = three.old.fingerprint
+    let loop = three.parties[1].loop
     // Each change is safe alone. Together they would make some members encrypt with a key that others have removed.
     async let used = three.make(.use(old))
     async let removed = loop.spawn { try await second.apply(.remove(old), isForced: false) }.value

@@ -82,7 +82,8 @@ import Testing
   @Test("stalled streams beyond the stream limit do not prevent a member from joining")
   func membersComeFirst() async throws {
     var options = MembershipOptions(role: .node)
-    (options.name, options.gossip) = ("a", Authority(host: "127.0.0.1", port: 0))
+    options.name = "a"
+    options.gossip = Authority(host: "127.0.0.1", port: 0)
     // The LAN profile lets streams stall for ten seconds.
     options.profile = .lan
     let party = try await Party.start(options)
@@ -171,8 +172,10 @@ import Testing
 @Suite("Encrypted gossip", .timeLimit(.minutes(2))) struct EncryptedGossipTests {
   @Test("members that share a key form a cluster, also during a key rotation")
   func sameKey() async throws {
-    let (old, new) = (GossipKey.generate(), GossipKey.generate())
-    let (before, during) = (try KeyFile([old]), try KeyFile([old, new]))
+    let old = GossipKey.generate()
+    let new = GossipKey.generate()
+    let before = try KeyFile([old])
+    let during = try KeyFile([old, new])
     let first = try await Party.start("a", keyFile: before.path)
     let second = try await Party.start("b", join: [first.gossip], keyFile: during.path)
     try await first.sees("a", "b")

@@ -113,7 +113,9 @@ import Testing
     ] as [(String, [UInt8], String)])
   func lyingStream(_ what: String, _ bytes: [UInt8], _ reason: String) async throws {
     var options = MembershipOptions(role: .node)
-    (options.name, options.gossip, options.profile) = ("a", Authority(host: "127.0.0.1", port: 0), .lan)
+    options.name = "a"
+    options.gossip = Authority(host: "127.0.0.1", port: 0)
+    options.profile = .lan
     let party = try await Party.start(options)
     let stranger = try await Stranger.connect(to: party)
     await stranger.write(bytes)
@@ -130,7 +132,9 @@ import Testing
   /// Returns a compress message with `plain` as 9-bit LZW literals, least significant bit first. A clear code every 100
   /// literals keeps the code width at 9 bits.
   private static func compressed(_ plain: [UInt8]) -> [UInt8] {
-    var (bytes, held, bits) = ([UInt8](), 0, 0)
+    var bytes = [UInt8]()
+    var held = 0
+    var bits = 0
     func write(_ code: Int) {
       held |= code << bits
       bits += 9

@@ -65,7 +65,8 @@ import Testing
 
   @Test("a challenge is valid once, for one minute, and only for its issuer")
   func challenge() {
-    var (desk, other) = (KeyChallenge(), KeyChallenge())
+    var desk = KeyChallenge()
+    var other = KeyChallenge()
     let now = Instant(nanoseconds: 1_000_000_000_000)
     let challenge = desk.issue(at: now)
     let foreign = other.redeem(challenge, at: now)

@@ -32,7 +32,8 @@ import Testing
 
   @Test("the primary key encrypts, every key is tried for decryption, and an unknown key fails")
   func rotation() throws {
-    let (old, new) = (GossipKey.generate(), GossipKey.generate())
+    let old = GossipKey.generate()
+    let new = GossipKey.generate()
     let before = try #require(Keyring(keys: [old]))
     let during = try #require(Keyring(keys: [new, old]))
     let stranger = try #require(Keyring(keys: [.generate()]))

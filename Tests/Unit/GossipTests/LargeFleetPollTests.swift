@@ -61,7 +61,8 @@ import Testing
   func turns() async throws {
     try await withFleet { fleet in
       #expect(fleet.respond().count == Fleet.size)
-      let (first, second) = (fleet.round(), fleet.round())
+      let first = fleet.round()
+      let second = fleet.round()
       for round in [first, second] {
         #expect(round.count == LoadPoller.maxIdlePollsPerRound + 2 && round.isSuperset(of: ["n0", "n1"]))
       }

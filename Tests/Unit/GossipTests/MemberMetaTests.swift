@@ -11,7 +11,8 @@ import Testing
       var meta = MemberMeta(role: role, http: Authority(host: "::1", port: 55568))
       #expect(MemberMeta(bytes: meta.bytes) == meta)
       meta.tags = ["zone": "a", "quote\"": "line\nbreak"]
-      (meta.isDraining, meta.isSlow) = (true, true)
+      meta.isDraining = true
+      meta.isSlow = true
       #expect(MemberMeta(bytes: meta.bytes) == meta)
     }
     let plain = MemberMeta(role: .node, http: Authority(host: "10.0.0.7", port: 55568), version: "0.1.0")

@@ -105,7 +105,9 @@ import Testing
     #expect(early.lines.text.contains("join_unreachable"))
     #expect(early.lines.text.contains("\(address)"))
     var options = MembershipOptions(role: .node)
-    (options.name, options.gossip, options.profile) = ("late", address, .local)
+    options.name = "late"
+    options.gossip = address
+    options.profile = .local
     let late = try await Party.start(options)
     try await early.sees("early", "late")
     await early.kill()
@@ -124,7 +126,9 @@ import Testing
   @Test("members form a cluster over IPv6")
   func version6() async throws {
     var options = MembershipOptions(role: .node)
-    (options.name, options.gossip, options.profile) = ("a", Authority(host: "::1", port: 0), .local)
+    options.name = "a"
+    options.gossip = Authority(host: "::1", port: 0)
+    options.profile = .local
     let first: Party
     do {
       first = try await Party.start(options)
@@ -132,7 +136,8 @@ import Testing
       // This machine does not support IPv6.
       return
     }
-    (options.name, options.join) = ("b", [first.gossip])
+    options.name = "b"
+    options.join = [first.gossip]
     let second = try await Party.start(options)
     try await second.sees("a", "b")
     #expect(await second.members().map(\.gossip.ip) == ["::1", "::1"])
@@ -155,7 +160,9 @@ import Testing
       for place in names.indices {
         group.addTask {
           var options = MembershipOptions(role: .node)
-          (options.name, options.gossip, options.profile) = (names[place], addresses[place], .local)
+          options.name = names[place]
+          options.gossip = addresses[place]
+          options.profile = .local
           options.join = joined == "everybody" ? addresses : next[place].map { addresses[$0] }
           return try await Party.start(options)
         }
@@ -175,7 +182,9 @@ import Testing
     let gossip = first.gossip
     await first.kill()
     var options = MembershipOptions(role: .node)
-    (options.name, options.gossip, options.profile) = ("a", gossip, .local)
+    options.name = "a"
+    options.gossip = gossip
+    options.profile = .local
     let since = await second.members().first { $0.name == "a" }?.since
     let again = try await Party.start(options)
     for party in [again, second, third] { try await party.sees("a", "b", "c") }

@@ -28,7 +28,10 @@ import Testing
     let client: HTTPClient
     var ownDrains = 0
 
-    init(_ view: NodesEndpoint, _ client: HTTPClient) { (self.view, self.client) = (view, client) }
+    init(_ view: NodesEndpoint, _ client: HTTPClient) {
+      self.view = view
+      self.client = client
+    }
 
     func handle(_ exchange: HTTPExchange) {
       view.drain(exchange, name: exchange.request.pathSegments[1], client, MemberRequestBuilder()) { [self] in
@@ -42,7 +45,8 @@ import Testing
     let first = try await Party.start("a")
     let loop = first.loop
     let anywhere = SocketAddress(ip: "127.0.0.1", port: 0)!
-    let (good, odd) = (Target(status: 202), Target(status: 500))
+    let good = Target(status: 202)
+    let odd = Target(status: 500)
     let servers = try await loop.spawn {
       [
         try HTTPServer(loop: loop, address: anywhere, handler: good),

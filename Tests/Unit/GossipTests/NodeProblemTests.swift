@@ -80,11 +80,11 @@ import Testing
         name: ip, gossip: try #require(SocketAddress(ip: ip, port: 7947)), state: state, incarnation: 1,
         since: Timestamp(milliseconds: 0), meta: MemberMeta(role: role, http: nil), lacksUDP: true)
     }
-    let (coordinator, node) = (
-      try member(.coordinator, .alive, at: "10.0.0.1"), try member(.node, .alive, at: "10.0.0.7")
-    )
+    let coordinator = try member(.coordinator, .alive, at: "10.0.0.1")
+    let node = try member(.node, .alive, at: "10.0.0.7")
     var fault = NodeDiagnosis()
-    (fault.clock, fault.gossipFailure) = (Self.sample(offset: 9_000, roundTrip: 2), "it is accused")
+    fault.clock = Self.sample(offset: 9_000, roundTrip: 2)
+    fault.gossipFailure = "it is accused"
     let warning = try #require(fault.problem(of: node, seenBy: coordinator))
     #expect(warning.severity == .warning)
     #expect(["is accused", "10.0.0.1:7947 and 10.0.0.7:7947", "9.0 s ahead"].allSatisfy { warning.text.contains($0) })

@@ -171,7 +171,8 @@ import Testing
     let report = Self.report(
       uses.mapValues { MemberResources(cpu: $0, cpuLimit: 2, memoryBytes: $1, memoryLimitBytes: 100) })
     for (order, expected) in ["cpu": ["b", "a", "d", "c", "old"], "memory": ["c", "b", "a", "d", "old"]] {
-      var (names, after): ([String], String?) = ([], "")
+      var names: [String] = []
+      var after: String? = ""
       while let cursor = after {
         let query = Query(Array("order=\(order)&limit=2\(cursor)".utf8))
         let page = try JSONValue.parse(report.json(.everything, NodesPaging(query)))

@@ -8,7 +8,8 @@ import Testing
 @Suite("Members with outdated gossip keys", .timeLimit(.minutes(2))) struct StrayKeyTests {
   @Test("a member that missed a key rotation rejoins once the old key is reinstalled, and can receive the new key")
   func strayIsRepaired() async throws {
-    let (old, new) = (GossipKey.generate(), GossipKey.generate())
+    let old = GossipKey.generate()
+    let new = GossipKey.generate()
     let files = try (0..<3).map { _ in try KeyFile([old]) }
     let first = try await Party.start("a", keyFile: files[0].path)
     let second = try await Party.start("b", join: [first.gossip], keyFile: files[1].path)
@@ -36,7 +37,8 @@ import Testing
   @Test(
     "a key install reaches a running member that is listed as dead, and a killed member does not block it")
   func listedDead() async throws {
-    let (old, new) = (GossipKey.generate(), GossipKey.generate())
+    let old = GossipKey.generate()
+    let new = GossipKey.generate()
     let files = try (0..<3).map { _ in try KeyFile([old]) }
     let first = try await Party.start("a", keyFile: files[0].path)
     let second = try await Party.start("b", join: [first.gossip], keyFile: files[1].path)
@@ -59,7 +61,9 @@ import Testing
 
   @Test("a member whose key file lists the cluster's key as a secondary key joins, makes it primary, and logs it")
   func secondKey() async throws {
-    let (old, new, unused) = (GossipKey.generate(), GossipKey.generate(), GossipKey.generate())
+    let old = GossipKey.generate()
+    let new = GossipKey.generate()
+    let unused = GossipKey.generate()
     let now = try KeyFile([new])
     let first = try await Party.start("a", keyFile: now.path)
     let file = try KeyFile([unused, old, new])
@@ -75,7 +79,8 @@ import Testing
 
   @Test("a join that fails on a key or label mismatch logs the remedy for that cause")
   func wayOut() async throws {
-    let (file, other) = (try KeyFile([.generate()]), try KeyFile([.generate()]))
+    let file = try KeyFile([.generate()])
+    let other = try KeyFile([.generate()])
     let keyed = try await Party.start("keyed", keyFile: file.path)
     let plain = try await Party.start("plain")
     var labelled = Party.options("labelled")

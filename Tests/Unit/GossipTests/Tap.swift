@@ -16,7 +16,10 @@ final class Tap: Sendable {
   }
 
   private init(_ loop: EventLoop, _ keyring: Keyring, _ socket: UDPSocket, _ recorded: Recording) {
-    (self.loop, self.keyring, self.socket, self.recorded) = (loop, keyring, socket, recorded)
+    self.loop = loop
+    self.keyring = keyring
+    self.socket = socket
+    self.recorded = recorded
   }
 
   static func start(_ key: GossipKey) async throws -> Tap {

@@ -93,7 +93,8 @@ private func content(_ page: String) throws -> String {
   }
 
   @Test func navigationIsRemovedFromATableOfContentsPage() throws {
-    let (bar, entries) = ("<div class=navheader>Extra <a href=a>Up</a></div>", "<a href=a>Kettles and pots</a>")
+    let bar = "<div class=navheader>Extra <a href=a>Up</a></div>"
+    let entries = "<a href=a>Kettles and pots</a>"
     #expect(try content("\(bar)<h2>Tea</h2><p>\(entries)</p>\(bar)") == "## Tea\n\n[Kettles and pots](a)")
   }
 
@@ -149,7 +150,8 @@ private func content(_ page: String) throws -> String {
       <main><h1>Tea</h1><!--$?--><template id=xB:0></template><!--$-->Loading<!--/$-->…<!--/$--><p>End</main>
       <div hidden id=xS:0><p>One <template id=xP:1></template> three</div><div hidden id=xS:1>two</div>
       """
-    let (document, expected) = (HTMLDocument(Array(page.utf8)), "# Tea\n\nOne two three\n\nEnd")
+    let document = HTMLDocument(Array(page.utf8))
+    let expected = "# Tea\n\nOne two three\n\nEnd"
     var work = Int.max
     #expect(MainContent(of: document, work: &work)?.markdown(work: &work) { url, _ in url } == expected)
     for selector in ["main", "main, div"] {

@@ -40,7 +40,8 @@ import Testing
     let selectors = [
       "h1", "p", "div > p", ".x", "b *", "p + *, li", "*::attr(class)", "body > :nth-child(2)", "form, a",
     ]
-    var (random, stops) = (SplitMix64(seed: 1), 0)
+    var random = SplitMix64(seed: 1)
+    var stops = 0
     func markup() -> String {
       (0..<12).map { number in
         let tag = tags.randomElement(using: &random) ?? ""

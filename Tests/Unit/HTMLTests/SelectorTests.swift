@@ -151,7 +151,8 @@ private func rows(_ table: String) -> [(String, String)] {
   }
 
   @Test func exhaustedWorkNeverGivesAPartialResult() throws {
-    let (document, selector) = (HTMLDocument(Array(page.utf8)), try Selector("div :not(:has(b)):nth-child(n)"))
+    let document = HTMLDocument(Array(page.utf8))
+    let selector = try Selector("div :not(:has(b)):nth-child(n)")
     var left = 10_000
     #expect(selector.values(in: document, limit: .max, work: &left) == ["Tea", "x", "x", "y", ""])
     for var work in 0..<10_000 - left { #expect(selector.values(in: document, limit: .max, work: &work) == nil) }

@@ -6,7 +6,8 @@ private func markup(_ document: HTMLDocument, _ parent: HTMLDocument.Node) -> St
   sequence(state: document.firstChild(of: parent)) { next -> String? in
     guard let node = next else { return nil }
     next = document.nextSibling(of: node)
-    let (name, data) = (document.text(of: document.name(of: node)), text(document.data(of: node)))
+    let name = document.text(of: document.name(of: node))
+    let data = text(document.data(of: node))
     guard document.kind(of: node) == .element else { return document.kind(of: node) == .text ? data : "<!\(data)>" }
     let attributes = document.attributes(of: node).map { " \(document.text(of: $0.name))=\(text($0.value))" }
     return "<\(name)\(attributes.joined())>\(markup(document, node))</\(name)>"

@@ -19,7 +19,8 @@ private func trees(_ text: String) throws -> PageTrees {
 
 /// Returns the first value of each field for each item that the selector `each` matches.
 private func rows(_ each: String, _ fields: [String], in text: String) throws -> [[String?]] {
-  var (trees, work) = (try trees(text), Int.max)
+  var trees = try trees(text)
+  var work = Int.max
   let columns = try fields.map { ItemRows.Field(try ItemSelector($0), limit: 1) }
   var rows = try #require(trees.rows(try Selector(each), fields: columns, work: &work))
   return (0..<rows.count).map { row in
@@ -40,7 +41,8 @@ private func rows(_ each: String, _ fields: [String], in text: String) throws ->
     ("img::attr(src)", ["b.png"]), ("body channel > title", ["Tea"]), ("item + item::own-text", ["http://h/b"]),
   ])
   func selectorsMatchInAFeed(selector: String, expected: [String]) throws {
-    var (trees, work) = (try trees(feed), Int.max)
+    var trees = try trees(feed)
+    var work = Int.max
     #expect(trees.values(of: try Selector(selector), limit: .max, work: &work) { url, _ in url } == expected)
   }
 
@@ -62,7 +64,8 @@ private func rows(_ each: String, _ fields: [String], in text: String) throws ->
   @Test(arguments: [("b", false), ("tbody", true)])
   func fieldThatMatchesOnlyInAnHTMLTreeWithDifferentItemsIsReportedAsLost(field: String, isLost: Bool) throws {
     let text = "<r><e><![CDATA[<p><b>x</b>]]></e><e><table><tr/></table><title/></e><e/></r>"
-    var (trees, work) = (try trees(text), Int.max)
+    var trees = try trees(text)
+    var work = Int.max
     _ = trees.rows(try Selector("e"), fields: [ItemRows.Field(try ItemSelector(field), limit: 1)], work: &work)
     #expect(trees.hasLostField == isLost)
   }
@@ -109,7 +112,8 @@ private func rows(_ each: String, _ fields: [String], in text: String) throws ->
   }
 
   @Test func xmlBaseIsIgnoredInHTML() throws {
-    var (trees, work) = (PageTrees(html: HTMLDocument(Array("<p xml:base=b><a href=1>".utf8))), Int.max)
+    var trees = PageTrees(html: HTMLDocument(Array("<p xml:base=b><a href=1>".utf8)))
+    var work = Int.max
     #expect(trees.values(of: try Selector("a::url(href)"), limit: 1, work: &work) { $1.joined() + $0 } == ["1"])
   }
 

@@ -15,10 +15,12 @@ struct WebSocketMachineTests {
     mutating func settle() -> (server: [WebSocketMachine.Event], client: [WebSocketMachine.Event]) {
       var received: (server: [WebSocketMachine.Event], client: [WebSocketMachine.Event]) = ([], [])
       while !toServer.isEmpty || !toClient.isEmpty {
-        var (input, place) = (toServer, 0)
+        var input = toServer
+        var place = 0
         toServer = []
         while let event = server.next(in: input.span, at: &place, output: &toClient) { received.server.append(event) }
-        (input, place) = (toClient, 0)
+        input = toClient
+        place = 0
         toClient = []
         while let event = client.next(in: input.span, at: &place, output: &toServer) { received.client.append(event) }
       }
@@ -105,7 +107,8 @@ struct WebSocketMachineTests {
   @Test("an empty close gets an empty close in reply and is reported as 1005")
   func emptyClose() {
     var server = WebSocketMachine(role: .server)
-    var (place, output) = (0, [UInt8]())
+    var place = 0
+    var output = [UInt8]()
     let input = frame(.close)
     let event = server.next(in: input.span, at: &place, output: &output)
     #expect(event == .closed(.none, reason: ""))
@@ -115,7 +118,8 @@ struct WebSocketMachineTests {
   @Test("a protocol violation sends one close frame with the reason, and later input is discarded")
   func failure() {
     var server = WebSocketMachine(role: .server)
-    var (place, output) = (0, [UInt8]())
+    var place = 0
+    var output = [UInt8]()
     let input = frame(.text, "ok") + frame(.text, [0xff]) + frame(.text, "never read")
     var events: [WebSocketMachine.Event?] = []
     for _ in 0..<3 { events.append(server.next(in: input.span, at: &place, output: &output)) }

@@ -127,7 +127,9 @@ struct WebSocketReaderTests {
   @Test("frame, message and fragment limits are exact, and sizes are checked before the payload arrives")
   func limits() {
     var limits = WebSocketLimits()
-    (limits.maxFrameBytes, limits.maxMessageBytes, limits.maxMessageFragments) = (10, 15, 4)
+    limits.maxFrameBytes = 10
+    limits.maxMessageBytes = 15
+    limits.maxMessageFragments = 4
     func said(_ bytes: [UInt8]) -> [Received] { readFrames(bytes, limits: limits) }
     #expect(said(frame(.text, "0123456789")) == [text("0123456789")])
     #expect(said([0x81, 0x80 | 11]) == [.failed(.messageTooBig)])

@@ -80,7 +80,8 @@ struct AdditionTests {
   @Test("a batch context is decoded once for all shards that carry it, whether it precedes or follows the secrets")
   func context() async throws {
     try await withNode(types: Self.types) { node async throws in
-      let (secrets, context) = (#"{"secrets":{"A":"s3cret"}}"#, #"{"context":10}"#)
+      let secrets = #"{"secrets":{"A":"s3cret"}}"#
+      let context = #"{"context":10}"#
       func value(_ head: [String], _ number: Int) async throws -> String? {
         try await ended(node, head + [#"{"index":0,"task":"context","args":\#(number)}"#])[0]?["value"]?.text
       }
@@ -106,9 +107,15 @@ struct AdditionTests {
   @Test("a new task has the fields of a submitted one")
   func fields() throws {
     var task = try NewTask("echo", [1])
-    (task.id, task.meta, task.key, task.nodeTags) = ("a", AnyJSON(.int(1)), "k", ["zone": "eu"])
-    (task.attempts, task.isRepeatable, task.priority) = (2, false, -1)
-    (task.timeout, task.delay) = (.seconds(3), .milliseconds(500))
+    task.id = "a"
+    task.meta = AnyJSON(.int(1))
+    task.key = "k"
+    task.nodeTags = ["zone": "eu"]
+    task.attempts = 2
+    task.isRepeatable = false
+    task.priority = -1
+    task.timeout = .seconds(3)
+    task.delay = .milliseconds(500)
     let checked = try CheckedTask(task.json, types: .builtIn)
     #expect(checked.name == "a" && checked.meta?.int == 1 && checked.key == "k" && checked.attempts == 2)
     #expect(!checked.isRepeatable && checked.policy.priority == -1 && task.json["where"]?.text == #"{"zone":"eu"}"#)

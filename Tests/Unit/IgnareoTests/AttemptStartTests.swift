@@ -85,7 +85,8 @@ struct AttemptStartTests {
   @Test("after a Retry-After, waiting tasks with the same key are delayed and other tasks get the connection")
   func retryAfter() async throws {
     try await withFullSite(waiting: 1, capacity: 1000) { node, held, _ async throws in
-      let (refused, host) = (node.loop.now, held.exchanges[0].request.headers["Host"] ?? "")
+      let refused = node.loop.now
+      let host = held.exchanges[0].request.headers["Host"] ?? ""
       for exchange in held.exchanges { exchange.respond(status: 429, headers: ["Retry-After": "1"]) }
       let other = Shard(node, [#"{"index":0,"key":"other","task":"http","args":{"url":"http://\#(host)/other"}}"#])
       try await eventually(node.loop, "both are asked") { held.exchanges.count == Self.connections + 2 }

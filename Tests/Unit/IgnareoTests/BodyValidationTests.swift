@@ -5,7 +5,8 @@ import Testing
 @Suite struct BodyValidationTests {
   @Test("valid and invalid UTF-8 are distinguished at every alignment relative to 8-byte words")
   func offsets() {
-    let (character, type) = (Array("😀".utf8), Array("text/plain".utf8)[...])
+    let character = Array("😀".utf8)
+    let type = Array("text/plain".utf8)[...]
     for (before, after) in (0..<20).flatMap({ before in (0..<20).map { (before, $0) } }) {
       func isUTF8(_ middle: [UInt8]) -> Bool {
         let body = [UInt8](repeating: 0x61, count: before) + middle + [UInt8](repeating: 0x61, count: after)

@@ -38,7 +38,8 @@ import Testing
 
   @Test func anUnusedJarExpires() async {
     let cache = CookieJarCache()
-    let (used, unused) = (cache.scope(batch: "a"), cache.scope(batch: "b"))
+    let used = cache.scope(batch: "a")
+    let unused = cache.scope(batch: "b")
     await set("1", in: used)
     await set("2", in: unused)
     for minute in 0...25 {

@@ -85,7 +85,8 @@ struct CookieTests {
   @Test("a cookie whose domain is an IP address or an internationalized name can be copied to another session")
   func hosts() async throws {
     try await TaskContext.run { context in
-      let (first, second) = (context.session(), context.session())
+      let first = context.session()
+      let second = context.session()
       try first.setCookies([
         Cookie("a", "1", domain: "::1"), Cookie("b", "2", domain: "Bücher.example"),
         Cookie("c", "3", domain: "Shop.Example", expiresAtUnixSeconds: .max),

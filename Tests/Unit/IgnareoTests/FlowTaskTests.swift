@@ -186,7 +186,8 @@ struct FlowTaskTests {
         exchange.respond(status: site.requests.count % 2 == 1 ? 503 : 200)
       }
       defer { site.close() }
-      let (get, post) = (#"{"get":"\#(site.url())"}"#, #"{"post":"\#(site.url())","expect_status":"<600"}"#)
+      let get = #"{"get":"\#(site.url())"}"#
+      let post = #"{"post":"\#(site.url())","expect_status":"<600"}"#
       let before = try await run(node, #"{"steps":[\#(get),\#(post)]}"#, extra: #","attempts":2"#)
       #expect(before["status"]?.string == "ok" && before["attempts"]?.int == 2, "\(before)")
       #expect(site.requests == ["GET /", "GET /", "POST /"])

@@ -147,7 +147,8 @@ struct HTTPTaskTests {
       }
       defer { site.close() }
       let moved = try await run(node, #"{"url":"http://ann:secret@\#(site.authority)/old?key=8"}"#)
-      let (old, new) = (site.url("/old"), site.url("/new"))
+      let old = site.url("/old")
+      let new = site.url("/new")
       #expect(
         moved["error"]?["message"]?.string
           == "\(site.authority) responded 410 to GET \(old), redirected to \(new); expected <400")

@@ -188,10 +188,8 @@ struct MetricsTests {
         metrics = try await node.metrics()
       }
       #expect(metrics[#"ignareo_http_client_errors_total{code="connect"}"#] == 1)
-      let (open, opened) = (
-        metrics[#"ignareo_http_client_connections{engine="own"}"#] ?? 0,
-        metrics[#"ignareo_http_client_connections_opened_total{engine="own"}"#] ?? 0
-      )
+      let open = metrics[#"ignareo_http_client_connections{engine="own"}"#] ?? 0
+      let opened = metrics[#"ignareo_http_client_connections_opened_total{engine="own"}"#] ?? 0
       #expect(open >= 30 && opened >= open)
       #expect(metrics["ignareo_http_client_requests_running"] == 0)
     }

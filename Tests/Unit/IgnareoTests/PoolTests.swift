@@ -184,10 +184,12 @@ struct PoolTests {
     try await withPool(capacity: 5_000, types: types) { pool in
       let draft = try CheckedTask(try JSONValue.parse(#"{"task":"count"}"#), types: pool.types)
       let records = pool.register(Array(repeating: draft, count: 5_000))
-      var (largest, before) = (0, 0)
+      var largest = 0
+      var before = 0
       while records.contains(where: { !$0.hasEnded }) {
         await pool.loop.yield()
-        (largest, before) = (max(largest, begun - before), begun)
+        largest = max(largest, begun - before)
+        before = begun
       }
       #expect(begun == 5_000)
       #expect(largest <= 2 * LoopLimits.maxJobStartsPerIteration)

@@ -13,7 +13,8 @@ import Testing
 /// Runs a role (the blocking main function of a node) on a dedicated thread and returns its exit status. The result is
 /// awaited on an event loop, because Thread Sanitizer cannot track a continuation that passes between threads.
 private func runRole(_ body: @escaping @Sendable () -> Int32) async throws -> Int32 {
-  let (thread, waiting) = (try EventLoop.start(name: "role-test"), try EventLoop.start(name: "role-end"))
+  let thread = try EventLoop.start(name: "role-test")
+  let waiting = try EventLoop.start(name: "role-end")
   defer { for loop in [thread, waiting] { loop.stop() } }
   return await waiting.spawn {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Int32, Never>) in

@@ -181,7 +181,8 @@ struct SessionTests {
       #expect(failure?.code == .badArguments)
     }
     var options = Session.Options()
-    (options.verifiesTLS, options.connectTimeout) = (false, .seconds(3))
+    options.verifiesTLS = false
+    options.connectTimeout = .seconds(3)
     var request = HTTPClientRequest("https://a")
     options.apply(to: &request)
     #expect(!request.verifiesTLS && request.connectTimeout == .seconds(3))

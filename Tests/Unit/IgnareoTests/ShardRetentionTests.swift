@@ -230,7 +230,8 @@ struct ShardRetentionTests {
 
   @Test("a drain waits for a disconnected coordinator no longer than the grace period")
   func drainAlone() async throws {
-    let (gate, bounds) = (TaskGate(), ShardRegistry.Bounds(grace: .milliseconds(20)))
+    let gate = TaskGate()
+    let bounds = ShardRegistry.Bounds(grace: .milliseconds(20))
     try await withNode(types: gate.types, shards: bounds) { node async throws in
       let shard = Shard(node, [#"{"index":0,"task":"gated"}"#])
       try await eventually(node.loop, "it runs") { shard.status == 200 }
@@ -249,7 +250,8 @@ struct KeptLinesTests {
 
   /// Returns all retained lines after line `number`.
   private func all(_ kept: RetainedLines, after number: Int) -> String {
-    var (text, number) = ("", number)
+    var text = ""
+    var number = number
     while let next = kept.next(after: number) {
       text += String(decoding: Array(next.parts.joined()), as: UTF8.self)
       number = next.last

@@ -47,7 +47,8 @@ struct SocketCancelTests {
   @Test("a client can cancel another client's task, and only the owner receives the result")
   func foreign() async throws {
     try await withNode { node async throws in
-      let (owner, client) = (try await SocketClient.open(node), try await SocketClient.open(node))
+      let owner = try await SocketClient.open(node)
+      let client = try await SocketClient.open(node)
       let owned = try await owner.register(#"{"task":"sleep","args":{"seconds":60}}"#)
       let posted = try await node.add(#"{"task":"sleep","args":{"seconds":60}}"#)
       for id in [owned, String(posted.dropFirst("/tasks/".count))] {

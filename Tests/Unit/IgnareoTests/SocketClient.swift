@@ -26,14 +26,16 @@ final class SocketClient: TCPConnectionDelegate, @unchecked Sendable {
   var onMessage: (() -> Void)?
 
   private init(_ connection: TCPConnection, _ described: DescribedAPI) {
-    (self.connection, self.described) = (connection, described)
+    self.connection = connection
+    self.described = described
     connection.delegate = self
     connection.startReading()
   }
 
   /// - Parameter origin: the `Origin` header that a browser would send, or nil for a non-browser client.
   static func open(_ node: NodeBench, on loop: EventLoop? = nil, origin: String? = nil) async throws -> SocketClient {
-    let (loop, authority) = (loop ?? node.loop, try #require(Authority(node.url.dropFirst(7))))
+    let loop = loop ?? node.loop
+    let authority = try #require(Authority(node.url.dropFirst(7)))
     let address = try #require(SocketAddress(ip: authority.host, port: authority.port))
     let client = try await withUnsafeThrowingContinuation { continuation in
       TCPConnection.connect(to: address, on: loop, timeout: .seconds(10)) { result in
@@ -132,7 +134,8 @@ extension WebSocketLimits {
   /// Limits that are high enough for results of any size.
   fileprivate static var generous: WebSocketLimits {
     var limits = WebSocketLimits()
-    (limits.maxFrameBytes, limits.maxMessageBytes) = (1 << 30, 1 << 30)
+    limits.maxFrameBytes = 1 << 30
+    limits.maxMessageBytes = 1 << 30
     return limits
   }
 }

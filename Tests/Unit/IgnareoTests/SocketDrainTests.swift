@@ -11,7 +11,8 @@ struct SocketDrainTests {
   func drains() async throws {
     let gate = TaskGate()
     try await withNode(types: gate.types) { node async throws in
-      let (busy, idle) = (try await SocketClient.open(node), try await SocketClient.open(node))
+      let busy = try await SocketClient.open(node)
+      let idle = try await SocketClient.open(node)
       let id = try await busy.register(#"{"task":"gated"}"#)
       let drained = node.loop.spawn { await node.service.drain() }
       try await eventually(node.loop, "the idle one is closed") { idle.isEnded }

@@ -15,7 +15,8 @@ struct SocketPressureTests {
       client.stopReading()
       client.say("{\"register\":\(blocks(24, of: mebibyte))}")
       try await eventually(node.loop, "the tasks have ended") { node.pool.registry.retained == 25 }
-      let (questions, long) = (12, String(repeating: "q", count: 2_000_000))
+      let questions = 12
+      let long = String(repeating: "q", count: 2_000_000)
       for _ in 0..<questions { client.say("{\"cancel\":\"\(long)\"}") }
       for _ in 0..<200 { await node.loop.yield() }
       #expect(client.queuedBytes > 0, "the node reads on")
@@ -35,7 +36,8 @@ struct SocketPressureTests {
   @Test("when unsent results exceed the node's limit, only the client with the largest backlog is closed with 1008")
   func tooFarBehind() async throws {
     try await withNode(capacity: 1_000, types: .withBlocks) { node async throws in
-      let (slow, slowest) = (try await SocketClient.open(node), try await SocketClient.open(node))
+      let slow = try await SocketClient.open(node)
+      let slowest = try await SocketClient.open(node)
       for (client, count) in [(slow, 6), (slowest, 80)] {
         client.stopReading()
         let before = node.pool.meter.done

@@ -81,7 +81,8 @@ struct SocketTests {
   @Test("a long list is parsed in slices, so other clients are served while its sender's later messages wait")
   func slices() async throws {
     try await withNode(capacity: 5_000) { node async throws in
-      let (client, other) = (try await SocketClient.open(node), try await SocketClient.open(node))
+      let client = try await SocketClient.open(node)
+      let other = try await SocketClient.open(node)
       var tasks = (0..<4_000).map { #"{"task":"echo","args":\#($0)}"# }
       client.say("{\"register\":[\(tasks.joined(separator: ","))]}")
       client.say(#"{"cancel":"behind"}"#)
@@ -118,7 +119,8 @@ struct SocketTests {
       try await eventually(node.loop, "every result is there") { client.texts.count == 40 * kinds.count + 120 }
       var registered: Set<String> = []
       for message in try client.messages {
-        let (one, many) = (message["registered"]?["id"]?.string, message["registered"]?.elements ?? [])
+        let one = message["registered"]?["id"]?.string
+        let many = message["registered"]?.elements ?? []
         registered.formUnion(([one] + many.map { $0["id"]?.string }).compactMap { $0 })
         if let result = message["result"]?["id"]?.string {
           #expect(registered.remove(result) != nil, "a result comes behind its registered, once")

@@ -41,9 +41,8 @@ import Testing
       var message = LeaseMessage(session: 5)
       let response = try await poll(message, node)
       #expect(response.reports == [.want(TaskKey("k".utf8), interval: .zero), .synced])
-      (message.nodeTimestamp, message.orders) = (
-        response.nodeTimestamp, [.grant(TaskKey("k".utf8), elsewhere: SlotUsage(), debt: [])]
-      )
+      message.nodeTimestamp = response.nodeTimestamp
+      message.orders = [.grant(TaskKey("k".utf8), elsewhere: SlotUsage(), debt: [])]
       _ = try await poll(message, node)
       try await wait(for: [HeldTask(index: 0, reason: .limit)], in: shard, node)
       message.session = 6

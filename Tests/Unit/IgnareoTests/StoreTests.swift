@@ -33,7 +33,8 @@ private let owner = "0123456789abcdef0123456789abcdef"
 
   @Test("Last-Modified is used as a validator only if it is earlier than the response's Date")
   func dateValidator() {
-    let (early, late) = ("Mon, 01 Jan 2024 00:00:00 GMT", "Mon, 01 Jan 2024 00:00:01 GMT")
+    let early = "Mon, 01 Jan 2024 00:00:00 GMT"
+    let late = "Mon, 01 Jan 2024 00:00:01 GMT"
     #expect(RemoteVersion(["Last-Modified": early, "Date": late], isPartial: false).validator == early)
     #expect(RemoteVersion(["Last-Modified": late, "Date": late], isPartial: false).validator == nil)
   }

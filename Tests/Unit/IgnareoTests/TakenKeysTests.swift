@@ -8,7 +8,8 @@ import Testing
 
   @Test("a cached deduplication key applies only to its batch and its coordinator process")
   func scopes() {
-    let (cache, key) = (TakenKeys(), OnceKey("http://a.example/".utf8))
+    let cache = TakenKeys()
+    let key = OnceKey("http://a.example/".utf8)
     #expect(!cache.scope(batch: "a", from: sender).contains(key))
     cache.scope(batch: "a", from: sender).insert(key)
     #expect(cache.scope(batch: "a", from: sender).contains(key))

@@ -129,7 +129,8 @@ struct TaskStreamTests {
   @Test("a draining node ends idle and blocked streams, and reports how many tasks each has registered")
   func drain() async throws {
     try await withNode(capacity: 1) { node async throws in
-      let (resting, waiting) = (OpenStream(node), OpenStream(node))
+      let resting = OpenStream(node)
+      let waiting = OpenStream(node)
       resting.say(Self.sleep)
       try await eventually(node.loop, "it runs") { node.pool.registry.running == 1 }
       waiting.say(Self.sleep, Self.sleep)

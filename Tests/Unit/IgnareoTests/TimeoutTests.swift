@@ -79,7 +79,8 @@ struct TimeoutTests {
 
   @Test("the earliest of nested limits applies and is the one reported", arguments: [true, false])
   func nested(isInnerFirst: Bool) async throws {
-    let (short, long) = (Duration.milliseconds(20), Duration.seconds(3600))
+    let short = Duration.milliseconds(20)
+    let long = Duration.seconds(3600)
     try await TaskContext.run { context in
       let failure = await #expect(throws: TaskFailure.self) {
         try await context.withTimeout(isInnerFirst ? long : short) { outer in

@@ -79,7 +79,8 @@ import Testing
     for before in 0..<36 {
       for after in 0..<18 {
         for (token, meaning) in [("", ""), ("é", "é"), (#"\""#, "\""), ("\t", nil), ("\"", nil)] {
-          let (head, tail) = (String(repeating: "z", count: before), String(repeating: "y", count: after))
+          let head = String(repeating: "z", count: before)
+          let tail = String(repeating: "y", count: after)
           let value = try? JSONValue.parse("\"\(head)\(token)\(tail)\"")
           #expect(value?.string == meaning.map { head + $0 + tail })
         }

@@ -6,10 +6,12 @@ private func areEqual(_ left: JSONValue, _ right: JSONValue) -> Bool {
   guard left.kind == right.kind else { return false }
   switch left.kind {
   case .array:
-    let (left, right) = (left.elements!, right.elements!)
+    let left = left.elements!
+    let right = right.elements!
     return left.count == right.count && zip(left, right).allSatisfy(areEqual)
   case .object:
-    let (left, right) = (lastMembers(left), lastMembers(right))
+    let left = lastMembers(left)
+    let right = lastMembers(right)
     return left.count == right.count
       && left.allSatisfy { name, value in right[name].map { areEqual(value, $0) } ?? false }
   case .string: return left.string!.utf8.elementsEqual(right.string!.utf8)

@@ -11,7 +11,9 @@ struct LayoutTests {
     let value = layout.skip(#","value":"#) ? layout.value(depthLimit: 2) : nil
     let number = layout.skip(#","ms":"#) ? layout.number() : nil
     #expect(index == 7 && value?.text == #"{"a":[1, "x"]}"# && number == 0.25)
-    let (before, end, after) = (layout.isAtEnd, layout.skip("}"), layout.isAtEnd)
+    let before = layout.isAtEnd
+    let end = layout.skip("}")
+    let after = layout.isAtEnd
     #expect(!before && end && after)
     let more = layout.skip("}")
     #expect(!more)

@@ -53,7 +53,8 @@ final class FakeCluster: JobBackend {
       let source = UUIDv7(id)
     else { return }
     let taken = batches.values.flatMap(\.links).filter { $0.source == source }
-    var (builder, orders) = (RetryLink.Builder(), [Int]())
+    var builder = RetryLink.Builder()
+    var orders = [Int]()
     for (index, result) in batch.results.enumerated() where result["error"]?["http"]?["status"]?.int == 422 {
       guard taken.allSatisfy({ $0.target(of: index) == nil }), builder.add(index, of: source, as: orders.count) else {
         continue

@@ -74,7 +74,10 @@ import Testing
     var job = Model()
     let sent = try [
       job.run("ab"), job.run("ab") { $0.idColumn = "x" },
-      job.run("Bc") { ($0.idColumn, $0.sendsOnlyNew) = ("x", true) },
+      job.run("Bc") {
+        $0.idColumn = "x"
+        $0.sendsOnlyNew = true
+      },
       job.run("ac") { $0.idColumn = "y" },
     ]
     #expect(sent == ["ab", "", "c", ""])
@@ -82,7 +85,8 @@ import Testing
 
   @Test("a row with an unknown outcome is retried only until its idempotency key expires")
   func window() throws {
-    var (job, sent) = (Model(), [String]())
+    var job = Model()
+    var sent = [String]()
     for hours: Int64 in [0, 22, 2] {
       job.now.milliseconds += hours * 3_600_000
       sent.append(try job.run("a", status: "unknown") { $0.idempotencyHeader = "Idempotency-Key" })
@@ -100,7 +104,11 @@ import Testing
   @Test("rows and job records round-trip through their stored form")
   func storedForm() throws {
     var job = Model()
-    _ = try job.run("abc") { ($0.idColumn, $0.idempotencyHeader, $0.first) = ("x", "K", 2) }
+    _ = try job.run("abc") {
+      $0.idColumn = "x"
+      $0.idempotencyHeader = "K"
+      $0.first = 2
+    }
     #expect(job.ledger.rows.compactMap { StoredRow($0.words) } == job.ledger.rows)
     let json = JSONValue.object { job.ledger.record.write(into: &$0) }
     #expect(JobRecord(json) == job.ledger.record)

@@ -35,7 +35,8 @@ import Testing
 
     /// - Returns: whether the run has written its output.
     func run(on cluster: FakeCluster) async throws -> Bool {
-      var (input, dates) = (JobInput(job), DateOrder())
+      var input = JobInput(job)
+      var dates = DateOrder()
       for cell in orders.map({ padding + String($0) }) {
         let args = #"{"url":"http://a/","method":"POST","body":"\#(cell)","body_file":{"store":"s","path":"f"}}"#
         var normalized = NormalizedRow()
@@ -60,9 +61,8 @@ import Testing
       runner.cleanUp()
       // The emitted events must match the output's results, without duplicates. IDs are excluded from the comparison
       // because a stored result is written with its row's current ID.
-      let (shown, written) = (
-        emitted.map { $0.setting("id", to: nil).text }, output.results.map { $0.setting("id", to: nil).text }
-      )
+      let shown = emitted.map { $0.setting("id", to: nil).text }
+      let written = output.results.map { $0.setting("id", to: nil).text }
       #expect(Set(shown).count == shown.count && Set(shown).isSubset(of: written))
       if case .done = ending { #expect(shown.count == written.count) }
       return true
@@ -72,11 +72,15 @@ import Testing
   // With the last two seeds, a retry fails while its source batch is missing.
   @Test("no row is resent unless requested, and no result is lost", arguments: Array(UInt64(0)..<40) + [809, 849])
   func nextSteps(seed: UInt64) async throws {
-    let (directory, cluster) = (try ScratchDirectory.create(), FakeCluster(seed: seed))
+    let directory = try ScratchDirectory.create()
+    let cluster = FakeCluster(seed: seed)
     defer { Directory.removeTree(directory) }
-    var (user, random) = (User(), SplitMix64(seed: ~seed))
+    var user = User()
+    var random = SplitMix64(seed: ~seed)
     func oneIn(_ count: Int) -> Bool { Int.random(in: 0..<count, using: &random) == 0 }
-    (user.job.stateDirectory, user.job.coordinator, user.job.emitsResults) = (directory + "/state", "fake", true)
+    user.job.stateDirectory = directory + "/state"
+    user.job.coordinator = "fake"
+    user.job.emitsResults = true
     for _ in 0..<12 {
       cluster.plannedExit = oneIn(3) ? nil : (Int.random(in: 0..<12, using: &random), oneIn(2))
       let before = user.output.receipts
@@ -90,18 +94,20 @@ import Testing
       if oneIn(2) { user.orders = Array(1...user.orders.count + 4).shuffled(using: &random) }
       if oneIn(3) { user.padding = user.padding.isEmpty ? "00" : "" }
       if oneIn(20) { user.attachment = "new" }
-      (user.job.sendsOnlyNew, user.job.resend.safeFailures, user.job.idColumn) = (
-        oneIn(3), oneIn(2), oneIn(2) ? "n" : nil
-      )
+      user.job.sendsOnlyNew = oneIn(3)
+      user.job.resend.safeFailures = oneIn(2)
+      user.job.idColumn = oneIn(2) ? "n" : nil
     }
     try await finish(&user, on: cluster)
   }
 
   @Test("no row is sent twice when it is edited and its id is also reformatted", arguments: UInt64(0)..<40)
   func editsWithReformattedIDs(seed: UInt64) async throws {
-    let (directory, cluster) = (try ScratchDirectory.create(), FakeCluster(seed: seed))
+    let directory = try ScratchDirectory.create()
+    let cluster = FakeCluster(seed: seed)
     defer { Directory.removeTree(directory) }
-    var (user, random) = (User(), SplitMix64(seed: ~seed))
+    var user = User()
+    var random = SplitMix64(seed: ~seed)
     func oneIn(_ count: Int) -> Bool { Int.random(in: 0..<count, using: &random) == 0 }
     user.job.stateDirectory = directory + "/state"
     user.job.coordinator = "fake"
@@ -126,9 +132,10 @@ import Testing
   /// Runs the job to completion, and checks that every order was created exactly once and has its own result.
   private func finish(_ user: inout User, on cluster: FakeCluster) async throws {
     cluster.restoreBatches()
-    (cluster.plannedExit, cluster.isShopHealthy, user.job.sendsOnlyNew, user.job.resend.safeFailures) = (
-      nil, true, true, true
-    )
+    cluster.plannedExit = nil
+    cluster.isShopHealthy = true
+    user.job.sendsOnlyNew = true
+    user.job.resend.safeFailures = true
     // The first run may only finish an interrupted round.
     for _ in 0..<2 { _ = try await user.run(on: cluster) }
     #expect(cluster.effects.sorted() == user.orders.sorted())

@@ -16,7 +16,8 @@ import Testing
     _ lines: [String], _ format: ResultFormat, _ columns: [String]? = nil, hasMark: Bool = false
   ) -> (text: String, remarks: [String]) {
     var rows = ResultRows(format, columns: columns, hasMark: hasMark)
-    var (bytes, remarks): ([UInt8], [String]) = ([], [])
+    var bytes: [UInt8] = []
+    var remarks: [String] = []
     for line in lines { remarks += rows.take(Array(line.utf8)[...], into: &bytes) }
     remarks += rows.end(into: &bytes)
     return (String(decoding: bytes, as: UTF8.self), remarks)
@@ -165,7 +166,8 @@ import Testing
   @Test("fields are found despite whitespace and escapes, in objects within arrays, and in a line that is a slice")
   func offsets() throws {
     let text = Array(#"null {"value" : { "\u0061" : [0, {"b": [7 , "x"]}], "c": 1, "c": null }}"#.utf8)
-    let (result, names) = (try JSONValue.parse(text[5...]), ["value.a.1.b.1", "value.c", "value.a.0", "value.d"])
+    let result = try JSONValue.parse(text[5...])
+    let names = ["value.a.1.b.1", "value.c", "value.a.0", "value.d"]
     var cells = [Range<Int>?](repeating: nil, count: names.count)
     FieldTree(names.map { ResultField($0) }).collect(from: result, into: &cells)
     #expect(cells.map { $0.map { result[offsets: $0].text } } == ["\"x\"", "null", "0", nil])

@@ -62,7 +62,9 @@ private func shell(
   watchesExit: Bool = true, change: (inout ProcessCommand) -> Void = { _ in }
 ) throws -> (ChildProcess, Listener) {
   var command = ProcessCommand.shell(line, environment: ProcessCommand.environment(setting: variables))
-  (command.input, command.output, command.errors) = (.pipe, .pipe, .pipe)
+  command.input = .pipe
+  command.output = .pipe
+  command.errors = .pipe
   change(&command)
   let child = try ChildProcess(command, on: loop, usesPidfd: watchesExit)
   let listener = Listener()
@@ -227,7 +229,9 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
     try await onLoop { loop in
       let before = openDescriptors()
       var command = ProcessCommand(executable: "/nowhere/program", arguments: ["program"], environment: [])
-      (command.input, command.output, command.errors) = (.pipe, .pipe, .null)
+      command.input = .pipe
+      command.output = .pipe
+      command.errors = .null
       command.parentDeathSignal = SIGTERM
       let error = #expect(throws: LoopError.self) { try ChildProcess(command, on: loop) }
       #expect("\(error!)".contains("/nowhere/program") && "\(error!)".contains("no such file"))

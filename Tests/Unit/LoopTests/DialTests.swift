@@ -25,7 +25,8 @@ import Testing
 
   @Test("address families are interleaved, starting with the family of the first address")
   func turns() {
-    let (v4, v6) = (["1.0.0.1", "1.0.0.2", "1.0.0.3"], ["::1", "::2"])
+    let v4 = ["1.0.0.1", "1.0.0.2", "1.0.0.3"]
+    let v6 = ["::1", "::2"]
     let order = HappyEyeballsConnector.interleaveFamilies((v6 + v4).map { Self.local(1, $0) }).map(\.ip)
     #expect(order == ["::1", "1.0.0.1", "::2", "1.0.0.2", "1.0.0.3"])
     #expect(HappyEyeballsConnector.interleaveFamilies((v4 + v6).map { Self.local(1, $0) }).first?.ip == "1.0.0.1")
@@ -135,7 +136,8 @@ import Testing
   func order() async throws {
     let loop = try EventLoop.start(name: "inbox-test")
     defer { loop.stop() }
-    let (threads, perThread) = (8, 5000)
+    let threads = 8
+    let perThread = 5000
     // Guarded by: the loop's thread, until the last job has run.
     final class Seen: @unchecked Sendable { var numbers: [[Int]] = Array(repeating: [], count: 8) }
     let seen = Seen()

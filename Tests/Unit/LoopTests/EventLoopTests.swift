@@ -39,7 +39,8 @@ import Testing
     let loop = try EventLoop.start(name: "timers")
     defer { loop.stop() }
     try await loop.spawn { () async throws in
-      var (again, others) = (0, 0)
+      var again = 0
+      var others = 0
       func setAgain() {
         loop.schedule(at: loop.now) {
           again += 1

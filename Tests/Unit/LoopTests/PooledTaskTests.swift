@@ -99,13 +99,15 @@ private final class Notes: @unchecked Sendable {
   func turns() async throws {
     try await on { loop in
       let notes = Notes()
-      var (largest, before) = (0, 0)
+      var largest = 0
+      var before = 0
       loop.schedule(at: loop.now) {
         for _ in 0..<5000 { loop.swiftTaskPool.start(Piece { _, _ in notes.count += 1 }) }
       }
       while notes.count < 5000 {
         await loop.yield()
-        (largest, before) = (max(largest, notes.count - before), notes.count)
+        largest = max(largest, notes.count - before)
+        before = notes.count
       }
       #expect(largest <= 2 * LoopLimits.maxJobStartsPerIteration)
     }

@@ -5,7 +5,8 @@ import Testing
 @Suite("Process resource usage") struct ProcessUsageTests {
   @Test("resident memory, the descriptor limit and a stable start time in the past are reported")
   func statistics() {
-    let (first, second) = (ProcessUsage(), ProcessUsage())
+    let first = ProcessUsage()
+    let second = ProcessUsage()
     #expect(first.residentBytes > 1 << 20)
     #expect(first.descriptorLimit == ProcessSetup.openFileLimit)
     #expect(first.startedAt == second.startedAt)

@@ -35,7 +35,9 @@ private final class LocalNameServer: TCPConnectionDelegate {
 
   private static func response(to query: [UInt8], isTruncated: Bool) -> [UInt8] {
     var bytes = query
-    (bytes[2], bytes[3], bytes[7]) = (isTruncated ? 0x83 : 0x81, 0x80, 1)
+    bytes[2] = isTruncated ? 0x83 : 0x81
+    bytes[3] = 0x80
+    bytes[7] = 1
     let number = Int(String(decoding: query[14..<13 + Int(query[12])], as: UTF8.self)) ?? 0
     if !isTruncated {
       bytes += [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 10, 0, UInt8(number / 256), UInt8(number % 256)]
@@ -67,7 +69,8 @@ private final class LocalNameServer: TCPConnectionDelegate {
   /// Returns each host's first address, or its error message.
   private func resolve(_ hosts: [String], by resolver: Resolver) async -> [String] {
     await withUnsafeContinuation { continuation in
-      var (texts, left) = (hosts, hosts.count)
+      var texts = hosts
+      var left = hosts.count
       for (index, host) in hosts.enumerated() {
         resolver.lookUp(host) { result in
           switch result {
@@ -116,7 +119,8 @@ private final class LocalNameServer: TCPConnectionDelegate {
     try FileManager.default.createDirectory(atPath: root + "/etc", withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(atPath: root) }
     try "hosts: files".write(toFile: root + "/etc/nsswitch.conf", atomically: true, encoding: .utf8)
-    let (loop, files) = (try EventLoop.start(name: "resolver-test"), ResolverFiles(root: root))
+    let loop = try EventLoop.start(name: "resolver-test")
+    let files = ResolverFiles(root: root)
     defer { loop.stop() }
     for ip in ["10.1.2.3", "2001:db8::1"] {
       try "\(ip) db".write(toFile: root + "/etc/hosts", atomically: true, encoding: .utf8)

@@ -36,7 +36,8 @@ import Testing
   func longLine() async throws {
     var ends: [Int32] = [0, 0]
     try #require(pipe(&ends) == 0)
-    let (reading, writing) = (ends[0], ends[1])
+    let reading = ends[0]
+    let writing = ends[1]
     let line = [UInt8](repeating: 0x61, count: 300_000) + [0x0a]
     async let text = Self.readAll(reading)
     StandardError(writing).write(line)
@@ -46,7 +47,8 @@ import Testing
 
   @concurrent
   private static func readAll(_ descriptor: Int32) async -> [UInt8] {
-    var (text, buffer) = ([UInt8](), [UInt8](repeating: 0, count: 1 << 16))
+    var text = [UInt8]()
+    var buffer = [UInt8](repeating: 0, count: 1 << 16)
     while true {
       let count = Glibc.read(descriptor, &buffer, buffer.count)
       guard count > 0 else { break }

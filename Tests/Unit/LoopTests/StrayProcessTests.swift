@@ -15,7 +15,8 @@ import Testing
       var command = ProcessCommand(
         executable: "/bin/sh", arguments: ["sh", "-c", "read -r word; exec setsid --wait \(line)"],
         environment: [mark.environmentEntry, "PATH=/bin:/usr/bin"])
-      (command.input, command.mark) = (.pipe, mark)
+      command.input = .pipe
+      command.mark = mark
       let stray = try ChildProcess(command, on: loop)
       // The child waits for this line, so it continues only after it is marked, like a worker that waits for its first
       // task.
@@ -33,7 +34,8 @@ import Testing
   func marked() async throws {
     let loop = try EventLoop.start(name: "strays")
     defer { loop.stop() }
-    let (mark, other) = (ProcessMark("IGNAREO_TEST_MARK"), ProcessMark("IGNAREO_TEST_MARK"))
+    let mark = ProcessMark("IGNAREO_TEST_MARK")
+    let other = ProcessMark("IGNAREO_TEST_MARK")
     let (stray, bystander) = try await loop.spawn { () async throws -> (ChildProcess, ChildProcess) in
       func sleeper(_ mark: ProcessMark) throws -> ChildProcess {
         let command = ProcessCommand(

@@ -21,7 +21,9 @@ import Testing
     let events = try await loop.spawn { () async throws -> [String] in
       var ends: [Int32] = [0, 0]
       try #require(pipe(&ends) == 0)
-      let (readEnds, writeEnd, seen) = ([ends[0], dup(ends[0]), dup(ends[0])], ends[1], Seen())
+      let readEnds = [ends[0], dup(ends[0]), dup(ends[0])]
+      let writeEnd = ends[1]
+      let seen = Seen()
       defer { for descriptor in readEnds + [writeEnd] { close(descriptor) } }
       var watches: [Watch] = []
       for (offset, name) in ["ordinary", "urgent", "cancelled"].enumerated() {

@@ -19,7 +19,8 @@ import Testing
     ])
   func trust(_ source: String, _ target: String, _ given: String, _ isFollowed: Bool) {
     var access = ClusterAccess()
-    (access.token, access.caBundle) = (given.isEmpty ? nil : "t", given.hasSuffix("ca") ? "PEM" : nil)
+    access.token = given.isEmpty ? nil : "t"
+    access.caBundle = given.hasSuffix("ca") ? "PEM" : nil
     #expect(Self.url(source).mayRedirect(to: Self.url(target), access) == isFollowed)
   }
 
@@ -37,8 +38,10 @@ import Testing
 
   @Test("after a lost response, a request goes only to the same URL or the same journal")
   func resends() {
-    let (first, second) = (Self.url("http://a"), Self.url("http://b"))
-    var (known, unknown) = (ResendGuard(), ResendGuard())
+    let first = Self.url("http://a")
+    let second = Self.url("http://b")
+    var known = ResendGuard()
+    var unknown = ResendGuard()
     #expect(known.allows(second, journal: "other"))
     known.recordLostResponse(from: first, journal: "group")
     #expect(known.allows(second, journal: "group") && known.allows(first, journal: nil))

@@ -41,7 +41,8 @@ import Testing
 
   @Test("no row is wider than the terminal, even on a later page", arguments: [30, 50, 80])
   func width(_ width: Int) {
-    let (id, value) = (String(repeating: "i", count: 60), String(repeating: "v", count: 5000))
+    let id = String(repeating: "i", count: 60)
+    let value = String(repeating: "v", count: 5000)
     let long = #"{"index":9,"id":"\#(id)","status":"ok","value":"\#(value)"}"#
     for page in pages([[Self.ok, Self.error], [long], [Self.ok]], width: width) {
       #expect(page.split(separator: "\n").allSatisfy { $0.count <= width })

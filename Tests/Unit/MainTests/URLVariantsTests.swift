@@ -61,7 +61,8 @@ import Testing
     for lines in inputs(template) {
       var reader = TaskSpecReader(defaults: nil)
       for line in lines {
-        let (read, alone) = (try? reader.read(line), try? TaskSpec(parsing: line))
+        let read = try? reader.read(line)
+        let alone = try? TaskSpec(parsing: line)
         #expect(read?.bytes == alone?.bytes)
         #expect(read?.id == alone?.id)
         #expect(read?.traits == alone?.traits)
@@ -70,7 +71,8 @@ import Testing
   }
 
   private func shard(_ tasks: [ArraySlice<UInt8>], version: Int = MessageVersion.current) -> [ArraySlice<UInt8>] {
-    var (writer, bytes) = (ShardTaskWriter(version: version), [UInt8]())
+    var writer = ShardTaskWriter(version: version)
+    var bytes = [UInt8]()
     for (index, task) in tasks.enumerated() {
       writer.write(index: UInt32(index), attempt: UInt16(index % 3 + 1), task: task, into: &bytes)
     }
@@ -119,7 +121,8 @@ import Testing
   @Test(arguments: reusable + others)
   func job(template: String) throws {
     var job = JobDescription()
-    (job.stateDirectory, job.isTable) = ("unused", true)
+    job.stateDirectory = "unused"
+    job.isTable = true
     var input = JobInput(job)
     for (position, line) in inputs(template)[0].enumerated() {
       var alone = JobInput(job)

@@ -48,7 +48,8 @@ import Testing
 
   @Test("the record keeps the latest batches, fits its limit, and survives a round trip")
   func bounded() {
-    var (table, generator) = (ClaimTable(maxIdentities: 3), SplitMix64(seed: 1))
+    var table = ClaimTable(maxIdentities: 3)
+    var generator = SplitMix64(seed: 1)
     table.recordHolder(first, live: [])
     let batches = (0..<5_000).map { UUIDv7(at: Timestamp(milliseconds: $0), using: &generator) }
     for batch in batches { table.recordProgress(durableBytes: .max, of: batch, from: first) }

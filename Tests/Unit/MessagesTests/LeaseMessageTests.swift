@@ -3,12 +3,16 @@ import Testing
 
 struct LeaseMessageTests {
   @Test func everyItemSurvivesARoundTrip() {
-    let (key, usage) = (TaskKey(hash: .max), SlotUsage(tasks: 1, requests: 2))
+    let key = TaskKey(hash: .max)
+    let usage = SlotUsage(tasks: 1, requests: 2)
     let debt = [nil, 1.0 / 3_600].map { PaceMark(point: .requestStart, rate: $0, age: .milliseconds(3)) }
     let override = BatchOverride(
       batch: "b", revision: 2, priority: -3, limits: ["a": TaskLimit(), "b": TaskLimit(concurrency: 2, isAuto: true)])
     var message = LeaseMessage(session: 9)
-    (message.received, message.offset, message.nodeTimestamp, message.overrides) = (1, 2, 3, [override])
+    message.received = 1
+    message.offset = 2
+    message.nodeTimestamp = 3
+    message.overrides = [override]
     message.reports = [
       .want(key, interval: .seconds(2)), .hold(key, interval: .zero), .usage(key, usage),
       .release(key, usage, debt: debt), .synced,

@@ -10,7 +10,8 @@ import Testing
 
   @Test("a shard that was never accepted is proven missing until a shard with a later id is evicted")
   func missing() {
-    var (history, ids) = (ShardHistory(id: 7, maxShardCount: 2), Self.ids(6))
+    var history = ShardHistory(id: 7, maxShardCount: 2)
+    var ids = Self.ids(6)
     let missing = ids.remove(at: 1)
     for id in ids[..<3] { history.record(id) }
     #expect(history.proof(ofMissing: missing) == 7)
@@ -22,7 +23,8 @@ import Testing
     "an accepted shard is never proven missing, in whatever order the ids arrive",
     arguments: 1...10 as ClosedRange<UInt64>)
   func taken(seed: UInt64) {
-    var (history, generator) = (ShardHistory(id: 7, maxShardCount: 5), SplitMix64(seed: seed))
+    var history = ShardHistory(id: 7, maxShardCount: 5)
+    var generator = SplitMix64(seed: seed)
     let ids = (Self.ids(40) + Self.ids(10)).shuffled(using: &generator)
     for (offset, id) in ids.enumerated() {
       history.record(id)

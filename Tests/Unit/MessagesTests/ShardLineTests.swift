@@ -19,9 +19,8 @@ import Testing
   @Test("the load failure flag is sent in the shard line, but not in the user-visible error", arguments: [false, true])
   func loadFailure(_ hasFailedToLoad: Bool) {
     let json = Array(#"{"code":"internal"}"#.utf8)[...]
-    var (sent, writer) = (
-      AttemptError(code: .internal, json: json, isRetryable: true, mayHaveActed: false), JSONWriter()
-    )
+    var sent = AttemptError(code: .internal, json: json, isRetryable: true, mayHaveActed: false)
+    var writer = JSONWriter()
     sent.hasFailedToLoad = hasFailedToLoad
     AttemptResult(index: 0, outcome: .error(sent)).write(into: &writer)
     guard case .attempt(let end) = ShardLine(writer.bytes.dropLast()), case .error(let read) = end.outcome else {
@@ -108,7 +107,8 @@ import Testing
       code: .httpStatus, json: Array(#"{"code":"http_status","message":"503","retryable":true}"#.utf8)[...],
       isRetryable: true, mayHaveActed: false, retryAfter: .seconds(30))
     var unbegun = error
-    (unbegun.hasBegun, unbegun.retryAfter) = (false, nil)
+    unbegun.hasBegun = false
+    unbegun.retryAfter = nil
     let ends = [
       AttemptResult(
         index: 0, outcome: .ok(Array(#"[1,"a"]"#.utf8)[...]), startedMilliseconds: 2.5, durationMilliseconds: 7),

@@ -56,7 +56,8 @@ import Testing
     var bytes: [UInt8] = []
     ShardTask.write(index: 7, attempt: 2, task: Array(#"{"task":"echo"}"#.utf8)[...], into: &bytes)
     #expect(String(decoding: bytes, as: UTF8.self) == #"{"index":7,"attempt":2,"task":"echo"}"# + "\n")
-    var (place, others) = (ShardTask(), [String]())
+    var place = ShardTask()
+    var others = [String]()
     _ = try JSONValue.parse(bytes.dropLast()) { key, value in
       if !place.consume(key, value) { others.append(key.string) }
     }
@@ -103,7 +104,9 @@ import Testing
     var load = MemberLoad(
       capacity: 10, running: 3, queued: 1, coordinators: 2, done: 5, failed: 1, ratePerSecond: 2.5,
       loopLagMilliseconds: 0.125, isSlow: true, isDraining: true, taskTypes: ["echo", "order"])
-    (load.version, load.repeatableTypes, load.connectionsPerHost) = (2, ["order"], 256)
+    load.version = 2
+    load.repeatableTypes = ["order"]
+    load.connectionsPerHost = 256
     load.resources = MemberResources(
       cpu: 1.25, cpuLimit: 2, cpuQuota: 1.5, memoryBytes: 5, memoryLimitBytes: 9,
       stores: [.init(name: "files", freeBytes: 1, totalBytes: .max)])

@@ -10,7 +10,9 @@ import Testing
     "over the budget, all bodies but the oldest are paused, and each eventually arrives intact",
     arguments: Engines.allCases)
   func bound(engines: Engines) async throws {
-    let (count, size, limit) = (24, 512 << 10, 1 << 20)
+    let count = 24
+    let size = 512 << 10
+    let limit = 1 << 20
     let bodies = BodyBudget(limit: limit)
     var configuration = HTTPClientConfiguration()
     configuration.bodyBudget = bodies
@@ -95,7 +97,9 @@ import Testing
 
   @Test("when every body stalls, the overdraft is used up and memory use stays bounded")
   func allStalled() async throws {
-    let (total, size, count) = (9 << 20, 1 << 20, 16)
+    let total = 9 << 20
+    let size = 1 << 20
+    let count = 16
     let bodies = BodyBudget(total: total)
     var configuration = HTTPClientConfiguration()
     configuration.bodyBudget = bodies

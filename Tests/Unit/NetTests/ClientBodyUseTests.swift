@@ -15,7 +15,8 @@ struct ClientBodyUseTests {
       }
       defer { server.close() }
       var request = HTTPClientRequest(server.url("/small"))
-      (request.maxBodyBytes, request.bodyUse) = (1000, .dropped)
+      request.maxBodyBytes = 1000
+      request.bodyUse = .dropped
       for _ in 0..<2 {
         let response = try await client.fetch(request)
         #expect(response.status == 200 && response.body.isEmpty)

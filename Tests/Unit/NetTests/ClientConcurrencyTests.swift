@@ -37,7 +37,9 @@ struct ClientConcurrencyTests {
     var configuration = HTTPClientConfiguration()
     configuration.maxConnectionsPerHost = 3
     try await withClient(engines, configuration) { loop, client in
-      var (running, peak, order): (Int, Int, [String]) = (0, 0, [])
+      var running: Int = 0
+      var peak: Int = 0
+      var order: [String] = []
       let server = try ScriptedServer(loop) { connection, request in
         running += 1
         peak = max(peak, running)

@@ -224,7 +224,8 @@ struct ClientEngineTests {
         var request = HTTPClientRequest(server.url(path), method: "POST", body: .bytes([1]))
         // The timeout is long enough for the first bytes to arrive on a busy machine.
         if path == "/stuck" { request.idleTimeout = .milliseconds(500) }
-        var (received, result): (Int, Result<HTTPClientTiming, HTTPClientError>?) = (0, nil)
+        var received = 0
+        var result: Result<HTTPClientTiming, HTTPClientError>?
         let transfer = client.start(request, onBody: { received += $0.count }, onEnd: { result = $0 })
         try await eventually(loop, "the first bytes have come") { received == 2 }
         if path == "/cancelled" { transfer.cancel() }
@@ -295,7 +296,8 @@ struct ClientEngineTests {
       }
       defer { server.close() }
       let request = HTTPClientRequest(server.url())
-      var (received, result): (Int, Result<HTTPClientTiming, HTTPClientError>?) = (0, nil)
+      var received = 0
+      var result: Result<HTTPClientTiming, HTTPClientError>?
       var transfer: HTTPTransfer!
       transfer = client.start(
         request,

@@ -11,7 +11,8 @@ struct ClientFailureTests {
   func refused(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop)
-      let (url, port) = (server.url(), server.port)
+      let url = server.url()
+      let port = server.port
       server.close()
       let error = try await failure(of: HTTPClientRequest(url, method: "POST"), on: client)
       #expect(error.code == .connect)

@@ -53,7 +53,10 @@ struct ClientFramingTests {
     let isKept: Bool
 
     init(_ rawResponse: String, _ body: String, status: Int = 200, isKept: Bool) {
-      (self.rawResponse, self.body, self.status, self.isKept) = (rawResponse, body, status, isKept)
+      self.rawResponse = rawResponse
+      self.body = body
+      self.status = status
+      self.isKept = isKept
     }
 
     var testDescription: String { rawResponse.split(whereSeparator: \.isNewline).prefix(2).joined(separator: " ") }
@@ -250,7 +253,8 @@ struct ClientFramingTests {
       let upload = HTTPUpload(byteCount: 100)
       upload.write([1])
       var request = HTTPClientRequest(server.url, method: "POST", body: .upload(upload))
-      (request.bodyUse, request.requiresCompleteUpload) = (.dropped, true)
+      request.bodyUse = .dropped
+      request.requiresCompleteUpload = true
       let error = try await failure(of: request, on: client)
       #expect(error.message.contains("whole request body") && !error.isKnownUnprocessed, "\(error)")
     }

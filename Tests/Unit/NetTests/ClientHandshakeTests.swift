@@ -31,7 +31,8 @@ struct ClientHandshakeTests {
 
   @Test("requests with different TLS verification settings, CAs or client certificates share no connection")
   func demands() async throws {
-    let (authority, other) = (TestAuthority(), TestAuthority("other"))
+    let authority = TestAuthority()
+    let other = TestAuthority("other")
     try await withClient { loop, client in
       let server = try TLSServer(loop, authority.issue())
       defer { server.close() }
@@ -98,7 +99,8 @@ struct ClientHandshakeTests {
   @Test("without a CA bundle, a verifying request fails with a hint and does not leak its connection slot")
   func noAuthorities() async throws {
     var configuration = HTTPClientConfiguration()
-    (configuration.caFile, configuration.maxConnectionsPerHost) = (nil, 2)
+    configuration.caFile = nil
+    configuration.maxConnectionsPerHost = 2
     try await withClient(.both, configuration) { loop, client in
       let server = try TLSServer(loop, TestAuthority().issue())
       defer { server.close() }
@@ -116,7 +118,8 @@ struct ClientHandshakeTests {
     "a missing client certificate that the server requires is a TLS error that is safe to retry",
     arguments: Engines.allCases)
   func missingCertificate(engines: Engines) async throws {
-    let (authority, clients) = (TestAuthority(), TestAuthority("clients"))
+    let authority = TestAuthority()
+    let clients = TestAuthority("clients")
     try await withClient(engines) { loop, client in
       let server = try TLSServer(loop, authority.issue(), trusting: TLSTrustStore(pem: clients.certificate))
       defer { server.close() }
@@ -135,7 +138,8 @@ struct ClientHandshakeTests {
       let server = try TLSServer(loop, authority.issue())
       defer { server.close() }
       var request = HTTPClientRequest(server.url("/br"))
-      (request.caBundle, request.acceptsCompression) = (authority.certificate, true)
+      request.caBundle = authority.certificate
+      request.acceptsCompression = true
       #expect(try await client.fetch(request).body == Array("hello".utf8))
       #expect(server.streams.count == 1)
     }
@@ -149,7 +153,8 @@ struct ClientHandshakeTests {
       defer { server.close() }
       var request = HTTPClientRequest(server.url("/last"))
       request.caBundle = authority.certificate
-      var (body, result): ([UInt8], Result<HTTPClientTiming, HTTPClientError>?) = ([], nil)
+      var body: [UInt8] = []
+      var result: Result<HTTPClientTiming, HTTPClientError>?
       var transfer: HTTPTransfer?
       transfer = client.start(
         request,

@@ -25,12 +25,15 @@ import Testing
       for pauses in [false, true] {
         var request = HTTPClientRequest(server.url())
         request.acceptsCompression = true
-        var (received, largest, result): (Int, Int, Result<HTTPClientTiming, HTTPClientError>?) = (0, 0, nil)
+        var received = 0
+        var largest = 0
+        var result: Result<HTTPClientTiming, HTTPClientError>?
         var transfer: HTTPTransfer!
         transfer = client.start(
           request,
           onBody: {
-            (received, largest) = (received + $0.count, max(largest, $0.count))
+            received = received + $0.count
+            largest = max(largest, $0.count)
             guard pauses else { return }
             transfer.pause()
             loop.execute { [transfer] in transfer!.resume() }

@@ -31,7 +31,9 @@ struct ClientProxyTests {
       }
       defer { proxy.close() }
       var request = HTTPClientRequest("http://a.invalid/", headers: ["Proxy-Authorization": "Basic eDp5"])
-      (request.proxy, request.verifiesTLS, request.version) = (proxy.url(), false, .http1)
+      request.proxy = proxy.url()
+      request.verifiesTLS = false
+      request.version = .http1
       #expect(try await client.fetch(request).status == 200)
       #expect(proxy.requests.map(\.target) == ["http://a.invalid/", "b.invalid:443", "/"])
       #expect(proxy.requests.map { $0.header("Proxy-Authorization") } == ["Basic eDp5", "Basic eDp5", nil])
@@ -45,7 +47,8 @@ struct ClientProxyTests {
       defer { proxy.close() }
       for user in ["ann", "ann", "bob"] {
         var request = HTTPClientRequest("https://a.invalid/")
-        (request.proxy, request.verifiesTLS) = ("http://\(user):tea@127.0.0.1:\(proxy.port)", false)
+        request.proxy = "http://\(user):tea@127.0.0.1:\(proxy.port)"
+        request.verifiesTLS = false
         #expect(try await client.fetch(request).httpVersion == "1.1")
       }
       let credentials = proxy.requests.map { $0.header("Proxy-Authorization") }
@@ -60,7 +63,8 @@ struct ClientProxyTests {
       let proxy = try Self.proxy(loop)
       defer { proxy.close() }
       var request = HTTPClientRequest("https://a.invalid/")
-      (request.proxy, request.verifiesTLS) = (proxy.url(), false)
+      request.proxy = proxy.url()
+      request.verifiesTLS = false
       #expect(try await client.fetch(request).httpVersion == "1.1")
     }
   }
@@ -72,7 +76,8 @@ struct ClientProxyTests {
       let proxy = try Self.proxy(loop, authority)
       defer { proxy.close() }
       var request = HTTPClientRequest("https://a.invalid/")
-      (request.proxy, request.caBundle) = (proxy.url(), authority.certificate)
+      request.proxy = proxy.url()
+      request.caBundle = authority.certificate
       let error = try await failure(of: request, on: client)
       #expect(error.code == .tls && error.certificate == .server && error.isKnownUnprocessed)
     }
@@ -106,7 +111,8 @@ struct ClientProxyTests {
       }
       defer { proxy.close() }
       var request = HTTPClientRequest("http://a.invalid/")
-      (request.proxy, request.cookies) = (proxy.url(), CookieJar())
+      request.proxy = proxy.url()
+      request.cookies = CookieJar()
       for _ in 0..<2 { _ = try await client.fetch(request) }
       #expect(proxy.connections.contains { $0.received.contains(cookie) })
     }
@@ -121,7 +127,8 @@ struct ClientProxyTests {
       }
       defer { proxy.close() }
       var request = HTTPClientRequest("http://a.invalid/")
-      (request.proxy, request.acceptsCompression) = (proxy.url(), true)
+      request.proxy = proxy.url()
+      request.acceptsCompression = true
       #expect(try await client.fetch(request).body == Array("hello".utf8))
       #expect(proxy.requests.count == 1)
     }
@@ -138,7 +145,8 @@ struct ClientProxyTests {
   func handshake(response: String, expected: TunnelHandshake.Progress) {
     for split in 0..<response.utf8.count {
       var handshake = TunnelHandshake()
-      let (first, second) = (Array(response.utf8.prefix(split)), Array(response.utf8.dropFirst(split)))
+      let first = Array(response.utf8.prefix(split))
+      let second = Array(response.utf8.dropFirst(split))
       let early = handshake.receive(first.span)
       let late = handshake.receive(second.span)
       #expect(early == .needsMore && late == expected)

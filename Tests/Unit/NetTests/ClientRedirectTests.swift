@@ -19,7 +19,8 @@ struct ClientRedirectTests {
         }
       }
       defer { server.close() }
-      var (heads, body): ([Int], [UInt8]) = ([], [])
+      var heads: [Int] = []
+      var body: [UInt8] = []
       var result: Result<HTTPClientTiming, HTTPClientError>?
       client.start(
         HTTPClientRequest(server.url("/a")), onHead: { heads.append($0.status) }, onBody: { body += $0 },

@@ -14,7 +14,8 @@ struct ClientStreamTests {
         connection.send("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")
       }
       defer { server.close() }
-      var (heads, pieces): ([Int], [String]) = ([], [])
+      var heads: [Int] = []
+      var pieces: [String] = []
       var result: Result<HTTPClientTiming, HTTPClientError>?
       client.start(
         HTTPClientRequest(server.url()), onHead: { heads.append($0.status) },
@@ -179,7 +180,9 @@ struct ClientStreamTests {
         connection.send("HTTP/1.1 200 OK\r\nContent-Length: \(place == "end" ? 3 : 10)\r\n\r\nabc")
       }
       defer { server.close() }
-      var (codes, began, succeeded): ([HTTPClientError.Code], Int, Int) = ([], 0, 0)
+      var codes: [HTTPClientError.Code] = []
+      var began: Int = 0
+      var succeeded: Int = 0
       for _ in 0..<5 {
         client.start(
           HTTPClientRequest(server.url()), onHead: { _ in if place == "head" { client.close() } },

@@ -76,7 +76,8 @@ struct ClientTLSCauseTests {
       var request = HTTPClientRequest(server.url)
       request.caBundle = "ca.pem"
       #expect(try await failure(of: request, on: client).code == .badRequest)
-      (request.caBundle, request.clientCertificate) = (Self.root.certificate, Self.root.certificate)
+      request.caBundle = Self.root.certificate
+      request.clientCertificate = Self.root.certificate
       let error = try await failure(of: request, on: client)
       #expect(error.code == .badRequest && error.message.contains("private key"), "\(error)")
     }

@@ -37,7 +37,8 @@ final class ScriptedServer: @unchecked Sendable {
     _ loop: EventLoop, ip: String = "127.0.0.1", port: UInt16 = 0,
     response: @escaping (ScriptedConnection, Request) -> Void = { _, _ in }
   ) throws {
-    (self.loop, self.response) = (loop, response)
+    self.loop = loop
+    self.response = response
     listener = try TCPListener(loop: loop, address: SocketAddress(ip: ip, port: port)!) { [unowned self] in
       let connection = ScriptedConnection(self, $0)
       connections.append(connection)
@@ -74,7 +75,8 @@ final class ScriptedConnection: TCPConnectionDelegate, @unchecked Sendable {
   private(set) var received: [UInt8] = []
 
   fileprivate init(_ server: ScriptedServer, _ tcp: TCPConnection) {
-    (self.server, self.tcp) = (server, tcp)
+    self.server = server
+    self.tcp = tcp
     tcp.delegate = self
     tcp.startReading()
   }
@@ -128,7 +130,8 @@ final class ScriptedConnection: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   private static func dechunked(_ bytes: ArraySlice<UInt8>) -> [UInt8] {
-    var (rest, body) = (bytes, [UInt8]())
+    var rest = bytes
+    var body = [UInt8]()
     while let lineEnd = rest.firstRange(of: Array("\r\n".utf8)),
       let size = Int(String(decoding: rest[..<lineEnd.lowerBound], as: UTF8.self), radix: 16)
     {

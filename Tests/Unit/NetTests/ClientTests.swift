@@ -185,7 +185,8 @@ struct ClientTests {
       if coding.utf8.count == 2 || coding == "zstd" { request.headers["Accept-Encoding"] = coding }
       request.acceptsCompression = true
       #expect(try await client.fetch(request).body == Array("hello".utf8))
-      (request.acceptsCompression, request.headers) = (false, [:])
+      request.acceptsCompression = false
+      request.headers = [:]
       #expect(try await client.fetch(request).body == bytes)
       #expect(server.requests.map { $0.header("accept-encoding")?.contains(coding) } == [true, nil])
     }

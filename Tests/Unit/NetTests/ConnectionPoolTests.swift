@@ -77,7 +77,8 @@ struct ConnectionPoolTests {
     try await withClient { loop, client in
       let server = try Self.secureServer(loop, accepting: 0) { _ in }
       defer { server.close() }
-      var (request, codes) = (Self.request(to: server), [HTTPClientError.Code]())
+      var request = Self.request(to: server)
+      var codes = [HTTPClientError.Code]()
       request.connectTimeout = .seconds(2)
       for _ in 0..<14 {
         client.start(request, onBody: { _ in }) { if case .failure(let error) = $0 { codes.append(error.code) } }
@@ -118,7 +119,8 @@ struct ConnectionPoolTests {
       let server = try Self.secureServer(loop) { _ in }
       defer { server.close() }
       var request = Self.request(to: server)
-      (request.verifiesTLS, request.caBundle) = (true, TestAuthority("other").certificate)
+      request.verifiesTLS = true
+      request.caBundle = TestAuthority("other").certificate
       weak var transfer: HTTPTransfer?
       transfer = client.start(request, onBody: { _ in }, onEnd: { _ in })
       try await eventually(loop, "the transfer is released") { transfer == nil }

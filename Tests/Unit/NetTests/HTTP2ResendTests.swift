@@ -109,7 +109,8 @@ struct HTTP2ResendTests {
       let client = HTTPClient(loop: server.loop)
       defer { client.close() }
       var request = server.request("POST")
-      (request.body, request.requiresCompleteUpload) = (.bytes([UInt8](repeating: 7, count: 1 << 20)), true)
+      request.body = .bytes([UInt8](repeating: 7, count: 1 << 20))
+      request.requiresCompleteUpload = true
       let error = try await failure(of: request, on: client)
       #expect(error.code != .timeout && !error.isKnownUnprocessed, "\(error)")
     }

@@ -38,7 +38,8 @@ struct PoolGrowthTests {
 
   @Test("while the consumer is congested, a slow host's pool grows, but a silent fast host's growth is delayed")
   func congested() {
-    var (slow, fast) = (PoolGrowth(), PoolGrowth())
+    var slow = PoolGrowth()
+    var fast = PoolGrowth()
     slow.responseDidEnd(latency: .seconds(1), at: now)
     fast.responseDidEnd(latency: .milliseconds(50), at: now)
     #expect(slow.nextDial(queued: 30, connections: 1, maxWait: .seconds(5), load: .congested) <= now)

@@ -22,7 +22,8 @@ final class ScriptedHTTP2Server: @unchecked Sendable {
   /// - Parameter isOverTLS: whether to use TLS. libcurl multiplexes requests on one connection only over TLS.
   init(_ loop: EventLoop, isOverTLS: Bool = true) throws {
     let identity = try TLSIdentity(pem: TestAuthority().issue().text)
-    (self.loop, connectionsAreSecure) = (loop, isOverTLS)
+    self.loop = loop
+    connectionsAreSecure = isOverTLS
     let context = try isOverTLS ? TLSContext.server(as: identity, protocols: ["h2", "http/1.1"]) : nil
     listener = try TCPListener(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!) { [unowned self] in
       if let context { $0.startTLS(with: TLSStream(accepting: context)) }
@@ -34,7 +35,8 @@ final class ScriptedHTTP2Server: @unchecked Sendable {
     let body = method == "POST" ? HTTPClientRequest.Body.bytes(Array("order".utf8)) : .none
     let scheme = connectionsAreSecure ? "https" : "http"
     var request = HTTPClientRequest("\(scheme)://localhost:\(listener.localAddress.port)/", method: method, body: body)
-    (request.verifiesTLS, request.version) = (false, .http2)
+    request.verifiesTLS = false
+    request.version = .http2
     return request
   }
 
@@ -69,7 +71,8 @@ final class ScriptedHTTP2Connection: TCPConnectionDelegate, @unchecked Sendable 
   private(set) var peerHasClosed = false
 
   fileprivate init(_ server: ScriptedHTTP2Server, _ tcp: TCPConnection) {
-    (self.server, self.tcp) = (server, tcp)
+    self.server = server
+    self.tcp = tcp
     tcp.delegate = self
     tcp.startReading()
   }

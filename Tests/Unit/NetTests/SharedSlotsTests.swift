@@ -57,11 +57,13 @@ struct SharedSlotsTests {
     }
 
     func fetch(_ count: Int, by number: Int) -> Task<Int, Never> {
-      let (loop, client) = (loops[number], clients[number])
+      let loop = loops[number]
+      let client = clients[number]
       let url = server.url("/\(number)")
       return loop.spawn {
         await withUnsafeContinuation { (continuation: UnsafeContinuation<Int, Never>) in
-          var (left, succeeded) = (count, 0)
+          var left = count
+          var succeeded = 0
           for _ in 0..<count {
             client.start(HTTPClientRequest(url), onBody: { _ in }) {
               if case .success = $0 { succeeded += 1 }
@@ -123,7 +125,8 @@ struct SharedSlotsTests {
     let held = bench.fetch(1, by: 0)
     while await bench.onHome({ $0.order.isEmpty }) {}
     let waiting = bench.fetch(1, by: 1)
-    let (loops, clients) = (bench.loops, bench.clients)
+    let loops = bench.loops
+    let clients = bench.clients
     await loops[1].spawn { clients[1].close() }.value
     #expect(await waiting.value == 0)
     await loops[0].spawn { clients[0].close() }.value

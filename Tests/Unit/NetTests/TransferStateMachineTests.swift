@@ -55,7 +55,8 @@ struct TransferStateMachineTests {
     dialling.send(Self.path.prefix(4) + [.blocked, .dialStarted])
     var queued = Run(excludesWaits: false)
     queued.send(Self.path.prefix(3) + [.blocked])
-    (dialling.now, queued.now) = (.zero + .seconds(10), .zero + .seconds(10))
+    dialling.now = .zero + .seconds(10)
+    queued.now = .zero + .seconds(10)
     #expect(dialling.hasExpired && queued.hasExpired)
   }
 

@@ -22,7 +22,8 @@ private struct Walk {
   ) throws {
     let options = (try? JSONValue.parse(next)) ?? .string(next)
     let first = PageRequest(url: url, body: Array(body.utf8), contentType: type)
-    var (argument, keys) = (options, Set<OnceKey?>())
+    var argument = options
+    var keys = Set<OnceKey?>()
     for text in responses {
       let paginator: Paginator
       do { paginator = try Paginator(NextArgument(argument), first: first) } catch {

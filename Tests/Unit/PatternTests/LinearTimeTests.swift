@@ -6,7 +6,8 @@ import Testing
 struct LinearTimeTests {
   /// Estimates the number of steps that a search takes, by binary search for the smallest sufficient budget.
   private func steps(_ pattern: String, _ text: [UInt8]) throws -> Int {
-    var (low, high) = (0, PatternLimits.defaultStepBudget)
+    var low = 0
+    var high = PatternLimits.defaultStepBudget
     let pattern = try Pattern(pattern)
     while high - low > high / 8 {
       let middle = (low + high) / 2
@@ -38,7 +39,8 @@ struct LinearTimeTests {
   func linear() throws {
     for pattern in ["(a+)+$", "(a|aa)*b", "(.*)*x"] {
       let text = [UInt8](repeating: UInt8(ascii: "a"), count: 2000) + Array("!".utf8)
-      let (once, twice) = (try steps(pattern, text), try steps(pattern, text + text))
+      let once = try steps(pattern, text)
+      let twice = try steps(pattern, text + text)
       #expect(twice < 3 * once, "\(pattern): \(once) and \(twice) steps")
     }
   }

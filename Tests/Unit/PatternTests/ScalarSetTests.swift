@@ -84,7 +84,8 @@ struct ScalarSetTests {
       return PatternLimits.defaultStepBudget - left
     }
     let text = String(repeating: "ӿ", count: 1000)
-    let (small, large) = (try steps("[ā]x", text), try steps("[\(scattered)]x", text))
+    let small = try steps("[ā]x", text)
+    let large = try steps("[\(scattered)]x", text)
     #expect(large - small >= 1000 * 8 && large - small <= 1000 * 16, "\(small) and \(large)")
     // Case folding costs additional steps for its table lookups.
     #expect(try steps("(?i)[\(scattered)]x", text) - large >= 1000 * InputCharacter.caseLookupSteps)

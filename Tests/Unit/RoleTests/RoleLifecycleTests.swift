@@ -27,7 +27,8 @@ import Testing
 
   private static func member(_ name: String) -> MembershipOptions {
     var options = MembershipOptions(role: .node)
-    (options.name, options.profile) = (name, .local)
+    options.name = name
+    options.profile = .local
     options.gossip = Authority(host: "127.0.0.1", port: 0)
     return options
   }

@@ -20,7 +20,8 @@ struct ScenarioFile: CustomTestStringConvertible, Sendable {
     name = url.deletingPathExtension().lastPathComponent
     let contents = try String(contentsOf: url, encoding: .utf8)
     guard let found = contents.range(of: Self.separator) else {
-      (text, record) = (contents, nil)
+      text = contents
+      record = nil
       return
     }
     text = String(contents[..<found.lowerBound])

@@ -27,7 +27,8 @@ struct SeedTests {
 
   @Test("random scenarios are sorted by time, use both profiles, and have crashes that last until detection is due")
   func drawn() throws {
-    var (profiles, crashChecks) = (Set<Int>(), 0)
+    var profiles = Set<Int>()
+    var crashChecks = 0
     for seed in UInt64(1)...10 {
       let scenario = Scenario.chaos(seed: seed, members: 5)
       #expect(zip(scenario.steps, scenario.steps.dropFirst()).allSatisfy { $0.time <= $1.time })

@@ -88,7 +88,8 @@ private func applied(_ function: TextFunction, _ text: String) throws -> String 
     let marks = [(",", "."), (".", ","), (" ", ","), ("\u{202f}", ","), ("’", "."), ("", "."), ("", ",")]
     for _ in 0..<2_000 {
       let cents = Int.random(in: 0...(10 << Int.random(in: 0...40, using: &random)), using: &random)
-      let (whole, rest) = ("\(cents / 100)", "\(cents % 100 + 100)".dropFirst())
+      let whole = "\(cents / 100)"
+      let rest = "\(cents % 100 + 100)".dropFirst()
       let (group, decimal) = marks.randomElement(using: &random)!
       var grouped = ""
       for (place, digit) in whole.enumerated() {

@@ -31,7 +31,8 @@ struct OwnershipTests {
 
   @Test("empty, truncated and mismatched PEM texts are errors")
   func badTexts() throws {
-    let (first, second) = (try CertificateAuthority(named: "first"), try CertificateAuthority(named: "second"))
+    let first = try CertificateAuthority(named: "first")
+    let second = try CertificateAuthority(named: "second")
     for text in ["", first.key, first.certificate + second.certificate.dropLast(60)] {
       #expect(throws: TLSFailure.self) { try TLSTrustStore(pem: text) }
       #expect(throws: TLSFailure.self) { try TLSIdentity.names(in: text) }

@@ -186,7 +186,8 @@ struct TLSStreamTests {
 
   @Test("an mTLS server accepts only clients with a certificate signed by a CA that it trusts")
   func clientCertificates() throws {
-    let (authority, clients) = (TestAuthority(), TestAuthority("clients"))
+    let authority = TestAuthority()
+    let clients = TestAuthority("clients")
     let server = try TLSContext.server(
       as: TLSIdentity(pem: authority.issue().text), trusting: TLSTrustStore(pem: clients.certificate))
     func isLetIn(_ identity: TLSIdentity?) throws -> Bool {
@@ -219,7 +220,8 @@ struct TLSStreamTests {
 
   @Test("an invalid PEM identity is rejected with an error that says what is wrong")
   func badTexts() throws {
-    let (one, other) = (TestAuthority().issue(), TestAuthority().issue())
+    let one = TestAuthority().issue()
+    let other = TestAuthority().issue()
     let cases = [
       ("", "-----BEGIN CERTIFICATE-----"), ("/etc/certificate.pem", "-----BEGIN CERTIFICATE-----"),
       (one.chain, "private key"), (one.chain + other.key, "do not match"),

@@ -8,7 +8,8 @@ func zipped(_ files: KeyValuePairs<String, String>, method: Int = 8, flags: Int 
   func fields(_ values: (value: Int, bytes: Int)...) -> [UInt8] {
     values.flatMap { field in (0..<field.bytes).map { UInt8(truncatingIfNeeded: field.value >> (8 * $0)) } }
   }
-  var (body, directory) = ([UInt8](), [UInt8]())
+  var body = [UInt8]()
+  var directory = [UInt8]()
   for (name, text) in files {
     let count = text.utf8.count
     let crc = ~text.utf8.reduce(UInt32.max) { crc, byte in
@@ -84,7 +85,13 @@ func extracted(_ archive: [UInt8]) throws(TableError) -> (text: [UInt8], reader:
         <c s="1"><v>45351</v></c></row><row r="9"><c r="B9" t="e"><v>#N/A</v></c></row>
         """))
     #expect(reader.note == "sheet 'R&D', the first of 2")
-    let made = try made(text, order { ($0.keepsColumns, $0.skipsInvalid) = (true, true) }, origin: .sheet).lines.map(
+    let made = try made(
+      text,
+      order {
+        $0.keepsColumns = true
+        $0.skipsInvalid = true
+      }, origin: .sheet
+    ).lines.map(
       json)
     #expect(made[0]["meta"]?.text == #"{"url":"http://a/","note":"'+a\"\r\nb","3":"","4":"TRUE","5":"2024-02-29"}"#)
     #expect(made[1]["args"]?["message"]?.string == "row 9: the URL is empty" && made.count == 2)

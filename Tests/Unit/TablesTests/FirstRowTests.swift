@@ -68,7 +68,8 @@ import Testing
       _ = try maker.next()
       return maker
     }
-    let (now, released) = (try read(Self.numbered), try read(#"{"task":"echo","args":"{{ann}}"}"#))
+    let now = try read(Self.numbered)
+    let released = try read(#"{"task":"echo","args":"{{ann}}"}"#)
     #expect(released.rowDigests.count == 2 && now.formerRows.dropFirst().map(\.content) == released.rowDigests)
     #expect(now.formerRows.dropFirst().map(\.normalized) == released.normalizedRows)
   }

@@ -43,14 +43,23 @@ import Testing
   func secrets(_ text: String) throws {
     let template = #"{"task":"echo","id":"{{a}}{{b}}","args":["{{$secret.OWN}}","{{a}}{{b|unescape}}"]}"#
     #expect(try error(text, order(template)).text.hasSuffix(SecretPlaceholder.rejectionMessage))
-    let skipped = try tasks(text, order(template) { ($0.skipsInvalid, $0.keepsColumns) = (true, true) })
+    let skipped = try tasks(
+      text,
+      order(template) {
+        $0.skipsInvalid = true
+        $0.keepsColumns = true
+      })
     #expect(skipped[0]["task"]?.string == "fail" && !skipped[0].text.contains("{{$secret."))
     #expect(try error("http://a/\nhttp://a/{{$secret.K}}\n").text.hasPrefix("line 2"))
   }
 
   @Test("a skipped invalid line becomes a failing task at the same index, without defaults or overrides")
   func skipped() throws {
-    let order = order { ($0.skipsInvalid, $0.keepsColumns, $0.overrides) = (true, true, json(#"{"attempts":3}"#)) }
+    let order = order {
+      $0.skipsInvalid = true
+      $0.keepsColumns = true
+      $0.overrides = json(#"{"attempts":3}"#)
+    }
     let made = try tasks("url,n\nhttp://a/,1\nftp://u:pw@b,2\nhttp://c/,3\n", order)
     #expect(urls(made) == ["http://a/", nil, "http://c/"])
     #expect(made[1]["id"]?.string == "ftp://b" && made[1]["meta"] == json(#"{"url":"ftp://u:pw@b","n":"2"}"#))

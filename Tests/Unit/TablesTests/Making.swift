@@ -60,7 +60,8 @@ func values(
 
 func utf16(_ text: String, isBigEndian: Bool = false, mark: Bool = true) -> [UInt8] {
   ((mark ? "\u{feff}" : "") + text).utf16.flatMap { unit in
-    let (high, low) = (UInt8(unit >> 8), UInt8(unit & 0xff))
+    let high = UInt8(unit >> 8)
+    let low = UInt8(unit & 0xff)
     return isBigEndian ? [high, low] : [low, high]
   }
 }

@@ -3,7 +3,8 @@ import Testing
 
 @Suite struct NormalizedRowTests {
   private func row(_ cells: String...) -> NormalizedRow {
-    var (row, order) = (NormalizedRow(), DateOrder())
+    var row = NormalizedRow()
+    var order = DateOrder()
     for (column, cell) in cells.enumerated() { row.add(ArraySlice(cell.utf8), seed: UInt64(2 * column), order: &order) }
     return row.resolved(by: order)
   }

@@ -5,7 +5,11 @@ import Testing
 
 private func digests(_ text: String, _ template: String? = #"{"task":"echo","args":"{{a}}"}"#) throws -> [UInt64] {
   let bytes = Array(text.utf8)
-  let wanted = order(template) { ($0.digestsRows, $0.skipsInvalid, $0.returnsTasksSingly) = (true, true, true) }
+  let wanted = order(template) {
+    $0.digestsRows = true
+    $0.skipsInvalid = true
+    $0.returnsTasksSingly = true
+  }
   var maker = try TaskMaker(wanted, name: "file", head: bytes[...], isWholeFile: true)
   var found: [OnceKey] = []
   maker.take(bytes)

@@ -4,7 +4,9 @@ import Testing
 
 @Suite("Sitemaps") struct SitemapTests {
   private func read(_ xml: String, pieces: Int = 1 << 22) throws(TableError) -> [String] {
-    var (reader, text, bytes) = (SitemapReader(), [UInt8](), Array(xml.utf8))
+    var reader = SitemapReader()
+    var text = [UInt8]()
+    var bytes = Array(xml.utf8)
     for start in stride(from: 0, to: bytes.count, by: pieces) {
       text += try reader.read(Array(bytes[start...].prefix(pieces)))
     }

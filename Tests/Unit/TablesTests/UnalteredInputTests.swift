@@ -73,7 +73,8 @@ import Testing
   @Test("the fast path for plain URLs makes the same tasks as the general one")
   func fastPath() throws {
     let order = order {
-      ($0.keepsColumns, $0.defaults) = (true, json(#"{"key":"@host","args":{"headers":{"A":"<{{url}}>"}}}"#))
+      $0.keepsColumns = true
+      $0.defaults = json(#"{"key":"@host","args":{"headers":{"A":"<{{url}}>"}}}"#)
     }
     let url = "https://a.example:8443/x@y?z=1+2&%41#f"
     #expect(RequestURL.isPlain(Array(url.utf8)[...]) && !RequestURL.isPlain(Array("\(url)$".utf8)[...]))

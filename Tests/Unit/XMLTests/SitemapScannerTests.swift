@@ -3,7 +3,9 @@ import XML
 
 struct SitemapScannerTests {
   private func locations(_ text: String, pieceBytes: Int = 1 << 20) throws -> [String] {
-    var (scanner, locations, bytes) = (SitemapScanner(), [String](), Array(text.utf8)[...])
+    var scanner = SitemapScanner()
+    var locations = [String]()
+    var bytes = Array(text.utf8)[...]
     while !bytes.isEmpty {
       scanner.append(Array(bytes.prefix(pieceBytes)))
       bytes = bytes.dropFirst(pieceBytes)

@@ -75,7 +75,8 @@ struct FailureTableTests {
   func dead() async throws {
     try await withBusyCluster(grace: ["c": 1]) { lab, path in
       let lost = lab.requested(0..<30, by: "n3")
-      let (repeatable, others) = (lost.filter { $0 % 2 == 0 }, lost.filter { $0 % 2 == 1 })
+      let repeatable = lost.filter { $0 % 2 == 0 }
+      let others = lost.filter { $0 % 2 == 1 }
       try lab.network.cut("n3")
       try await lab.wait(at: "c", for: ["n3": "dead"])
       try await lab.wait("what may be repeated runs elsewhere") {
@@ -233,11 +234,13 @@ struct FailureTableTests {
   @Test("a batch keeps running when its client is disconnected, and the client resumes reading where it stopped")
   func submitter() async throws {
     try await Lab.run(nodes: ["n1": ["--capacity", "5"]], others: ["s"]) { lab in
-      let (tasks, output) = (lab.path("tasks.ndjson"), lab.path("out.ndjson"))
+      let tasks = lab.path("tasks.ndjson")
+      let output = lab.path("out.ndjson")
       try Data(lab.requests(0..<20).utf8).write(to: URL(filePath: tasks))
       lab.ledger.hold()
       let environment = ["IGNAREO_COORDINATOR": lab.url(of: "c")]
-      let (host, here) = (lab.network["s"], environment)
+      let host = lab.network["s"]
+      let here = environment
       let submit = try Program(["submit", tasks, "--output", output], on: host, environment: here)
       try await lab.wait("5 requests") { lab.ledger.total == 5 }
       let id = try #require(await lab.json("/batches", at: "c")?["batches"]?.elements?.first?["id"]?.string)

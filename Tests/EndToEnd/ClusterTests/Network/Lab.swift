@@ -57,8 +57,11 @@ final class Lab: @unchecked Sendable {
   private init(
     _ network: Network, _ ledger: Ledger, _ directory: URL, _ coordinators: [String], _ nodes: [String: [String]]
   ) {
-    (self.network, self.ledger, self.directory) = (network, ledger, directory)
-    (self.coordinators, self.nodes) = (coordinators, nodes)
+    self.network = network
+    self.ledger = ledger
+    self.directory = directory
+    self.coordinators = coordinators
+    self.nodes = nodes
     client = HTTPClient(loop: ledger.loop)
   }
 

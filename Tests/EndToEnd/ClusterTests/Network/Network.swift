@@ -39,7 +39,8 @@ final class Network: Sendable {
 
   /// The lowest network number that this process is not using.
   private static func next() -> Int {
-    let (held, prefix) = (existing(), "ignareo-\(getpid())-")
+    let held = existing()
+    let prefix = "ignareo-\(getpid())-"
     return (1...).first { number in !held.contains { $0.hasPrefix("\(prefix)\(number)-") } }!
   }
 
@@ -49,7 +50,8 @@ final class Network: Sendable {
     // RFC 2544 reserves 198.18.0.0/15 for network testing, so no real network uses it. Pick a block of 64 addresses
     // from the process ID and the network number.
     let block = (Int(getpid()) * 7 + number) % 2_048
-    let (high, low) = (18 + block / 1_024, block % 1_024)
+    let high = 18 + block / 1_024
+    let low = block % 1_024
     func control(_ index: Int) -> String { "198.\(high).\(low / 4).\(low % 4 * 64 + index)" }
     testAddress = control(1)
     var hosts: [String: Host] = [:]
@@ -122,7 +124,8 @@ final class Network: Sendable {
   /// Drops the packets from `sender` to `receiver` by addressing them to a nonexistent MAC address. All other traffic
   /// arrives, including the reverse direction.
   func dropPackets(from sender: String, to receiver: String) throws {
-    let (host, address) = (self[sender], self[receiver].address)
+    let host = self[sender]
+    let address = self[receiver].address
     try Self.change(["ip -n \(host.namespace) neigh replace \(address) lladdr 02:00:00:00:00:01 dev eth0 nud permanent"]
     )
   }

@@ -71,7 +71,8 @@ import Testing
     bench.commit(.tasks)
     #expect(bench.machine.code(of: batch)["h"]?.bytes == [1, 2, 3] && bench.machine.hasHistory(batch))
     #expect(restart().machine.code(of: batch)["h"]?.bytes == [1, 2, 3])
-    var (history, retry) = (GrowthHistory(), TaskLog(JournalBench.id(2)))
+    var history = GrowthHistory()
+    var retry = TaskLog(JournalBench.id(2))
     if let code = offer.code, let record = history.consume(.code(code)) { _ = retry.inherit(record) }
     #expect(retry.frontier.code.byteCount == 3)
   }
@@ -219,7 +220,8 @@ import Testing
     accept(["a"], isOpen: true)
     end(0, TaskAdditions(children: [Self.child("b")]))
     bench.commit(.results)
-    let (first, second) = (bench.request(), bench.request())
+    let first = bench.request()
+    let second = bench.request()
     bench.feed(.close(batch, first))
     bench.respond()
     bench.feed(.close(batch, second))

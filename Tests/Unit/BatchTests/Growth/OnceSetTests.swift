@@ -7,11 +7,14 @@ import Testing
 @Suite struct OnceSetTests {
   @Test("a OnceSet agrees with a Set across many splits")
   func agrees() {
-    var (generator, set, model) = (SplitMix64(seed: 1), OnceSet(), Set<OnceKey>())
+    var generator = SplitMix64(seed: 1)
+    var set = OnceSet()
+    var model = Set<OnceKey>()
     func key() -> OnceKey { OnceKey(hash: TaskKey.mix(UInt64.random(in: 1...90_000, using: &generator))) }
     var disagreements = 0
     for _ in 0..<60_000 {
-      let (added, asked) = (key(), key())
+      let added = key()
+      let asked = key()
       if set.insert(added) != model.insert(added).inserted { disagreements += 1 }
       if set.contains(asked) != model.contains(asked) { disagreements += 1 }
     }

@@ -66,7 +66,8 @@ final class JournalBench {
 
   func submission(_ manifest: BatchManifest, _ names: [String]) -> JournalMachine.Submission {
     for kind in [LogID.Kind.tasks, .results] { logs[LogID(manifest.id, kind)] = Log() }
-    var (log, table) = (TaskLog(manifest.id), TaskTable())
+    var log = TaskLog(manifest.id)
+    var table = TaskTable()
     for task in names.map(Self.task) {
       table.append(task)
       if let chunk = log.append(task) { perform(.append(chunk)) }

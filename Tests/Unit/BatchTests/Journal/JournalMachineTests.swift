@@ -14,7 +14,8 @@ import Testing
 
   init() {
     var limits = JournalMachine.Limits()
-    (limits.tasksPerTurn, limits.coalescedResults) = (2, 4)
+    limits.tasksPerTurn = 2
+    limits.coalescedResults = 4
     bench = JournalBench(limits)
   }
 
@@ -189,7 +190,10 @@ import Testing
   func end() {
     createPool()
     let named = BatchManifest.NamedPool(name: "p", pool: pool)
-    accept(2) { ($0.resultsTo, $0.poolJoin) = (named, BatchManifest.PoolJoin(template: [0x30], sources: [named])) }
+    accept(2) {
+      $0.resultsTo = named
+      $0.poolJoin = BatchManifest.PoolJoin(template: [0x30], sources: [named])
+    }
     bench.feed(JournalBench.results([1, 0], of: batch))
     bench.feed(.batchEnded(batch, BatchProgress()))
     bench.respond()
@@ -214,7 +218,9 @@ import Testing
 
   @Test("a chunk records the offsets of its tasks")
   func offsets() throws {
-    var (log, index, bytes) = (TaskLog(batch), SparseIndex(), [UInt8]())
+    var log = TaskLog(batch)
+    var index = SparseIndex()
+    var bytes = [UInt8]()
     for number in 0..<3_000 {
       guard let chunk = log.append(JournalBench.task("t\(number)")) else { continue }
       index.note(chunk, at: bytes.count)

@@ -52,8 +52,12 @@ private final class JournalRun {
   private var hasEnded = false
 
   init(seed: UInt64) {
-    (self.seed, random) = (seed, SplitMix64(seed: seed))
-    (limits.tasksPerTurn, limits.itemBytesPerTurn, limits.coalescedResults, limits.groupResults) = (2, 300, 3, 4)
+    self.seed = seed
+    random = SplitMix64(seed: seed)
+    limits.tasksPerTurn = 2
+    limits.itemBytesPerTurn = 300
+    limits.coalescedResults = 3
+    limits.groupResults = 4
   }
 
   /// - Returns: the kinds of events that occurred.
@@ -129,9 +133,11 @@ private final class JournalRun {
   }
 
   private func submit() {
-    (isSubmitted, total) = (true, -1)
+    isSubmitted = true
+    total = -1
     var manifest = BatchManifest(id: batch, createdAt: JournalBench.time)
-    (manifest.isOpen, manifest.resultsTo) = (true, BatchManifest.NamedPool(name: "p", pool: pool))
+    manifest.isOpen = true
+    manifest.resultsTo = BatchManifest.NamedPool(name: "p", pool: pool)
     ask(.submission) { .submit(bench.submission(manifest, names()), $0) }
   }
 
@@ -169,7 +175,9 @@ private final class JournalRun {
   }
 
   private func start(_ found: [LogID: [UInt8]]) {
-    let (tasks, results, items) = (LogID(batch, .tasks), LogID(batch, .results), LogID(pool, .items))
+    let tasks = LogID(batch, .tasks)
+    let results = LogID(batch, .results)
+    let items = LogID(pool, .items)
     let ofPool = JournalBench.recover(items: found[items] ?? [])
     let recovery = JournalBench.recover(tasks: found[tasks] ?? [], results: found[results] ?? [])
     expect(recovery.corruptionReports.isEmpty && ofPool.corruptionReports.isEmpty, "a crash corrupts nothing")
@@ -184,8 +192,13 @@ private final class JournalRun {
     }
     bench = JournalBench(limits, logs: logs)
     bench.observer = { [unowned self] in check($0) }
-    (promises, due, intents, isEnding) = ([:], [], [], false)
-    (isSubmitted, total, takesMore) = (recovery.manifest != nil, recovery.seqs.count, !recovery.isClosed)
+    promises = [:]
+    due = []
+    intents = []
+    isEnding = false
+    isSubmitted = recovery.manifest != nil
+    total = recovery.seqs.count
+    takesMore = !recovery.isClosed
     takesMore = takesMore && !recovery.isCancelled
     unended = recovery.seqs.indices.filter { recovery.seqs[$0] == 0 }
     expect(durableLines.starts(with: lines), "published results survive")
@@ -216,7 +229,8 @@ private final class JournalRun {
       expect(durableLines.starts(with: lines), "published results are durable")
     case .deliver(_, let seq, let last):
       expect(seq == durablePool.resultsThrough[batch] ?? 0 && last <= lines.count, "a delivery continues the last")
-      let (end, request) = (seq + 1 + number(below: last - seq), bench.request())
+      let end = seq + 1 + number(below: last - seq)
+      let request = bench.request()
       promises[request] = .delivery(through: end)
       due.append(delivery(after: seq, through: end, request))
     case .conclude: due.append(.concluded(batch, JournalBench.outcome()))
@@ -267,7 +281,9 @@ private final class JournalRun {
       refused.formUnion(names)
       if refusal == .storeFailed { seen.insert("refusal") }
     case (.submission, nil): expect(bench.recover(batch).manifest != nil, "an acknowledged batch is durable")
-    case (.submission, _): (isSubmitted, total) = (false, 0)
+    case (.submission, _):
+      isSubmitted = false
+      total = 0
     case (.cancellation, _): expect(bench.recover(batch).isCancelled || hasEnded, "a cancellation is durable")
     case (.closing, _): break
     case (.barrier(let count), _):

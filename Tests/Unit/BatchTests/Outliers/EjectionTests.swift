@@ -125,7 +125,8 @@ import Testing
     fleet.driver.pass(.seconds(30))
     fleet.run([1])
     var healthy = Fleet()
-    let (batch, expected) = (fleet.run(Fleet.hosts(0..<40)), healthy.run(Fleet.hosts(0..<40)))
+    let batch = fleet.run(Fleet.hosts(0..<40))
+    let expected = healthy.run(Fleet.hosts(0..<40))
     #expect(fleet.ejected.isEmpty && fleet.nodes(of: batch).sorted() == healthy.nodes(of: expected).sorted())
   }
 
@@ -144,7 +145,8 @@ import Testing
   func churn(seed: UInt64) {
     var random = SplitMix64(seed: seed)
     let names = ["a", "b", "c", "d"]
-    var (fleet, batches) = (Fleet(names, capacity: 8), [UUIDv7]())
+    var fleet = Fleet(names, capacity: 8)
+    var batches = [UUIDv7]()
     for _ in 0..<40 {
       let name = names.randomElement(using: &random)!
       switch Int.random(in: 0..<8, using: &random) {
@@ -152,7 +154,8 @@ import Testing
       case 1: fleet.driver.node(name, [.slow, .draining].randomElement(using: &random)!, types: ["http", "flow"])
       case 2, 3: fleet.driver.gatedNode(name, capacity: 8)
       case 4:
-        let (isHang, isExcused) = (Bool.random(using: &random), Bool.random(using: &random))
+        let isHang = Bool.random(using: &random)
+        let isExcused = Bool.random(using: &random)
         fleet.breakNodes(name, "a", with: Fleet.failure(.timeout, acted: isHang, excused: isExcused))
       default:
         let limit = Bool.random(using: &random) ? TaskLimit(concurrency: 2) : nil

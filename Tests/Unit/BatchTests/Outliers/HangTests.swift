@@ -29,7 +29,8 @@ import Testing
 
   @Test("an HTTP error, a truncated body or a flow timeout moves no host", arguments: ["status", "body", "flow"])
   func noEvidence(_ kind: String) {
-    var (fleet, error) = (Fleet(), Self.hang(kind == "status" ? .httpStatus : .timeout))
+    var fleet = Fleet()
+    var error = Self.hang(kind == "status" ? .httpStatus : .timeout)
     error.hadResponse = kind == "body"
     fleet.breakNodes("c", with: error)
     let batch = fleet.run(

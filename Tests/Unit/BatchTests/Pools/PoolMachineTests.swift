@@ -31,7 +31,11 @@ import Testing
     mutating func take(_ batch: UUIDv7) -> [[ItemUse]] { made.removeValue(forKey: batch) ?? [] }
   }
 
-  private static let (p, q, a, b, c) = (ids[0], ids[1], ids[2], ids[3], ids[4])
+  private static let p = ids[0]
+  private static let q = ids[1]
+  private static let a = ids[2]
+  private static let b = ids[3]
+  private static let c = ids[4]
 
   @Test("a task takes one item from each pool atomically")
   func joins() {

@@ -51,7 +51,8 @@ import Testing
 
   @Test("a declined task is not requeued if it has a key or may have had side effects", arguments: [false, true])
   func stays(hasKeys: Bool) {
-    var (farm, run) = (Farm(), Farm.Run.declining)
+    var farm = Farm()
+    var run = Farm.Run.declining
     run.error?.mayHaveActed = !hasKeys
     farm.breakNodes("c", with: run)
     let batch = farm.complete(30, hasKeys: hasKeys)

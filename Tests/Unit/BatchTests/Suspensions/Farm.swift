@@ -31,7 +31,8 @@ struct Farm {
 
     static func declining(lacking: String) -> Run {
       var run = failing(lacking: lacking)
-      (run.error!.mayHaveActed, run.error!.hasFailedToLoad) = (false, true)
+      run.error!.mayHaveActed = false
+      run.error!.hasFailedToLoad = true
       return run
     }
   }
@@ -71,7 +72,8 @@ struct Farm {
   /// Reports a node process to the scheduler. Node `c` gets the tag `pool=y`, and all other nodes get `pool=x`.
   mutating func start(_ name: String, process: UInt64) {
     var report = driver.gatedReport(name, workers: ["w": slots, "v": slots])
-    (report.process, report.tags["pool"]) = (process, name == "c" ? "y" : "x")
+    report.process = process
+    report.tags["pool"] = name == "c" ? "y" : "x"
     driver.take(.node(report))
   }
 
@@ -110,7 +112,8 @@ struct Farm {
     let hasMessages = !driver.recalled.isEmpty || driver.open.contains { !known.contains($0.id) }
     let next = min(work.values.joined().map(\.endsAt).min() ?? limit, driver.wakeAt ?? limit, nextReport, limit)
     driver.pass(hasMessages ? .milliseconds(1) : max(.milliseconds(1), next - driver.now))
-    let (shards, recalls) = (driver.open, exchange(&driver.recalled, with: [:]))
+    let shards = driver.open
+    let recalls = exchange(&driver.recalled, with: [:])
     for shard in shards where !known.contains(shard.id) {
       work[shard.node, default: []] += shard.entries.map { Work(shard: shard, index: Int($0.index)) }
     }

@@ -24,7 +24,8 @@ import Testing
   @Test("a failure is frequent when it exceeds 1% of the last minute's results")
   func failures() {
     var tally = ResultTally(since: Self.second(0))
-    let (rare, many) = (ErrorSource(code: "dns", host: nil), ErrorSource(code: "timeout", host: "a.example"))
+    let rare = ErrorSource(code: "dns", host: nil)
+    let many = ErrorSource(code: "timeout", host: "a.example")
     var ends = TaskCounts()
     for _ in 0..<1_000 { ends.count(.ok) }
     tally.count(ends, at: Self.second(10))

@@ -40,7 +40,8 @@ import Testing
 
   @Test("a key's usual task duration is independent of the batch's other keys")
   func usualTime() throws {
-    let (slow, quick) = (TaskKey("slow".utf8), TaskKey("quick".utf8))
+    let slow = TaskKey("slow".utf8)
+    let quick = TaskKey("quick".utf8)
     var tally = KeyTally()
     tally.note((0..<50).map { Self.end($0, at: quick) }, at: Self.second(300))
     tally.note([Self.end(50, at: slow, took: 8_000)], at: Self.second(300))

@@ -192,12 +192,15 @@ private final class RouteExerciser: @unchecked Sendable {
   }
 
   func exerciseQueues() async throws {
-    let (queue, missing, tasks) = ("/queues/q", "/queues/none", #"[{"task":"echo"}]"#)
+    let queue = "/queues/q"
+    let missing = "/queues/none"
+    let tasks = #"[{"task":"echo"}]"#
     for status in [201, 200] { try await ask("PUT", queue, #"{"hold":true}"#, is: status) }
     try await ask("PUT", queue, is: 409)
     for status in [202, 200] { try await ask("POST", "\(queue)/tasks", tasks, key: "k", is: status) }
     try await sendInvalidBodies("\(queue)/tasks", key: "k")
-    let (busy, lost) = (ScopedKey("busy", owner: nil), ScopedKey("lost", owner: nil).within(queue: "q"))
+    let busy = ScopedKey("busy", owner: nil)
+    let lost = ScopedKey("lost", owner: nil).within(queue: "q")
     coordinator.service.registry.queues?["q"]?.keys.reserve(busy)
     coordinator.service.registry.lostKeys.insert(lost, record: try #require(UUIDv7(unknownID)), lostAt: .max)
     for (key, status) in [("busy", 409), ("lost", 410)] {
@@ -251,7 +254,8 @@ private final class RouteExerciser: @unchecked Sendable {
 
   func exerciseCodeAndCancellation() async throws {
     let batch = try await ask("POST", "/batches?open=true", #"{"tasks":[{"task":"none"},{"task":"stuck"}]}"#, is: 202)
-    let (code, type) = ("code/\(Digest.sha256([0x78]))", "application/octet-stream")
+    let code = "code/\(Digest.sha256([0x78]))"
+    let type = "application/octet-stream"
     try await ask("PUT", "\(batch)/\(code)", "x", type: type, is: 403)
     coordinator.service.dispatcher.authenticatesClients = true
     try await ask("PUT", "\(batch)/\(code)", "y", type: type, is: 400)

@@ -91,7 +91,8 @@ struct OpenAPITests {
       let response = DescribedAPI.Response(method: "POST", path: path, status: status, headers: [:], body: [])
       return api.faults(inRequest: Array(body.utf8), as: type, of: response)
     }
-    let (json, lines) = ("application/json", "application/x-ndjson")
+    let json = "application/json"
+    let lines = "application/x-ndjson"
     #expect(faults("/batches?name=a&attempts=3", #"{"task":"echo"}"#, lines) == [])
     #expect(faults("/batches?odd=1", "{}", json).count == 1)
     #expect(faults("/batches", "{\"task\":\"echo\"}\n{\"task\":7}\n", lines).count == 1)

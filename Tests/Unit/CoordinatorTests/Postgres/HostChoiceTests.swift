@@ -11,7 +11,8 @@ import Testing
 
   init() throws {
     let hosts = try PostgresURL("postgres://u@old,new", environment: [:]).hosts
-    (old, new) = (hosts[0], hosts[1])
+    old = hosts[0]
+    new = hosts[1]
   }
 
   private func report(_ host: PostgresURL.Host, _ history: String, isLeased: Bool = false) -> HostReport {

@@ -6,8 +6,10 @@ import Testing
 @Suite struct JournalKeyTests {
   @Test("secrets decrypt only with their key, for their batch, and unaltered")
   func binding() {
-    let (key, other) = (JournalKey(material: [1]), JournalKey(material: [2]))
-    let (batch, otherBatch) = (JournalEngineTests.batch, UUIDv7(at: Timestamp(milliseconds: 1), random: 1, 1))
+    let key = JournalKey(material: [1])
+    let other = JournalKey(material: [2])
+    let batch = JournalEngineTests.batch
+    let otherBatch = UUIDv7(at: Timestamp(milliseconds: 1), random: 1, 1)
     let plain = Array("a planted secret".utf8)
     let encrypted = key.encrypt(plain, for: batch)
     #expect(key.decrypt(encrypted[...], for: batch) == plain)

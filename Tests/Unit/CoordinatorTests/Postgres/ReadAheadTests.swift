@@ -39,7 +39,8 @@ import Testing
   private static func follow(
     early: [JournalChange] = [], _ changes: [JournalChange], late: [JournalChange] = []
   ) async throws -> (ahead: Int?, sent: [UInt32]?) {
-    let (directory, loop) = (TemporaryDirectory(), try EventLoop.start(name: "standby"))
+    let directory = TemporaryDirectory()
+    let loop = try EventLoop.start(name: "standby")
     defer { directory.remove() }
     defer { loop.stop() }
     return try await loop.spawn {

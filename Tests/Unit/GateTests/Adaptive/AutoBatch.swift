@@ -30,7 +30,9 @@ final class AutoBatch {
 
   /// Runs the batch until it ends, or for at most an hour of virtual time.
   init(_ pages: Int, at site: VirtualSite, limit: TaskLimit = TaskLimit(isAuto: true), timeout: Float = 30) {
-    (world, self.site, self.pages) = (site.world, site, pages)
+    world = site.world
+    self.site = site
+    self.pages = pages
     terms = Claim.Terms(limit: limit, timeoutSeconds: timeout)
     for _ in 0..<min(pages, Self.window) { submitNext() }
     while successes.count + lost < pages, world.seconds < 3_600 { world.run(for: 1) }

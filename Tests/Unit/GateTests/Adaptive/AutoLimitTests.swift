@@ -92,7 +92,8 @@ struct AutoLimitTests {
     let (quota, window) = limit
     for seed in Self.seeds {
       let site = VirtualSite(seed: seed, nodes: nodes, serviceTime: 0.01...0.2)
-      var (current, used) = (0.0, 0)
+      var current = 0.0
+      var used = 0
       site.frontEnd = { _, seconds in
         let start = (seconds / window).rounded(.down) * window
         (current, used) = (start, start == current ? used + 1 : 1)
@@ -129,9 +130,11 @@ struct AutoLimitTests {
   @Test(arguments: Bucket.allCases, [1, 3]) func tokenBucketIsFollowed(kind: Bucket, nodes: Int) {
     for seed in Self.seeds {
       let site = VirtualSite(seed: seed, nodes: nodes, serviceTime: 0.01...0.2)
-      var (level, updatedAt) = (40.0, 0.0)
+      var level = 40.0
+      var updatedAt = 0.0
       site.frontEnd = { [unowned site] _, seconds in
-        (level, updatedAt) = (min(40, level + (seconds - updatedAt) * 10), seconds)
+        level = min(40, level + (seconds - updatedAt) * 10)
+        updatedAt = seconds
         let cost = kind == .tokens ? Double.random(in: 0.5...1.5, using: &site.world.random) : 1
         let isRefused = level < cost
         if !isRefused { level -= cost }

@@ -37,9 +37,10 @@ final class VirtualSite {
     serviceTime: ClosedRange<Double>
   ) {
     world = GateWorld(nodes: nodes, seed: seed)
-    (self.workers, self.backlog, self.overflowStatus, self.serviceTime) = (
-      workers, backlog, overflowStatus, serviceTime
-    )
+    self.workers = workers
+    self.backlog = backlog
+    self.overflowStatus = overflowStatus
+    self.serviceTime = serviceTime
   }
 
   func refusesConnections() -> Bool { currentOutage == .refusesConnections }

@@ -44,7 +44,8 @@ import Testing
 
   @Test("a mislabeled body is decoded according to its actual format")
   func mislabelled() {
-    let (zlib, gzip) = (ContentVector.zlib, GzipVector.fixed)
+    let zlib = ContentVector.zlib
+    let gzip = GzipVector.fixed
     #expect(ContentReading(zlib, "gzip").text == ContentVector.text)
     #expect(ContentReading(gzip.bytes, "deflate").text == gzip.text)
     // The body is compressed once, but `Content-Encoding` lists two codings.
@@ -149,9 +150,11 @@ import Testing
   func bounded() throws {
     guard case .compressed(let layers) = ResponseCoding(["Content-Encoding": "gzip"]) else { return }
     let decoder = ContentDecoder(layers)
-    var (largest, calls) = (0, 0)
+    var largest = 0
+    var calls = 0
     func take(_ piece: UnsafeRawBufferPointer) -> Bool {
-      (largest, calls) = (max(largest, piece.count), calls + 1)
+      largest = max(largest, piece.count)
+      calls = calls + 1
       return false
     }
     let bytes = GzipVector.zeros.bytes

@@ -25,10 +25,12 @@ struct ContentReading: Equatable {
       return !pauses
     }
     do throws(ContentError) {
-      var (rest, number) = (bytes[...], 0)
+      var rest = bytes[...]
+      var number = 0
       while !rest.isEmpty {
         let piece = Array(rest.prefix(sizes[number % sizes.count]))
-        (rest, number) = (rest.dropFirst(piece.count), number + 1)
+        rest = rest.dropFirst(piece.count)
+        number = number + 1
         var isUsed = try piece.span.withUnsafeBytes { piece throws(ContentError) in try decoder.decode(piece, take) }
         while !isUsed { isUsed = try decoder.resume(take) }
       }

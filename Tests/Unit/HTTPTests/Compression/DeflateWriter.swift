@@ -57,7 +57,8 @@ struct DeflateWriter {
     // The code length alphabet has six five-bit codes and 13 four-bit codes.
     let own = (0..<19).map { $0 < 6 ? 5 : 4 }
     for symbol in [16, 17, 18, 0, 8, 7, 9, 6, 10, 5, 11, 4, 12, 3, 13, 2, 14, 1, 15] { bits(own[symbol], 3) }
-    let (codes, lengths) = (Self.codes(own), literals + distances)
+    let codes = Self.codes(own)
+    let lengths = literals + distances
     var place = 0
     while place < lengths.count {
       let length = lengths[place]

@@ -31,7 +31,8 @@ import Testing
     let distances = lengths
     var writer = DeflateWriter()
     writer.dynamicHead(literals: literals, distances: distances)
-    let (codes, far) = (DeflateWriter.codes(literals), DeflateWriter.codes(distances))
+    let codes = DeflateWriter.codes(literals)
+    let far = DeflateWriter.codes(distances)
     var text: [UInt8] = []
     func literal(_ symbol: Int) {
       writer.code(codes[symbol])
@@ -104,7 +105,8 @@ import Testing
   func bomb() throws {
     let reader = GzipReader()
     let bytes = GzipVector.zeros.bytes + GzipVector.zeros.bytes
-    var (place, total) = (0, 0)
+    var place = 0
+    var total = 0
     let first = try #require(try reader.next(in: bytes.span, at: &place))
     #expect(first.count <= GzipReader.maxChunkBytes && place < 200, "no more is read than the first piece needs")
     total = first.count
@@ -120,7 +122,8 @@ import Testing
   func again() throws {
     let reader = GzipReader()
     var place = 0
-    let (bad, good): ([UInt8], [UInt8]) = ([0x1f, 0x8c], GzipVector.fixed.bytes)
+    let bad: [UInt8] = [0x1f, 0x8c]
+    let good: [UInt8] = GzipVector.fixed.bytes
     let error = try #require(#expect(throws: GzipError.self) { try reader.next(in: bad.span, at: &place) })
     place = 0
     #expect(throws: error) { try reader.next(in: good.span, at: &place) }

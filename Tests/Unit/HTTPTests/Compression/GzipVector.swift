@@ -107,7 +107,8 @@ struct GzipVector: Sendable, CustomTestStringConvertible {
 
   /// Returns `count` bytes of pseudorandom, mostly small numbers, separated by whitespace.
   private static func numbers(_ count: Int) -> [UInt8] {
-    var (state, text): (UInt64, [UInt8]) = (1, [])
+    var state: UInt64 = 1
+    var text: [UInt8] = []
     while text.count < count {
       state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
       let number = state >> 33

@@ -45,7 +45,8 @@ struct RandomDeflate {
   /// The code tree is grown by splitting leaves.
   private mutating func lengths(_ count: Int, with symbol: Int) -> [Int] {
     var codes = [1, 1]
-    let (wanted, isDeep) = (Int.random(in: 1...count, using: &dice), Bool.random(using: &dice))
+    let wanted = Int.random(in: 1...count, using: &dice)
+    let isDeep = Bool.random(using: &dice)
     while codes.count < wanted {
       let place = isDeep ? codes.count - 1 : Int.random(in: 0..<codes.count, using: &dice)
       guard let open = codes[place] < 15 ? place : codes.firstIndex(where: { $0 < 15 }) else { break }
@@ -61,7 +62,8 @@ struct RandomDeflate {
   }
 
   private mutating func symbols(_ literals: [Int], _ distances: [Int]) {
-    let (codes, far) = (DeflateWriter.codes(literals), DeflateWriter.codes(distances))
+    let codes = DeflateWriter.codes(literals)
+    let far = DeflateWriter.codes(distances)
     let used = (0..<min(286, literals.count)).filter { literals[$0] > 0 && $0 != 256 }
     let usedFar = (0..<min(30, distances.count)).filter { distances[$0] > 0 }
     for _ in 0..<(used.isEmpty ? 0 : Int.random(in: 0...400, using: &dice)) {

@@ -43,9 +43,11 @@ struct CookieModelTests {
     var generator = SplitMix64(seed: seed)
     let hosts = ["a.com", "www.a.com", "x.www.a.com", "b.com", "www.b.com", "aa.com", "a.co.uk", "b.a.co.uk"]
     let paths = ["/", "/x", "/x/", "/x/y", "/xy", "/y/z"]
-    var (visitor, list) = (Visitor(), PlainList())
+    var visitor = Visitor()
+    var list = PlainList()
     for turn in 0..<400 {
-      let (host, path) = (hosts.randomElement(using: &generator)!, paths.randomElement(using: &generator)!)
+      let host = hosts.randomElement(using: &generator)!
+      let path = paths.randomElement(using: &generator)!
       if Bool.random(using: &generator) {
         #expect(visitor.sends(to: "http://\(host)\(path)") == list.field(host: host, path: path))
         continue

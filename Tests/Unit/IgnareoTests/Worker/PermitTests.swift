@@ -20,7 +20,10 @@ private final class PermitBench: @unchecked Sendable {
     replies[$0] = $1
   }
 
-  private init(_ loop: EventLoop) { (self.loop, context) = (loop, .standalone(on: loop)) }
+  private init(_ loop: EventLoop) {
+    self.loop = loop
+    context = .standalone(on: loop)
+  }
 
   static func run(_ body: @escaping @Sendable (PermitBench) async throws -> Void) async throws {
     let loop = try EventLoop.start(name: "permit-test")
@@ -143,7 +146,8 @@ private final class PermitBench: @unchecked Sendable {
   @Test("a request is subject to both its own limit and the host limit of its task")
   func limits() async throws {
     try await PermitBench.run { bench in
-      let (host, own) = (TaskKey(host: "a.example"), TaskLimit(ratePerSecond: 9, concurrency: 2, isAuto: true))
+      let host = TaskKey(host: "a.example")
+      let own = TaskLimit(ratePerSecond: 9, concurrency: 2, isAuto: true)
       func limit(key: String) -> TaskLimit {
         let task = TaskPolicy(key: key, host: host, limit: TaskLimit(ratePerSecond: 5, concurrency: 3), priority: 0)
         return bench.context.policy.limit(of: task, at: host, within: own)

@@ -30,7 +30,8 @@ import Testing
   func versions() async throws {
     try await withNode(types: try types()) { node async throws in
       for version in [1, 2] {
-        let (code, type) = (Self.program(version), "application/octet-stream")
+        let code = Self.program(version)
+        let type = "application/octet-stream"
         let hash = Digest.sha256(Array(code.utf8))
         let task = #"{"task":"python.call","args":{"code":"\#(hash)","engine":"gevent","function":"it's; $x"}}"#
         #expect(try await node.ask("POST", "/tasks", task).json.text.contains("has not received the task's code"))

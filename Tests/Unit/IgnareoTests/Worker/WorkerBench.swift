@@ -19,7 +19,8 @@ final class WorkerBench: @unchecked Sendable {
     let sink = Log(level: .info, format: .json) { recorder.add($0) }
     let workers = WorkerPools(types.workers, on: loops, log: sink)
     let runners = loops.map { LoopRunner(loop: $0, types: types, log: .silent, workers: workers) }
-    (log, self.workers) = (recorder, workers)
+    log = recorder
+    self.workers = workers
     pool = TaskPool(runners: runners, capacity: 20_000, types: types, log: .silent)
   }
 
@@ -105,8 +106,10 @@ func withWorker(
   _ body: @escaping @Sendable (WorkerBench) async throws -> Void
 ) async throws {
   var specification = WorkerSpecification(name: "w", command: command)
-  (specification.processes, specification.tasksPerProcess) = (processes, tasks)
-  (specification.limits.firstBackoff, specification.limits.longestBackoff) = (.milliseconds(1), .milliseconds(20))
+  specification.processes = processes
+  specification.tasksPerProcess = tasks
+  specification.limits.firstBackoff = .milliseconds(1)
+  specification.limits.longestBackoff = .milliseconds(20)
   change(&specification)
   var types = TaskTypes.builtIn
   types.add(specification)

@@ -18,9 +18,8 @@ import Testing
       """
     let change: (inout WorkerSpecification) -> Void = { worker in
       // On a slow machine, filling the memory takes more CPU time than the other case allows.
-      (worker.resourceLimits.memoryBytes, worker.resourceLimits.cpuTime) = (
-        100 << 20, .seconds(kind == "time" ? 0.3 : 60)
-      )
+      worker.resourceLimits.memoryBytes = 100 << 20
+      worker.resourceLimits.cpuTime = .seconds(kind == "time" ? 0.3 : 60)
       worker.resourceLimits.checkInterval = .milliseconds(50)
     }
     try await withWorker(greedy, change: change) { bench async throws in
@@ -38,7 +37,8 @@ import Testing
           answer(task, value=[sorted(os.environ), resource.getrlimit(resource.RLIMIT_NOFILE)[0]])
       """
     let change: (inout WorkerSpecification) -> Void = { worker in
-      (worker.resourceLimits.environment, worker.resourceLimits.openFiles) = (["HOME"], 64)
+      worker.resourceLimits.environment = ["HOME"]
+      worker.resourceLimits.openFiles = 64
     }
     try await withWorker(program, change: change) { bench async throws in
       let value = try #require(try await bench.run("1").value)

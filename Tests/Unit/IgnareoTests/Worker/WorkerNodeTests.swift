@@ -54,7 +54,8 @@ struct WorkerNodeTests {
     let directory = FileManager.default.temporaryDirectory.appending(path: "ignareo-worker-\(UUID())")
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: directory) }
-    let (file, gate) = (directory.appending(path: "worker.py").path, directory.appending(path: "gate").path)
+    let file = directory.appending(path: "worker.py").path
+    let gate = directory.appending(path: "gate").path
     try Data(program.utf8).write(to: URL(filePath: file))
     try await withNode(types: types("python3 \(file)")) { node async throws in
       let tasks = Array(repeating: #"{"task":"w","args":"\#(gate)"}"#, count: 4).joined(separator: ",")

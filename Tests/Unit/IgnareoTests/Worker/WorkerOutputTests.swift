@@ -87,7 +87,8 @@ struct WorkerOutputTests {
       """
     try await withWorker(program, tasks: 3) { bench async throws in
       let gate = TaskGate()
-      let (long, hanging) = (try bench.add(#""long""#), try bench.add(#""never""#))
+      let long = try bench.add(#""long""#)
+      let hanging = try bench.add(#""never""#)
       BackgroundThread.offloadIfLarge(1 << 20, on: bench.loop, { while !gate.hasOpened { usleep(1_000) } }) {}
       try await eventually(bench.loop, "the answer is there, and the other task") {
         bench.worker.processes[0].linesBeingParsed == 1 && bench.worker.processes[0].inFlightCount == 2

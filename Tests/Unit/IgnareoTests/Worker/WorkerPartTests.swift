@@ -38,7 +38,8 @@ import Testing
   @Test("the restart backoff doubles up to its maximum, with jitter, and a response resets it")
   func backoff() {
     var limits = WorkerLimits()
-    (limits.firstBackoff, limits.longestBackoff) = (.milliseconds(100), .seconds(30))
+    limits.firstBackoff = .milliseconds(100)
+    limits.longestBackoff = .seconds(30)
     var generator = SplitMix64(seed: 7)
     var longest = [Duration](repeating: .zero, count: 40)
     for _ in 0..<200 {

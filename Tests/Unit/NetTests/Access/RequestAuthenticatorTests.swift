@@ -125,7 +125,8 @@ import Testing
       defer { client.close() }
       let port = server.localAddress.port
       var request = HTTPClientRequest("https://127.0.0.1:\(port)/")
-      (request.caBundle, request.memberName) = (authority.certificate, "node-7")
+      request.caBundle = authority.certificate
+      request.memberName = "node-7"
       #expect(try await client.fetch(request).status == 401)
       request.clientCertificate = boss.certificate + boss.key
       for _ in 0..<2 {
@@ -147,7 +148,8 @@ import Testing
 
   @Test("after a CA rotation, members with certificates from the old and the new CA can connect to each other")
   func rotation() throws {
-    let (old, new) = (try CertificateAuthority(named: "1"), try CertificateAuthority(named: "2"))
+    let old = try CertificateAuthority(named: "1")
+    let new = try CertificateAuthority(named: "2")
     let crossSigned = try old.crossSign(for: new)
     let before = try old.issue(to: "a", hosts: ["localhost"])
     let after = try new.issue(to: "a", hosts: ["localhost"])

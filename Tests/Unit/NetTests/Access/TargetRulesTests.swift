@@ -74,7 +74,8 @@ import Testing
       guarded.denied = TargetRules.Pattern.parse("localhost")!
       guarded.allowed = TargetRules.Pattern.parse("127.0.0.1")!
       var configuration = HTTPClientConfiguration()
-      (configuration.engines, configuration.targetGuard) = (engines, TargetGuard(guarded))
+      configuration.engines = engines
+      configuration.targetGuard = TargetGuard(guarded)
       let client = HTTPClient(loop: loop, configuration: configuration)
       defer { client.close() }
       #expect(try await client.fetch(HTTPClientRequest("http://127.0.0.1:\(port)/")).status == 200)

@@ -247,7 +247,9 @@ import Testing
       ]
       for client in clients { client.send("GET / HTTP/1.1\r\nHost: a\r\n\r\n") }
       while notes.exchanges.count < 3 { await loop.yield() }
-      let (first, second, third) = (notes.exchanges[0], notes.exchanges[1], notes.exchanges[2])
+      let first = notes.exchanges[0]
+      let second = notes.exchanges[1]
+      let third = notes.exchanges[2]
       try first.setBufferedBytes(600)
       #expect(throws: HTTPError.self) { try second.setBufferedBytes(600) }
       try first.setBufferedBytes(300)

@@ -83,7 +83,9 @@ import Testing
     let request: String
 
     init(_ name: String, _ status: Int, _ request: String) {
-      (testDescription, self.status, self.request) = (name, status, request)
+      testDescription = name
+      self.status = status
+      self.request = request
     }
 
     static let all = [
@@ -203,7 +205,8 @@ import Testing
   @Test("a head or body that trickles in gets 408 even though data keeps arriving")
   func trickles() async throws {
     var limits = HTTPServerLimits()
-    (limits.headTimeout, limits.bodyTimeout) = (.milliseconds(60), .milliseconds(60))
+    limits.headTimeout = .milliseconds(60)
+    limits.bodyTimeout = .milliseconds(60)
     try await withServer(limits: limits, echo) { server, loop in
       for beginning in ["GET / HTTP/1.1\r\nX: ", "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 10000\r\n\r\n"] {
         let slow = try await RawClient.connect(server.localAddress, loop)

@@ -40,7 +40,8 @@ struct SecureServerTests {
     let authority = TestAuthority()
     let security = try TLSContext.server(as: TLSIdentity(pem: authority.issue().text))
     var limits = HTTPServerLimits()
-    (limits.headTimeout, limits.maxConnections) = (.milliseconds(200), 60)
+    limits.headTimeout = .milliseconds(200)
+    limits.maxConnections = 60
     try await withServer(limits: limits, security: security, echo) { (server, loop) async throws in
       let address = server.localAddress
       // Each of these clients sends only the first bytes of a ClientHello.

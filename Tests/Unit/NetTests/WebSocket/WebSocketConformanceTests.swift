@@ -59,9 +59,11 @@ struct ConformanceCase: CustomTestStringConvertible, Sendable {
   init(_ name: String, _ sent: [UInt8], _ received: [Received]) {
     testDescription = name
     if case .close = received.last {
-      (self.sent, self.received) = (sent, received)
+      self.sent = sent
+      self.received = received
     } else {
-      (self.sent, self.received) = (sent + closeFrame(1000), received + [.close(.normal)])
+      self.sent = sent + closeFrame(1000)
+      self.received = received + [.close(.normal)]
     }
   }
 

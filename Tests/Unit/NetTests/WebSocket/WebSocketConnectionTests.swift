@@ -67,8 +67,10 @@ struct WebSocketConnectionTests {
   @Test("the HTTP timeouts do not apply to a WebSocket")
   func noDeadlines() async throws {
     var limits = HTTPServerLimits()
-    (limits.idleTimeout, limits.headTimeout) = (.milliseconds(30), .milliseconds(30))
-    (limits.bodyTimeout, limits.writeTimeout) = (.milliseconds(30), .milliseconds(30))
+    limits.idleTimeout = .milliseconds(30)
+    limits.headTimeout = .milliseconds(30)
+    limits.bodyTimeout = .milliseconds(30)
+    limits.writeTimeout = .milliseconds(30)
     try await withEchoes(limits: limits) { server, loop, _ in
       let client = try await WebSocketClient.open(server.localAddress, loop)
       // These connections are opened later, so once they time out, the WebSocket's HTTP deadlines have passed too.

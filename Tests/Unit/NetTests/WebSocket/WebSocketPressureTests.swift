@@ -120,7 +120,8 @@ struct WebSocketPressureTests {
   @Test("a client that never responds is pinged, then closed with 1008")
   func silent() async throws {
     var limits = HTTPServerLimits()
-    (limits.webSocket.pingInterval, limits.webSocket.pongTimeout) = (.milliseconds(20), .milliseconds(20))
+    limits.webSocket.pingInterval = .milliseconds(20)
+    limits.webSocket.pongTimeout = .milliseconds(20)
     try await withEchoes(limits: limits) { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
       client.responses = false
@@ -144,7 +145,8 @@ struct WebSocketPressureTests {
   @Test("a client that stops in the middle of a frame is closed with 1008, like a silent one")
   func halfFrame() async throws {
     var limits = HTTPServerLimits()
-    (limits.webSocket.pingInterval, limits.webSocket.pongTimeout) = (.milliseconds(20), .milliseconds(20))
+    limits.webSocket.pingInterval = .milliseconds(20)
+    limits.webSocket.pongTimeout = .milliseconds(20)
     try await withEchoes(limits: limits) { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
       client.responses = false

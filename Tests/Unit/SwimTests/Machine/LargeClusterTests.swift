@@ -51,7 +51,8 @@ struct LargeClusterTests {
 
   @Test("the CPU time per message is less than 12 times that in a cluster of one hundred")
   func cost() {
-    var (small, large) = (Self.merged(100), Self.merged(10_000))
+    var small = Self.merged(100)
+    var large = Self.merged(10_000)
     // Drains the broadcasts of the initial joins.
     small.pass(.seconds(1200))
     large.pass(.seconds(1200))

@@ -96,7 +96,8 @@ struct PingHandlingTests {
   func bareRequest() throws {
     var lab = Lab()
     var request = Self.request
-    (request.wantsNack, request.source) = (false, nil)
+    request.wantsNack = false
+    request.source = nil
     let sequence = try ask(&lab, request)
     #expect(lab.deliver(.ack(Ack(sequence: sequence)), from: 7).sent.first?.to == Lab.address(9))
     _ = try ask(&lab, request)

@@ -33,7 +33,8 @@ struct TimerQueueTests {
     var fired = 0
     while let next = queue.nextDeadline, queue.pop(until: next) != nil {
       #expect(next >= last)
-      (last, fired) = (next, fired + 1)
+      last = next
+      fired = fired + 1
     }
     #expect(fired == 668)
   }

@@ -19,7 +19,8 @@ enum SHA256 {
       block[place..<place + 4].reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
     }
     for place in 16..<64 {
-      let (early, late) = (words[place - 15], words[place - 2])
+      let early = words[place - 15]
+      let late = words[place - 2]
       let first = rotate(early, 7) ^ rotate(early, 18) ^ early >> 3
       let second = rotate(late, 17) ^ rotate(late, 19) ^ late >> 10
       words.append(words[place - 16] &+ first &+ words[place - 7] &+ second)
