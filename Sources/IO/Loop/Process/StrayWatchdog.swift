@@ -16,10 +16,10 @@ package final class StrayWatchdog: ChildProcessDelegate, @unchecked Sendable {
     trap '' INT TERM HUP
     while read -r line; do :; done
     for signal in TERM KILL; do
-      for folder in /proc/[0-9]*; do
-        if grep -q "^Max file locks  *$2[0-9]* " "$folder/limits" ||
-          tr '\\0' '\\n' < "$folder/environ" | grep -qxF -e "$1"; then
-          kill -"$signal" "${folder#/proc/}"
+      for directory in /proc/[0-9]*; do
+        if grep -q "^Max file locks  *$2[0-9]* " "$directory/limits" ||
+          tr '\\0' '\\n' < "$directory/environ" | grep -qxF -e "$1"; then
+          kill -"$signal" "${directory#/proc/}"
         fi
       done 2> /dev/null
       sleep 2

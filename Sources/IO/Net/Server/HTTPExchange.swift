@@ -294,7 +294,7 @@ package final class HTTPExchange: @unchecked Sendable {
   private func canStartResponse() -> Bool {
     loop.assertCurrent()
     guard case .none = responseState else {
-      assertionFailure("\(request.method) \(request.target) is answered already")
+      assertionFailure("\(request.method) \(request.target) has a response already")
       return false
     }
     if connection == nil { responseState = .complete }
