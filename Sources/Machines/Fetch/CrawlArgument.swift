@@ -12,6 +12,7 @@ package enum CrawlArgument: Sendable {
   indirect case step(CrawlStep, CrawlURL)
 
   package struct Seed: Sendable {
+    /// Identifies the crawl.
     package fileprivate(set) var id: Int
     package var starts: [CrawlURL]
     package var options = CrawlOptions()
@@ -52,9 +53,11 @@ package enum CrawlArgument: Sendable {
       return
     }
     guard argument.value.kind == .object else { throw argument.invalid(Self.form) }
+    // The crawl's id is the top 24 bits of a hash of its URL and options.
     var seed = Seed(id: Int(OnceKey(url.value.bytes + argument.value.bytes).hash >> 40), starts: [start])
     var prefixes: [Argument] = []
     var maxPages: Int?
+    // Null means the default, but an unknown name is an error even if its value is null.
     for (name, member) in try argument.members() where !member.value.isNull || !Self.names.contains(name) {
       switch name {
       case "more_urls": seed.starts += try Self.list(member).map(Self.url)
@@ -74,6 +77,7 @@ package enum CrawlArgument: Sendable {
       default: throw member.unknown(among: Self.names)
       }
     }
+    // With a limit per site, the total is not limited by default.
     seed.options.maxPages =
       maxPages ?? (seed.options.maxPagesPerSite == nil ? CrawlLimits.defaultPages : CrawlLimits.largestBound)
     if seed.options.hasSeparateSites {
@@ -84,6 +88,7 @@ package enum CrawlArgument: Sendable {
     self = .seed(seed)
   }
 
+  /// Sets the scope of a crawl in which all start URLs share one scope.
   private static func share(_ seed: inout Seed, within prefixes: [Argument], _ argument: Argument) throws(ArgumentError)
   {
     let origins = seed.origins

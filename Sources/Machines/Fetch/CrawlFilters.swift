@@ -20,6 +20,7 @@ package struct CrawlFilters {
     guard let crawl = args["crawl"], let url = args["url"],
       case .seed(let seed) = try? CrawlArgument(Argument(crawl, at: "/crawl"), url: Argument(url, at: "/url"))
     else { return nil }
+    // The plan serves only to serialize the options as a running crawl stores them, so its other values are dummies.
     let pace = CrawlPlan.Pace()
     let plan = CrawlPlan(id: seed.id, options: seed.options, sites: [], pace: pace, year: 0, revision: .second).json
     context = .object { context in
@@ -31,6 +32,7 @@ package struct CrawlFilters {
       crawl.forEachMember { key, value in
         // `list_links` affects only the output.
         guard !Self.names.contains(key.string), key.string != "list_links" else { return }
+        // Record only that the quota is present, because its value may change.
         rest.member(key.string, key.string == Self.siteQuota ? .bool(true) : value)
       }
       rest.member("origins", seed.origins)

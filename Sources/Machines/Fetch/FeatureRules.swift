@@ -29,8 +29,8 @@ struct FeatureRules {
     if let next = given[.next] { try apply(next: next, to: &plan, urls) }
     if let save = given[.save] { try apply(save: save, to: &plan) }
     if plan.request.cache != nil, let cache = given[.cache] { try apply(cache: cache, to: &plan) }
-    // Raise the body limit for `each`, because a truncated list is useless, and 100,000 items may exceed the other
-    // defaults.
+    // Raise the body limit for `each`, because a truncated list is useless, and a page with 100,000 items may exceed
+    // the default limits.
     if plan.extraction?.hasItems == true { plan.request.maxBodyBytes = FetchLimits.bodyBytes }
     if let limit = try given[.maxBodyBytes]?.integer(in: 0...(plan.save == nil ? FetchLimits.bodyBytes : .max)) {
       plan.request.maxBodyBytes = min(limit, FetchLimits.bodyBytes)
@@ -46,6 +46,7 @@ struct FeatureRules {
 
   private func apply(crawl argument: Argument, to plan: inout FetchPlan) throws(ArgumentError) {
     let crawl = try CrawlArgument(argument, url: url)
+    // Validate only the task that the user submitted, not the child tasks that the crawl adds.
     if case .seed(let seed) = crawl {
       if let other = given.first(with: .notInCrawls) {
         throw other.invalid("cannot be combined with crawl")
@@ -86,6 +87,7 @@ struct FeatureRules {
     if request.body != nil { request.body = paginator.request.body }
     for status in paginator.extraStatuses { request.expected.insert(status) }
     if paginator.request.isForeign {
+      // This page is on another origin than the first. Remove the credentials, but keep content negotiation.
       let negotiation = request.headers.all.filter { ["accept", "accept-language"].contains($0.name.lowercased()) }
       request.removeCredentials()
       for field in negotiation { request.headers.add(field.name, field.value) }
@@ -98,10 +100,12 @@ struct FeatureRules {
     guard given[.next] == nil else { throw argument.invalid("cannot be combined with next") }
     try plan.extraction?.fields?.check(against: [PageChange.field])
     let request = plan.request
+    // A request that cannot be cached bypasses the cache, unless it must be served offline.
     guard request.method == "GET", request.fileBody == nil, !Validators.areUsed(in: request.headers) else {
       guard request.cache?.isOffline == true else { return plan.request.cache = nil }
       throw argument.invalid("can be offline only for a GET without an upload, a Range or an If- header")
     }
+    // For a plain request, a page that was removed since it was cached is a reported change, not a failure.
     plan.request.acceptsRemoval = plan.follower == nil && given[.expectStatus] == nil
   }
 
@@ -121,6 +125,7 @@ struct FeatureRules {
     plan.request.headers.remove("accept-encoding")
     plan.request.headers.add("Accept-Encoding", "identity")
     plan.request.maxBodyBytes = max(plan.request.maxBodyBytes, CrawlLimits.pageBytes)
+    // The body goes to the file, so the result omits it unless `keep_body` is set.
     plan.wants = plan.wants.subtracting(plan.save?.keepsBody == true ? .bytes : [.bytes, .content, .html]).union(
       .status)
   }

@@ -10,17 +10,18 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
   case maxRedirects, maxBodyBytes, proxy, verifyTLS, authorities, clientCertificate, httpVersion, expectStatus
   case want, save, extract, crawl, next, bodyFile, ignoreChecks, okIf, each, follow, cookies, markdown, cache
 
-  /// Decides how the rerun of a job treats a changed argument. Digests stored on disk depend on it, so an argument's
-  /// role must never change.
+  /// Decides how the rerun of a job (a resumable command that sends one task for each input row) treats a changed
+  /// argument. Digests stored on disk depend on the role, so an argument's role must never change.
   package enum Role: Sendable {
     /// Part of the identity of a job's input row. `TaskParts` removes credentials and settings from some of these
     /// arguments, such as `headers`.
     case request
     case credential
-    /// A setting with a member of its own in `TaskAmendment`.
+    /// A setting that a rerun passes on to stored tasks in a member of its own (see `TaskAmendment`).
     case proxy
     /// A setting that a rerun also passes on to child tasks, such as one that error messages suggest as a fix.
     case remedy
+    /// Any other setting. Changing it does not change the identity of an input row.
     case setting
   }
 
@@ -37,6 +38,7 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
     package static var parsesBody: Traits { Traits(rawValue: 1 << 4) }
     /// The task decides which parts of the response its result has, so a job adds no default `want`.
     package static var choosesValue: Traits { Traits(rawValue: 1 << 5) }
+    /// The task's result may create child tasks.
     package static var addsTasks: Traits { Traits(rawValue: 1 << 6) }
 
     package let rawValue: UInt8
@@ -109,7 +111,9 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
     self.init(rawValue: UInt8(index))
   }
 
+  /// The argument's JSON Pointer, such as `/url`, for error messages.
   var pointer: String { Self.pointers[Int(rawValue)] }
+  /// The argument's name in JSON.
   package var text: String { Self.names[Int(rawValue)] }
   package var role: Role { Self.table[Int(rawValue)].role }
   package var traits: Traits { Self.table[Int(rawValue)].traits }

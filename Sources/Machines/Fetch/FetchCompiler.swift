@@ -27,6 +27,7 @@ package final class FetchCompiler {
   private var markdown = CompileCache<MarkdownArgument>()
   private var conditions = CompileCache<SuccessCondition>()
   private var caches = CompileCache<CacheArgument>()
+  /// Caches the compiled CSS selectors of flows, keyed by their text.
   private var flowSelectors: [[UInt8]: Selector] = [:]
 
   package init(urls: URLRules) { self.urls = urls }
@@ -48,6 +49,8 @@ package final class FetchCompiler {
   }
 
   package func flow(_ value: JSONValue) throws(ArgumentError) -> FlowPlan {
+    // The flow's parser validates each request with this closure, which returns the error, or nil if the request is
+    // valid.
     var rules = RequestRules(fields: FetchArgument.namesInFlows) { [self] arguments in
       do throws(ArgumentError) {
         _ = try plan(arguments)
@@ -67,7 +70,7 @@ package final class FetchCompiler {
     _ name: FetchArgument, _ argument: Argument, into plan: inout FetchPlan, _ content: inout RequestContent
   ) throws(ArgumentError) {
     switch name {
-    // These depend on other arguments.
+    // These arguments depend on others, so `plan(_:)` handles them separately.
     case .url, .auth, .maxBodyBytes, .crawl, .next, .extract, .each, .follow: break
     case .method: plan.request.method = try HTTPFields.method(argument)
     case .query:
@@ -104,6 +107,7 @@ package final class FetchCompiler {
       return .fields(try fields.value(of: argument, compile: FieldSelectors.init))
     }
     let selector = try items.value(of: each, compile: ItemSelectors.items)
+    // A selector with `::json()` selects JSON that is embedded in the page, so its fields are JSON pointers.
     guard selector.selectsElements else {
       let argument = given[.extract] ?? JSONItemSelectors.defaultFields
       let fields = try pointers.value(of: argument, compile: JSONItemSelectors.fields)
@@ -120,6 +124,7 @@ package final class FetchCompiler {
     guard !request.headers.contains("authorization") else {
       throw argument.invalid("cannot be combined with an Authorization header")
     }
+    // A fixed header is added now. Digest and OAuth 2 need further requests, so they are applied when the task runs.
     guard case .header(let value) = authorization else { return request.authorization = authorization }
     request.headers.add("authorization", value)
   }

@@ -35,6 +35,7 @@ package struct FetchOutline {
       url = flow.firstURL.map(JSONValue.string)
       isRepeatable = flow.isRepeatable
       forbidsHedging = forbidsHedging || flow.forbidsHedging
+      // Each `MessageVersion` constant is the protocol version that introduced a group of features.
       if flow.hasTimedStep { require(MessageVersion.jobs) }
       if flow.usesScraping { require(MessageVersion.scraping) }
       for selector in flow.selectors { require(NodeFeature.version(forSelector: selector)) }
@@ -43,12 +44,14 @@ package struct FetchOutline {
     }
   }
 
-  /// Whether the task is a page of a crawl, whose node needs `meta.referrer`. Older nodes that reject `meta` never get
-  /// such a task.
+  /// Whether the task is a child task of a crawl that uses the second or a later revision of the crawl rules. Its node
+  /// then needs `meta.referrer`. Older nodes that reject `meta` never get such a task.
   package static func readsMeta(_ args: JSONValue) -> Bool { args["crawl"].map(CrawlStep.revision) ?? .first != .first }
 
   private mutating func require(_ needed: Int) { version = max(version, needed) }
 
+  /// Adds the argument's `store` to the list. The name and the list are capped, because the arguments are not validated
+  /// yet.
   private static func add(storeOf argument: JSONValue, to stores: inout [String]) {
     let store = argument["store"]?.string.map { String($0.prefix(TaskLimits.maxNameBytes)) }
     if let store, !stores.contains(store), stores.count < FetchLimits.stores { stores.append(store) }

@@ -30,6 +30,7 @@ package struct FetchPlan: Sendable {
   /// Creates child tasks from a response, by pagination or by following links.
   package indirect enum Follower: Sendable {
     case pages(Paginator)
+    /// A crawl. The selectors come from `follow`, and restrict which links are followed.
     case links(CrawlArgument, LinkSelectors?, hasCredentials: Bool)
   }
 
@@ -38,6 +39,7 @@ package struct FetchPlan: Sendable {
   package var save: SaveArgument?
   package var extraction: PageExtraction?
   package var markdown: MarkdownArgument?
+  /// The `ok_if` argument.
   package var condition: SuccessCondition?
   package var follower: Follower?
 

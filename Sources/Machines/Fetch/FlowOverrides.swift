@@ -6,8 +6,8 @@ package import Messages
 /// The `overrides` argument of a flow (a task with several steps). It applies flags such as `-H`, `--proxy` and
 /// `--save` to the flow's requests and child tasks.
 ///
-/// Credentials among the headers go only to the origins that the submitted flow requests. Child flows inherit that list
-/// as `origins`, because their own variables may come from a response.
+/// Credential headers are sent only to the origins of the URLs that are written in the submitted flow. Child flows
+/// inherit that list as `origins`, because their own URLs may come from a response.
 package final class FlowOverrides: Sendable {
   package static let name = "overrides"
   /// The arguments of `http` that can be overridden.
@@ -17,7 +17,7 @@ package final class FlowOverrides: Sendable {
     + #""cookies":{"type":"string"},"ignore_checks":\#(CheckSet.schema),"#
     + #""origins":{"type":"array","items":{"type":"string"}}},"additionalProperties":false}"#
 
-  /// Headers that a request did not get, because its origin is outside the `CredentialScope`.
+  /// Credential headers that were left out of a request, because its origin is not one that may receive them.
   package struct Withheld {
     package var names: [String] = []
     package var origin = ""
@@ -33,8 +33,9 @@ package final class FlowOverrides: Sendable {
   private let ignoredChecks: CheckSet
   /// The overrides as written, plus `origins`. Child flows inherit this value.
   private let inherited: JSONValue
-  /// The overrides with the flow's escaped `{{` unescaped.
+  /// The overrides, with each escaped `\{{` replaced by a plain `{{`.
   private let literal: JSONValue
+  /// The origins that may receive credential headers.
   private let origins: [ParsedURL]
   /// The JSON pointers of the flow's final requests, to which a file name in `save` applies. Empty if a step has its
   /// own `save`, because then only such steps save.
@@ -51,6 +52,7 @@ package final class FlowOverrides: Sendable {
       }
     }
     literal = JSONValue(trusted: Array(written.text.replacing(#"\\{{"#, with: "{{").utf8)[...])
+    // Validate the overrides by compiling them as an `http` task with a dummy URL.
     let sample = literal.setting("origins", to: nil).setting("url", to: .string("http://example.invalid/"))
     let compiled: FetchPlan
     do { compiled = try compiler.plan(sample) } catch {
@@ -63,6 +65,7 @@ package final class FlowOverrides: Sendable {
     let urls =
       written["origins"]?.elements?.compactMap(\.string)
       ?? (written["headers"] == nil ? [] : WrittenURLs.of(flow: flow))
+    // Examine more URLs than the maximum number of origins, because several URLs may share an origin.
     let texts = Set(urls.prefix(8 * FetchLimits.origins).compactMap(Self.origin)).sorted().prefix(FetchLimits.origins)
     origins = texts.compactMap { ParsedURL($0) }
     inherited = written.setting("origins", to: .writing { $0.array { for text in texts { $0.string(text) } } })
@@ -71,6 +74,7 @@ package final class FlowOverrides: Sendable {
     expectsFile = !lastRequests.isEmpty && !(plan.addsTasks && save?.isDirectory == true)
   }
 
+  /// Ignores the URL from its first `{{placeholder}}` on.
   private static func origin(of url: String) -> String? { ParsedURL(String(url.prefix { $0 != "{" }))?.origin }
 
   /// Returns the request's arguments with the overrides applied. If `save` names a file, only the last request is
@@ -82,8 +86,10 @@ package final class FlowOverrides: Sendable {
     return applied(to: request.arguments, save: save, masks, &withheld)
   }
 
+  /// Returns the child task with the overrides applied.
   package func task(of child: FlowChild, masks: [SecretMask], withheld: inout Withheld) -> JSONValue {
     guard let arguments = child.task["args"], arguments.kind == .object else { return child.task }
+    // A child task from an `again` step is always a flow.
     switch child.isAgain ? .flow : FetchKind(task: child.task) {
     case .flow: return child.task.setting("args", to: arguments.setting(Self.name, to: inherited))
     case .http:
@@ -107,6 +113,7 @@ package final class FlowOverrides: Sendable {
       arguments = arguments.setting(CheckSet.argument, to: ignoredChecks.adding(to: original[CheckSet.argument]))
     }
     if let save {
+      // `save.job` says that the request uses the job's shared credentials, which is false if the request has its own.
       let isOtherAccount = self.save?.job?.headers.contains(where: own.contains) == true
       arguments = arguments.setting("save", to: isOtherAccount ? save.setting("job", to: nil) : save)
     }
@@ -118,6 +125,7 @@ package final class FlowOverrides: Sendable {
       let name = key.string
       guard !own.contains(name.lowercased()) else { return }
       let isForProxy = name.lowercased() == "proxy-authorization" && arguments["proxy"] != nil
+      // A credential header needs an allowed origin, unless it is meant for the proxy. Other headers go to any origin.
       let scope = CredentialScope(secretMasks: masks, isStrict: Sensitivity(header: name) != .public)
       guard isInScope || isForProxy || !scope.confines(header: name, value: value.text) else {
         withheld.origin = target?.origin ?? "an invalid URL"
@@ -129,7 +137,8 @@ package final class FlowOverrides: Sendable {
     return arguments.setting("headers", to: headers)
   }
 
-  /// The headers, in lower case, with which a request may address another account or service than the flags do.
+  /// The lowercased names of the request's own headers that may be credentials. The overrides never replace them,
+  /// because they may belong to another account or service.
   private static func credentials(in arguments: JSONValue) -> [String] {
     let names = (arguments["headers"]?.members ?? []).map { $0.key.string.lowercased() }
     return names.filter { Sensitivity(header: $0) != .public } + (arguments["auth"] == nil ? [] : ["authorization"])

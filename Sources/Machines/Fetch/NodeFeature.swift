@@ -9,9 +9,11 @@ import Messages
 enum NodeFeature: Sendable {
   /// Any value needs this `MessageVersion`. An older node rejects the argument even if it is null.
   case since(Int)
+  /// The version depends on the value. In order, these cases stand for the arguments `auth`, `files`, `want`, `save`,
+  /// `extract`, `each`, `crawl` and `next`.
   case oauth, storedParts, wantedHTML, downloads, selectors, items, crawls, paging
 
-  /// The lowest `MessageVersion` for this value of the argument. Nothing is validated.
+  /// The lowest `MessageVersion` for this value of the argument, where 1 means any node. Nothing is validated.
   func version(for value: JSONValue, in request: JSONValue) -> Int {
     switch self {
     case .since(let version): return version
@@ -50,6 +52,7 @@ enum NodeFeature: Sendable {
   }
 
   private static func version(forCrawl crawl: JSONValue, in request: JSONValue) -> Int {
+    // A child task names the revision of the crawl rules with which its crawl began.
     if case let revision = CrawlStep.revision(of: crawl), revision != .first { return revision.messageVersion }
     if (crawl["separate_sites"] ?? crawl["max_pages_per_site"]) != nil { return MessageVersion.sites }
     if crawl["check_links"] != nil { return MessageVersion.linkChecks }

@@ -4,8 +4,8 @@ import Messages
 /// The `save` argument of `http`, which writes the response body to a file in a store (a download destination that a
 /// node declares).
 package struct SaveArgument: Sendable {
-  /// Identifies the job that a download belongs to, so that the job still owns its files after its credentials are
-  /// rotated.
+  /// Identifies the job (a resumable command) that a download belongs to. The job thus still recognizes its files after
+  /// its credentials are rotated.
   package final class Job: Sendable {
     static let schema =
       #"{"type":["object","null"],"properties":{"id":{"type":"string"},"#

@@ -1,7 +1,8 @@
 import HTTP
 
 /// A validated path for a downloaded file inside a store (a download destination). If the user gives no file name, the
-/// name is derived from the URL, with fallbacks that end in a hash of the request (the owner).
+/// name is derived from the URL. A derived name has fallbacks that end in a hash of the request, called the owner hash,
+/// in case another download takes the plain name.
 ///
 /// The path is split as bytes, because a slash followed by a combining mark is a single `Character`, and would not be
 /// seen as a separator.
@@ -31,7 +32,8 @@ package struct SavePath: Sendable {
   private static let dot = UInt8(ascii: ".")
 
   package let directories: [String]
-  /// In order of preference. An explicit path has one; a derived name has fallbacks that are unique to the URL.
+  /// The file names to try, in order. An explicit path has one. A derived name has the plain name, and then two names
+  /// with a short and a long hash suffix. The plain name is omitted if it is ambiguous or unusable.
   package let names: [String]
   /// The fallback name that an earlier run would have used. A file that exists under this name keeps it.
   package private(set) var formerName: String?
@@ -87,6 +89,7 @@ package struct SavePath: Sendable {
   private static func directories(for url: String, _ layout: Layout) -> [String] {
     guard layout != .flat else { return [] }
     let location = Array(url.utf8).prefix { $0 != UInt8(ascii: "#") && $0 != UInt8(ascii: "?") }
+    // Drop the scheme. The first remaining segment is the host.
     let segments = location.split(separator: slash).dropFirst()
     let host = layout == .hostTree ? segments.prefix(1).map { sanitized(Array($0.prefix(nameBytes))) } : []
     let names = segments.dropFirst().dropLast(location.last == slash ? 0 : 1).map { segment in
@@ -103,6 +106,7 @@ package struct SavePath: Sendable {
 
   /// A version number such as `v1.2` does not count as having an extension.
   private static func hasExtension(_ name: [UInt8]) -> Bool {
+    // The arithmetic tests for an ASCII letter of either case.
     name.lastIndex(of: dot).map { name[($0 + 1)...].contains { ($0 | 0x20) &- 0x61 < 26 } } ?? false
   }
 
@@ -114,8 +118,8 @@ package struct SavePath: Sendable {
     let isIndex = layout != .flat && location.last == slash
     var name = isIndex ? Array("index.html".utf8) : sanitized(PercentEncoding.decoded(segment, plusIsSpace: false))
     // An ambiguous name always gets a hash, because other URLs almost surely share it, and the winner should not depend
-    // on timing. The exception is `index.md` in a tree of Markdown, which is meant for reading. Only `index.html`, the
-    // same page, competes for that name.
+    // on timing. A name is ambiguous if it is empty, or if the URL ends in a slash or has a query. The exception is
+    // `index.md` in a tree of Markdown, for which only the same page's `index.html` competes.
     let isAmbiguous =
       name.isEmpty || location.last == slash && !(isIndex && isMarkdown) || location.count < address.count
     if isMarkdown { name = markdownName(for: name.isEmpty ? Array("index".utf8) : name) }

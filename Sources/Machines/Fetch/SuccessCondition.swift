@@ -8,6 +8,7 @@ package struct SuccessCondition: Sendable {
   private struct Clause {
     let text: String
     let pointer: PagePointer
+    /// The text after `=`; nil if the value only has to be present and not empty.
     let expected: String?
     let isNegated: Bool
 

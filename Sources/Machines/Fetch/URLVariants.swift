@@ -29,6 +29,7 @@ package struct URLVariants: Sendable {
   private var margins = (before: 0, after: 0)
   /// The model's URL from its quote to the first slash of its path; empty if it has no path.
   private var origin: [UInt8] = []
+  /// The number of consecutive lines that did not match the model.
   private var misses = 0
 
   package init() {}
@@ -59,6 +60,7 @@ package struct URLVariants: Sendable {
 
   /// The offset of the path in the URL; nil unless everything before the path is the same as in the model.
   package func pathStart(of url: JSONValue) -> Int? {
+    // Subtract the prefix's opening quote and its final slash.
     !origin.isEmpty && url.bytes.hasPrefix(origin) ? origin.count - 2 : nil
   }
 

@@ -19,7 +19,8 @@ package final class CacheArgument: Sendable {
   package let store: String
   /// The names of the directories that lead from the store to the cache.
   package let directories: [String]
-  /// When the job began. Changes are reported only against a response that an earlier job has stored.
+  /// When the job (a resumable command) began. Changes are reported only against a response that an earlier job has
+  /// stored.
   package let since: Timestamp?
   package let isOffline: Bool
   /// If set, the cache key identifies credentials by this job id, so that rotating them keeps the cached responses. If
@@ -49,6 +50,7 @@ package final class CacheArgument: Sendable {
 
   private static func directories(_ argument: Argument) throws(ArgumentError) -> [String] {
     let path = try argument.string()
+    // Validate the path as that of a dummy file, and keep only its directories.
     do { return path.isEmpty ? [] : try SavePath(path + "/file", url: "", owner: "").directories } catch {
       throw argument.invalid(error.reason)
     }

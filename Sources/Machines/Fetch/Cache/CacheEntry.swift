@@ -2,9 +2,10 @@ package import Clockwork
 
 /// The response cache's entry for one request: the latest version of its response, and the one before.
 ///
-/// A baseline is the version against which a job reports changes. The previous version is the baseline for the job that
-/// stored the latest one, so that a retry or a resumed job reports the same change. A source identifies the secrets and
-/// proxy of a request, because a server may send each source a different body.
+/// A job (a resumable command) reports changes against a baseline, which is the newest version from before the job
+/// began. The previous version is kept so that a retry or a resumed job has the same baseline.
+///
+/// A source identifies the secrets and proxy of a request, because a server may send each source a different body.
 package struct CacheEntry: Equatable, Sendable {
   package struct Version: Equatable, Sendable {
     package private(set) var response: CachedResponse
@@ -46,8 +47,8 @@ package struct CacheEntry: Equatable, Sendable {
   /// The newest version from before a job began.
   package func baseline(forJobSince start: Timestamp) -> Version? { versions.first { $0.response.since < start } }
 
-  /// Returns the version for an offline request from `source`. `closesIrregularly` is true if the version was sent to
-  /// another source, and the server may send this source a different one.
+  /// Returns the version for an offline request from `source`. `isDoubtful` is true if the version was sent to another
+  /// source, and the server may send this source a different one.
   package func replay(for source: String) -> (version: Version, isDoubtful: Bool) {
     if let own = versions.first(where: { $0.sources.ids.contains(source) }) { return (own, false) }
     return (current, current.sources.isContested || previous?.sources.isDisjoint(with: current.sources) == true)
@@ -70,7 +71,10 @@ package struct CacheEntry: Equatable, Sendable {
     if new.isSameVersion(as: old, trustsDates: !received.sources.isDisjoint(with: current.sources)) {
       return refreshed(by: received).map { CacheEntry(current: $0, previous: previous) }
     }
+    // An error response never replaces a useful one.
     if new.kind == .error, old.kind != .error { return nil }
+    // `since` is the start of the job that received a version. A later job keeps the current version as its baseline.
+    // Otherwise the current version is replaced, and the baseline stays.
     if old.since < new.since { return CacheEntry(current: received, previous: current) }
     var replacement = new
     replacement.since = old.since
@@ -84,7 +88,7 @@ package struct CacheEntry: Equatable, Sendable {
     var body = received.body
     let old = current.response
     new.since = old.since
-    // Keep the stored locale cookies (`choice`) if the new response has none, because only a crawl records them.
+    // Keep the stored locale cookies if the new response has none, because only a crawl records them.
     if new.setsCookies { new.choice = new.choice ?? old.choice }
     if body.count < current.body.count { body = current.body }
     if new.sha256 == nil {

@@ -30,7 +30,7 @@ package struct CachedResponse: Equatable, Sendable {
   /// Nil unless redirects were followed.
   package var finalURL: String?
   package var setsCookies = false
-  /// The language or region cookies that a crawl passes on to the page's links, as `ChoiceMark.text`. They are stored
+  /// The language or region cookies that a crawl passes on to the page's links, in encoded form. They are stored
   /// because a 304 may omit them.
   package var choice: String?
   /// How much of the body was received.

@@ -14,6 +14,7 @@ package enum PageChange: String, CaseIterable, Sendable {
   ///   to compare.
   package init?(of response: CachedResponse, since baseline: CachedResponse?, hasSameContent: Bool?) {
     guard let baseline, baseline.exists else {
+      // A page that was missing before, and still is, counts as unchanged.
       self = baseline == nil || response.exists ? .new : .same
       return
     }
@@ -31,6 +32,7 @@ package enum PageChange: String, CaseIterable, Sendable {
   /// Whether there is evidence that the bodies differ. A file that was not downloaded can be compared only by its
   /// headers.
   private static func differ(_ response: CachedResponse, _ baseline: CachedResponse) -> Bool {
+    // The caller has already found that the versions do not match, so two hashes must differ.
     if response.sha256 != nil, baseline.sha256 != nil { return true }
     if response.validators?.agree(with: baseline.headers) == false { return true }
     guard let length = response.headers["content-length"], let earlier = baseline.headers["content-length"] else {

@@ -24,6 +24,7 @@ package struct Validators: Equatable, Sendable {
       self.init(tag: tag, date: date)
       return
     }
+    // The date is too early to trust, and so is an nginx ETag that derives from it.
     self.init(tag: tag.flatMap { Self.isNginxTag($0, modifiedAt: seconds) ? nil : $0 }, date: nil)
   }
 

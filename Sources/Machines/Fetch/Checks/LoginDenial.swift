@@ -1,8 +1,8 @@
 import HTTP
 import Messages
 
-/// A response to a logged-in request that may mean that the login is lost, or only that the account may not read the
-/// page.
+/// A response to a logged-in request that may mean that the session has expired (the login is lost), or only that the
+/// account may not read the page. A write is a request with an unsafe method, such as POST.
 package struct LoginDenial: Equatable, Sendable {
   /// The response's meaning without other evidence about the login.
   package enum Kind: Sendable {
@@ -51,6 +51,8 @@ package struct LoginDenial: Equatable, Sendable {
     // A link to another site's login page says nothing about this one's.
     let isOwn = target.host == source.host || forms.contains { $0.host == target.host }
     let page = URLTarget.forDisplay(target.text)
+    // From the strongest evidence to the weakest: a login page, a page that resembles one or was part of the login, and
+    // the home page.
     if let redirect, redirect.isRefusal || isOwn && LoginRedirect.isLoginPage(target) {
       self.init(.conventional, "was redirected to the login page \(page)")
     } else if isOwn && redirect != nil || forms.contains(where: { Self.leads(source, to: target, page: $0) }) {

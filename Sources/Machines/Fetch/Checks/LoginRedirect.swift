@@ -22,14 +22,17 @@ package struct LoginRedirect: Sendable {
   package let isRefusal: Bool
   /// The login page would return to the request's URL.
   let leadsBack: Bool
+  /// Whether the method is GET or HEAD.
   package let isRead: Bool
   package let url: String
   package let status: Int
   package let cause: String
   private let hasCredentials: Bool
+  /// Whether the user has disabled this check with `ignore_checks`.
   private let isIgnored: Bool
 
-  /// Nil if `url` is not a login page.
+  /// Returns nil if `url` is not a login page, or if the redirect is harmless, as for an anonymous read that was not
+  /// clearly refused.
   @inline(never)
   package init?(_ request: FetchRequest, endedAt url: String, status: Int, masks: [SecretMask] = []) {
     guard let source = ParsedURL(request.url.utf8.prefix(Self.examinedBytes)),
@@ -41,13 +44,16 @@ package struct LoginRedirect: Sendable {
     let parent = source.path.split(separator: "/")
     let segments = target.path.split(separator: "/")
     let isChild = !parent.isEmpty && segments.starts(with: parent) && target.hasSameOrigin(as: source)
+    // A parameter that holds the request's URL is not enough. The path or the parameter's name must also suggest a
+    // login.
     leadsBack =
       !returns.isEmpty
       && (isNamed
         || !isChild && (returns.contains(where: Self.isDestination) || Self.mentions(Self.logins, target.path)))
-    // `/user-login` may be a title, so it only warns.
+    // A path such as `/user-login` may be an article's title, so it causes only a warning.
     let isSuspect = segments.count == 1 && Self.mentions(Self.logins, target.path)
-    // `/api/logoutAll` ends on a login page when it works.
+    // Ignore requests for a login or logout endpoint, such as `/api/logoutAll`, which end on a login page when they
+    // work.
     guard isNamed || leadsBack || isSuspect, !Self.hasSegment(Self.sessionEndpoints, source),
       leadsBack || !Self.mentions(Self.sessionEndpoints, source.path)
     else { return nil }
@@ -70,7 +76,7 @@ package struct LoginRedirect: Sendable {
     return CheckFailure([.loginPage], "\(cause); check or renew the credentials")
   }
 
-  /// Judges by the path alone.
+  /// Whether the URL's path has a segment such as `login`, `sign-in` or `login.php`.
   static func isLoginPage(_ url: ParsedURL) -> Bool { hasSegment(logins, url) }
 
   private static func hasSegment(_ names: [String], _ url: ParsedURL) -> Bool {
@@ -83,6 +89,7 @@ package struct LoginRedirect: Sendable {
 
   /// Whether the words of the path contain one of the names. This is a heuristic, and never fails a task by itself.
   private static func mentions(_ names: [String], _ path: String) -> Bool {
+    // The words are also joined, so that `sign-in` matches `signin`.
     var text = ""
     return CredentialName.words(of: path.utf8).contains { bytes in
       let word = String(decoding: bytes, as: UTF8.self)

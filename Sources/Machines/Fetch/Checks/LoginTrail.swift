@@ -31,6 +31,7 @@ package struct LoginTrail: Sendable {
 
   package enum Verdict: Equatable, Sendable {
     case accepted
+    /// The login may have failed. The text is a warning for the user.
     case doubtful(String)
     case rejected(CheckFailure)
   }
@@ -77,6 +78,7 @@ package struct LoginTrail: Sendable {
 
   package var verdict: Verdict {
     guard let decisive = submission ?? latest else { return .accepted }
+    // Judge the request that sent the password, and also the latest request if it was redirected.
     let steps = [decisive] + [latest].compactMap(\.self).filter(\.wasRedirected)
     if let step = steps.first(where: isRejection) {
       let page = URLTarget.forDisplay(step.end.text)
@@ -88,12 +90,13 @@ package struct LoginTrail: Sendable {
     return .doubtful("\(decisive.summary) set no cookie, so the login may have failed; end the flow with an assert")
   }
 
+  /// Whether the step has ended on the login form again.
   private func isRejection(_ step: Step) -> Bool {
     let isNamed = LoginRedirect.isLoginPage(step.end)
     guard step.hasPasswordField else {
       return isNamed && step.wasRedirected && !step.changedCookies && isFormPage(step)
     }
-    // Any other page with a password field may be the account's settings.
+    // Any other page with a password field may be the account's settings, so it counts only if no cookie has changed.
     return isNamed || isFormPage(step) || !step.changedCookies && submission?.changedCookies != true
   }
 

@@ -19,7 +19,8 @@ package struct WriteCollisions {
   private static let keyHeaders = ["paypal-request-id", "repeatability-request-id"]
   /// Headers that describe a file, and do not affect where it is stored.
   private static let contentHeaders = ["content-type", "content-md5", "content-digest", "content-length"]
-  /// Tasks that have none of these in their JSON text cannot collide.
+  /// Fragments of `body_file` and of the names of idempotency headers, in their usual capitalizations. A task whose
+  /// JSON text has none of them cannot collide.
   package static let markers = ["body_file", "dempoten", "DEMPOTEN", "equest-I", "equest-i", "EQUEST-I"]
 
   private let generatedHeader: String?
@@ -67,6 +68,7 @@ package struct WriteCollisions {
 
   private mutating func addKey(_ args: JSONValue, _ url: ParsedURL) -> Collision? {
     let headers = args["headers"]?.members ?? []
+    // A JSON string of two bytes is empty.
     guard let (name, value) = headers.first(where: { role(of: $0.key.string) == .key }), value.bytes.count > 2
     else { return nil }
     // Providers scope idempotency keys to an account.
@@ -95,6 +97,7 @@ package struct WriteCollisions {
     return header != generatedHeader && (isNamed || Self.keyHeaders.contains(header))
   }
 
+  /// Records the hash of `write` under the hash of `slot`. Returns true if a different write is already recorded there.
   private static func collides(_ write: [JSONValue?], at slot: [JSONValue?], in table: inout [UInt64: UInt64]) -> Bool {
     func hash(_ parts: [JSONValue?]) -> UInt64 { parts.reduce(0) { TaskKey.mix($0) ^ TaskKey($1?.bytes ?? []).hash } }
     if let known = table[hash(slot)] { return known != hash(write) }

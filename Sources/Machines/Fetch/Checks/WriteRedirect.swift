@@ -20,6 +20,8 @@ package enum WriteRedirect: Equatable, Sendable {
     }
     let hasSamePath = old.path.split(separator: "/") == new.path.split(separator: "/")
     let isUpgrade = (old.scheme, new.scheme) == ("http", "https")
+    // Decide whether the endpoint has moved, in which case the POST was not performed. A form handler may redirect
+    // after it has performed the write, so a form needs more evidence, and so does a 302.
     let hasMoved =
       status == 301
       ? hasSamePath || !Self.isForm(request)

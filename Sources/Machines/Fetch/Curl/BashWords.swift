@@ -77,6 +77,8 @@ package struct BashWords {
   }
 
   private mutating func appendUnexpanded(_ byte: Unicode.Scalar) throws(CurlError) {
+    // The arithmetic tests for an ASCII letter of either case. A `$` right after `{{` belongs to a placeholder, such as
+    // `{{$secret.NAME}}`.
     let beginsName = remaining.first.map { ($0 | 0x20) &- 0x61 < 26 || "_{(".utf8.contains($0) } ?? false
     guard byte != "`", byte != "$" || !beginsName || word.suffix(2).elementsEqual("{{".utf8) else {
       throw CurlError(
@@ -93,7 +95,7 @@ package struct BashWords {
     } else if let byte = number(after: "x", digits: 2) ?? number(after: "", digits: 3, radix: 8) {
       word.append(UInt8(truncatingIfNeeded: byte))
     } else if var code = number(after: "u", digits: 4) ?? number(after: "U", digits: 8) {
-      // Browsers escape UTF-16 code units.
+      // Browsers escape UTF-16 code units, so combine a surrogate pair.
       if (0xd800..<0xdc00).contains(code), let low = number(after: "\\u", digits: 4) {
         code = 0x10000 + (code & 0x3ff) << 10 + low & 0x3ff
       }
@@ -103,6 +105,7 @@ package struct BashWords {
     }
   }
 
+  /// Consumes `prefix` and a number of up to `digits` digits. Returns nil, and consumes nothing, if they are not there.
   private mutating func number(after prefix: String, digits: Int, radix: Int = 16) -> UInt32? {
     guard remaining.starts(with: prefix.utf8) else { return nil }
     let text = remaining.dropFirst(prefix.utf8.count).prefix(digits).prefix {

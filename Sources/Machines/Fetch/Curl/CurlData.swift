@@ -21,6 +21,8 @@ struct CurlData {
       } else if option.name != "data-raw", option.value.starts(with: "@".utf8),
         let path = OptionText(try option.text()).after("@")
       {
+        // curl's other data options strip line breaks from a file. A file that is the whole body is streamed if it
+        // needs no stripping, or if its path depends on the row.
         let isExact = option.name == "data-binary" || option.name == "json"
         if options.count == 1, isExact || path.hasPlaceholders {
           file = try files.upload(path, isBody: true, type: type)
@@ -33,6 +35,7 @@ struct CurlData {
     }
   }
 
+  /// The argument of the `http` task that carries this body.
   func argument() throws(CurlError) -> (name: String, value: JSONValue) {
     if let file { return ("body_file", file) }
     if type.hasPrefix("multipart/"), hasEmptyFilePart {
@@ -63,6 +66,7 @@ struct CurlData {
     return Self.form(OptionText(text))
   }
 
+  /// Whether a multipart body has a part with a file name but no content.
   private var hasEmptyFilePart: Bool {
     bytes.split(separator: Array("\r\n--".utf8)).contains { part in
       let end = part.firstMatch(of: Array("\r\n\r\n".utf8)).map { $0 + 4 } ?? part.endIndex
@@ -77,7 +81,8 @@ struct CurlData {
     return try files.contents(path.literalPrefix)
   }
 
-  /// A placeholder outside a `name=value` pair holds whole pairs, which are already encoded.
+  /// Adds URL encoding to the placeholders in `name=value` pairs. A placeholder outside a pair holds whole pairs, which
+  /// are already encoded.
   private static func form(_ text: OptionText) -> String {
     text.tokens.split(separator: .scalar("&"), omittingEmptySubsequences: false).map { pair in
       pair.contains(.scalar("="))
@@ -100,6 +105,7 @@ struct CurlData {
         stringHasPlaceholder = true
         continue
       }
+      // A colon after a string means that the string was a key.
       if !isInString, scalar == ":", stringHasPlaceholder { return nil }
       if !isInString, scalar > " " { stringHasPlaceholder = false }
       if scalar == "\"", !isEscaped { isInString.toggle() }
@@ -109,6 +115,7 @@ struct CurlData {
     return try? JSONValue.parse(json)
   }
 
+  /// Implements `--data-urlencode`, whose value is `content`, `name=content` or `name@file`.
   private static func urlEncoded(_ text: OptionText, _ files: CurlFiles) throws(CurlError) -> String {
     var (name, content) = text.cut(at: "=") ?? (OptionText(""), text)
     if text.cut(at: "=") == nil, let (before, path) = text.cut(at: "@") {

@@ -32,7 +32,7 @@ package struct CurlFiles {
   }
 
   /// - Parameter type: the media type of a body, if one is stated.
-  /// - Returns: a `StoredFile`.
+  /// - Returns: the JSON of a `StoredFile`, which has the store's name and the path.
   mutating func upload(_ path: OptionText, isBody: Bool = false, type: String? = nil) throws(CurlError) -> JSONValue {
     guard !["", "-", "."].contains(path.text) else {
       throw CurlError("an upload needs a file name; standard input cannot be sent again")

@@ -15,6 +15,7 @@ struct CurlForm {
       if option.name == "form-string" {
         add(name, text: value.text, [:])
       } else if let rest = value.after("@") ?? value.after("<") {
+        // In curl, `@FILE` uploads a file, and `<FILE` sends its content as a plain field.
         var (path, attributes) = try Self.split(rest)
         if value.after("<") != nil {
           attributes["filename"] = ""
@@ -37,7 +38,8 @@ struct CurlForm {
     ]
   }
 
-  /// `form` is sent first, so later fields become parts to keep their order.
+  /// Adds a text field. The `form` argument is sent before `files`, so a field that follows a part must become a part
+  /// too, to keep the order. So must a field with attributes, or with a repeated or variable name.
   private mutating func add(_ name: OptionText, text: String, _ attributes: [String: String]) {
     let key = name.text
     if parts.isEmpty, attributes.isEmpty, !name.hasPlaceholders, !fields.contains(where: { $0.name == key }) {

@@ -1,7 +1,8 @@
 import HTTP
 package import JSON
 
-/// Translates curl options into a partial `http` task with placeholders.
+/// Translates curl options into a partial `http` task. The task is a template, whose `{{placeholders}}` are later
+/// filled from each row of an input file.
 package struct CurlRequest {
   /// These conditional headers describe the browser's cache, and would make the requests for other input rows succeed
   /// with an empty 304.
@@ -9,8 +10,10 @@ package struct CurlRequest {
 
   /// The arguments that the options state, without the headers.
   package private(set) var arguments = JSONValue.object { _ in }
-  /// A name without values suppresses an implied header.
+  /// The headers that the options state. A name without values suppresses the implied header of that name.
   package private(set) var headers: [(name: String, values: [String])] = []
+  /// The method and the headers that curl derives from the body options, such as POST and a form's `Content-Type` for
+  /// `-d`. Stated ones take precedence.
   private var impliedMethod: String?
   private var impliedHeaders: [(name: String, values: [String])] = []
   private var timeout: Double?
@@ -26,7 +29,7 @@ package struct CurlRequest {
     try readBody(type: contentType ?? self["content-type"]?.last, &files)
   }
 
-  /// The arguments that follow from the body, for a task that does not set them; nil if there are none.
+  /// The implied `method` and `headers` as task arguments, to use as defaults; nil if the options have no body.
   package var implied: JSONValue? {
     guard let impliedMethod else { return nil }
     return .object {
@@ -35,6 +38,7 @@ package struct CurlRequest {
     }
   }
 
+  /// The `http` task, with the stated and the implied arguments.
   package var task: JSONValue {
     let method = arguments["method"]?.string ?? impliedMethod
     let own = headers.filter { method ?? "GET" != "GET" || !Self.validators.contains($0.name.lowercased()) }
@@ -46,7 +50,7 @@ package struct CurlRequest {
     }
   }
 
-  /// The argument `headers`; nil if it would be empty.
+  /// Returns the value of the `headers` argument; nil if it would be empty.
   package static func object(_ headers: [(name: String, values: [String])]) -> JSONValue? {
     guard !headers.isEmpty else { return nil }
     return .object { object in
@@ -70,16 +74,19 @@ package struct CurlRequest {
     }
     guard var url = try last("url") else { return }
     if !has("globoff") {
-      // Chrome escapes these against curl's globbing.
+      // Chrome escapes brackets and braces to disable curl's URL globbing. Unescape them, but turn `\{\{` into the
+      // template escape `\{{`, so that it does not start a placeholder.
       url = url.split(separator: "\\{\\{", omittingEmptySubsequences: false).map { part in
         ["[", "]", "{", "}"].reduce(String(part)) { $0.replacing("\\" + $1, with: $1) }
       }.joined(separator: "\\{{")
     }
+    // Like curl, default to `http://`. A leading placeholder may supply the scheme itself.
     set("url", .string(url.prefix { $0 != "?" }.contains("://") || url.hasPrefix("{{") ? url : "http://" + url))
   }
 
   /// As in curl, `Name;` sends an empty header, and `Name:` suppresses the header.
   private mutating func add(header text: String) throws(CurlError) {
+    // Skip HTTP/2 pseudo-headers, such as `:authority`.
     guard !text.hasPrefix(":") else { return }
     let name = String(text.prefix { $0 != ":" && $0 != ";" })
     let rest = text.dropFirst(name.count)
@@ -88,6 +95,7 @@ package struct CurlRequest {
     }
     let value = String(rest.dropFirst().drop { $0 == " " })
     let host = arguments["url"]?.string?.split(separator: "/").dropFirst().first
+    // Drop the headers that the HTTP client sets itself, including a `Host` that only repeats the URL's.
     guard HTTPFields.role(of: name, value) == .sent, name.lowercased() != "host" || value[...] != host else { return }
     let values = value.isEmpty && rest != ";" ? [] : [value]
     if let index = index(of: name) { headers[index].values += values } else { headers.append((name, values)) }
@@ -98,11 +106,13 @@ package struct CurlRequest {
     if let proxy = try last("proxy") { set("proxy", .string(proxy)) }
     if has("insecure") { set("verify_tls", .bool(false)) }
     if has("http1.1") { set("http_version", .string("1.1")) }
+    // For a plain `http:` URL, `--http2` only offers an upgrade, so it does not force the version.
     if has("http2-prior-knowledge") || has("http2") && arguments["url"]?.string?.hasPrefix("https:") == true {
       set("http_version", .string("2"))
     }
     if let text = try last("max-redirs") {
       guard let count = Int(text) else { throw CurlError("--max-redirs must be an integer") }
+      // In curl, a negative count means unlimited. A task allows at most 100.
       set("max_redirects", .int(count < 0 ? 100 : count))
     }
     if let text = try last("max-time") {
@@ -120,6 +130,7 @@ package struct CurlRequest {
       throw CurlError("-b takes cookies such as 'session=42; lang=de', and not the name of a file")
     }
     if !cookies.isEmpty { try add(header: "Cookie: " + cookies.joined(separator: "; ")) }
+    // An explicit `Authorization` header overrides `--oauth2-bearer` and `--user`.
     guard self["authorization"] == nil else { return }
     if let token = try last("oauth2-bearer") { return set("auth", .object { $0.member("bearer", token) }) }
     guard let text = try last("user") else { return }
@@ -136,6 +147,7 @@ package struct CurlRequest {
       throw CurlError("a request has one body: use -d, -F, or one -T")
     }
     if let path = try last("upload-file") {
+      // As in curl, the file's name is appended to a URL that ends in a slash.
       set("body_file", try files.upload(OptionText(path)).setting("append_name", to: .bool(true)))
       impliedMethod = "PUT"
     } else if !form.isEmpty {

@@ -60,6 +60,7 @@ package struct OptionText {
   package var literalPrefix: String { Self.literal(tokens.prefix { !$0.isPlaceholder }) }
   package var literalSuffix: String { Self.literal(tokens.reversed().prefix { !$0.isPlaceholder }.reversed()) }
 
+  /// The text without leading whitespace.
   var trimmed: OptionText { OptionText(tokens: tokens.drop { if case .scalar(..." ") = $0 { true } else { false } }) }
 
   /// Returns the text after `prefix`, or nil if the text does not begin with `prefix`.

@@ -18,6 +18,7 @@ package struct SelectionTooLarge: Error {
 /// on a page.
 struct ExtractedField<Compiled: Sendable>: Sendable {
   let name: String
+  /// Whether the field has all matches rather than the first. Its key then ends in `[]`.
   let isList: Bool
   let selector: Compiled
   /// The JSON Pointer of this member in the task's arguments, for error messages.

@@ -12,6 +12,7 @@ package struct FieldSelectors: Sendable {
   private let fields: [ExtractedField<Selector>]
   /// If false, parsing only the start of a page may be enough to find all fields.
   package let needsWholePage: Bool
+  /// Whether any selector yields URLs, which must be resolved against the page's URL.
   let hasURLs: Bool
 
   init(_ argument: Argument) throws(ArgumentError) {

@@ -27,7 +27,8 @@ package final class MarkdownArgument: Sendable {
     args[field].map { !$0.isNull && $0.bool != false } == true
   }
 
-  /// Where the selector has no match, the result is the main content.
+  /// Converts the selected content to Markdown. If the selector has no match, the page's main content is converted, and
+  /// `isUnmatched` is true.
   package func convert(_ document: HTMLDocument, work: Int, resolve: URLResolver) throws(SelectionTooLarge)
     -> (markdown: String, isUnmatched: Bool)
   {

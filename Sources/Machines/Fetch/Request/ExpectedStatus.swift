@@ -9,7 +9,7 @@ package struct ExpectedStatus: Sendable, Equatable {
   package static let belowErrors = ExpectedStatus(ranges: [0...399])
   /// The default for crawls. A dead link is a finding of the crawl, not a failure.
   package static let crawled = ExpectedStatus(ranges: [0...399, 404...404, 410...410])
-  /// The statuses that show whether a resource, such as robots.txt, exists.
+  /// The statuses that definitely show whether a resource, such as robots.txt, exists: all below 500, except 429.
   package static let definite = ExpectedStatus(ranges: [0...428, 430...499])
   /// The statuses with which another site rejects a bot or sheds load, so they do not show whether a link is dead.
   /// LinkedIn uses 999.

@@ -14,7 +14,7 @@ package struct FetchRequest: Sendable {
   package var body: [UInt8]?
   /// A body that is streamed from files, used instead of `body`.
   package var fileBody: FileBody?
-  /// A scheme that takes more than a fixed header.
+  /// Digest or OAuth 2 authentication. A scheme that needs only a fixed header is in `headers` instead.
   package var authorization: Authorization?
   /// The cookies of a login. Their own domains and paths decide where they are sent, so `removeCredentials` leaves
   /// them.
@@ -56,7 +56,7 @@ package struct FetchRequest: Sendable {
   /// The method and the URL without credentials, for messages.
   package var summary: String { "\(method) \(URLTarget.forDisplay(url))" }
 
-  /// Call this when the URL came from a response and is outside the `CredentialScope`.
+  /// Call this when the URL came from a response, and its origin may not receive the request's credentials.
   package mutating func removeCredentials() {
     CredentialScope(isStrict: true).removeCredentials(from: &headers, hasProxy: proxy != nil)
     authorization = nil

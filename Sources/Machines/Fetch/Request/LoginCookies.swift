@@ -15,10 +15,10 @@ package final class LoginCookies: Sendable {
   package let cookies: [StoredCookie]
   /// Identifies the account, so that the saved files of different users stay separate.
   package let account: String?
-  /// The pages that the login went through until it sent the password. A lost login leads back to one of them.
+  /// The pages that the login went through until it sent the password. An expired session redirects to one of them.
   package let formURLs: [String]
-  /// Whether a page had a password field even when logged in. On such a site, a password field does not indicate a lost
-  /// login.
+  /// Whether a page had a password field even when logged in. On such a site, a password field does not indicate an
+  /// expired session.
   package let hasFormEverywhere: Bool
   /// A page that was requested with the login and had no password field. It shows whether the login still works.
   package let landingURL: String?
@@ -43,6 +43,7 @@ package final class LoginCookies: Sendable {
   /// Errors quote nothing, since any part of a line may be a credential.
   convenience init(_ argument: Argument) throws(ArgumentError) {
     guard let given = argument.value.string else { throw argument.invalid("\(Self.form), or false. \(Self.advice)") }
+    // When a task is validated without its secrets, the text is a dummy value. Treat that as an empty file.
     let text = given == Secrets.dummyValue ? "" : given
     var cookies = [StoredCookie]()
     var comments = [Substring: [String]]()
@@ -50,6 +51,7 @@ package final class LoginCookies: Sendable {
     for (index, bytes) in text.utf8.split(separator: 0x0a, omittingEmptySubsequences: false).enumerated() {
       let line = Array(bytes.dropLast(bytes.last == 0x0d ? 1 : 0))[...]
       if line.first == UInt8(ascii: "#"), !line.starts(with: Self.httpOnly.utf8) {
+        // Comments such as `# Account: name` hold the other properties.
         let words = String(decoding: line, as: UTF8.self).split(separator: " ")
         if words.count == 3 { comments[words[1], default: []].append(String(words[2])) }
       } else if let cookie = Self.cookie(line) {
@@ -65,6 +67,7 @@ package final class LoginCookies: Sendable {
       hasFormEverywhere: comments["Form-Everywhere:"] != nil)
   }
 
+  /// Parses a line of seven tab-separated fields: domain, subdomain flag, path, secure flag, expiry, name and value.
   private static func cookie(_ line: ArraySlice<UInt8>) -> StoredCookie? {
     let isHTTPOnly = line.starts(with: httpOnly.utf8)
     let fields = line.dropFirst(isHTTPOnly ? httpOnly.utf8.count : 0)
@@ -79,6 +82,7 @@ package final class LoginCookies: Sendable {
     return cookie.validationError == nil ? cookie : nil
   }
 
+  /// The text of the cookie file. The other properties are written as comments.
   package var text: String {
     func string(_ bytes: some Collection<UInt8>) -> String { String(decoding: bytes, as: UTF8.self) }
     func flag(_ isSet: Bool) -> String { isSet ? "TRUE" : "FALSE" }

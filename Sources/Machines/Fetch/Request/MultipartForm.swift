@@ -17,13 +17,14 @@ package struct MultipartForm: Sendable {
       throw ArgumentError("/headers sets a Content-Type that cannot carry /files; remove it", pointer: "/headers")
     }
     let form = MultipartForm(fields: fields, files: files, type: type)
+    // If any part comes from a stored file, the body is streamed. Otherwise it is built in memory.
     for case .file in files.map(\.content) { return request.fileBody = .multipart(form) }
     // The content's hash is a safe boundary, because the content cannot contain its own hash.
     let hash = Digest.sha256(fields.flatMap { $0.value.utf8 } + files.flatMap(\.content.inlineBytes))
     request.body = form.segments(boundary: String(hash.prefix(32)), headers: &request.headers).first?.inlineBytes
   }
 
-  /// Adjacent bytes are one segment.
+  /// Returns the body as inline bytes and files, in order. Adjacent bytes are merged into one segment.
   func segments(boundary proposed: String, headers: inout HTTPHeaders) -> [FileBody.Segment] {
     let boundary = boundary(proposed, &headers)
     var segments = [FileBody.Segment]()

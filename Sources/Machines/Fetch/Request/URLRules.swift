@@ -20,6 +20,7 @@ package struct URLRules: Sendable {
 
   package func target(_ argument: Argument) throws(ArgumentError) -> URLTarget {
     var text = try argument.string()
+    // Fast path for a simple URL, which needs no normalization.
     if let host = text.withUTF8({ PlainURL.authority(of: $0.span) }) { return URLTarget(url: text, host: host) }
     let rest = text.utf8.drop { $0 != UInt8(ascii: ":") }
     guard rest.starts(with: "://".utf8) || text.firstRange(of: "://") != nil else { throw argument.invalid(Self.form) }

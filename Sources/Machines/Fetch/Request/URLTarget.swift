@@ -23,6 +23,7 @@ package struct URLTarget: Sendable {
   /// Appends `name` to the URL's path, but only if the path is empty or ends in a slash.
   mutating func appendToDirectory(_ name: String) {
     let base = url.prefix { $0 != "?" && $0 != "#" }
+    // The first two slashes follow the scheme.
     let hasPath = base.count { $0 == "/" } > 2
     guard base.last == "/" || !hasPath else { return }
     url = "\(base)\(hasPath ? "" : "/")\(PercentEncoding.encoded(name))\(url[base.endIndex...])"

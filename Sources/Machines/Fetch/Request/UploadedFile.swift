@@ -59,7 +59,7 @@ struct UploadedFile {
     filename.lowercased().split(separator: ".", omittingEmptySubsequences: false).dropFirst().last.flatMap { types[$0] }
   }
 
-  /// Whether a node older than `MessageVersion.pipeline` would refuse this element of `files`.
+  /// Whether this element of `files` needs a node with at least the protocol version `MessageVersion.pipeline`.
   static func needsPipeline(_ part: JSONValue) -> Bool {
     part["file"] != nil || part["type"]?.string == "" || part["text"]?.kind == .number || part["text"]?.kind == .bool
   }
@@ -83,6 +83,7 @@ enum Base64Text {
       default: plain.append(byte)
       }
     }
+    // Restore missing padding. A remainder of 1 is never valid.
     while plain.count % 4 > 1 { plain.append(UInt8(ascii: "=")) }
     return Base64.decode(String(decoding: plain, as: UTF8.self))
   }

@@ -5,7 +5,8 @@ import JSON
 /// row for each task.
 ///
 /// An added task is a child task that a result created. A withdrawn task is one that the job canceled in order to
-/// resend it with other settings.
+/// resend it with other settings. The status `unknown` means that a request may have taken effect, but its response is
+/// lost.
 ///
 /// Guarded by: the task that runs the job.
 final class RoundFold {
@@ -13,6 +14,7 @@ final class RoundFold {
   private let round: JobRecord.Round
   /// The row number for each task index in the batch; `StoredRow.absent` for a task whose result is not wanted.
   private var members: [Int]
+  /// For each task index, whether its result has been merged or is not wanted.
   private var hasResult: [Bool]
   /// The initial state of an added task's row.
   private let addedRow: StoredRow
@@ -32,6 +34,7 @@ final class RoundFold {
   ) {
     let members = members ?? ledger.members
     addedRow = ledger.addedRow(after: members)
+    // The batch is available, so clear the flags that say that it is missing.
     for number in members where number >= 0 { ledger.rows[number].flags.subtract([.awaitsBatch, .presumedSent]) }
     self.members = members
     hasResult = members.map { $0 < 0 }
@@ -42,6 +45,7 @@ final class RoundFold {
     self.attemptLog = attemptLog
   }
 
+  /// Merges one result, given as a line of JSON. Any further result for the same task is ignored.
   func take(_ line: ArraySlice<UInt8>) throws(JobError) {
     var result = JSONValue(trusted: line)
     guard let index = result["index"]?.integer(as: Int32.self).map(Int.init), index >= 0 else {
@@ -57,7 +61,7 @@ final class RoundFold {
   }
 
   /// Closes the round of a batch that the coordinator no longer has. A task with side effects and no received result
-  /// becomes `unknown`.
+  /// becomes `unknown`. Its row is flagged, so that a later run can correct it if the batch reappears.
   func finishMissing() throws(JobError) -> JobLedger {
     try takeReceived()
     let lost = members.indices.filter { !hasResult[$0] && ledger.rows[members[$0]].flags[.sideEffects] }
@@ -74,15 +78,18 @@ final class RoundFold {
     extend(to: batch.submitted + batch.added)
     try takeReceived()
     for index in members.indices where !hasResult[index] && ledger.rows[members[index]].flags[.sideEffects] {
-      // If an ended batch lacks a result, its journal is corrupt.
+      // If an ended batch lacks a result, its journal is corrupt. For a batch that was interrupted instead of cleanly
+      // suspended, the attempt log shows which tasks were sent. Any other batch can still deliver its results.
       guard batch.hasEnded || !round.isDrained && history != nil else { break }
       let lost = Self.unknown(.object { $0.member("index", index) })
       if let result = try corrected(lost, at: index) {
         try record(result, at: index)
+        // This result was made up here, so it lacks the task's `id` and `meta`.
         ledger.rows[members[index]].flags[.staleEcho] = true
       }
     }
     if batch.hasEnded {
+      // Record where each task is, because an added task exists only in its batch, and a retry must copy it from there.
       for (index, number) in members.enumerated() where number >= 0 {
         ledger.rows[number].index = Int32(index)
         ledger.rows[number].origin = UInt32(ledger.record.origins.count)
@@ -91,9 +98,11 @@ final class RoundFold {
         ledger.record.origins.append(round)
         ledger.record.origins[ledger.record.origins.count - 1].changedRequests = [:]
       }
+      // Other clients can retry a batch only on a cluster, not on the in-process coordinator.
       ledger.track(members.lazy.filter { $0 >= 0 }, in: ledger.record.coordinator == nil ? nil : round.batch)
       ledger.closeRound()
     }
+    // Move the ledger out, so that the caller's changes do not copy its rows.
     let empty = JobLedger(record: ledger.record)
     return exchange(&ledger, with: empty)
   }
@@ -106,6 +115,7 @@ final class RoundFold {
     }
   }
 
+  /// Appends rows for added tasks, until there is a row for each of `count` task indexes.
   private func extend(to count: Int) {
     while members.count < count {
       members.append(ledger.rows.count)
@@ -146,6 +156,7 @@ final class RoundFold {
     guard wasWithdrawn || status.isString("unknown") else { return result }
     let flags = ledger.rows[members[index]].flags
     guard flags[.sideEffects] else { return wasWithdrawn ? nil : result }
+    // A batch that was restored from a backup may show a task as queued although it was sent.
     if wasWithdrawn, round.isStale { return Self.unknown(result) }
     let evidence = try history?.evidence(for: index)
     switch evidence {
@@ -154,6 +165,7 @@ final class RoundFold {
       return (logged.members ?? []).reduce(result.setting("error", to: nil)) { $0.setting($1.key.string, to: $1.value) }
     case .sent, nil: guard wasWithdrawn else { return result }
     }
+    // The task was withdrawn, and may have been sent. It becomes `unknown` if an attempt may have reached a node.
     let hasAttempts = result["attempts"]?.int != 0
     // A task with an idempotency key goes back into the queue when its node is lost, and that attempt is not counted.
     if flags[.keyed] { return hasAttempts || ledger.record.coordinator == nil ? Self.unknown(result) : nil }

@@ -33,6 +33,8 @@ struct AttemptHistory {
     do {
       while let line = try reader.nextLine() {
         let record = try JSONValue.parse(line, depthLimit: JSONLimits.depth + 1)
+        // A `start` line begins an attempt, a `no_effect` line says that it failed harmlessly, and any other line is a
+        // result.
         if let index = record["start"]?.int {
           tasks[index] = ((tasks[index]?.attempts ?? 0) + 1, nil)
         } else if let index = record["no_effect"]?.int {

@@ -6,6 +6,7 @@
 struct JobLedger: Equatable, Sendable {
   /// The maximum number of batches that are checked for retries by other clients. Each costs a request in every run.
   private static let maxTrackedBatches = 1_000
+  /// The maximum number of superseded batches that are checked in the same way.
   private static let maxTrackedFormerBatches = 20
 
   var record: JobRecord
@@ -32,6 +33,7 @@ struct JobLedger: Equatable, Sendable {
 
   /// The numbers of the open round's rows, by their index in its batch.
   var members: [Int] {
+    // A batch has its tasks in input order, unless they were copied from an earlier batch, whose order they keep.
     guard record.round?.isCopied == true else { return inputOrder.filter { rows[$0].flags[.inRound] } }
     return rows.indices.filter { rows[$0].flags[.inRound] }.sorted { (rows[$0].index, $0) < (rows[$1].index, $1) }
   }
@@ -45,17 +47,20 @@ struct JobLedger: Equatable, Sendable {
     return tasks
   }
 
-  /// The initial row for an added task, with the traits that it shares with the submitted tasks of its batch.
+  /// The initial row for an added task. It returns the same parts of the response as the first of `members`, which are
+  /// the row numbers of its batch.
   func addedRow(after members: [Int]) -> StoredRow {
     var row = StoredRow(flags: hasSideEffects ? [.added, .sideEffects] : .added)
     if let first = members.first(where: { $0 >= 0 }) { row.fetched = rows[first].fetched }
     return row
   }
 
-  /// Records which batch has the latest tasks of these rows, and forgets the batches that no row needs.
+  /// Records which batch has the latest tasks of these rows, and forgets the batches that no row needs. The batches of
+  /// unsuccessful rows are tracked, because another client may retry their tasks.
   ///
   /// - Parameter id: nil if no other client can reach the batch.
   mutating func track(_ numbers: some Sequence<Int>, in id: String?) {
+    // Rows refer to a batch by a small number, where 0 means none. Reuse this batch's number, or take the next one.
     let key = record.batches.first { $0.value == id }?.key ?? (record.batches.keys.max() ?? 0) &+ 1
     record.batches[key] = id
     var former: Set<UInt32> = []
@@ -70,7 +75,8 @@ struct JobLedger: Equatable, Sendable {
     }
     record.batches = record.batches.filter { needed.contains($0.key) }
     record.formerBatches = needed.isEmpty ? [] : formerIDs.sorted().suffix(Self.maxTrackedFormerBatches)
-    // Keep missing batches even if no row waits for them, because a batch that reappears must be canceled.
+    // Keep the batches that the coordinator has lost, even if no row waits for them, because a batch that reappears
+    // must be canceled.
     record.missing = record.missing.filter { $0.batch != nil }.suffix(Self.maxTrackedBatches)
   }
 

@@ -2,16 +2,16 @@ import JSON
 
 /// The contents of `job.json`: a job's stored state, apart from its rows (one for each task).
 ///
-/// An added task is a child task that a result created. A respelled row is one whose cells a spreadsheet has
-/// reformatted.
+/// An added task is a child task that a result created.
 struct JobRecord: Equatable, Sendable {
   /// One batch of a job, from before its submission until its results are stored.
   struct Round: Equatable, Sendable {
     /// The submission's idempotency key. It is stored before the submission, so that the batch can be found after a
     /// crash.
     var key: String
+    /// The batch's id; nil until the submission has returned.
     var batch: String?
-    /// The `JobInput.fingerprint` of the run that submitted the batch; nil if an older release stored the job.
+    /// A digest of all tasks of the run that submitted the batch; nil if an older release stored the job.
     var fingerprint: Digest?
     /// The tasks' rate or concurrency limit, as JSON.
     var limit: String
@@ -38,7 +38,9 @@ struct JobRecord: Equatable, Sendable {
   var id: String
   /// RFC 3339.
   var startedAt: String
+  /// The cluster's address; nil if the job runs in process.
   var coordinator: String?
+  /// The name of the in-process coordinator's journal directory.
   var journal = "journal-0"
   var isFinished = false
   /// Whether the job has run with `--only-new`, in which case its state is kept when it succeeds.
@@ -47,29 +49,34 @@ struct JobRecord: Equatable, Sendable {
   var isRepeatable = false
   /// Whether the output file is empty, or has a successful result for every row of the run that wrote it.
   var isOutputComplete = false
-  /// This and the next three properties are copied from the latest run's `JobInput`.
+  /// The digest of all requests and their credentials in the latest run's input.
   var requests = Digest()
+  /// The digest of the first task's type, method and URL origin.
   var target = Digest()
+  /// The digest of the request template, without credentials and settings.
   var template: Digest?
+  /// Digests of the settings that all tasks share, such as the timeout.
   var settings = JobSettings()
   var idColumns: [String] = []
   var idempotencyHeader: String?
-  /// `--at` as it was typed, and in RFC 3339.
+  /// The `--at` flag as it was typed, and the time that it means in RFC 3339.
   var startText: String?
   var startTime: String?
-  /// The `--resend` choice whose rows are queued. Repeating an interrupted command must not choose them again.
+  /// A digest of the `--resend` selection whose rows are queued. Repeating an interrupted command must not queue them
+  /// again.
   var resend: Digest?
   var roundCount = 0
   /// The round whose results are not stored yet.
   var round: Round?
-  /// The ended rounds since results first added tasks. Only their batches have those tasks.
+  /// The rounds that have ended since results first added tasks. An added task exists only in its batch, so a retry
+  /// copies it from one of these rounds.
   var origins: [Round] = []
   /// The ids of the cluster's batches that hold the tasks of unsuccessful rows, keyed by `StoredRow.batch`.
   var batches: [UInt32: String] = [:]
   /// The ids of batches that had such tasks before a retry, oldest first. An operator can still retry those.
   var formerBatches: [String] = []
-  /// For each respelled row, the original request from which its idempotency key derives. The dictionary's key is a
-  /// digest of the row's number and its new request.
+  /// For each row whose cells a spreadsheet has reformatted, the original request, from which its idempotency key
+  /// derives. The dictionary's key is a digest of the row's number and its new request.
   private(set) var keyRequests: [Digest: Digest] = [:]
   /// The rounds whose batches the coordinator lacked. Each run looks for them again.
   var missing: [Round] = []
@@ -77,10 +84,12 @@ struct JobRecord: Equatable, Sendable {
   /// for them.
   var digestedSettings: [JSONValue]? = []
 
+  /// Returns the digest from which the row's idempotency key derives: `request`, unless the row was reformatted.
   func keyRequest(ofRow number: Int, _ request: Digest) -> Digest {
     keyRequests[request.appending(Digest(bits: UInt64(number)))] ?? request
   }
 
+  /// Preserves the idempotency key of a row whose request changed only because a spreadsheet reformatted its cells.
   mutating func keepKey(ofRow number: Int, respelledFrom old: Digest, to new: Digest) {
     keyRequests[new.appending(Digest(bits: UInt64(number)))] = keyRequest(ofRow: number, old)
   }
@@ -113,6 +122,7 @@ extension JobRecord {
     json["batches"]?.forEachMember { key, id in
       if let number = UInt32(key.string) { batches[number] = id.string }
     }
+    // Reject the record if any round could not be parsed.
     guard self.origins.count == origins.count, (round == nil) == (json["round"] == nil) else { return nil }
   }
 

@@ -21,9 +21,13 @@ final class JobStore {
   private static let rowsPerPiece = 2_048
 
   let path: String
+  /// The N in `rows-N`. Each commit writes a new file.
   private var generation = 0
+  /// The checksum of the rows file.
   private var checksum = Digest()
+  /// The N in `results-N.ndjson`.
   private var resultsNumber = 0
+  /// The committed length of the results file. Any later bytes are discarded.
   private var resultsBytes = 0
   private var openResults: LineFile?
   /// The files that the committed record needs; nil if they are unknown, or if the state has an older release's format.
@@ -118,6 +122,7 @@ final class JobStore {
 
   // MARK: Writing
 
+  /// Stores the ledger atomically: syncs the results, writes the rows to a new file, and then replaces `job.json`.
   func commit(_ ledger: JobLedger) throws(JobError) {
     let results = try results()
     let oldRows = rowsPath
@@ -175,7 +180,7 @@ final class JobStore {
     needed = []
   }
 
-  /// Deletes what the record does not need.
+  /// Deletes the files that the committed record does not need.
   ///
   /// - Parameter journal: the path of an open journal, which must not be deleted.
   func prune(sparing journal: String? = nil) {

@@ -1,6 +1,6 @@
 import JSON
 
-/// What the remote API knows about the current idempotency key of a job's row.
+/// What the remote API knows about the current idempotency key of a job's row (one task of a resumable command).
 enum KeyState: UInt8 {
   case unused
   /// The API has sent a definite response, which it would replay for this key.
@@ -12,9 +12,11 @@ enum KeyState: UInt8 {
 
   var isUnsettled: Bool { self == .inDoubt || self == .inProgress }
 
+  /// Updates the state with the result of a request that carried the key. A harmless failure is one that had no effect.
   mutating func record(_ result: JSONValue, _ outcome: StoredRow.Outcome) {
     guard outcome != .ok else { return self = .spent }
-    // A 401 after a timeout says nothing about the first request.
+    // Check whether an earlier request may have reached the API. If so, a 4xx is not definite. For example, a 401 after
+    // a timeout says nothing about the first request.
     let followsDoubt = isUnsettled || !outcome.isHarmlessFailure && result["attempts"]?.int ?? 0 > 1
     switch result["error"]?["http"]?["status"]?.int ?? 0 {
     case 409: if followsDoubt { self = .inProgress }

@@ -42,6 +42,7 @@ package final class LineFile: @unchecked Sendable {
     try flushIfFull()
   }
 
+  /// Appends raw bytes, without a line break.
   package func append(piece: [UInt8]) throws(JobError) {
     tail += piece
     try flushIfFull()
@@ -81,7 +82,7 @@ package final class LineFile: @unchecked Sendable {
     } catch { throw JobError(FileError("create \(name)", code: error.code)) }
   }
 
-  /// Empty at the end.
+  /// Reads one chunk, from the file or from the unwritten bytes after it. Returns an empty slice at the end.
   private func piece(at offset: Int, before end: Int) throws(JobError) -> ArraySlice<UInt8> {
     let limit = min(Self.pieceBytes, end - offset)
     guard limit > 0 else { return [] }
@@ -123,6 +124,7 @@ package final class LineFile: @unchecked Sendable {
       return piece
     }
 
+    /// Returns the line that begins at this offset. The buffer is reused if it contains the offset.
     func line(at start: Int) throws(JobError) -> ArraySlice<UInt8> {
       if (offset - unread.count...offset).contains(start) {
         unread = unread.suffix(offset - start)

@@ -12,9 +12,11 @@ enum ReleasedIdentity {
   /// combinations match only if their settings are unchanged.
   private static let maxCombinations = 16
 
+  /// Replaces the request digests of `input` with the legacy ones wherever the ledger has those.
   static func adopt(_ ledger: inout JobLedger, by input: inout JobInput, results: () throws(JobError) -> LineFile)
     throws(JobError)
   {
+    // An empty list means that the job has no legacy digests. Nil means that they have not been looked for yet.
     guard ledger.record.digestedSettings?.isEmpty != true else { return }
     var combinations =
       if let known = ledger.record.digestedSettings { known } else { try described(in: ledger, results: results()) }
@@ -38,6 +40,7 @@ enum ReleasedIdentity {
     return names.reduce(request.setting("next", to: next)) { $0.setting($1, to: nil) }
   }
 
+  /// The combinations of these settings that occur in the stored request texts.
   private static func described(in ledger: JobLedger, results: LineFile) throws(JobError) -> [JSONValue] {
     let reader = LineFile.Reader(results)
     // Always include the empty combination, because a row without a description may be absent from this input, and

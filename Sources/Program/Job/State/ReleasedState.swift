@@ -9,6 +9,7 @@ struct ReleasedState {
   private(set) var record: JobRecord
   /// The number in the name of the results file, which has one result for each task; nil during the first round.
   let resultsNumber: Int?
+  /// The digest of all tasks.
   private let digest: String
   /// The digest of the tasks that succeeded.
   private let succeeded: String?
@@ -20,12 +21,14 @@ struct ReleasedState {
     guard json["format"]?.int == 1, let digest = json["input"]?.string, let key = json["idempotency_key"]?.string,
       let number = json["round"]?.integer(as: UInt16.self).map(Int.init), let startedAt = json["started_at"]?.string
     else { return nil }
+    // `failed`, the number of failed tasks, is present only if the job has finished.
     let failed = json["failed"]?.int
     let grownIn = json["grown_in_round"]?.int
     self.digest = digest
     succeeded = json["succeeded"]?.string
     isRepeatable = json["repeatable"]?.bool == true
     hasGrown = grownIn != nil
+    // An unfinished round has no results file yet, so use that of the previous round.
     resultsNumber = failed != nil ? number : number > 0 ? number - 1 : nil
     record = JobRecord(
       id: key, startedAt: startedAt, coordinator: json["coordinator"]?.string, journal: "journal-\(grownIn ?? number)",
@@ -42,6 +45,7 @@ struct ReleasedState {
 
   func ledger(for input: JobInput, results: LineFile?) throws(JobError) -> JobLedger {
     var ledger = JobLedger(record: record)
+    // A finished job of repeatable tasks starts over, so it needs no rows.
     if record.isFinished, isRepeatable, !input.job.continuesFinishedJob { return ledger }
     guard let positions = try matchingRows(of: input, results) else {
       throw .refusal(
@@ -81,6 +85,7 @@ struct ReleasedState {
       row.record(result, at: offset)
       // Later rounds renumbered their results.
       if resultsNumber == 0 { row.index = Int32(number) }
+      // The open round was retrying the failures that had no effect, so queue those rows.
       if record.round != nil, row.outcome.isHarmlessFailure, !hasGrown || row.outcome != .invalid {
         row.flags.formUnion([.queued, .inRound])
       }
@@ -93,6 +98,7 @@ struct ReleasedState {
 
   /// The positions of the input's rows that the job has.
   private func matchingRows(of input: JobInput, _ results: LineFile?) throws(JobError) -> Range<Int>? {
+    // Also try without the first row, if the earlier run may have read it as headings.
     for start in 0...(input.hasFormerHeading ? 1 : 0) {
       func tasks() throws(JobError) -> LineFile.Reader {
         let reader = LineFile.Reader(input.lines)
@@ -105,6 +111,7 @@ struct ReleasedState {
     return nil
   }
 
+  /// The number of leading tasks whose digest equals the stored one; nil if there is no such prefix.
   private func matchingPrefix(of tasks: LineFile.Reader, _ job: JobDescription) throws(JobError) -> Int? {
     var sum = BodyDigest()
     var count = 0
@@ -129,10 +136,12 @@ struct ReleasedState {
     return try reader.nextLine() == nil && sum.text == succeeded
   }
 
+  /// Adds a task to the digest exactly as the older release did. Its digest omitted settings and a flow's `overrides`.
   private static func add(_ task: JSONValue, to sum: inout BodyDigest) {
     sum.update(ArraySlice("\n\(task["task"]?.string ?? "")".utf8))
     guard let args = task["args"] else { return }
     if FetchKind(task: task) == .flow, let last = args.members?.last, last.key == FlowOverrides.name {
+      // Hash the arguments without that last member. The two dropped bytes are its comma and opening quote.
       return sum.update(args.bytes[..<last.key.raw.startIndex].dropLast(2) + "}".utf8)
     }
     guard FetchKind(task: task) == .http else { return sum.update(args.bytes) }

@@ -1,8 +1,9 @@
 import Fetch
 import Tables
 
-/// The stored state of one input row of a job, or of one added task (a child task that a result created). Its index in
-/// the `JobLedger` never changes.
+/// The stored state of one input row of a job, or of one added task (a child task that a result created). A job is a
+/// resumable command that sends a task for each row of an input file. A rerun compares the digests here with its input
+/// to decide what to send.
 struct StoredRow: Equatable, Sendable {
   enum Outcome: UInt8 {
     case pending, ok
@@ -10,6 +11,7 @@ struct StoredRow: Equatable, Sendable {
     case failed, denied, invalid
     /// A failure that may have taken effect.
     case failedAfterSending
+    /// The request may have taken effect, but its response was lost.
     case unknown
 
     var isHarmlessFailure: Bool { self == .failed || self == .denied || self == .invalid }
@@ -18,12 +20,15 @@ struct StoredRow: Equatable, Sendable {
   struct Flags: OptionSet, Sendable {
     let rawValue: UInt16
 
+    /// The row is for an added task.
     static var added: Flags { Flags(rawValue: 1) }
     /// To be sent although it has a result.
     static var queued: Flags { Flags(rawValue: 2) }
     /// The task is in the job's current batch.
     static var inRound: Flags { Flags(rawValue: 4) }
+    /// The task may change something at the server.
     static var sideEffects: Flags { Flags(rawValue: 8) }
+    /// The task is known to be unsafe to repeat.
     static var nonRepeatable: Flags { Flags(rawValue: 16) }
     /// Sent with an idempotency key.
     static var keyed: Flags { Flags(rawValue: 32) }
@@ -47,33 +52,41 @@ struct StoredRow: Equatable, Sendable {
   /// For an offset, position or index that the row lacks.
   static let absent = -1
 
+  /// The digest of the row's id; zero without an id column.
   var id = Digest()
+  /// The digest of the row's cells, or of its whole task in a file of tasks.
   var content = Digest()
+  /// The digest of the request, without credentials and settings.
   var request = Digest()
   /// The digest of the files that the row uploads; zero if there are none or they are unknown.
   var files = Digest()
+  /// A digest of the cells that ignores how a spreadsheet formats them.
   var normalized = NormalizedRow()
   /// How many times the row's idempotency key was replaced.
   var keyGeneration: UInt16 = 0
-  /// This and `requestOffset` are offsets in the results file. For a crawled page without a result, the stored request
-  /// is its `SiteRows.description`.
+  /// The offset of the row's result in the job's results file.
   var resultOffset = Self.absent
+  /// The offset of the request's text in the same file. For a crawled page without a result, that text has only the
+  /// page's id and site.
   var requestOffset = Self.absent
   /// The row's index in the latest input.
   var position = Int32(Self.absent)
   /// The task's index in the batch that `origin` and `batch` identify.
   var index = Int32(Self.absent)
-  /// An index into `JobRecord.origins`.
+  /// Identifies the batch from which a retry copies an added task, as an index into `JobRecord.origins`.
   var origin: UInt32 = 0
-  /// A key of `JobRecord.batches`; 0 if the batch is not tracked.
+  /// Identifies the cluster's batch in which another client may retry this row's task, as a key of `JobRecord.batches`.
+  /// 0 if there is none.
   var batch: UInt32 = 0
   /// A hash of the task's `id` and `meta` in the latest input.
   var echo: UInt32 = 0
   /// The earliest time at which the remote API can have seen the row's idempotency key, in Unix seconds.
   var keyedAt: UInt32 = 0
   var outcome = Outcome.pending
+  /// What the remote API knows about the row's idempotency key.
   var key = KeyState.unused
   var flags = Flags()
+  /// The parts of the response, such as status and body, that the task returns.
   var fetched = FetchPlan.Wants()
   /// The 1-based index in `JobRecord.idColumns` of the column that gave the id; 0 for none.
   var idColumn: UInt8 = 0
@@ -84,7 +97,7 @@ struct StoredRow: Equatable, Sendable {
   var isBoundToRequest: Bool { outcome == .ok || flags[.mayHaveActed] }
   var isUnfinished: Bool { isInOutput && (outcome == .pending || flags[.queued]) }
 
-  /// A file whose content is unknown counts as unchanged.
+  /// Whether the input row uploads the same files. A file whose content is unknown counts as unchanged.
   func hasFiles(of row: InputRow) -> Bool { files == row.files || files == Digest() || row.files == Digest() }
 
   func hasRequest(of row: InputRow) -> Bool { request == row.request && hasFiles(of: row) }
@@ -105,15 +118,20 @@ struct StoredRow: Equatable, Sendable {
     flags[.mayHaveActed] = false
   }
 
+  /// Whether the row is to be sent in this run. `first` is the `--first` flag, which limits the run to that many rows
+  /// from the start of the input. An added task has no position, and counts as the first row.
   func isDue(first: Int?) -> Bool { isUnfinished && max(0, Int(position)) < first ?? .max }
 }
 
 extension StoredRow {
-  /// The on-disk form, in little-endian order. An older release (commit 6bb1acf2) stored only `head`.
+  /// The on-disk form, in little-endian order. An older release (commit 6bb1acf2) stored only `head`, which is why the
+  /// high byte of `flags` is in `tail`. Offsets are stored plus one, so that `absent` becomes zero.
   typealias Words = (head: SIMD8<UInt64>, tail: SIMD4<UInt64>)
 
   var words: Words {
     func pair(_ low: UInt32, _ high: UInt32) -> UInt64 { UInt64(low) | UInt64(high) << 32 }
+    // The upper half of the last word of `head` has one byte each for the outcome, the low flags, `fetched` and
+    // `idColumn`. That of `tail` has the key state, the high flags, and two bytes of `keyGeneration`.
     let state = UInt32(outcome.rawValue) | UInt32(flags.rawValue & 0xff) << 8
     let head = SIMD8(
       id.bits, content.bits, request.bits, UInt64(resultOffset + 1), UInt64(requestOffset + 1),
@@ -124,6 +142,7 @@ extension StoredRow {
   }
 
   init?(_ words: Words) {
+    // Reads the field that starts at `bit`. Its type determines its width.
     func field<Field: FixedWidthInteger>(_ word: UInt64, _ bit: Int) -> Field { Field(truncatingIfNeeded: word >> bit) }
     let (head, tail) = words
     guard let outcome = Outcome(rawValue: field(head[7], 32)), let result = Int(exactly: head[3]),
@@ -140,6 +159,8 @@ extension StoredRow {
       fetched: FetchPlan.Wants(rawValue: field(head[7], 48)), idColumn: field(head[7], 56))
   }
 
+  /// Reads a row of the older release, which did not store the idempotency key's state. That state is inferred from the
+  /// outcome.
   init?(released head: SIMD8<UInt64>) {
     self.init((head, .zero))
     if flags[.keyed], outcome != .pending { key = outcome != .ok && flags[.mayHaveActed] ? .inDoubt : .spent }
