@@ -6,7 +6,8 @@ import Clockwork
 package enum BackupFormat {
   static let blockBytes = 512
   static let checksumName = "checksum"
-  /// The top-level files of the data directory that a backup includes. `secrets`, `peers` and lock files are excluded.
+  /// The top-level files of the data directory that a backup includes. `term` holds the fencing epoch, and `worked` the
+  /// total time that coordinators have run on this data. `secrets`, `peers` and lock files are excluded.
   package static let metadataNames = ["format", "identity", "term", "worked"]
   /// A marker file that makes a coordinator start with its batches paused, even if the archive was extracted with
   /// `tar`.
@@ -31,6 +32,7 @@ package enum BackupFormat {
   /// traversal.
   static func isMember(_ name: String) -> Bool {
     let parts = name.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
+    // The only nested files are logs, whose paths look like `batches/<UUID>/tasks.log`.
     guard parts.count == 3 else { return metadataNames.contains(name) || name == markerName || name == omittedName }
     let logs = ["batches": ["tasks.log", "results.log", "ended"], "pools": ["items.log", "uses.log"]]
     return UUIDv7(parts[1])?.text == parts[1] && logs[parts[0]]?.contains(parts[2]) == true
@@ -71,9 +73,12 @@ package enum BackupFormat {
   private static func field(_ value: Int, width: Int) -> [UInt8] {
     let digits = Array(String(value, radix: 8).utf8)
     guard digits.count >= width else { return repeatElement(0x30, count: width - 1 - digits.count) + digits + [0] }
+    // A first byte of 0x80 marks base 256. The value follows in big-endian order.
     return [0x80] + (0..<width - 1).reversed().map { UInt8(truncatingIfNeeded: value >> (8 * $0)) }
   }
 
+  /// Decodes a field that `field(_:width:)` wrote. Of a base-256 field, only the low 7 bytes are read, so that the
+  /// value fits in an `Int`.
   private static func number(_ field: ArraySlice<UInt8>) -> Int? {
     guard field.first != 0x80 else { return field.suffix(7).reduce(0) { $0 << 8 | Int($1) } }
     return UInt(String(decoding: field.dropLast(), as: UTF8.self), radix: 8).map { Int($0) }

@@ -87,6 +87,7 @@ package struct BackupReader: Sendable {
     guard header.name != BackupFormat.checksumName else {
       let text = BackupFormat.checksumText(checksum)
       guard header.size == text.count else { throw .wrongChecksum }
+      // A tar archive ends with two blocks of zeros.
       state = .trailer(expected: (text + repeatElement(0, count: padding + 2 * BackupFormat.blockBytes))[...])
       return nil
     }
@@ -98,6 +99,7 @@ package struct BackupReader: Sendable {
 
   private static func skipping(_ padding: Int) -> State { padding == 0 ? .header : .padding(left: padding) }
 
+  /// Removes and returns up to `count` leading bytes of `remaining`.
   private mutating func take(_ count: Int, of remaining: inout ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     let taken = remaining.prefix(count)
     remaining = remaining.dropFirst(taken.count)

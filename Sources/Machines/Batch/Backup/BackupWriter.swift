@@ -35,6 +35,7 @@ package struct BackupWriter: Sendable {
 
   package mutating func finish() {
     addMember(BackupFormat.checksumName, BackupFormat.checksumText(checksum))
+    // A tar archive ends with two blocks of zeros.
     emit([UInt8](repeating: 0, count: 2 * BackupFormat.blockBytes))
   }
 

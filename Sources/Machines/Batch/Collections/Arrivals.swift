@@ -1,6 +1,8 @@
 /// The arrival time of each task of a batch, in milliseconds after the batch was accepted. Tasks that were added
 /// together share one entry.
 struct Arrivals: Sendable {
+  /// Each entry covers the tasks from index `first` up to the next entry. Tasks before the first entry arrived at time
+  /// 0.
   private var entries = ChunkedArray<(first: Int, milliseconds: Int64)>()
 
   /// Records that the tasks from `index` on arrived at the given time.

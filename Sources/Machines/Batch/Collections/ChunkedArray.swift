@@ -33,6 +33,7 @@ struct ChunkedArray<Element: Sendable>: Sendable, RandomAccessCollection, Mutabl
   /// Removes elements from the end until at most `newCount` remain.
   mutating func truncate(to newCount: Int) {
     guard newCount < count else { return }
+    // Keep `newCount / chunkSize` chunks, rounded up.
     chunks.removeLast(chunks.count - (newCount + Self.chunkSize - 1) >> Self.chunkBits)
     if case let remainder = newCount & (Self.chunkSize - 1), remainder > 0 {
       chunks[chunks.count - 1].removeLast(chunks[chunks.count - 1].count - remainder)

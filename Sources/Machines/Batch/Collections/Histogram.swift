@@ -5,6 +5,7 @@ import Clockwork
 ///
 /// Modeled on HdrHistogram (Gil Tene). Values are unsigned integers, and the maximum is tracked exactly.
 package struct Histogram: Sendable, Equatable {
+  /// The number of bits that select one of the 64 buckets within a power of two.
   private static let subBits = 6
   private static let subBuckets = 1 << subBits
 
@@ -59,6 +60,7 @@ package struct Histogram: Sendable, Equatable {
     return (exponent - subBits + 1) * subBuckets + sub
   }
 
+  /// The value at the midpoint of the bucket's range.
   private static func middle(of bucket: Int) -> UInt64 {
     guard bucket >= subBuckets else { return UInt64(bucket) }
     let shift = UInt64(bucket / subBuckets - 1)

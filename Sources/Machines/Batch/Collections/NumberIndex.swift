@@ -31,6 +31,7 @@ struct NumberIndex: Sendable {
     count += 1
   }
 
+  /// Stores the number in the first empty slot at or after the position of its hash.
   private mutating func put(_ number: UInt32, _ hash: UInt64) {
     var slot = Int(truncatingIfNeeded: hash) & (slots.count - 1)
     while slots[slot] != Self.empty { slot = (slot + 1) & (slots.count - 1) }

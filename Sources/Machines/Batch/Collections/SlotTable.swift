@@ -13,6 +13,7 @@ struct SlotTable<ID: SlotID, Element: Sendable>: Sendable {
   private var elements: [Element] = []
   /// The generation of each slot, which is odd while the slot is in use.
   private var generations: [UInt32] = []
+  /// The empty slots, available for reuse.
   private var free: [Int] = []
   /// The placeholder in an empty slot.
   private let vacant: Element

@@ -13,5 +13,6 @@ struct AbandonedShards: Sendable {
     byNode[node] = (shards, expiry)
   }
 
+  /// Removes and returns the node's abandoned shards.
   mutating func remove(of node: String) -> [UUIDv7] { byNode.removeValue(forKey: node)?.shards ?? [] }
 }

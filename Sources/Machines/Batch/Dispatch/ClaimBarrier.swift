@@ -1,7 +1,8 @@
 import Clockwork
 
 /// Keeps a new coordinator process from sending tasks until it has claimed every live node. Claiming a node makes the
-/// node reject requests from earlier processes of the same coordinator.
+/// node reject requests from earlier processes of the same coordinator. Tasks are held back while the barrier is
+/// closed.
 ///
 /// An earlier process may still be running on a copy of the data, and can use any node that is not claimed yet. A claim
 /// is a compare-and-set on the node's record of the coordinator's progress. So once all nodes are claimed, each task

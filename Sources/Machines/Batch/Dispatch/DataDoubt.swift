@@ -26,13 +26,15 @@ package struct DataDoubt: Sendable, Equatable {
   package func covers(pool: UUIDv7) -> Bool { lastPool.map { pool <= $0 } ?? false }
   package func covers(segment: UUIDv7) -> Bool { lastSegment.map { segment <= $0 } ?? false }
 
+  /// Extends this doubt to also cover everything that `other` covers.
   mutating func widen(to other: DataDoubt) {
     if let batch = other.lastBatch, !covers(batch: batch) { lastBatch = batch }
     if let pool = other.lastPool, !covers(pool: pool) { lastPool = pool }
     if let segment = other.lastSegment, !covers(segment: segment) { lastSegment = segment }
   }
 
-  /// Reads the IDs from the JSON form of a `JournalTerm`.
+  /// Reads the IDs from the JSON form of a `JournalTerm`, the record that a coordinator process saves when it takes
+  /// ownership of a journal.
   init(term: JSONValue) {
     lastBatch = term["webhooks_in_doubt"]?.string.flatMap { UUIDv7($0) }
     lastPool = term["pools_in_doubt"]?.string.flatMap { UUIDv7($0) }

@@ -4,9 +4,12 @@ package import Messages
 /// The inputs and effects of `DispatchMachine`, the state machine that sends shards to nodes and collects their
 /// results.
 ///
-/// A shard has a local `ShardID` and a `wireID`, by which its node knows it. An intent is a journal record, written
-/// before sending, that lists the shard's non-repeatable tasks (those that must not run twice). A takeover is the
-/// recovery, after a restart or failover, of the batches that an earlier coordinator process started.
+/// A shard has a local `ShardID` and a `wireID`, by which its node knows it.
+///
+/// An intent is a journal record, written before sending, that lists the shard's non-repeatable tasks (those that must
+/// not run twice).
+///
+/// A takeover is the recovery, after a restart or failover, of the batches that an earlier coordinator process started.
 extension DispatchMachine {
   /// Indirect, like `Effect`, because a copy of any case would otherwise cost as much as that of the largest.
   package indirect enum Input: Sendable {
@@ -14,7 +17,8 @@ extension DispatchMachine {
     case batchAdded(UUIDv7, TaskTable, BatchChange = BatchChange())
     /// More tasks are durable in the journal. They were added to an open batch, or are child tasks that results added.
     case tasksAdded(UUIDv7, TaskTable)
-    /// `count` results that carried child tasks have no more children left to add.
+    /// `count` more parents are settled. A parent is a task whose result adds child tasks, and it is settled once none
+    /// of its children remain to be added.
     case parentsSettled(UUIDv7, count: Int)
     /// An open batch was closed to new tasks, and the closing is durable in the journal.
     case batchClosed(UUIDv7)
@@ -75,7 +79,7 @@ extension DispatchMachine {
 
   /// Actions for the shell (the code that does the I/O) to perform, in the order in which they are emitted.
   package indirect enum Effect: Sendable {
-    /// Record the final results of these tasks, which all belong to one batch.
+    /// Record the final results (`TaskEnd`) of these tasks, which all belong to one batch.
     case ended([TaskEnd])
     /// An attempt failed but was not its task's last. `reportedBy` is the wire ID of the shard whose response reported
     /// the failure.
@@ -104,8 +108,8 @@ extension DispatchMachine {
     case attach(Shard, wireID: UUIDv7, after: Int)
     /// Abort the shard's request, and deliver no more events for it.
     case abortRequest(ShardID)
-    /// Ask the node to cancel tasks of the shard, or to return them unstarted, then respond with
-    /// `Input.cancelCompleted`.
+    /// Ask the node to cancel tasks of the shard, or to return them unstarted. Then respond with
+    /// `Input.cancelCompleted`, passing the same number.
     case cancel(Int, Shard, wireID: UUIDv7, ShardCancellation)
     /// Once all of the shard's results are durable, notify its node that it can discard them.
     case acknowledge(Shard, wireID: UUIDv7)
@@ -129,7 +133,7 @@ extension DispatchMachine {
     case detached(Shard, reason: String)
     case attached(Shard)
     case ended(Shard, ShardEnd, reason: String)
-    /// The batch's tasks cannot be read now.
+    /// The shard was not sent, because its tasks cannot be read from the journal at the moment.
     case withheld(Shard)
     /// The request to list the node's retained shards failed.
     case listingFailed(String, reason: String)

@@ -12,15 +12,19 @@ extension DispatchMachine {
     var indexes: [Int]?
     /// Whether the node should only return the tasks that it has not started, so that they can run elsewhere.
     var returnsUnstarted = false
+    /// The number of failed requests that count toward the retry limit.
     var tries = 0
   }
 
   mutating func cancelBatch(_ id: UUIDv7, into effects: inout [Effect]) {
+    // A batch that `takeover` still holds is only marked as canceled there.
     guard takeover.cancel(id) else { return notifyScheduler(.cancel(id)) }
-    // No node is known yet, so there is no shard listing to wait for.
+    // While no node is known, there is no shard listing to wait for, so pass the batch to the scheduler at once.
     if expectedNodes == nil { releaseBatches(id, into: &effects) }
   }
 
+  /// Cancels a whole shard. If its node has not been seen since the coordinator restarted (`unseen`), the cancellation
+  /// is sent once the node appears.
   mutating func cancelShard(_ id: ShardID, into effects: inout [Effect]) {
     switch transfers[id]?.phase {
     case .reading, .recordingIntent:
@@ -82,7 +86,8 @@ extension DispatchMachine {
       || cancellation.indexes != nil
     {
       // Tries are not counted while the node has not been seen since the coordinator restarted, because that wait has
-      // its own timeout.
+      // its own timeout. During an outage, the count for non-repeatable tasks stays at 0, so that the grace period
+      // decides when to give up.
       if !transfer.isUnseen {
         cancellation.tries = hasUnrepeatableTasks && transfer.outage.deadline != nil ? 0 : cancellation.tries + 1
       }

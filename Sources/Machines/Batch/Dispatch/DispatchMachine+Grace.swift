@@ -14,7 +14,9 @@ extension DispatchMachine {
     let sent = sentShards(on: name)
     let awaited = sent.filter { isWorthWaiting(for: $0) }
     let givenUp = sent.filter { !awaited.contains($0) }
+    // Remember the abandoned shards, so that the node can be asked to discard them if it returns.
     abandoned.add(givenUp.compactMap { transfers[$0]?.wireID }, of: name, until: now + grace * 2, at: now)
+    // If no shard is worth waiting for, remove the node at once.
     guard !awaited.isEmpty else { return endLeave(of: name, into: &effects) }
     takeover.forget(name)
     nodes[name]?.isUnreachable = true
@@ -36,7 +38,8 @@ extension DispatchMachine {
     for id in sentShards(on: name) where transfers[id]?.outage.deadline != nil { reattach(id, into: &effects) }
   }
 
-  /// Starts the shard's grace period, unless it has already started.
+  /// Starts the shard's grace period, unless it has already started. A shard that is not worth waiting for gets at most
+  /// the default period.
   mutating func beginOutage(of id: ShardID, at now: Instant) {
     guard transfers[id]?.outage.deadline == nil else { return }
     let wait = isWorthWaiting(for: id) ? grace : min(grace, DispatchLimits.defaultGrace)
@@ -48,6 +51,7 @@ extension DispatchMachine {
   mutating func endGrace(of id: ShardID, at now: Instant, into effects: inout [Effect]) {
     guard let transfer = transfers[id], let deadline = transfer.outage.deadline, deadline <= now else { return }
     guard let extended = transfers[id]?.outage.extend(at: now) else {
+      // `leavesBy` is set only for a node that has left the cluster gracefully.
       let end: ShardEnd = nodes[transfer.shard.node]?.leavesBy == nil ? .broken : .left
       return abort(shard: id, end, "its node was unreachable for longer than --grace", into: &effects)
     }

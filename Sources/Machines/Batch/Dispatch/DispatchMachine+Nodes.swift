@@ -19,9 +19,10 @@ extension DispatchMachine {
       nodes[report.name]?.leavesBy = nil
     }
     reportNodeToScheduler(report.name)
-    // The report is passed to the scheduler again later, and must not count then as new proof that the process is
-    // alive.
+    // The stored report is passed to the scheduler again later. Clear its process ID, so that the scheduler does not
+    // take it as new proof that the process is alive.
     nodes[report.name]?.report.process = nil
+    // Resume the shards that an earlier coordinator process sent to this node.
     attachUnseen(of: report.name, at: now, into: &effects)
     requestShardList(report.name, at: now, into: &effects)
   }
@@ -43,6 +44,7 @@ extension DispatchMachine {
     effects.append(.nodeForgotten(name))
   }
 
+  /// Removes the node, requeues the tasks of its unsent shards, and reports it to the scheduler as gone.
   mutating func forget(_ name: String, into effects: inout [Effect]) {
     takeover.forget(name)
     guard nodes.removeValue(forKey: name) != nil else { return }
@@ -65,6 +67,7 @@ extension DispatchMachine {
   /// detached shard.
   package var unsettledNodes: Set<String> {
     let leaving = nodes.filter { $0.value.leavesBy != nil }.keys
+    // A shard's `outage.isLogged` is true for as long as the shard is detached.
     return Set(transfers.values.lazy.filter(\.outage.isLogged).map(\.shard.node)).union(leaving)
   }
 

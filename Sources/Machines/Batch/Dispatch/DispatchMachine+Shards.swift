@@ -8,6 +8,7 @@ import Messages
 /// not run twice). `transfers` holds the state of each shard in flight, and `wireID` is the ID by which the node knows
 /// the shard.
 extension DispatchMachine {
+  /// Starts tracking a shard that the scheduler wants to send, and requests its tasks from the journal.
   mutating func prepare(_ shard: Shard, into effects: inout [Effect]) {
     guard nodes[shard.node] != nil else { return notifyScheduler(.shardEnded(shard.id, .notSent)) }
     transfers[shard.id] = ShardTransfer(shard)
@@ -34,6 +35,7 @@ extension DispatchMachine {
     refuse(reading.lost, AttemptError.internal(BatchRecovery.lostTaskMessage).json)
     let missing = "the batch does not have the code that this task names; PUT /batches/{id}/code/{hash} stores it"
     refuse(reading.withoutCode, TaskResult.error(.badArguments, missing))
+    // Either no task is left to send, or the journal cannot be read at the moment.
     guard reading.count > 0 else {
       transfers[id] = nil
       if !entries.isEmpty { effects.append(.log(.withheld(shard))) }
@@ -109,6 +111,7 @@ extension DispatchMachine {
     case .alive: transfers[id]?.outage.reset()
     case .accepted(let number): handleAccepted(id, after: number, into: &effects)
     case .unreadable(let index, let reason, let isCut):
+      // An unreadable result fails only its own task, provided that the task can be identified.
       guard let index = index ?? scheduler.onlyTask(of: id) else {
         return abort(shard: id, .garbled, reason, into: &effects)
       }
@@ -134,19 +137,22 @@ extension DispatchMachine {
     if !indexes.isEmpty { effects.append(.retractIntent(shard.batch, indexes)) }
   }
 
-  /// Handles the node's confirmation that it has the shard. `number` is how many results the node skips, if it says so.
+  /// Handles the node's confirmation that it has the shard. `number` is how many results the node skips, or nil if the
+  /// node does not report that.
   private mutating func handleAccepted(_ id: ShardID, after number: Int?, into effects: inout [Effect]) {
     transfers[id]?.sentAt = nil
     guard case .attaching? = transfers[id]?.phase, let shard = transfers[id]?.shard else { return }
     if let number, transfers[id]?.skip(to: number) == false {
       return abort(shard: id, .garbled, "it resumes after result \(number), which is impossible", into: &effects)
     }
+    // `isLogged` is true if the shard was reported as detached.
     guard transfers[id]?.outage.isLogged == true else { return }
     transfers[id]?.outage.isLogged = false
     effects.append(.log(.attached(shard)))
     noteAttached(id, to: shard.node)
   }
 
+  /// Handles the end of the shard's HTTP request, by either ending the shard or scheduling a re-attach.
   private mutating func finish(
     _ id: ShardID, _ outcome: ShardRequestOutcome, at now: Instant, into effects: inout [Effect]
   ) {
@@ -164,11 +170,12 @@ extension DispatchMachine {
     case .refused(let status, let reason, _, _, _) where status >= 500 || status == 429:
       interrupt(id, reason, isRefused: false, at: now, into: &effects)
     case .refused(404, _, _, _, let history?) where history == recipient(of: transfer):
+      // The node's process that the shard was sent to has no record of accepting the shard.
       end(id, .notSent, "it never received the shard", into: &effects)
     case .refused(404, _, _, let historySpan, _):
       // The node does not know the shard, so it has restarted or discarded the shard, and the tasks may have run. The
-      // exception is a node that remembers every shard it accepted since before this one was sent. Such a node never
-      // read the shard, and never will.
+      // exception is a node that remembers every shard it accepted since before this one was sent, which `historySpan`
+      // (how far back it remembers) shows. Such a node never read the shard, and never will.
       if let sentAt = transfer.sentAt, let historySpan, historySpan * DispatchLimits.clockDriftFactor > now - sentAt {
         return end(id, .notSent, "it never received the shard", into: &effects)
       }
@@ -224,6 +231,7 @@ extension DispatchMachine {
     self.end(id, end, reason, into: &effects)
   }
 
+  /// Stops tracking the shard and reports its end to the scheduler. A departed node is removed with its last shard.
   mutating func end(_ id: ShardID, _ end: ShardEnd, _ reason: String, into effects: inout [Effect]) {
     guard let transfer = transfers.removeValue(forKey: id) else { return }
     let shard = transfer.shard

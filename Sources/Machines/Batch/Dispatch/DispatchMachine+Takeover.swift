@@ -65,6 +65,7 @@ extension DispatchMachine {
   mutating func releaseBatches(_ id: UUIDv7? = nil, into effects: inout [Effect]) {
     let batches = takeover.release(id) { [nodes] in nodes[$0]?.report.shardHistory }
     guard !batches.isEmpty else { return }
+    // `resultStorageFull` is the scheduler's switch for suspending all sends, whatever the reason.
     notifyScheduler(.resultStorageFull(true))
     defer { notifyScheduler(.resultStorageFull(isSendingSuspended)) }
     for batch in batches {
@@ -81,15 +82,17 @@ extension DispatchMachine {
 
   // MARK: Shards sent by an earlier coordinator
 
-  /// Starts tracking such a shard, and re-attaches to it as soon as its node is known.
+  /// Starts tracking a shard that an earlier coordinator sent, and re-attaches to it as soon as its node is known.
   mutating func adopt(_ shard: Shard, _ wireID: UUIDv7, into effects: inout [Effect]) {
     takeover.noteOwn(wireID)
+    // The shard's entries list only the tasks whose results are still needed, so the node may have more results.
     let total = max(scheduler.taskCount(of: shard.batch) ?? 0, shard.entries.count)
     transfers[shard.id] = ShardTransfer(shard, wireID: wireID, maxResults: total)
     guard nodes[shard.node] != nil else { return takeover.awaitNode(shard.node, for: shard.id) }
     attach(shard.id, into: &effects)
   }
 
+  /// Re-attaches to the adopted shards that were waiting for this node to appear.
   mutating func attachUnseen(of node: String, at now: Instant, into effects: inout [Effect]) {
     for id in takeover.removeShards(awaiting: node) where transfers[id]?.isUnseen == true {
       attach(id, into: &effects)

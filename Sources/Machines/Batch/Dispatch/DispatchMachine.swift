@@ -25,6 +25,7 @@ package struct DispatchMachine: Sendable {
   enum TimerKind: Sendable {
     /// The backoff before re-attaching to the shard has passed.
     case reattach(ShardID)
+    /// The shard's grace period for an unreachable node has expired.
     case graceEnds(ShardID)
     /// Resend the cancellation with this number.
     case cancel(Int)
@@ -42,12 +43,15 @@ package struct DispatchMachine: Sendable {
   var nodes: [String: KnownNode] = [:]
   /// The state of each shard in flight.
   var transfers: [ShardID: ShardTransfer] = [:]
+  /// For the shards that an earlier coordinator sent, identifies the node process that each was sent to.
   private(set) var intents = InheritedIntents()
+  /// Shards that were given up on an unreachable node, which is asked to discard them if it returns.
   var abandoned = AbandonedShards()
   /// How long non-repeatable tasks wait for an unreachable node.
   package var grace = DispatchLimits.defaultGrace
   /// Pending cancellation requests to nodes, by number.
   var cancellations: [Int: Cancellation] = [:]
+  /// The number of the most recent cancellation request.
   var lastCancellation = 0
   package internal(set) var takeover = Takeover()
   /// The nodes known to be in the cluster, or nil if none has been discovered yet. The caller keeps this up to date
@@ -88,6 +92,8 @@ package struct DispatchMachine: Sendable {
     case .cancelTasks(let id, let request): if !takeover.holds(id) { notifyScheduler(.cancelTasks(id, request)) }
     case .pause(let id, let isPaused): if !takeover.pause(id, isPaused) { notifyScheduler(.pause(id, isPaused)) }
     case .change(let id, let change):
+      // Another coordinator may have run this batch from a copy of the data, so this journal's intents may be
+      // incomplete.
       if change.doubt != nil { intents.remove(id) }
       if !takeover.change(id, change) { notifyScheduler(.change(id, change)) }
     case .restored(let batch):
@@ -125,7 +131,8 @@ package struct DispatchMachine: Sendable {
 
   private mutating func add(_ id: UUIDv7, _ table: consuming TaskTable, _ change: BatchChange) {
     guard !change.isEmpty else { return notifyScheduler(.batchAdded(id, table)) }
-    // Suspend sending until the change is applied, so that no task is sent with the old settings.
+    // Suspend sending until the change is applied, so that no task is sent with the old settings. `resultStorageFull`
+    // is the scheduler's switch for suspending all sends, whatever the reason.
     notifyScheduler(.resultStorageFull(true))
     notifyScheduler(.batchAdded(id, table))
     notifyScheduler(.change(id, change))
@@ -134,7 +141,7 @@ package struct DispatchMachine: Sendable {
 
   var isSendingSuspended: Bool { isFull || isHeld }
 
-  /// The `MessageVersion` of a node.
+  /// The node's protocol version (`MessageVersion`), or 1 if the node is unknown.
   package func version(of node: String) -> Int { nodes[node]?.report.version ?? 1 }
 
   /// The number of batches that have not ended.
@@ -194,6 +201,7 @@ package struct DispatchMachine: Sendable {
     swap(&schedulerEffects, &self.schedulerEffects)
   }
 
+  /// Emits the collected results as one effect, and empties the array.
   private static func append(_ ends: inout [TaskEnd], to effects: inout [Effect]) {
     guard !ends.isEmpty else { return }
     effects.append(.ended(ends))

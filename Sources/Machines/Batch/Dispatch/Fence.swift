@@ -4,10 +4,12 @@ package import Messages
 /// The state machine that decides whether a coordinator process may use the nodes, given that other processes may be
 /// running on copies of its data (fencing).
 ///
-/// Each node obeys one process per coordinator identity: the holder of its claim. This machine first inspects each node
-/// (reads its claim record), then claims it (becomes the holder by compare-and-set), and then admits it (clears it for
-/// use). A term (`JournalTerm`) identifies this process by an epoch and a random token. A twin is another live process
-/// with the same identity.
+/// Each node obeys one process per coordinator identity: the holder of its claim. This machine handles each node in
+/// three steps. It inspects the node (reads its claim record), claims it (becomes the holder by compare-and-set), and
+/// admits it (clears it for use).
+///
+/// A term (`JournalTerm`) identifies this process by an increasing epoch and a random token. A twin is another live
+/// process with the same identity. The rules are:
 ///
 /// - If a node has seen newer data, or is still in contact with a twin, no node is claimed. The unfinished batches are
 ///   put in doubt, which pauses them because their tasks may have run elsewhere.
@@ -28,6 +30,7 @@ package struct Fence: Sendable {
     let supportsClaims: Bool
     /// Identifies the node's process, so that a restart can be detected.
     let process: UInt64?
+    /// Whether `Effect.skip` has been emitted, because the node obeys another process.
     var isSkipped = false
     var phase = Phase.inspected(ClaimRecord())
     /// Whether the node's latest response reported a live twin.
@@ -59,6 +62,7 @@ package struct Fence: Sendable {
   private static let storeRetryDelay = Duration.seconds(1)
   private static let maxObedientNodes = 100_000
 
+  /// Whether this process may use the nodes.
   package private(set) var standing = Standing.checking
   /// Whether webhooks may be sent. False while the batches may belong to another coordinator, which sends their
   /// webhooks itself.
@@ -73,9 +77,11 @@ package struct Fence: Sendable {
   private var storing: JournalTerm?
   /// The length of each unfinished batch's results log when the process started.
   private let durableBytes: [UUIDv7: Int]
-  /// The webhooks and pools that existed when the process started. They are put in doubt along with the batches.
+  /// The webhooks and pools that existed when the process started. They are put in doubt along with the batches,
+  /// because another process may have sent or used them.
   private let inherited: DataDoubt
   private var barrier: ClaimBarrier
+  /// When `barrier` is next checked.
   private var nextReview: Instant?
   /// The nodes that are not admitted yet.
   private var nodes: [String: Node] = [:]
@@ -95,6 +101,7 @@ package struct Fence: Sendable {
   private var checkDeadline: Instant?
   /// Until this time, webhooks are held back if there are nodes to check.
   private let holdsWebhooksUntil: Instant
+  /// The number of the most recent inspection or claim request.
   private var lastRequest = 0
   private var timers = Timers<Timer>()
 
@@ -108,6 +115,7 @@ package struct Fence: Sendable {
     hasLostCommits = term.isRestored && !term.mayHaveTwin
     barrier = ClaimBarrier(isNeeded: term.mayHaveTwin && !durableBytes.isEmpty)
     nextTerm.isUnsaved = false
+    // A transient term has no history to compare with the nodes' records, so the initial check is skipped.
     if term.isTransient { standing = .active } else { timers.add(holdsWebhooksUntil, .review) }
   }
 
@@ -187,6 +195,7 @@ package struct Fence: Sendable {
     guard nodes[name]?.supportsClaims == true else { return }
     lastRequest += 1
     nodes[name]?.phase = .inspecting(request: lastRequest)
+    // Until this process is active, ask the node to test whether the current holder is alive, if a twin is possible.
     let probes = standing != .active && (term.mayHaveTwin || term.mayBeCopy)
     effects.append(.inspect(name, request: lastRequest, probes: probes))
   }
@@ -204,7 +213,9 @@ package struct Fence: Sendable {
     timers.add(now + Self.inspectionRetryDelay, .inspect(name))
   }
 
-  /// Whether the record shows data that this process does not have.
+  /// Whether the record shows data that this process does not have. That is so if the holder's term is not one of this
+  /// journal's previous terms, or if the node has seen a longer result log for some batch. Holders with an epoch below
+  /// `horizon` are ignored, because their terms were forgotten or overruled.
   private func isNewer(_ record: ClaimRecord) -> Bool {
     guard !term.isTransient, let holder = record.holder, let token = holder.token, token != term.token,
       holder.epoch >= nextTerm.horizon
@@ -236,6 +247,7 @@ package struct Fence: Sendable {
       !records.isEmpty
     else { return }
     if let node = records.filter({ isNewer($0.value) }).keys.min() {
+      // Continue despite the newer data only if an operator chose to, or if lost commits explain it.
       guard choice != nil || hasLostCommits else { return hold(.stale(node: node), .stale, into: &effects) }
       requestDoubt(.stale, into: &effects)
       hasRival = true
@@ -248,7 +260,7 @@ package struct Fence: Sendable {
     if let choice = choice.take() { endDoubt(choice) }
   }
 
-  /// Stops short of claiming nodes, and puts the data in doubt.
+  /// Enters a state in which no node is claimed, and puts the data in doubt.
   private mutating func hold(_ standing: Standing, _ cause: BatchDoubt.Cause, into effects: inout [Effect]) {
     self.standing = standing
     choice = nil
@@ -269,11 +281,13 @@ package struct Fence: Sendable {
     for name in nodes.keys.sorted() { inspect(name, into: &effects) }
   }
 
+  /// Lets the held-back webhooks be sent. If the operator chose to reuse items, no data remains in doubt.
   private mutating func endDoubt(_ choice: TakeoverChoice) {
     nextTerm.doubt.lastBatch = nil
     if choice.reusesItems { nextTerm.doubt = DataDoubt() }
   }
 
+  /// Puts the data in doubt and asks for the unfinished batches to be paused, at most once per process.
   private mutating func requestDoubt(_ cause: BatchDoubt.Cause, into effects: inout [Effect]) {
     guard !doubt.isRequested else { return }
     doubt.isRequested = true
@@ -283,6 +297,8 @@ package struct Fence: Sendable {
 
   // MARK: Claiming
 
+  /// Claims the inspected nodes. A node that shows newer data under an equal or higher epoch either deposes this
+  /// process or is skipped.
   private mutating func claimNodes(at now: Instant, into effects: inout [Effect]) {
     let records = nodes.compactMapValues(\.record).sorted { $0.key < $1.key }
     for (name, record) in records {
@@ -297,6 +313,7 @@ package struct Fence: Sendable {
       }
       nextTerm.raise(above: holder.epoch)
     }
+    // Claim only after the term, and the pause if one was requested, are durable.
     guard nextTerm == term, doubt.isDurable == doubt.isRequested else { return }
     for (name, record) in records where nodes[name]?.record != nil {
       guard nodes[name]?.supportsClaims == true else {
@@ -309,6 +326,7 @@ package struct Fence: Sendable {
     }
   }
 
+  /// Whether the node's current process has obeyed this coordinator process. An unknown process ID counts as a match.
   private func hasObeyed(_ name: String) -> Bool {
     guard let process = obedientNodes[name] else { return false }
     return process == nil || process == nodes[name]?.process
@@ -348,6 +366,7 @@ package struct Fence: Sendable {
   /// token. If such a node refuses before it has ever obeyed, it remembers an earlier process of this journal whose
   /// clock was ahead and that saved no term. Raising the epoch is then enough.
   private mutating func handleRefusal(by name: String, _ holder: ClaimHolder) {
+    // Without a token, an equal epoch may be this process's own, so only a higher one indicates a rival.
     let isRival = holder.token.map { $0 != term.token && holder.epoch >= term.epoch } ?? (holder.epoch > term.epoch)
     guard isRival else { return }
     if holder.token != nil || obedientNodes[name] != nil {

@@ -123,6 +123,7 @@ package struct JournalTerm: Sendable, Equatable {
   }
 
   private static func read(_ value: JSONValue) -> PreviousTerm? {
+    // The bound exceeds `maxEpoch`, because epochs keep increasing after they reach that cap.
     guard let epoch = value["epoch"]?.int, (0...2 * maxEpoch).contains(epoch),
       let token = value["token"]?.string.flatMap({ UInt64($0, radix: 16) })
     else { return nil }

@@ -6,6 +6,7 @@ struct Outage: Sendable {
   var isLogged = false
   /// When to stop waiting; nil while the node responds.
   private(set) var deadline: Instant?
+  /// Whether the deadline has already been extended for one last try.
   private var isExtended = false
   private var tries = 0
   /// The number of consecutive refused connections.

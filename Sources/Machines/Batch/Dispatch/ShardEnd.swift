@@ -20,8 +20,8 @@ package enum ShardEnd: Sendable, Equatable {
   case refused(retryAfter: Duration)
   /// The shard was not sent, because none of its tasks is needed any longer.
   case recalled
-  /// The coordinator could not send the shard for a reason of its own. The node is not at fault, and the batch backs
-  /// off for a while.
+  /// The coordinator could not send the shard for a reason of its own, such as an unreadable journal. The node is not
+  /// to blame, and the batch backs off for a while.
   case withheld
 
   /// Whether it is certain that none of the shard's tasks started.

@@ -4,8 +4,8 @@ package import Messages
 /// An event on the HTTP request that sends a shard to its node, or that re-attaches to the shard to resume its result
 /// stream.
 package enum ShardEvent: Sendable {
-  /// The node has the shard and starts to stream its results. `after` is the number of results that it skips, if it
-  /// says so.
+  /// The node has the shard and starts to stream its results. `after` is the number of results that it skips, or nil if
+  /// the node does not report that.
   case accepted(after: Int?)
   case results([AttemptResult])
   /// The shard's tasks that the node has accepted but not started. The node has started all other tasks.

@@ -6,6 +6,7 @@ package struct RestoredBatch: Sendable {
   package let id: UUIDv7
   package let recovery: BatchRecovery
   package let acceptedAt: Instant
+  /// The journal's records of nodes that went down while running the batch's tasks.
   package let losses: [NodeLossReport]
 
   package init(id: UUIDv7, recovery: consuming BatchRecovery, acceptedAt: Instant, losses: [NodeLossReport]) {
@@ -73,7 +74,8 @@ package struct Takeover: Sendable {
   private(set) var isInProgress = false
   /// Whether the timeout for the nodes' responses has been started.
   var hasStartedTimeout = false
-  /// The IDs of the shards that this process has sent or re-attached to since the takeover began.
+  /// The IDs of the shards that this process has sent or re-attached to (resumed their result streams) since the
+  /// takeover began.
   private var ownShards: Set<UUIDv7> = []
   /// The shards that this process has taken over on nodes that it has not seen yet, by node. Some of the shards may
   /// have ended since.
@@ -144,6 +146,7 @@ package struct Takeover: Sendable {
     shardsAwaitingNode = [:]
   }
 
+  /// Records that this process has sent or re-attached to the shard.
   mutating func noteOwn(_ shard: UUIDv7) { if isInProgress { ownShards.insert(shard) } }
 
   mutating func awaitNode(_ node: String, for shard: ShardID) { shardsAwaitingNode[node, default: []].append(shard) }
@@ -167,7 +170,7 @@ package struct Takeover: Sendable {
   /// Whether the inquiry is the latest one to the node, and so was sent to the node's current process.
   func isCurrent(_ inquiry: Int, of node: String) -> Bool { inquiries[node]?.number == inquiry }
 
-  /// Discards the node's inquiry, because the response of a node that restarts is no longer valid.
+  /// Discards the node's inquiry, because the node may restart, which would invalidate its response.
   mutating func forget(_ node: String) { inquiries[node] = nil }
 
   /// Returns the shards that came from an earlier coordinator, which are all those that this process has not sent or

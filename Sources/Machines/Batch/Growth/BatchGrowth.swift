@@ -59,7 +59,8 @@ package struct BatchGrowth: Sendable, Equatable {
     if cursor.isBreadthFirst { breadthFirstThrough = cursor.seq } else { expandedThrough = cursor.seq }
   }
 
-  /// Adds to the count for `reason`. A new reason is ignored once the limit on distinct reasons is reached.
+  /// Adds `count`, which can be negative, to the count for `reason`. A new reason is ignored once the limit on distinct
+  /// reasons is reached.
   mutating func countSkipped(_ count: Int, for reason: String) {
     guard skipped[reason] != nil || skipped.count < TaskAdditions.reasonLimit else { return }
     let sum = skipped[reason, default: 0] + count

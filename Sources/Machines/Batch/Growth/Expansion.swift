@@ -2,12 +2,15 @@ package import Clockwork
 package import JSON
 package import Messages
 
-/// A unit of work that turns the additions of some durable results (the child tasks that they ask to add, such as a
-/// page's links) into a `TaskOffer` (a group of tasks to append to the batch atomically). It can run on any thread,
-/// because it may have to parse thousands of tasks. Results are identified by `seq`, their sequence number in the
-/// batch.
+/// A unit of work that turns the additions of some durable results into a `TaskOffer`. A result's additions are the
+/// child tasks that it asks to add, such as a page's links. An offer is a group of tasks that is appended to the batch
+/// atomically.
+///
+/// The work can run on any thread, because it may have to parse thousands of tasks. Results are identified by `seq`,
+/// their sequence number in the batch.
 package struct Expansion: Sendable {
-  /// The last expanded result in one of the `Outbox`'s two queues (breadth-first or immediate).
+  /// The last expanded result. Breadth-first results, whose children wait for the current crawl level to finish, have a
+  /// cursor separate from that of other results.
   struct Cursor: Sendable {
     let seq: Int
     let isBreadthFirst: Bool
@@ -21,6 +24,7 @@ package struct Expansion: Sendable {
   static let depthLimit = JSONLimits.depth + 8
 
   package let batch: UUIDv7
+  /// The results to expand.
   private let group: [PendingAdditions]
   /// Once the offer has this many bytes of tasks, the remaining results wait for the next expansion.
   private let maxOfferBytes: Int

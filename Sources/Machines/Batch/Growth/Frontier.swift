@@ -93,6 +93,7 @@ struct Frontier: Sendable {
     _ key: OnceKey?, quota: Int?, siteQuota: SiteQuota?, fits: Bool, staging update: inout Update
   ) -> Bool {
     let slots = siteQuota.map(SiteSlots.init)
+    // If the child is the target of a redirect, the redirected task stops counting toward its site's quota.
     for freed in slots?.keysToFree(given: contains) ?? [] { stage(freed, in: &update) }
     guard fits, update.growth?.quotaUsed ?? 0 < quota ?? .max else {
       skip(key, for: fits ? "max_pages" : "batch_full", staging: &update)
@@ -106,6 +107,7 @@ struct Frontier: Sendable {
     if let slot = slots?.nextKey(given: contains) { stage(slot, in: &update) }
     update.growth?.added += 1
     if quota != nil { update.growth?.quotaUsed += 1 }
+    // A task that was skipped earlier no longer counts as skipped.
     if let key, let reason = skipReason(of: key, update) { update.growth?.countSkipped(-1, for: reason) }
     return true
   }
@@ -132,5 +134,6 @@ struct Frontier: Sendable {
 
   private static func salt(_ reason: String) -> UInt64 { OnceKey(reason.utf8).hash }
 
+  /// The synthetic key that marks `key` as skipped. `salt` is the hash of the reason.
   private static func skipKey(_ key: OnceKey, _ salt: UInt64) -> OnceKey { OnceKey(hash: TaskKey.mix(key.hash ^ salt)) }
 }

@@ -31,6 +31,8 @@ package struct GrowthHistory {
   }
 
   /// Returns the remaining records to append to the retry's log.
+  ///
+  /// - Parameter amendment: the changes that the retry makes to its tasks, which also apply to the inherited context.
   package func finish(amendment: TaskAmendment? = nil) -> [JournalRecord] {
     let context = context.map { JSONValue(trusted: $0[...]) }.map { amendment?.applied(toContext: $0) ?? $0 }
     return [.keys(keys), .growth(growth.forRetry.json.bytes)] + (context.map { [.context($0.bytes)] } ?? [])

@@ -11,9 +11,11 @@ struct GrowthRecovery: Sendable {
   /// The changes since the last `accepted` record, which is the task log's commit marker. They apply only if another
   /// such record follows.
   private var staged = Frontier.Update()
+  /// Whether an `accepted` record has been read, so that the initial submission is complete.
   private var hasAcceptance = false
-  /// The results that are not expanded yet, in the `Outbox`'s two queues: immediate (0) and breadth-first (1). A
-  /// standby coordinator may read a result before it reads the result's children, so `accept` removes entries again.
+  /// The results that are not expanded yet. Queue 1 holds those whose children wait for the current crawl level to
+  /// finish (breadth-first), and queue 0 holds the others. A standby coordinator may read a result before it reads the
+  /// result's children, so `accept` removes entries again.
   private var queues = [FIFO<PendingAdditions>(), FIFO<PendingAdditions>()]
 
   /// The task log's counts, if they mark results as expanded that the result log has lost. New results will reuse those
@@ -80,6 +82,7 @@ struct GrowthRecovery: Sendable {
     frontier.commit(update)
   }
 
+  /// Queues the result if it has children that are not in the task log yet.
   mutating func take(_ result: JournalRecord.ResultRecord) {
     guard !result.additions.isEmpty else { return }
     let seq = Int(result.seq)

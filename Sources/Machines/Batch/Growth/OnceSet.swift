@@ -18,6 +18,7 @@ struct OnceSet: Sendable {
       self.depth = depth
     }
 
+    /// Whether the segment has reached its maximum load factor of 7/8.
     var isFull: Bool { count >= slots.count - slots.count / 8 }
 
     /// The slot that holds the key, or the empty slot where the key would be inserted.
@@ -50,6 +51,7 @@ struct OnceSet: Sendable {
 
   func contains(_ key: OnceKey) -> Bool {
     guard count > 0 else { return false }
+    // Zero marks an empty slot, so a hash of 0 is treated as 1.
     let hash = max(1, key.hash)
     let number = segment(of: hash)
     return segments[number].slots[segments[number].slot(of: hash)] != 0
@@ -68,6 +70,7 @@ struct OnceSet: Sendable {
 
   private func segment(of hash: UInt64) -> Int { Int(directory[Int(hash >> (64 - depth))]) }
 
+  /// Doubles a full segment, or splits it in two once it has reached `segmentSlots`.
   private mutating func expand(segmentOf hash: UInt64) {
     let number = segment(of: hash)
     let old = segments[number]
@@ -78,6 +81,7 @@ struct OnceSet: Sendable {
         directory = (0..<directory.count * 2).map { directory[$0 / 2] }
         depth = depth + 1
       }
+      // `width` consecutive directory entries point to the old segment. Point their upper half to the new segment.
       let width = 1 << (depth - old.depth)
       let first = Int(hash >> (64 - depth)) & ~(width - 1)
       for entry in first + width / 2..<first + width { directory[entry] = Int32(segments.count) }

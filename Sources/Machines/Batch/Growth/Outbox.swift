@@ -65,6 +65,7 @@ struct Outbox {
   mutating func add(_ additions: TaskAdditions, of end: TaskEnd, seq: Int, _ frontier: borrowing Frontier) -> [UInt8]? {
     var children = [ChildTask]()
     var reserved = [OnceKey]()
+    // The keys of children whose site has reached its quota.
     var surplus: [OnceKey] = []
     for child in additions.children {
       if let quota = child.siteQuota, quota.replaced != nil {
@@ -100,6 +101,7 @@ struct Outbox {
     return writer.bytes
   }
 
+  /// Whether the key is queued for a child that will be expanded before these additions.
   private func isQueued(_ key: OnceKey, before additions: TaskAdditions) -> Bool {
     immediate.keys.contains(key) || additions.isBreadthFirst && nextLevel.keys.contains(key)
   }
@@ -122,6 +124,7 @@ struct Outbox {
     guard currentExpansion == nil, !immediate.entries.isEmpty || !nextLevel.entries.isEmpty else { return nil }
     var group = immediate.prefix(through: durable, bytes: limits.expansionBytes)
     if group.isEmpty {
+      // Start the next level only when all tasks have ended and the previous level's additions are all expanded.
       let isLevelComplete = haveAllEnded && nextLevel.entries.first?.seq ?? 0 > levelEnd
       if isLevelComplete { levelEnd = durable }
       group = nextLevel.prefix(through: levelEnd, bytes: limits.expansionBytes)

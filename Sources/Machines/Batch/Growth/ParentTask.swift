@@ -57,6 +57,8 @@ struct ParentTask {
     var names = ["task", "attempts", "priority", "where"]
     let type = task["task"]?.string ?? parent("task")?.string ?? ""
     if type == parent("task")?.string { names.append("timeout_s") }
+    // Inherit the rate limit unless the child has its own `key`. The key `@host` stands for the host in the task's URL,
+    // so it is inherited only by a child that has such a host.
     if parent("limit") != nil, task["key"]?.isNull != false,
       parent("key")?.isString("@host") != true || FetchKind.host(type: type, args: task["args"]) != nil
     {

@@ -118,6 +118,7 @@ struct Intake<Log: IntakeLog> {
         hasYielded = true
         return output.emit(.yield(log.writer.log.owner))
       }
+      // Release the reserved capacity that the offer did not use, such as that of dropped duplicates.
       offered -= entries[written].reserved - (log.writer.total - entries[written].first)
       written = written + 1
       position = 0

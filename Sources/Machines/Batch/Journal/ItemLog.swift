@@ -5,11 +5,13 @@ import Clockwork
 package struct ItemOffer {
   fileprivate var items: [ArraySlice<UInt8>]
   fileprivate let use: Pool.Use
-  /// Where the items came from. It is recorded with them, so that they are not added twice.
+  /// The request or the results that the items came from. This is recorded with the items, so that they are not added
+  /// twice.
   let origin: ItemOrigin?
   let count: Int
 
-  /// - Parameter use: the pool's usage mode, which applies only if the pool does not have one yet.
+  /// - Parameter use: whether the pool's items are single-use or reusable. It applies only if the pool has no such
+  ///   usage mode yet.
   package init(_ items: [ArraySlice<UInt8>], _ use: Pool.Use, from origin: ItemOrigin?) {
     self.items = items
     self.use = use

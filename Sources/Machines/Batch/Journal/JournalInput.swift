@@ -1,11 +1,12 @@
 package import Clockwork
 
 /// The inputs and effects of `JournalMachine`, the state machine that orders journal writes and the actions that depend
-/// on them. Its shell performs the I/O, and the store is the journal's storage backend (files or PostgreSQL).
-///
-/// A pool is a shared list of items that tasks draw from; an item is settled when a task's use of it ends. An offer is
-/// a group of tasks or items that is appended atomically. `seq` is a result's sequence number in its batch. To publish
-/// is to make durable data visible to clients.
+/// on them. The machine's shell is the code that performs the I/O. The terms below recur:
+/// - The store is the journal's storage backend (files or PostgreSQL).
+/// - A pool is a shared list of items that tasks draw from. An item is settled when a task's use of it ends.
+/// - An offer is a group of tasks or items that is appended atomically.
+/// - `seq` is a result's sequence number in its batch.
+/// - To publish is to make durable data visible to clients.
 extension JournalMachine {
   /// An ID that the shell assigns to an input. Each request gets exactly one `Effect.acknowledge`.
   package struct Request: Hashable, Sendable {
@@ -82,10 +83,12 @@ extension JournalMachine {
     // Responses to effects.
     case committed(Commit)
     case erased(Erasure)
+    /// The response to `Effect.yield`.
     case resume(UUIDv7)
     /// Stops waiting for more results of the batch, and writes the buffered ones. This input is allowed at any time.
     case flush(UUIDv7)
     case encoded(ResultRecords.Encoded)
+    /// The response to `Effect.deliver`, with the `seq` of the last delivered result.
     case delivered(UUIDv7, through: Int)
     /// - Parameter at: the same as for `addTasks`.
     case expanded(UUIDv7, TaskOffer, at: Timestamp)
@@ -117,8 +120,9 @@ extension JournalMachine {
     case coalesce(UUIDv7)
     /// Encode the results as records, then respond with `Input.encoded`.
     case encode(ResultRecords)
-    /// Offer the values of the results in this `seq` range, or of a prefix of the range, to the batch's `results_to`
-    /// pool, with `ItemOrigin.results`. Respond with `Input.delivered` once the offer is acknowledged.
+    /// Add the values of the results in this `seq` range, or of a prefix of the range, as items to the pool that the
+    /// batch names in `results_to`. Use `ItemOrigin.results`, and respond with `Input.delivered` once the offer is
+    /// acknowledged.
     case deliver(UUIDv7, after: Int, through: Int)
     /// Read the records of these results and of their tasks, and build the child tasks that the results add. Respond
     /// with `Input.expanded`.
@@ -151,7 +155,7 @@ extension JournalMachine {
     package let hasIDs: Bool
     /// The idempotency key of the request that added the tasks, if it had one.
     package let addition: BatchManifest.Addition?
-    /// The response to the request that added the tasks, which is acknowledged next.
+    /// The response to the request that added the tasks. That request is acknowledged right after this publication.
     package let receipt: TaskReceipt
     /// The pool items that each task took.
     package let taken: [[ItemUse]]

@@ -43,11 +43,13 @@ package struct JournalMachine {
   /// The number of tasks of a batch, or items of a pool, including those that are not durable yet.
   package func offered(to id: UUIDv7) -> Int { batches[id]?.offered ?? pools[id]?.offered ?? 0 }
 
+  /// Whether the pool's items are single-use or reusable.
   package func use(ofPool id: UUIDv7) -> Pool.Use? { pools[id]?.log.manifest.use }
 
   /// The counts of the child tasks that the batch's results have added or skipped. Nil if the batch has ended.
   package func growth(of id: UUIDv7) -> BatchGrowth? { batches[id]?.frontier.growth }
 
+  /// The value that a result has set for all later tasks of the batch, such as robots.txt rules.
   package func context(of id: UUIDv7) -> BatchContext? { batches[id]?.frontier.context }
 
   /// The code that was uploaded for the batch's tasks. Empty if the batch has ended.
@@ -56,7 +58,7 @@ package struct JournalMachine {
   /// The total size of the uploaded code of all running batches.
   package var codeBytes: Int { batches.values.reduce(0) { $0 + $1.frontier.code.byteCount } }
 
-  /// Whether a retry of a running batch has a `GrowthHistory` to inherit.
+  /// Whether a retry of the running batch has anything to inherit, such as deduplication keys or uploaded code.
   package func hasHistory(_ id: UUIDv7) -> Bool { batches[id]?.frontier.hasHistory ?? false }
 
   /// Whether no offer to the pool is in progress.
@@ -76,6 +78,7 @@ package struct JournalMachine {
   package mutating func handle(_ input: consuming Input, at time: Timestamp, into effects: inout [Effect]) {
     swap(&effects, &output.effects)
     defer { swap(&effects, &output.effects) }
+    // In `batches[id]?.method() ?? fallback`, the fallback runs only if there is no such batch.
     switch consume input {
     case .submit(let submission, let request): submit(submission, request)
     case .addTasks(let id, let offer, let added, let request):
@@ -196,6 +199,7 @@ package struct JournalMachine {
     guard let manifest = batch.recovery.manifest else { return }
     let through = resultsPool(of: manifest).map { delivered[$0]?.removeValue(forKey: batch.id) ?? 0 }
     batches[batch.id] = JournaledBatch(manifest, batch.recovery, delivered: through, limits)
+    // These counts refer to results that the result log has lost. Writing them to that log revokes them.
     if let counts = batch.recovery.growth.outdated {
       batches[batch.id]?.append(.growth(counts.json.bytes), into: &output)
     }
@@ -204,6 +208,7 @@ package struct JournalMachine {
     batches[batch.id]?.expandIfDue(into: &output)
   }
 
+  /// The pool to which the batch delivers its results' values, if that pool exists.
   private func resultsPool(of manifest: BatchManifest) -> UUIDv7? {
     manifest.resultsTo.flatMap { pools[$0.pool] == nil ? nil : $0.pool }
   }

@@ -1,31 +1,34 @@
 import Clockwork
 
-/// Collects the `JournalMachine`'s effects for the current input, and remembers what to do when the store (the
-/// journal's storage backend) completes an earlier commit or erasure (a truncation or deletion of logs).
+/// Collects the `JournalMachine`'s effects for the current input. It also remembers what to do when the store (the
+/// journal's storage backend) completes a commit or an erasure. An erasure is the truncation or deletion of a log.
 struct JournalOutput {
-  /// The action to take when a commit completes. It applies to the batch or pool (a shared list of items that tasks
-  /// draw from) that owns the log, unless the case carries a batch ID.
+  /// The action to take when a commit completes. Each log belongs to a batch or to a pool (a shared list of items that
+  /// tasks draw from). The action applies to that owner, unless the case carries the ID of a batch.
   enum Step {
+    /// The request's records are durable, so the request can be acknowledged.
     case acknowledge(JournalMachine.Request)
-    /// A pool that this submitted batch refers to is durable.
+    /// A pool is durable. The ID is that of a submitted batch that uses the pool and is waiting for it.
     case poolCommitted(UUIDv7)
     /// A submitted batch is durable, and can be acknowledged and scheduled.
     case accept
-    /// The oldest pending offer (a group of added tasks or items) is durable.
+    /// The oldest pending offer (a group of tasks or items that is added atomically) is durable, and can take effect.
     case settleOffer
-    /// The intent to send the shard is durable, so the shard can be sent.
+    /// The record of the intent to send the shard is durable, so the shard can be sent.
     case send(ShardID)
     /// The results are durable, and can be shown to clients.
     case publish(JournalMachine.PublishedResults)
     /// All results of the batch are durable, so the batch can be finalized.
     case conclude(BatchProgress)
-    /// One of the logs that must be durable before this batch's end is written has become durable.
+    /// A log that must be durable before a batch's final outcome is written has become durable. The ID is that of the
+    /// batch.
     case prerequisiteCommitted(UUIDv7)
-    /// The batch's end is durable.
+    /// The batch's final outcome is durable.
     case end(BatchOutcome)
   }
 
   var effects: [JournalMachine.Effect] = []
+  /// For each log, the steps that wait for a commit, in order of commit number.
   private var steps: [LogID: [(commit: Int, step: Step)]] = [:]
   /// The effects to emit when each pending erasure completes.
   private var erasures: [JournalMachine.Erasure: [JournalMachine.Effect]] = [:]
@@ -51,6 +54,7 @@ struct JournalOutput {
     if let chunk { effects.append(.append(chunk)) }
   }
 
+  /// Emits a request to commit the log, and schedules `step` for when that commit completes.
   mutating func commit(_ log: LogID, then step: Step?) {
     lastNumber += 1
     if let step { steps[log, default: []].append((lastNumber, step)) }
@@ -72,7 +76,8 @@ struct JournalOutput {
   /// prove that their data exists.
   mutating func abandonCommits(of log: LogID) { steps[log] = nil }
 
-  /// Registers an erasure. When it completes, the requests are acknowledged with `refusal`, and then `last` is emitted.
+  /// Registers an erasure. When it completes, each request gets its response, which is a rejection if `refusal` is set.
+  /// Then `last` is emitted.
   mutating func erasure(
     for requests: [JournalMachine.Request], _ refusal: JournalMachine.Refusal?, then last: JournalMachine.Effect? = nil
   ) -> JournalMachine.Erasure {

@@ -67,6 +67,7 @@ struct JournaledBatch {
   private var id: UUIDv7 { manifest.id }
   var intakeState: IntakeState { manifest.isOpen ? intake.state : .closed }
   var offered: Int { intake.offered }
+  /// The batch's deduplication keys, counts of child tasks, shared context and uploaded code.
   var frontier: Frontier { intake.log.frontier }
 
   // MARK: Tasks
@@ -98,6 +99,7 @@ struct JournaledBatch {
   mutating func settleOffer(at time: Timestamp, into output: inout JournalOutput) {
     var entry = intake.settle()
     if let staged = entry.offer.take() {
+      // Only an offer of child tasks has a cursor, which marks the last parent result that the offer covers.
       let cursor = staged.offer.cursor
       schedule(staged, from: entry.first, at: time, into: &output)
       if let cursor { output.emit(.schedule(.parentsSettled(id, count: outbox.settle(through: cursor)))) }
@@ -113,6 +115,7 @@ struct JournaledBatch {
     _ staged: consuming StagedOffer, from first: Int, at time: Timestamp, into output: inout JournalOutput
   ) {
     total = first + staged.table.count
+    // Some tasks fail without being sent, such as invalid children. They get their results here.
     let refused = ResultGroup(
       staged.refusals.map { TaskEnd(batch: id, index: first + $0.position, status: .error, detail: $0.detail) })
     let tasks = JournalMachine.PublishedTasks(
@@ -193,6 +196,7 @@ struct JournaledBatch {
   mutating func add(_ group: consuming ResultGroup, into output: inout JournalOutput) {
     let firstSeq = results.received + 1
     let frontier = frontier
+    // Queue each result's child tasks. A parent whose children were all dropped is reported as settled at once.
     let childless = group.stageAdditions { outbox.add($0, of: $1, seq: firstSeq + $2, frontier) }
     results.add(group, of: total, into: &output)
     if childless > 0 { output.emit(.schedule(.parentsSettled(id, count: childless))) }

@@ -73,6 +73,7 @@ struct LogWriter {
   private var records = RecordWriter()
   private var offsets: [SparseIndex.Entry] = []
   private var expectedResults: [ExpectedResults.Size] = []
+  /// The number of bytes that `takeChunk` has returned so far.
   private var flushedBytes = 0
 
   init(_ log: LogID, total: Int = 0) {

@@ -24,6 +24,7 @@ struct ResultLog {
   private let limits: JournalMachine.Limits
   /// Writes the records that are not results.
   private var writer: LogWriter
+  /// The groups that are waiting to be encoded, oldest first.
   private var entries: [Entry] = []
   private var phase = Phase.idle
   /// The number of results that have arrived.

@@ -3,6 +3,7 @@ import Messages
 
 /// Results of one batch that arrived together. A result can carry additions, which are child tasks to add to the batch.
 package struct ResultGroup: Sendable {
+  /// The tasks' final results.
   package private(set) var ends: [TaskEnd]
   package private(set) var counts = TaskCounts()
   /// The total size of the results' values, errors, output and additions.
@@ -138,11 +139,12 @@ package struct ResultRecords: Sendable {
       })
   }
 
-  /// An estimate of the records' size, excluding values and echoes.
+  /// An estimate of the records' size, excluding the results' values and the tasks' `id` and `meta`.
   private var envelopeBytes: Int { group.ends.reduce(0) { $0 + 256 + ($1.node?.utf8.count ?? 0) } }
 }
 
 extension TaskEnd {
+  /// Clamped, so that the conversion to an integer cannot trap.
   package var durationMicroseconds: UInt64 { UInt64(max(0, min(durationMilliseconds * 1_000, 1e15))) }
 }
 

@@ -55,13 +55,15 @@ package struct RetentionQueue: Sendable {
 
   /// How long a batch is spared, measured from its end or its latest read.
   package static let sparedFor: Int64 = 600_000
-  /// How long an unread spared batch takes precedence over new work, measured like `sparedFor`.
+  /// How long an unread spared batch cannot be deleted even to make space for new work, measured like `sparedFor`.
   package static let blocksFor: Int64 = 60_000
   /// The maximum number of spared batches, which is small because each decision examines all of them.
   private static let maxSpared = 64
 
+  /// The retention limit, in bytes.
   private let limit: Int
   private let headroom: Int
+  /// The finished batches that are neither spared nor deferred, earliest end first.
   private var queue = MinHeap<Entry>()
   private var spared: [Entry] = []
   /// Batches that are due for deletion, but had a webhook or a response in progress when their turn came.
@@ -98,6 +100,7 @@ package struct RetentionQueue: Sendable {
       // The largest spared batch does not count toward the limit, so deleting the only spared batch helps only if it
       // exceeds the headroom.
       if let expendable, spared.count > 1 || largest > headroom { return .delete(expendable) }
+      // If no more batches can be examined, delete a deferred batch as a last resort, even though it is busy.
       guard spared.count < Self.maxSpared, !queue.isEmpty else {
         return deferred.first.map { .delete($0.id) } ?? .full
       }

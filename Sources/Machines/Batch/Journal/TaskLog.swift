@@ -122,6 +122,7 @@ package struct TaskLog: IntakeLog {
   mutating func write(
     _ staged: inout StagedOffer, from start: Int, _ limits: JournalMachine.Limits, into output: inout JournalOutput
   ) -> Int? {
+    // Only an offer of child tasks has a cursor, which marks the last parent result that the offer covers.
     if start == 0, let cursor = staged.offer.cursor {
       staged.update.growth = frontier.growth
       staged.update.context = staged.offer.context(after: frontier.context?.value)
@@ -162,9 +163,11 @@ package struct TaskLog: IntakeLog {
     }
   }
 
+  /// Writes the records that complete an offer, ending with its `accepted` record.
   private mutating func writeAcceptance(of staged: inout StagedOffer) {
     let first = writer.total - staged.table.count
     let update = staged.update
+    // For tasks that were built from pools, record the items that they took. `width` is the number per task.
     if let width = staged.offer.takenItems.first?.count {
       writer.append(.taken(first: UInt32(first), width: width, items: staged.offer.takenItems.flatMap(\.self)))
     }

@@ -8,8 +8,8 @@ package import Messages
 /// that all later tasks receive.
 package struct TaskOffer: Sendable {
   enum Entry: Sendable {
-    /// A task to add. `once` is its deduplication key. If `refusal` is set, the task ends with that error and is never
-    /// sent.
+    /// A task to add. `once` is its deduplication key. `quota` and `siteQuota` limit the number of child tasks in the
+    /// batch and per site. If `refusal` is set, the task ends with that error and is never sent.
     case task(TaskSpec, once: OnceKey?, quota: Int?, siteQuota: SiteQuota?, refusal: TaskEnd.Detail?)
     /// The deduplication key of a child task that its parent chose not to add, and the reason.
     case skipped(OnceKey, reason: String)
@@ -63,7 +63,8 @@ package struct TaskOffer: Sendable {
     if let members = additions.contextMembers { contextMembers.append(members) }
   }
 
-  /// The batch's context after this offer; nil if it stays the same.
+  /// The batch's context after this offer, or nil if it stays the same. A merge that could make the context exceed its
+  /// size limit is skipped.
   func context(after current: JSONValue?) -> JSONValue? {
     guard !contextMembers.isEmpty, let base = context ?? current, base.kind == .object else { return context }
     var members = base.members?.map { (name: $0.key.string, value: $0.value) } ?? []

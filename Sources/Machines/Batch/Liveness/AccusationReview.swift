@@ -47,6 +47,7 @@ package struct AccusationReview: Sendable {
   /// suspicion timeout, so a silent node counts as dead as soon as gossip declares it dead.
   private static let silenceLimit = Duration.seconds(2)
 
+  /// How long a sign of gossip failure (`GossipSymptom`) is reported after it was last observed.
   private let symptomLifetime: Duration
   private var nodes: [String: Node] = [:]
   private var timers = Timers<String>()
@@ -109,6 +110,7 @@ package struct AccusationReview: Sendable {
   private mutating func review(_ name: String, at now: Instant, into effects: inout [Effect]) {
     guard var node = nodes[name] else { return }
     defer { nodes[name] = node }
+    // The time until which the node counts as responsive, or nil if it does not count as responsive now.
     let respondsUntil = node.respondedAt.map { $0 + Self.silenceLimit }.flatMap { $0 > now ? $0 : nil }
     let state = node.accusation?.state(isResponding: respondsUntil != nil, at: now) ?? .alive
     if exchange(&node.applied, with: state) != state { effects.append(.apply(name, state)) }

@@ -6,9 +6,10 @@ import JSON
 package enum ItemOrigin: Sendable, Equatable {
   /// A client request that had an idempotency key.
   case call(BatchManifest.Addition)
-  /// The values or failures among a batch's results, up to the sequence number `through`. Only dead letters (copies of
-  /// a queue's failed tasks) have `workedAt`, because they expire. It is the coordinators' cumulative running time, in
-  /// milliseconds.
+  /// The values or failures among a batch's results, up to the sequence number `through`.
+  ///
+  /// `workedAt` is when the items were added, in milliseconds on a clock that advances only while a coordinator runs.
+  /// It is set only for dead letters (copies of a queue's failed tasks), because they expire.
   case results(of: UUIDv7, through: Int, workedAt: Int64? = nil)
 
   /// Decodes an origin. Returns nil for a request that had no idempotency key.

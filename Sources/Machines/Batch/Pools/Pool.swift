@@ -21,6 +21,7 @@ package struct Pool: Sendable {
   package internal(set) var count = 0
   /// The number of items that tasks hold. A reusable item counts once per loan.
   package internal(set) var leased = 0
+  /// The number of single-use items that are used up.
   package internal(set) var used = 0
   /// The number of items that were dropped, because their tasks failed without side effects too often.
   package internal(set) var failed = 0
@@ -149,6 +150,7 @@ package struct Pool: Sendable {
     leased += 1
     loans[Int(item)] += 1
     // The count can exceed the limit, if the limit was higher when the loans were made.
+    // An item at its limit stays in `lendable`, marked to be skipped.
     if Int(loans[Int(item)]) == maxLoans { staleLendable.insert(item) }
   }
 }

@@ -61,6 +61,7 @@ package struct PoolMachine: Sendable {
     var servedAt: UInt64 = 0
     /// The items that unfinished tasks hold, by task index.
     var leases: [Int: [ItemUse]] = [:]
+    /// Whether tasks are still being created for the batch.
     var isTaking = true
   }
 

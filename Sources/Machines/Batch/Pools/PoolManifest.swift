@@ -22,6 +22,8 @@ package struct PoolManifest: Sendable, Equatable {
     guard let json = try? JSONValue.parse(bytes), let id = json["id"]?.string.flatMap({ UUIDv7($0) }),
       let name = json["name"]?.string, let created = json["created_ms"]?.int
     else { return nil }
+    // `reuse` is absent if no mode has been chosen, 0 for single-use items, and otherwise the number of tasks that can
+    // hold an item at the same time.
     let use: Pool.Use =
       switch json["reuse"]?.int {
       case nil: .undecided

@@ -10,6 +10,7 @@ package struct PoolRecovery: Sendable {
 
   /// The recovered state of one item. It takes four bytes, and is needed only until the `Pool` is built.
   private struct Item: Sendable {
+    /// The number of the item's latest use, or 0 if none is known.
     var use: UInt16 = 0
     var failures: UInt8 = 0
     var state = State.fresh.rawValue
@@ -26,7 +27,8 @@ package struct PoolRecovery: Sendable {
   package private(set) var additions: [BatchManifest.Addition] = []
   /// For each batch whose results are added to this pool, the sequence number of the last result that was covered.
   package private(set) var resultsThrough: [UUIDv7: Int] = [:]
-  /// When results were last added, if that was recorded, in milliseconds of the coordinators' cumulative running time.
+  /// When results were last added, if that was recorded. It is in milliseconds on a clock that advances only while a
+  /// coordinator runs.
   package private(set) var resultsAddedAt: Int64?
   /// Human-readable descriptions of lost data. Empty if nothing was lost.
   package private(set) var corruptionReports: [String] = []
@@ -39,8 +41,10 @@ package struct PoolRecovery: Sendable {
 
   /// The number of items in the log. Only the first `count` of them were acknowledged.
   private var written = 0
+  /// The number of acknowledged items.
   package private(set) var count = 0
   private var items: [Item] = []
+  /// The number of times that a task returned an item to the pool.
   private var returned = 0
   /// Item outcomes that batches have recorded, but that are missing from the pool's log of uses.
   package private(set) var unwritten: [ItemSettlement] = []
@@ -110,8 +114,10 @@ package struct PoolRecovery: Sendable {
   /// - Returns: whether the use changed the item's state.
   private mutating func apply(_ use: ItemUse, _ end: ItemOutcome?) -> Bool {
     let index = Int(use.item)
+    // The use number is 0 for a reusable item, whose uses are not tracked.
     guard use.use > 0, index < max(written, count) else { return false }
     if items.count <= index { items += repeatElement(Item(), count: index + 1 - items.count) }
+    // Accept only a later use, or the outcome of the use that currently holds the item.
     guard use.use > items[index].use || use.use == items[index].use && items[index].state == State.leased.rawValue
     else { return false }
     items[index].use = use.use
@@ -130,6 +136,7 @@ package struct PoolRecovery: Sendable {
   /// Whether this use is the item's latest, and has not ended.
   package func isHeld(_ use: ItemUse) -> Bool {
     let index = Int(use.item)
+    // A reusable item has use number 0, and counts as held if it exists.
     if use.use == 0 { return index < count }
     return index < items.count && items[index].use == use.use && items[index].state == State.leased.rawValue
   }
@@ -152,8 +159,11 @@ package struct PoolRecovery: Sendable {
       return pool
     }
     pool.count = count
+    // Items are taken in order, so `taken` covers those up to the last known use, plus any whose uses may be lost.
     let taken = min(count, items.count + min(count, mayHaveLostUses ? maxLostUses : 0))
     pool.nextUnused = UInt32(taken)
+    // A fresh item in this range has no recorded use, so it is free again unless uses were lost. A returned item is
+    // applied as `unsent`, because its `failures` already include the latest outcome.
     for number in 0..<taken {
       let item = number < items.count ? items[number] : Item()
       switch State(rawValue: item.state) ?? .used {
@@ -164,6 +174,7 @@ package struct PoolRecovery: Sendable {
       case .returned: pool.applyOutcome(ItemUse(item: UInt32(number), use: item.use, failures: item.failures), .unsent)
       }
     }
+    // Items that were dropped after too many failures do not count as returned.
     pool.returned = max(0, returned - pool.failed)
     return pool
   }

@@ -32,6 +32,8 @@ package struct RestoredPools: Sendable {
   package func uses(of batch: borrowing BatchRecovery) -> [(index: Int, items: [ItemUse])] {
     guard let sources = batch.manifest?.poolJoin?.sources else { return [] }
     var tasks: [(index: Int, items: [ItemUse])] = []
+    // `seqs` holds the sequence number of each task's result, or 0 for an unfinished task. `takenItems` is a flat array
+    // with one entry per task and pool.
     for index in batch.seqs.indices where batch.seqs[index] == 0 {
       let uses = batch.takenItems[index * sources.count..<(index + 1) * sources.count]
       let items = zip(uses, sources).map { use, source in byID[source.pool]?.isHeld(use) == true ? use : .none }

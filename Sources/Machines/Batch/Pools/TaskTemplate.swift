@@ -32,6 +32,7 @@ package struct TaskTemplate: Sendable {
   private let secretCount: Int
   /// Default values for the fields that the template omits.
   private let defaults: TaskFields?
+  /// The placeholders that the user wrote for a row's cells, by cell index. Used in error messages.
   private let labels: [String]
 
   /// - Parameters:
@@ -72,6 +73,7 @@ package struct TaskTemplate: Sendable {
     try checkConstants(value)
   }
 
+  /// Whether the value is a string that contains `{{`.
   private static func hasPlaceholder(_ value: JSONValue) -> Bool {
     value.string.map { text in
       let bytes = Array(text.utf8)
@@ -85,6 +87,7 @@ package struct TaskTemplate: Sendable {
       _ = try TaskFields(value)
       return
     }
+    // An unknown member that has a placeholder is written as null, so that its name is still validated.
     let constants = JSONValue.object { writer in
       for member in members {
         if case .constant(let value) = member.value {
@@ -146,6 +149,7 @@ package struct TaskTemplate: Sendable {
           object.key(member.name)
           let inner = location.inside(member.name, type)
           if inner.isURL, case .text(let pieces) = member.value {
+            // A URL is either in a `url` member, or in a flow step's member that is named after the HTTP method.
             let method = member.name == "url" ? try method(among: members, items) : member.name
             object.string(try text(pieces, items, isURL: true, hasSideEffects: FlowPath.hasSideEffects(method)))
           } else {
@@ -161,6 +165,7 @@ package struct TaskTemplate: Sendable {
   }
 
   /// A location in the task's JSON. It distinguishes request URLs from other members that are merely named `url`.
+  /// `name` stands for the task's `id` or `key`.
   private enum Location: Equatable {
     case task, name, arguments, url, elsewhere
     case flow(FlowPath)
@@ -179,6 +184,7 @@ package struct TaskTemplate: Sendable {
     }
   }
 
+  /// The HTTP method that the arguments specify, with its placeholders filled in.
   private func method(
     among arguments: [(name: String, value: Template)], _ items: [JSONValue]
   ) throws(Refusal) -> String? {
@@ -191,6 +197,7 @@ package struct TaskTemplate: Sendable {
     }
   }
 
+  /// The name of a placeholder in error messages.
   private func label(of reference: Reference) -> String {
     reference.tokens.first.flatMap { Int($0) }.flatMap { labels.indices.contains($0) ? labels[$0] : nil }
       ?? reference.text
@@ -226,7 +233,8 @@ package struct TaskTemplate: Sendable {
     guard let source = poolNames.firstIndex(of: reference.name) else {
       throw Refusal(message: "{{\(reference.text)}} names no pool", source: nil)
     }
-    // A column may be called `link|url`.
+    // A column can have a name such as `link|url`, so try the whole text as a member name before treating `|url` as a
+    // function.
     if let column = reference.asMemberName, let value = items[source].at(JSONPointer(tokens: column.tokens)) {
       return value
     }
@@ -261,6 +269,7 @@ extension TaskTemplate {
         for (key, member) in value.members ?? [] {
           members.append((key.string, try template(member, at: pointer.appending(key.string))))
         }
+        // The top-level object is never a single constant, because `checkConstants` examines its members.
         let isFixed = !pointer.tokens.isEmpty && members.allSatisfy(\.value.isConstant)
         return isFixed ? .constant(value) : .object(members)
       }

@@ -28,8 +28,10 @@ package struct QueueChain: Sendable {
   }
 
   package struct Segment: Sendable {
+    /// The segment's position in the chain, counting from 1.
     package let number: Int
     package let id: UUIDv7
+    /// Whether the segment holds ordinary tasks or tasks with a long delay. Each kind has its own newest segment.
     package let kind: SegmentKind
     /// The last `seq` that is durable.
     package fileprivate(set) var results = 0
@@ -39,6 +41,7 @@ package struct QueueChain: Sendable {
     fileprivate var isReleased = false
   }
 
+  /// The summary of a finished segment.
   package struct End: Sendable {
     package let counts: TaskCounts
     package let isCancelled: Bool
@@ -68,7 +71,7 @@ package struct QueueChain: Sendable {
     fileprivate let number: Int
   }
 
-  /// The last result that a cursor has read in one segment.
+  /// The last result that a cursor has read in one segment, with a hash of its NDJSON line for verification.
   package struct Mark: Sendable {
     package let segment: UUIDv7
     package let seq: Int
@@ -95,6 +98,7 @@ package struct QueueChain: Sendable {
   package private(set) var finished = Totals()
   private let id: UUIDv7
   private let limits: Limits
+  /// A random number that changes each time the chain is restored from the journal.
   private let generation: Int
   private var newestNumbers = PerKind<Int?> { _ in nil }
   /// When the newest segment was created or restored.
@@ -102,7 +106,6 @@ package struct QueueChain: Sendable {
   /// The most recently deleted segments. A cursor that had read all results of such a segment is still valid.
   private var deleted: [(number: Int, results: Int)] = []
 
-  /// - Parameter generation: a random number that changes each time the chain is restored from the journal.
   package init(id: UUIDv7, holdsResults: Bool, limits: Limits, generation: UInt32) {
     self.id = id
     self.holdsResults = holdsResults
@@ -150,6 +153,7 @@ package struct QueueChain: Sendable {
 
   package var mayGrow: Bool { unfinished.count < limits.maxUnfinishedSegments }
 
+  /// Returns the policy that decides when to start a new segment. `heads` describes the newest segment of each kind.
   package func rotation(of heads: PerKind<QueueRotation.Head?>) -> QueueRotation {
     QueueRotation(heads, unfinishedSegments: unfinished.count, limits: limits)
   }
@@ -190,11 +194,15 @@ package struct QueueChain: Sendable {
   /// - Returns: the results to read next; nil if there are none yet.
   package func nextRead(_ cursor: inout QueueCursor) throws(CursorError) -> Read? {
     try checkOrigin(of: cursor)
+    // `positions` lists the partly read segments, and `next` is the first segment that the cursor has not started.
+    // `skipped` counts the segments from `next` on that were already deleted when the consumer started, so a different
+    // count means that unread results were deleted since.
     cursor.positions.removeAll(where: isExhausted)
     guard cursor.positions.allSatisfy({ self[$0.number] != nil }), countDeleted(from: cursor.next) == cursor.skipped
     else { throw .expired(resume: skippingDeleted(cursor)) }
     if let read = cursor.positions.lazy.compactMap(unread).first { return read }
     for segment in segments[firstIndex(from: cursor.next)...] {
+      // A gap in the numbers consists of deleted segments, which the cursor now passes.
       cursor.skipped -= segment.number - cursor.next
       cursor.next = segment.number + 1
       cursor.previous = QueueCursor.fingerprint(of: segment.id)
@@ -217,11 +225,15 @@ package struct QueueChain: Sendable {
     return Read(segment: segment.id, after: position.seq, through: segment.results, number: segment.number)
   }
 
+  /// Whether the position is at the last result of a finished or deleted segment.
   private func isExhausted(_ position: QueueCursor.Position) -> Bool {
     self[position.number].map { $0.end != nil && $0.results == position.seq }
       ?? deleted.contains { $0 == (position.number, position.seq) }
   }
 
+  /// Throws unless this chain could have produced the cursor. The cursor must name this queue, agree on the last
+  /// segment that it started, not be ahead of the stored segments or results, and not treat an unfinished segment as
+  /// fully read.
   private func checkOrigin(of cursor: QueueCursor) throws(CursorError) {
     let listed = Set(cursor.positions.map(\.number))
     guard cursor.queue == QueueCursor.fingerprint(of: id), cursor.next - 1 <= segments.last?.number ?? 0,
@@ -238,6 +250,7 @@ package struct QueueChain: Sendable {
     return cursor
   }
 
+  /// The number of deleted segments from `number` on. Numbers are consecutive, so each missing one was deleted.
   private func countDeleted(from number: Int) -> Int {
     (segments.last?.number ?? 0) + 1 - number - (segments.count - firstIndex(from: number))
   }
@@ -253,6 +266,7 @@ package struct QueueChain: Sendable {
   /// Whether acknowledging the cursor would mark another segment.
   package func isWorthAcknowledging(_ cursor: QueueCursor) -> Bool { !acknowledged(by: cursor).isEmpty }
 
+  /// The indexes of the unacknowledged segments that the cursor has read completely.
   private func acknowledged(by cursor: QueueCursor) -> [Int] {
     guard holdsResults else { return [] }
     let listed = Set(cursor.positions.map(\.number))
@@ -266,6 +280,7 @@ package struct QueueChain: Sendable {
     let needed = SegmentKind.allCases.flatMap { kind in
       now - rotatedAt[kind] < limits.predecessorRetention ? latest(2, of: kind).map(\.number) : []
     }
+    // The last segment is never released.
     return segments.dropLast().filter {
       $0.end != nil && !$0.isReleased && ($0.isAcknowledged || !holdsResults) && !needed.contains($0.number)
     }
@@ -292,6 +307,7 @@ package struct QueueChain: Sendable {
 
   // MARK: Segment lookup and totals
 
+  /// The index of the first segment whose number is at least `number`.
   private func firstIndex(from number: Int) -> Int {
     var low = 0
     var high = segments.count
@@ -317,6 +333,7 @@ package struct QueueChain: Sendable {
     count(segments[index], sign: 1)
   }
 
+  /// Adds a finished segment to the totals (`sign` 1), or subtracts it (`sign` -1).
   private mutating func count(_ segment: Segment, sign: Int) {
     guard let end = segment.end else { return }
     if sign > 0 { finished.counts.add(end.counts) } else { finished.counts.subtract(end.counts) }
