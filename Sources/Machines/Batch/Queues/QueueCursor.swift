@@ -5,7 +5,8 @@ import Clockwork
 ///
 /// A segment before `next` has been read completely, unless it has an entry in `positions`. Segments from `next` on are
 /// unread. A consumer starts a segment only when the earlier ones have no unread results, so there are few positions no
-/// matter how far the consumer lags.
+/// matter how far the consumer lags. A fingerprint is a 32-bit hash that detects a cursor that no longer matches the
+/// data.
 package struct QueueCursor: Sendable, Equatable {
   /// The progress within one partly read segment.
   struct Position: Sendable, Equatable {
@@ -57,6 +58,7 @@ package struct QueueCursor: Sendable, Equatable {
     return "\(body).\(String(CRC32C.checksum(Array(body.utf8)[...]), radix: 36))"
   }
 
+  /// Parses `text`: five fixed fields, three fields per position, and the checksum.
   package init?(_ text: String) {
     guard text.utf8.count <= Self.maxBytes else { return nil }
     let fields = text.split(separator: ".").dropLast().compactMap { Int($0, radix: 36) }
@@ -71,6 +73,7 @@ package struct QueueCursor: Sendable, Equatable {
     positions = stride(from: 5, to: fields.count, by: 3).map {
       Position(number: fields[$0], seq: fields[$0 + 1], resultFingerprint: fields[$0 + 2])
     }
+    // Positions must ascend and precede `next`. Encoding the cursor again verifies the checksum.
     let numbers = [0] + positions.map(\.number) + [next]
     guard zip(numbers, numbers.dropFirst()).allSatisfy(<), self.text == text else { return nil }
   }

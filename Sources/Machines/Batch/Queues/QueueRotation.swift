@@ -7,6 +7,7 @@ package struct QueueRotation: Sendable {
     let tasks: Int
     let results: Int
     let bytes: Int
+    /// The time since the segment was created.
     let age: Int64
     /// Also true while the segment waits for an operator's decision because another coordinator may have run its tasks.
     let isPaused: Bool
@@ -29,6 +30,7 @@ package struct QueueRotation: Sendable {
 
   private let heads: PerKind<Head?>
   private let limits: QueueChain.Limits
+  /// Whether the limit on unfinished segments allows another segment.
   private let mayGrow: Bool
 
   package init(_ heads: PerKind<Head?>, unfinishedSegments: Int, limits: QueueChain.Limits) {
@@ -55,8 +57,10 @@ package struct QueueRotation: Sendable {
   ///   queue then refuses new tasks, so its open segment would never fill up.
   package func due(isPinned: Bool) -> SegmentKind? {
     SegmentKind.allCases.first { kind in
+      // A missing ordinary segment is created in advance. A delayed segment is created only when tasks need it.
       guard let head = heads[kind] else { return kind == .ordinary && step(for: kind) == .create(kind) }
-      // Tiny segments would free little, and shorten the time for which idempotency keys are stored.
+      // A finished segment is closed early to free its bytes, but only from an eighth of the maximum size. Tiny
+      // segments would free little, and shorten the time for which idempotency keys are stored.
       let isWorthFreeing = isPinned && head.results == head.tasks && head.bytes >= limits.maxSegmentBytes / 8
       return head.tasks > 0 && (isFull(head) || isWorthFreeing) && mayGrow && !isPaused(kind)
     }
@@ -66,6 +70,7 @@ package struct QueueRotation: Sendable {
     head.tasks >= limits.maxSegmentTasks || head.bytes >= limits.maxSegmentBytes || head.age >= limits.maxSegmentAge
   }
 
+  /// A pause of the ordinary segment applies to both kinds.
   private func isPaused(_ kind: SegmentKind) -> Bool {
     heads[kind]?.isPaused == true || heads[.ordinary]?.isPaused == true
   }

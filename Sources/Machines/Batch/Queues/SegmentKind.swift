@@ -7,6 +7,7 @@ package enum SegmentKind: Sendable, CaseIterable {
 
   private static let longDelayMilliseconds: UInt32 = 600_000
 
+  /// The kind of segment for the tasks of one request (`offer`).
   package init(for offer: borrowing TaskOffer) {
     self = offer.shortestDelay >= Self.longDelayMilliseconds ? .delayed : .ordinary
   }

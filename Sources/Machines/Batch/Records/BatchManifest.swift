@@ -10,8 +10,10 @@ package import Messages
 package struct BatchManifest: Sendable, Equatable {
   /// A hash and the length of a request body. It distinguishes different requests that use the same idempotency key.
   package struct Digest: Sendable, Equatable {
+    /// The two halves of the 128-bit hash.
     package var first: UInt64
     package var second: UInt64
+    /// The body's length in bytes.
     package var count: Int
 
     package init(first: UInt64, second: UInt64, count: Int) {

@@ -7,8 +7,8 @@ package import Messages
 package struct BatchOutcome: Sendable, Equatable {
   package var progress: BatchProgress
   package var finishedAt: Timestamp
-  /// The coordinators' cumulative running time on this journal when the batch ended, in milliseconds. It is 0 if the
-  /// first release wrote the record.
+  /// The total time for which coordinators had run on this journal when the batch ended, in milliseconds. This clock
+  /// stops during downtime. It is 0 if the first release wrote the record.
   package var workedAt: Int64
   /// The sequence number of the last result.
   package var resultCount: Int
@@ -18,18 +18,18 @@ package struct BatchOutcome: Sendable, Equatable {
   package var durations: Histogram
   /// A description of any corruption that was found in the batch's logs. Nil if there was none.
   package var corruptionReport: String?
-  /// Nil if an earlier release wrote the record.
+  /// The batch's errors, grouped by cause. Nil if an earlier release wrote the record.
   package var errors: ErrorGroups?
-  /// Empty if an earlier release wrote the record.
+  /// The results' warnings, counted by code. Empty if an earlier release wrote the record.
   package var warnings = WarningCounts()
-  /// Empty if an earlier release wrote the record.
+  /// The HTTP responses, counted by status. Empty if an earlier release wrote the record.
   package var responses = ResponseCounts()
   /// The settings that the client changed after submission. They also apply when the failed tasks are retried.
   package var change: BatchChange
   /// The `Retry-After` pauses and rate limit intervals that may outlast the batch.
   package var pauses: StoredPauses
-  /// The counts of child tasks that results added or skipped. Nil if there were none, and the batch inherited none from
-  /// a batch that it retries (see `GrowthHistory`).
+  /// How many child tasks the batch's results added or skipped, including counts inherited from a batch that this batch
+  /// retries. Nil if there are none.
   package internal(set) var growth: BatchGrowth?
 
   package init(

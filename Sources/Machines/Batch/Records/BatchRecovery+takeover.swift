@@ -2,7 +2,10 @@ package import Clockwork
 import Messages
 
 /// Takeover: after a restart or failover, the coordinator reconciles a batch that it recovered from the journal with
-/// the shards that the nodes still hold. A task that is not repeatable must never run twice.
+/// the shards that the nodes still hold. To adopt a shard is to reconnect to it instead of sending its tasks again.
+///
+/// A task that is not repeatable must never run twice, so the journal records its shard in `sent`. A task has no result
+/// yet if its entry in `seqs` (the results' sequence numbers) is 0.
 extension BatchRecovery {
   /// - Parameters:
   ///   - heldShards: the batch's shards that nodes still hold, including finished shards.
@@ -16,6 +19,7 @@ extension BatchRecovery {
     var table = table
     table.pendingParents = growth.pending.count
     markPossiblyExecutedTasks(in: &table)
+    // Restore `Retry-After` pauses and the intervals of slow rate limits (paces), relative to the batch's creation.
     table.pause(pauses.mapValues { manifest?.age(at: $0) ?? 0 })
     table.paces = paces.sorted { $0.key.hash < $1.key.hash }.map {
       ($0.key, manifest?.age(at: $0.value.until) ?? 0, .milliseconds($0.value.interval))
@@ -25,6 +29,7 @@ extension BatchRecovery {
     // the journal names that shard. An earlier shard could report that the task never ran, while it is in fact running.
     table.adopted = heldShards.sorted { $0.wireID > $1.wireID }.compactMap { shard in
       var shard = shard
+      // For any other task, skip the shards whose failure report is already in the journal.
       shard.indexes.removeAll { [id = shard.wireID] in
         sent[$0].map { $0.shard != id } ?? reportedShards[$0]?.contains(id) ?? false
       }
@@ -79,6 +84,8 @@ extension BatchRecovery {
     var ends: [TaskEnd] = []
     var unconfirmed: [Sent: [UInt32]] = [:]
     for (index, sent) in sent.sorted(by: { $0.key < $1.key }) where !heldTasks.contains(index) {
+      // The node can prove non-delivery only with the shard history that it had when the shard was sent. If its current
+      // history is unknown, assume that it is the same.
       let mayBeProven = sent.history.map { $0 == history(sent.node) ?? $0 } ?? false
       guard hasReported(sent.node), !mayBeProven || listed.contains(sent.shard) else {
         unconfirmed[sent, default: []].append(index)

@@ -45,18 +45,22 @@ package struct BatchRecovery: Sendable {
   package private(set) var resultOffsets = SparseIndex()
   /// For each task index, the `seq` of the task's result, or 0 if it has none.
   package private(set) var seqs: [UInt32] = []
+  /// An estimate of the journal space that the unfinished tasks' results will need.
   package private(set) var expectedResults = ExpectedResults()
   /// The greatest `seq`.
   package private(set) var resultCount = 0
+  /// Node names, by the number that result records use for them.
   package private(set) var nodeNames: [UInt16: String] = [:]
   /// The lowest node number above all those in the log, including numbers whose name record is lost. Reusing a number
   /// would attribute the first node's results to a second node.
   package private(set) var nextNode: UInt16 = 0
+  /// The number of results from each node.
   package private(set) var nodeCounts: [String: Int] = [:]
   package private(set) var durations = Histogram()
   package private(set) var errors = ErrorGroups()
   package private(set) var warnings = WarningCounts()
   package private(set) var responses = ResponseCounts()
+  /// The number of failed attempts that did not end their task.
   package private(set) var retried = 0
   /// The first `noteLimit` failed attempts that were followed by a retry.
   package private(set) var notes: [Note] = []
@@ -69,6 +73,7 @@ package struct BatchRecovery: Sendable {
   /// For each rate limit key with a long interval between starts, the end and the length of its latest interval, in
   /// milliseconds.
   private(set) var paces: [TaskKey: (until: Int64, interval: UInt32)] = [:]
+  /// The same pauses and intervals by rate limit key, in the form that is stored when the batch ends.
   package private(set) var keyPauses = StoredPauses()
   /// Node failures that interrupted tasks, oldest first.
   package private(set) var losses: [JournalRecord.LossRecord] = []
@@ -76,6 +81,7 @@ package struct BatchRecovery: Sendable {
   package private(set) var isPaused = false
   /// The reason for the pause, if a coordinator paused the batch itself.
   package private(set) var stopReason: String?
+  /// The settings that were changed after submission, merged.
   package private(set) var change = BatchChange()
   /// The pool items that the tasks took, in task order. Each task has one entry per pool.
   package private(set) var takenItems: [ItemUse] = []
@@ -145,7 +151,7 @@ package struct BatchRecovery: Sendable {
     if task.forbidsHedging { table.forbidHedging(table.count - 1) }
   }
 
-  /// Appends the items of the tasks from `first` on. Earlier tasks whose `taken` record is lost get placeholders.
+  /// Appends the pool items of the tasks from `first` on. Earlier tasks whose `taken` record is lost get placeholders.
   private mutating func appendTakenItems(_ items: [ItemUse], _ width: Int, from first: Int) {
     guard width > 0, takenItems.count <= first * width else {
       invalidRecordCount += 1
@@ -164,6 +170,7 @@ package struct BatchRecovery: Sendable {
     }
   }
 
+  /// Applies an `accepted` record, which commits the first `total` tasks. `json` is the batch's manifest.
   private mutating func accept(_ total: Int, _ json: ArraySlice<UInt8>, through end: Int) {
     guard let value = try? JSONValue.parse(json), var manifest = BatchManifest(value) else {
       invalidRecordCount += 1
@@ -197,6 +204,7 @@ package struct BatchRecovery: Sendable {
   mutating func endTasks(_ scanner: RecordScanner) {
     recordCorruption(scanner, in: "tasks.log")
     if scanner.corruptionEnd > committedEnd {
+      // The uncommitted tasks that are intact, plus the most records that could fit in the corrupt bytes.
       maxLostTailTasks = table.count - committedTaskCount + scanner.corruptBytes / RecordFrame.headerBytes
     }
     dropUncommitted()
@@ -204,6 +212,7 @@ package struct BatchRecovery: Sendable {
       corruptionReports.append("\(lostTasks.count) tasks are lost, the first of them \(lostTasks[0])")
     }
     seqs.removeLast(seqs.count - table.count)
+    // Trim or pad `takenItems` to exactly one entry per task and pool.
     guard let width = manifest?.poolJoin?.sources.count else { return }
     let count = table.count * width
     if takenItems.count > count { takenItems.removeLast(takenItems.count - count) }
@@ -235,6 +244,7 @@ package struct BatchRecovery: Sendable {
         return
       }
       change.merge(later)
+      // `doubt` is set if another coordinator may have run some of the batch's tasks.
       if later.doubt != nil { invalidateDeliveryProofs() }
       // A pending operator decision implies a pause. The pause has its own record after this one, which may be lost.
       if later.doubt?.decision == .pending { isPaused = true }
@@ -252,17 +262,20 @@ package struct BatchRecovery: Sendable {
     }
   }
 
+  /// Whether the task is committed. Also sets `hasSeenUnknownTask` if it is not.
   private mutating func isAccepted(_ index: Int) -> Bool {
     if index >= seqs.count { hasSeenUnknownTask = true }
     return index < seqs.count
   }
 
+  /// Applies a failed attempt. `counted` is the number of attempts counted against the task so far.
   private mutating func addAttempt(of index: Int, counted: UInt16, _ detail: [UInt8]) {
     let note = AttemptNote(detail)
     if let shard = note?.shard {
       reportedShards[UInt32(index), default: ReportedShards()].add(
         shard, endsAttempt: counted > table.attempts(of: index))
     }
+    // A task that has timed out is not hedged (duplicated on a second node), because it may time out again.
     if note?.error["code"]?.string == ErrorCode.timeout.rawValue { table.forbidHedging(index) }
     retried += 1
     sent[UInt32(index)] = nil

@@ -14,6 +14,7 @@ package struct BodyDigest: Equatable {
     var second = value.second
     var count = value.count
     for byte in bytes {
+      // The first half is 64-bit FNV-1a. The second half is an independent multiply-xorshift hash.
       first = (first ^ UInt64(byte)) &* 0x0000_0100_0000_01b3
       second = (second &+ UInt64(byte) &+ 1) &* 0x9fb2_1c65_1e98_df25
       second ^= second >> 29

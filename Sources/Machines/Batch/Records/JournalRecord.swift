@@ -3,10 +3,12 @@ package import Messages
 
 /// A record in one of the journal's logs, and its binary encoding.
 ///
-/// Each batch has a task log (`accepted` to `code`), a result log (`node` to `paced`) and an `ended` log (`ended` to
-/// `gone`). The tasks of each request are followed by an `accepted` record. Tasks without one were never acknowledged
-/// to the client. The remaining records belong to the logs of a pool, which is a collection of input values (items)
-/// from which tasks are built.
+/// The cases are grouped by log:
+/// - A batch's task log has `accepted` to `code`. The tasks of each request are followed by an `accepted` record. Tasks
+///   without one were never acknowledged to the client.
+/// - A batch's result log has `node` to `paced`.
+/// - A batch's `ended` log has `ended` to `gone`.
+/// - The remaining cases belong to a pool, a collection of input values (items) from which tasks are built.
 package enum JournalRecord: Sendable {
   enum Kind: UInt8 {
     case accepted = 1, lane, task, closed, taken, keys, context, growth, code
@@ -67,7 +69,8 @@ package enum JournalRecord: Sendable {
   /// The pool's manifest, as JSON. A later record replaces an earlier one.
   case pool(ArraySlice<UInt8>)
   case item(number: UInt32, bytes: ArraySlice<UInt8>)
-  /// Commits all items with a number below `total`. `origin` is the encoded `ItemOrigin` of the newly added items.
+  /// Commits all items with a number below `total`. `origin` is an encoded `ItemOrigin`, which says where the newly
+  /// added items came from.
   case itemsAccepted(total: Int, origin: ArraySlice<UInt8>)
   /// The pool accepts no more items.
   case poolClosed
@@ -168,11 +171,13 @@ package enum JournalRecord: Sendable {
     list(&reader, bytes: 4) { $0.uint32() }
   }
 
+  /// Reads a 32-bit count, followed by that many elements of `bytes` bytes each.
   private static func list<Element>(
     _ reader: inout RecordReader, bytes: Int, _ element: (inout RecordReader) -> Element
   ) -> [Element] {
     let count = Int(reader.uint32())
     guard count <= reader.remaining.count / bytes else {
+      // The count is impossible. Reading past the end marks the reader as truncated.
       _ = reader.bytes(.max)
       return []
     }

@@ -7,6 +7,7 @@
 /// The marker lets a reader resynchronize after corruption. The checksum covers the length, so that a corrupt length is
 /// also detected.
 package enum RecordFrame {
+  /// "Ign1" as a little-endian integer.
   static let marker: UInt32 = 0x316e_6749
   package static let headerBytes = 12
 
@@ -40,6 +41,7 @@ package enum RecordFrame {
   ) -> ReadResult {
     let available = bytes.count - position
     guard available >= headerBytes else {
+      // A partial header is valid as long as it matches the start of the marker.
       let isBeginning = (0..<min(4, available)).allSatisfy {
         bytes[position + $0] == UInt8(marker >> UInt32(8 * $0) & 0xff)
       }

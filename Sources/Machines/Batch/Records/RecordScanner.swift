@@ -64,6 +64,7 @@ package struct RecordScanner {
   private mutating func scan(isLast: Bool, _ record: (Int, ArraySlice<UInt8>) -> Bool) -> Bool {
     let bytes = bytes
     var position = next
+    // The log offset of `bytes[0]`.
     let offset = offset - next
     var wantsMore = true
     var pendingChecksum = RecordFrame.PartialChecksum()
@@ -102,6 +103,7 @@ package struct RecordScanner {
     }
   }
 
+  /// The next possible start of a record. Only the marker's first byte is compared.
   private func nextMarker(in bytes: [UInt8], from start: Int) -> Int {
     let first = UInt8(RecordFrame.marker & 0xff)
     return bytes[start...].firstIndex(of: first) ?? bytes.count

@@ -40,7 +40,7 @@ package struct RecordSearch: Sendable {
   private var foundBytes = 0
   /// The records found so far, in ascending order. A record that is corrupt or does not exist is omitted.
   package private(set) var found: [JournalRecord] = []
-  /// Where the record after the last found one begins.
+  /// The number and offset of the record that follows the last record found.
   package private(set) var end: SparseIndex.Entry?
 
   /// - Parameters:
@@ -116,7 +116,7 @@ package struct RecordSearch: Sendable {
       let read = reads[nextRead]
       if !(read.isFirstPiece && read.isLastPiece && skim(bytes, of: read)) { scan(bytes, of: read) }
       nextRead += 1
-      // The rest of a long span is of no use once its records are found.
+      // Skip the remaining pieces of a long span once its records are found.
       while nextRead < reads.count, reads[nextRead].wantedEnd <= nextWanted { nextRead += 1 }
     }
     return true
@@ -188,6 +188,7 @@ package struct RecordSearch: Sendable {
     var scanner = read.isFirstPiece ? RecordScanner(from: read.range.lowerBound) : exchange(&scanner, with: .init())
     let wantsMore = scanner.feed(bytes) { examine($1, at: $0, upTo: read.wantedEnd) }
     guard wantsMore else { return }
+    // Keep the scanner for the span's next piece, unless the span or the log ends here.
     guard read.isLastPiece || bytes.count < read.range.count else { return self.scanner = scanner }
     // Records may follow a corrupt length that points beyond the range.
     _ = scanner.finish { examine($1, at: $0, upTo: read.wantedEnd) }

@@ -12,6 +12,7 @@ package struct RecordWriter {
       $0.append(kind.rawValue)
     }
     body(&self)
+    // Fill in the header: the marker, the length at offset 8, and the checksum at offset 4.
     put(RecordFrame.marker, at: start)
     put(UInt32(bytes.count - start - RecordFrame.headerBytes), at: start + 8)
     put(bytes.withUnsafeBytes { CRC32C.checksum(UnsafeRawBufferPointer(rebasing: $0[(start + 8)...])) }, at: start + 4)

@@ -96,7 +96,9 @@ package struct RetryLink: Sendable, Equatable {
 extension RetryLink {
   /// Collects the links of a new batch, one task at a time.
   package struct Builder {
+    /// Links that have reached `maxRuns`.
     private var full: [RetryLink] = []
+    /// The runs of the link that is still being filled, by source batch.
     private var open: [UUIDv7: [Run]] = [:]
     private var runCount = 0
 

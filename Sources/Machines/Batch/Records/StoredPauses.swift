@@ -16,7 +16,8 @@ package struct StoredPauses: Sendable, Equatable {
   private var pauses: [TaskKey: End] = [:]
   private var paces: [TaskKey: End] = [:]
 
-  /// The number of pauses, and of paces, that survive trimming. The entries that end last are retained.
+  /// Once there are twice this many pauses, only this many are retained: those that end last. The same applies to
+  /// paces.
   private static let retainedKeyCount = 1_000
   /// The JSON member that holds the paces. Older releases skip it, because its name is not a hexadecimal key.
   private static let pacesName = "paces"

@@ -9,7 +9,8 @@ extension JournalRecord {
     /// The maximum number of attempts.
     package var attempts: UInt16
     package var isRepeatable: Bool
-    /// Whether the task's type, as the nodes define it, decides if the task is repeatable.
+    /// Whether `isRepeatable` (safe to run more than once) is instead taken from the task's type, as the nodes define
+    /// it.
     package var followsType: Bool
     /// Whether the task is invalid, and so is never sent. Such a task was built from a template or added by a result.
     package var isRefused: Bool
@@ -50,6 +51,7 @@ extension JournalRecord.TaskRecord {
     let lane = reader.uint32()
     let attempts = reader.uint16()
     let flags = reader.uint8()
+    // Flag bits: 1 repeatable, 2 invalid, 4 follows its type, 8 has coordinator fields, 16 no hedging, 32 has `once`.
     let once = flags & 32 != 0 ? OnceKey(hash: reader.uint64()) : nil
     let id = reader.bytes(Int(reader.uint32()))
     self.init(

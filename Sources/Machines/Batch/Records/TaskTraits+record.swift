@@ -3,8 +3,8 @@ import Messages
 
 /// The journal encoding of `TaskTraits`, the scheduling properties that a group of tasks shares.
 ///
-/// The original format had only the type, priority, key and limit. Newer fields follow those, and each is present only
-/// if its flag is set. The start time has no flag, and is present if the record has bytes left.
+/// The original format had only the type, priority, rate limit key and limit. Newer fields follow those, and each is
+/// present only if its flag is set. The start time has no flag, and is present if the record has bytes left.
 extension TaskTraits {
   private struct Flags: OptionSet {
     let rawValue: UInt8

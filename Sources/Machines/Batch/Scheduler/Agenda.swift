@@ -4,9 +4,11 @@ import Messages
 /// Work that the scheduler's components defer until the end of `Scheduler.handle`, so that they need not call each
 /// other.
 ///
-/// A lane is a FIFO queue of one batch's tasks that are scheduled alike. Routing puts a lane in a run queue, from which
-/// nodes are served. A key is a host or custom string by which tasks are rate limited and routed. A node's credit is
-/// the number of additional tasks that it can be sent. A store is a destination for downloads.
+/// - A lane is a FIFO queue of one batch's tasks that are scheduled alike.
+/// - Routing puts a lane in a run queue, from which nodes are served.
+/// - A key is a host or custom string by which tasks are rate limited and routed.
+/// - A node's credit is the number of additional tasks that it can be sent.
+/// - A store is a destination for downloads.
 struct Agenda: Sendable {
   enum Event: Sendable {
     /// Nodes have joined, left, or changed which tasks they accept. `opened` is true if a node may have become the
@@ -21,8 +23,8 @@ struct Agenda: Sendable {
     case hasLosses(BatchID)
     /// The batch has queued tasks that are suspected of crashing nodes.
     case hasSuspects(BatchID)
-    /// The shard went to an older node that does not acknowledge shards. Its tasks count as started after a period of
-    /// silence.
+    /// The shard went to a node of an older release, which does not acknowledge shards. Its tasks count as started if
+    /// the node reports nothing within a timeout.
     case awaitsSilence(ShardID)
     /// A `Retry-After` from this node has paused the key.
     case keyPaused(TaskKey, by: NodeID)
@@ -86,6 +88,7 @@ enum SchedulerTimer: Sendable {
   case node(NodeID)
   /// Recheck a store that the node could not write to.
   case failedStore(String, NodeID)
+  /// Recheck a node that was suspended for failing one kind of task.
   case suspendedNode(NodeID)
   /// Continue routing the backlog of lanes.
   case routing

@@ -19,7 +19,9 @@ struct Ledger: Sendable {
   var nodes: NodeTable
   var keys = KeyTable()
   var shards = ShardTable(vacant: ShardState(batch: .none, node: .none, hasGate: false, at: .zero))
+  /// Detects nodes that cannot reach hosts that other nodes can reach.
   var outliers: OutlierDetector
+  /// The nodes that are barred from some kinds of task, because they keep failing them.
   var suspensions = SuspensionTable()
   var failedStores = FailedStores()
   /// Work that is deferred until the end of the current input.
@@ -125,8 +127,8 @@ struct Ledger: Sendable {
     if !isEmpty { agenda.route(ref) }
   }
 
-  /// Adjusts the number of queued tasks of the lane's key. Only a batch's first lanes are counted, because with a
-  /// million hosts the counters would use more memory than the batch.
+  /// Adjusts the number of queued tasks of the lane's key. Only a batch's first `maxLanesCounted` lanes are counted,
+  /// because with a million hosts the counters would use more memory than the batch.
   mutating func countQueued(_ tasks: Int, in ref: LaneRef) {
     let lane = batches[ref.batch].lanes[ref.lane.offset]
     guard tasks != 0, ref.lane.offset < SchedulerLimits.maxLanesCounted, let subject = lane.target.subject else {
@@ -134,6 +136,7 @@ struct Ledger: Sendable {
     }
     let key = keys.open(subject)
     keys.countQueued(tasks, of: key)
+    // A key is only a hash, so it remembers an example task from which its name can be read.
     if tasks > 0 { keys.setExample(Int(lane.head), in: ref.batch, of: key) } else { keys.markChanged(key) }
   }
 
@@ -155,6 +158,7 @@ struct Ledger: Sendable {
     batches[ref.batch].start(
       number, from: ref.lane, in: shard, stage, typeIsRepeatable: nodes[profile.type].isRepeatable, into: &entries)
     if !batches[ref.batch].losses.isEmpty {
+      // Each node counts its tasks that have losses, to judge which task is to blame if the node crashes.
       nodes[node].crashes.mark(entries[first...].count { batches[ref.batch].tasks[Int($0.index)].hasLosses })
     }
     let key = enter(Transition(tasks: number, from: nil, to: stage), profile, shard, last: entries[entries.count - 1])
@@ -196,6 +200,8 @@ struct Ledger: Sendable {
     return Shard.Entry(index: UInt32(index), attempt: task.attempts + 1, isRepeatable: task.isRepeatable)
   }
 
+  /// Finalizes a shard that `openShard` created, and counts it against its node.
+  ///
   /// - Returns: nil for an empty shard, which is discarded.
   mutating func commit(_ shard: ShardID, _ entries: [Shard.Entry]) -> Shard? {
     guard !entries.isEmpty else {
@@ -209,12 +215,15 @@ struct Ledger: Sendable {
     return Shard(id: shard, node: nodes[node].name, batch: batches[shards[shard].batch].id, entries: entries)
   }
 
-  /// A task that needs only a free slot on its node counts as started immediately. Other tasks wait for a start report.
+  /// A task that needs only a free slot on its node counts as started immediately. Other tasks wait for the node to
+  /// report their start: those with a key or host, flows (sequences of requests), and those that run in a worker
+  /// process.
   private func initialStage(_ profile: LaneProfile, on node: NodeID) -> Stage {
     profile.target != .none || nodes[profile.type].isFlow || nodes[node].isWorker(nodes[profile.type].name)
       ? .sent : .started
   }
 
+  /// Counts tasks that enter a shard, and charges them to their key's limit. `last` is the last of those tasks.
   @discardableResult
   private mutating func enter(
     _ transition: Transition, _ profile: LaneProfile, _ shard: ShardID, last: Shard.Entry
@@ -224,6 +233,7 @@ struct Ledger: Sendable {
     keys.setExample(Int(last.index), in: batch, of: key)
     guard let limit = profile.limit else { return key }
     keys[key].limiter.charge(transition.tasks, limit, hasGate: shards[shard].hasGate, at: now)
+    // Journal the interval of a slow rate limit, so that a restarted coordinator still obeys it.
     if let rate = limit.ratePerSecond, case let interval = Duration(secondsClamped: 1 / rate),
       interval >= SchedulerLimits.minJournaledInterval, let start = keys[key].limiter.lastStart
     {
@@ -257,6 +267,7 @@ struct Ledger: Sendable {
     let transition = Transition(from: task.stage, to: nil, milliseconds: milliseconds, isFailure: isFailure)
     nodes[node].taskLeft(wasAcknowledged: shards[shard].isAcknowledged)
     if task.hasLosses { nodes[node].crashes.mark(-1) }
+    // Fast path: there are no counts per key or per worker to update.
     if batches[batch].lanes[task.lane.offset].target == .none, !nodes[node].hasWorkers {
       shards[shard].apply(transition)
     } else {
@@ -282,6 +293,7 @@ struct Ledger: Sendable {
     keys[key].limiter.refund(limit, at: now)
   }
 
+  /// Updates the counts of the shard, of the node's workers and of the key. Returns the key, if the tasks have one.
   @discardableResult
   private mutating func apply(_ transition: Transition, _ profile: LaneProfile, _ shard: ShardID) -> KeyID? {
     let node = shards[shard].node
@@ -318,6 +330,8 @@ struct Ledger: Sendable {
     effects.append(.taskEnded(result(index, of: shard, status, detail, end)))
   }
 
+  /// Builds a task's final result.
+  ///
   /// - Parameter uncounted: attempts that the task has made, but that `TaskSlot.attempts` does not include.
   @inline(__always) func result(
     _ index: Int, of shard: ShardID, _ status: TaskState, _ detail: TaskEnd.Detail, _ end: AttemptResult?,
@@ -401,6 +415,8 @@ struct Ledger: Sendable {
     timers.add(due, .scheduled(batch, kind))
   }
 
+  /// Pauses a key for a `Retry-After`.
+  ///
   /// - Returns: whether the key was not paused before.
   @discardableResult
   mutating func pause(_ key: TaskKey, until end: Instant) -> Bool {

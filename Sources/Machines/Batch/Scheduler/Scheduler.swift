@@ -61,6 +61,7 @@ package struct Scheduler: Sendable {
     } else {
       _ = ledger.agenda.drainTouched()
     }
+    // Hedging and recalls use spare capacity, so they wait until dispatch has served all nodes.
     if !planner.isInRound {
       hedger.sendCopies(isFull: isFull, &ledger)
       if exchange(&isReviewDue, with: false) { recaller.review(mayMove: !isFull, &ledger) }
@@ -102,6 +103,7 @@ package struct Scheduler: Sendable {
     case .change(let id, let change):
       guard let batch = findActive(id) else { return }
       BatchControl.change(batch, change, &ledger)
+      // `doubt` is set if another coordinator may have run some of the batch's tasks.
       if let doubt = change.doubt { ledger.batches[batch].abandonment = Abandonment(doubt) }
       abandon(batch)
       ledger.endIfDone(batch)
@@ -115,6 +117,7 @@ package struct Scheduler: Sendable {
     case .keyPaused(let key, let left): ledger.pause(key, until: ledger.now + left)
     case .keyPaced(let key, let left, let interval): ledger.restorePace(of: key, until: ledger.now + left, interval)
     case .resultStorageFull(let isFull):
+      // Continue only if the storage was full and no longer is.
       guard exchange(&self.isFull, with: isFull), !isFull else { return }
       ledger.agenda.touchAllNodes()
       hedger.unblock(&ledger)
@@ -140,6 +143,7 @@ package struct Scheduler: Sendable {
       case .review: isReviewDue = true
       case .routing: planner.resumeRouting()
       case .dispatch: planner.resumeDispatch(&ledger)
+      // This timer only wakes the scheduler. The timeouts are handled below.
       case .silence: break
       }
     }
@@ -255,6 +259,7 @@ package struct Scheduler: Sendable {
     for change in ledger.outliers.drainChanges() {
       switch change {
       case .moved(let host, let node):
+        // The host was routed away from the node, so recall the host's tasks that still wait there.
         let backlog = ledger.keys.id(of: host.key).map { ledger.keys[$0].backlog(on: node, port: host.port) }
         if backlog?.occupancy.held ?? 0 > 0 { vacated.insert(node) }
       case .ejected(let node):
@@ -305,10 +310,12 @@ package struct Scheduler: Sendable {
     case .finished where !hasTasks: break
     case .left, .recalled: break
     case .withheld:
+      // The tasks could not be read from the journal, so the batch backs off.
       guard hasTasks, ledger.batches.isActive(batch), !ledger.batches[batch].isSuspended else { break }
       ledger.batches[batch].setWithheld(true)
       ledger.timers.add(ledger.now + SchedulerLimits.withheldBackoff, .withheld(batch))
     case .refused(let retryAfter): ledger.backOff(node, atLeast: retryAfter)
+    // A shard that finishes while it still has unfinished tasks counts as a failure of the node.
     case .finished, .broken, .died, .garbled, .notSent: ledger.backOff(node)
     }
     settlement.close(shard, end, &ledger)

@@ -123,12 +123,14 @@ package final class TaskEnd: Sendable {
   /// The time from when the task was added until its last attempt started.
   package let queuedMilliseconds: Double
   package let durationMilliseconds: Double
+  /// The task's host and rate limit key.
   package let target: TaskTarget
   /// How long after its scheduled time the task ran; nil if it had no scheduled time.
   package let lateMilliseconds: Double?
   /// Child tasks that this task adds to its batch. If this is set, the batch does not end until `Input.parentsSettled`
   /// has counted this result.
   package let additions: TaskAdditions?
+  /// Details from the worker process that ran the task, if one did.
   package let worker: WorkerReport?
   package let warnings: TaskWarnings?
 
@@ -164,8 +166,8 @@ package final class TaskEnd: Sendable {
   }
 }
 
-/// The time until which a task must wait, along with all other tasks that have its key (the host or custom name by
-/// which tasks are rate-limited).
+/// A pause of a rate limit key (a host or custom name), which applies to all tasks with that key. `index` is the task
+/// that caused the pause.
 package struct KeyPause: Sendable {
   package let batch: UUIDv7
   package let index: Int

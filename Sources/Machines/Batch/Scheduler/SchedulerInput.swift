@@ -12,7 +12,7 @@ extension Scheduler {
     case batchAdded(UUIDv7, TaskTable)
     /// More tasks are durable in the journal. They were added to an open batch, or are children that its tasks created.
     case tasksAdded(UUIDv7, TaskTable)
-    /// `count` results that create child tasks have finished adding their children.
+    /// `count` results that create child tasks (their parents) have finished adding those children.
     case parentsSettled(UUIDv7, count: Int)
     /// An open batch was closed permanently, and accepts no more tasks.
     case batchClosed(UUIDv7)

@@ -35,7 +35,7 @@ enum SchedulerLimits {
   static let maxOpenShardsPerNode = 1_024
   /// How long the scheduler waits for more credit when a node has too little for a full shard.
   static let linger: Duration = .milliseconds(100)
-  /// One in this many slots of a node is reserved for batches with few outstanding tasks.
+  /// A node's send window divided by this number is reserved for batches with few outstanding tasks.
   static let reserveDivisor = 64
   /// How far a batch that could not run may lag in fair-share scheduling, in tasks divided by the weight of their
   /// priority. This limits the burst with which the batch catches up.
@@ -64,7 +64,7 @@ enum SchedulerLimits {
 
   // MARK: Queues on nodes
 
-  /// However slow the tasks are, a node may queue one task for every this many worker processes or connections.
+  /// However slow the tasks are, a node may queue one task per this many worker processes or connections.
   static let slotsPerQueuedTask = 16
   /// A node's queue is sized to drain within `targetShardDuration`. A task that is held for this long shows that tasks
   /// are slower than estimated.
@@ -82,8 +82,8 @@ enum SchedulerLimits {
   /// For a node without a gate, the largest burst is the number of tasks that the rate limit allows in this time, but
   /// at least one.
   static let limitBurst: Duration = .milliseconds(20)
-  /// When a key's highest rate is determined, a rate still counts for this long after it would have allowed the next
-  /// start.
+  /// The scheduler tracks the highest rate limit in use for each key. A limit still counts as in use for this long
+  /// after it would have allowed the next start.
   static let rateRetention: Duration = .milliseconds(250)
   /// When a key tracks this many different limits, the unused ones are dropped.
   static let maxLimitsPerKey = 64
@@ -158,7 +158,7 @@ enum SchedulerLimits {
   static let rejectionWeight = 6
   /// A task has outlived a loss once it has run for this multiple of the time that it had run before that loss.
   static let survivalFactor: UInt32 = 2
-  /// A task that starts within this time counts as started when its shard was sent.
+  /// A task that starts within this time after its shard was sent counts as started at the time of sending.
   static let promptStart: Duration = .seconds(1)
   /// Up to this many suspects with early losses get a trial each. Larger numbers are split into this many groups.
   static let maxSuspectsTriedAlone = 64

@@ -87,6 +87,7 @@ struct ShardState: Sendable {
   /// Updates the counts after tasks have entered the shard, changed their stage or left the shard.
   mutating func apply(_ transition: Transition) {
     if let from = transition.from, from != .started { unstarted -= transition.tasks }
+    // Tasks leave the shard (`to` is nil) one at a time.
     if let to = transition.to { unstarted += to == .started ? 0 : transition.tasks } else { remaining -= 1 }
   }
 

@@ -66,7 +66,7 @@ struct Transition {
   /// Whether that attempt has failed.
   var isFailure = false
 
-  /// Whether the tasks are now known to have started.
+  /// Whether this transition first shows that the tasks have started. A completed attempt implies a start.
   var isStart: Bool { from != nil && from != .started && (to == .started || milliseconds != nil) }
 }
 
@@ -89,6 +89,7 @@ struct Occupancy: Equatable, Sendable {
     counts.clamp(lowerBound: .zero, upperBound: SIMD4(repeating: max(0, counts[0])))
   }
 
+  /// How much one task in this stage contributes to each element of `counts`.
   private static func unit(_ stage: Stage?) -> SIMD4<Int32> {
     switch stage {
     case nil: .zero

@@ -13,12 +13,15 @@ package struct DeadLetterIndex: Sendable {
   package private(set) var lastExaminedSeq = 0
   /// When items were last copied, in milliseconds of the coordinators' cumulative running time.
   package private(set) var copiedAt: Int64 = 0
+  /// The numbers of items in the states `pending` and `retried`.
   package private(set) var pending = 0
   package private(set) var retried = 0
   private var states: [State] = []
 
   package init() {}
 
+  /// Restores the index from the journal. The log is stored as a pool (the journal's generic collection of items), in
+  /// which the outcome `used` stands for `retried` and any other outcome for `dismissed`.
   package init(_ recovery: PoolRecovery, of name: DeadLetterLogName) {
     append(recovery.count, through: recovery.resultsThrough[name.segment] ?? 0, at: recovery.resultsAddedAt ?? 0)
     for item in 0..<recovery.count {

@@ -26,6 +26,7 @@ package struct DeadLetterKey: Sendable, Equatable {
     var items: [Int] = []
     for run in lines[2].split(separator: ",") {
       let ends = run.split(separator: "-").map { UInt32($0).map(Int.init) }
+      // Ranges must ascend without overlapping, and contain at most `maxItems` items in total.
       guard ends.count <= 2, let first = ends.first ?? nil, let last = ends.last ?? nil, first > items.last ?? -1,
         (first..<first + Self.maxItems - items.count).contains(last)
       else { return nil }

@@ -27,7 +27,6 @@ package struct DeadLetterRetention: Sendable {
   package var exemptQueues: Set<UUIDv7> = []
   private let byteLimit: Int
   private let ageLimit: Int64
-  /// By queue.
   private var logsByQueue: [UUIDv7: QueueLogs] = [:]
   private var count = 0
   private var bytes = 0

@@ -41,6 +41,7 @@ struct Abandonment: Sendable {
     state.isArmed = state.isUnderWay(tasks: count)
     ledger.batches[batch].abandonment = state
     if state.isArmed {
+      // A scan that stopped early waits for a type. Otherwise it only yields to the event loop.
       ledger.timers.add(ledger.now + (state.cursor < end ? typeRecheckInterval : .nanoseconds(1)), .abandoning(batch))
     }
     return !state.isArmed

@@ -12,7 +12,8 @@ extension AttemptError {
   /// Whether the task never reached a worker process, because the node could not start one.
   var isWorkerStartFailure: Bool { code == .workerCrashed && !mayHaveActed }
 
-  /// Whether the node could not load the task's uploaded code. Another node may still be able to run the task.
+  /// Whether the node declined the task, because it could not load the task's uploaded code. Another node may still be
+  /// able to run the task.
   var isDecline: Bool { hasFailedToLoad && !mayHaveActed }
 }
 
@@ -68,13 +69,15 @@ extension AttemptError {
   ///
   /// - Parameter task: the task's state before this attempt was counted.
   func resultJSON(for task: TaskSlot) -> ArraySlice<UInt8> {
-    // A POST with an idempotency key is repeatable (safe to run twice), but a client may resubmit a corrected version
-    // only if no attempt had side effects. So such a task also gets `may_have_executed`.
+    // `may_have_executed` is normally only for tasks that are not repeatable (safe to run twice). A POST with an
+    // idempotency key is repeatable, but a client may resubmit a corrected version only if no attempt had side effects,
+    // so the field is added in that case too. Such a POST is recognized by `forbidsHedging`.
     let isUntouched = task.forbidsHedging && !task.mayHaveActed && !mayHaveActed
     var members = task.isRepeatable && !isUntouched ? "" : ",\"may_have_executed\":\(mayHaveActed)"
     if task.attempts + 1 < task.attemptsAllowed, !isRetryable || !task.isRepeatable && mayHaveActed {
       members += ",\"not_retried\":\"\(isRetryable ? "not_repeatable" : "not_retryable")\""
     }
+    // Insert the members before the closing brace, unless the object is empty.
     return members.isEmpty || json.count <= 2 ? json : (json.dropLast() + Array("\(members)}".utf8))[...]
   }
 }

@@ -7,6 +7,7 @@ import Messages
 /// The `Ledger` holds the scheduler's tables. A repeatable task is safe to run more than once. A queued task waits in a
 /// lane (a queue of similar tasks), or in a separate queue if it is a suspect (it may have crashed nodes).
 enum Deadlines {
+  /// Handles the tasks whose time has come, and sets the next timer. Each part is a range of task indexes.
   static func fire(_ kind: BatchSchedule.Kind, of batch: BatchID, _ ledger: inout Ledger) {
     guard ledger.batches.isActive(batch), case let age = ledger.batches[batch].age(at: ledger.now),
       let parts = ledger.batches[batch].schedule[kind].fire(age: age, at: ledger.now)
@@ -35,6 +36,7 @@ enum Deadlines {
     let batch = ledger.shards[shard].batch
     guard ledger.batches[batch].tasks[index].isOverdue, !ledger.batches[batch].isCancelled else { return false }
     if mayHaveActed { ledger.batches[batch].countAttempt(of: index) }
+    // `.always` means that a client canceled the task, rather than that its deadline expired.
     guard ledger.batches[batch].cancellation(of: index) != .always else {
       ledger.finish(index, of: shard, .cancelled, .none, end)
       return true
@@ -62,6 +64,7 @@ enum Deadlines {
   }
 
   private static func expire(_ parts: [DueRanges.Part], of batch: BatchID, _ ledger: inout Ledger) {
+    // Caches, per lane, the reason why its tasks were waiting.
     var causes: [LaneID: String] = [:]
     var suspects: Set<UInt32> = []
     for index in parts.lazy.flatMap({ Int($0.first)..<Int($0.end) }) {

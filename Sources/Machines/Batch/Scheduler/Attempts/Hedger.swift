@@ -87,6 +87,7 @@ struct Hedger: Sendable {
         guard ledger.batches[batch].stragglers.copies.count < limit else { break }
         guard let chosen = choose(among: destinations, for: Int(entry.index), of: shard, ledger) else {
           isBlocked = true
+          // Try the shard's next task only if another node still has credit.
           if destinations.contains(where: { $0.credit > 0 && $0.node != node }) { continue } else { break }
         }
         let copies = destinations[chosen].shard ?? ledger.openShard(of: batch, on: destinations[chosen].node)
@@ -121,10 +122,12 @@ struct Hedger: Sendable {
       let credit = ledger.nodes[node].credit - ledger.nodes[node].reserve
       if credit > 0 { found.append(Destination(node: node, credit: min(credit, SchedulerLimits.maxShardTasks))) }
     }
+    // Sort by descending credit, and then by ascending slot.
     found.sort { ($0.credit, $1.node.slot) > ($1.credit, $0.node.slot) }
     return Array(found.prefix(SchedulerLimits.maxHedgeDestinations))
   }
 
+  /// Returns the offset of the destination with the most credit that may run the task, other than the shard's own node.
   private func choose(among destinations: [Destination], for index: Int, of shard: ShardID, _ ledger: borrowing Ledger)
     -> Int?
   {

@@ -67,6 +67,7 @@ struct LossHistory: Sendable {
   ///   trial.
   mutating func record(_ index: Int, _ loss: NodeLoss, survived: UInt32, trialSize: Int?) {
     let process = Process(node: loss.node, tag: ProcessTag(life: loss.life))
+    // Each incarnation of a node is stored as one loss, which its tasks share.
     let offset = activeLossOffsets[process]?.last { losses[Int($0)].life == loss.life } ?? UInt32(losses.count)
     if offset == losses.count {
       losses.append(loss)

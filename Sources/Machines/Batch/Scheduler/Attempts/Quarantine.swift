@@ -38,11 +38,13 @@ struct Quarantine: Sendable {
       for index in tasks {
         let task = ledger.batches[batch].tasks[index]
         guard task.state == .running, !task.hasLosses else { continue }
+        // Each node counts (marks) its outstanding tasks that have losses.
         ledger.nodes[ledger.shards[ledger.shard(of: task)].node].crashes.mark(-1)
       }
       let cleared = Set(tasks.filter { !ledger.batches[batch].isSuspect($0) }.map { UInt32($0) })
       let released = ledger.batches[batch].losses.dequeue(cleared)
       for index in released.sorted(by: >) { ledger.enqueue(Int(index), in: batch, atFront: true) }
+      // The journal records a retraction as a loss without tasks.
       let retraction = NodeLossReport(
         batch: ledger.batches[batch].id, node: node, life: process.life(counted: 0), at: ledger.now, trialSize: 0,
         indexes: [])
@@ -59,6 +61,7 @@ struct Quarantine: Sendable {
   /// Applies the losses that earlier coordinators recorded.
   static func restore(_ reports: [NodeLossReport], in batch: inout BatchState) {
     for report in reports {
+      // A report without tasks is a retraction.
       if report.indexes.isEmpty { _ = batch.retractLosses(of: report.node, ProcessTag(life: report.life)) }
       let loss = NodeLoss(node: report.node, life: report.life, at: report.at)
       for index in report.indexes.map(Int.init) where batch.tasks.indices.contains(index) {
@@ -82,6 +85,7 @@ struct Quarantine: Sendable {
         (ledger.nodes[$0].crashes.marked, $0.slot) < (ledger.nodes[$1].crashes.marked, $1.slot)
       }
       for (served, node) in sorted.enumerated() {
+        // The waiting suspects divided by the remaining nodes, rounded up.
         let share = (ledger.batches[batch].losses.waiting.count - 1) / (sorted.count - served) + 1
         sendTrial(of: batch, to: node, share: share, &ledger)
       }
@@ -122,6 +126,7 @@ struct Quarantine: Sendable {
   private func canRunTrial(_ index: Int, of batch: BatchID, on node: NodeID, _ ledger: inout Ledger) -> Bool {
     let admission = Admission(index, in: batch, waiting: 1, ledger)
     if admission.admitsOne(on: node, sendsAhead: true, ledger) { return true }
+    // If a pause or rate limit blocks the task, set a timer for its end.
     if case .wait(let obstacle) = admission.verdict(on: node, ledger), let until = obstacle.until {
       ledger.wake(ledger.keys.open(obstacle.key), at: until)
     }
@@ -149,6 +154,8 @@ struct Crash {
     self.shard = shard
     loss = NodeLoss(node: ledger.nodes[node].name, life: life, at: ledger.now)
     trialSize = crashes.trial == shard ? ledger.shards[shard].remaining : nil
+    // A node that was only declared dead (a stranded shard) may be a sign that this coordinator is cut off. Any node
+    // that is still available rules that out.
     var isNodeFailure = isConfirmed || !ledger.shards[shard].isStranded
     for other in ledger.nodes.ids where ledger.nodes[other].report.availability == .open { isNodeFailure = true }
     isConclusive = crashes.markedAtCrash <= 1 && isNodeFailure

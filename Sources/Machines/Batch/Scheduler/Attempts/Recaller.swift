@@ -30,6 +30,7 @@ struct Recaller: Sendable {
     let batch = ledger.shards[shard].batch
     var tasks: [Int] = []
     for task in held where ledger.isOutstanding(task.index, in: shard) {
+      // A task that is held for `.backoff` already waits out the pause at the node's gate.
       let isPaused = task.reason != .backoff && ledger.isPaused(ledger.target(of: task.index, in: batch))
       let isCancelled = ledger.batches[batch].cancellation(of: task.index) == .ifQueued
       if isPaused || isCancelled || ledger.batches[batch].isPaused || mustLeave(task.index, shard, ledger) {
@@ -104,6 +105,7 @@ struct Recaller: Sendable {
   /// start at once. It runs after dispatch, so no queued task needs the free slots.
   mutating func review(mayMove: Bool, _ ledger: inout Ledger) {
     isReviewPending = false
+    // Both are computed on first use, and count down as tasks are recalled.
     var surplus = [Resource: Int]()
     var free = [Demand: Int]()
     let shards = queued.filter { ledger.shards.contains($0) && ledger.shards[$0].unstarted > 0 }
@@ -151,6 +153,7 @@ struct Recaller: Sendable {
     let wait = ledger.now - ledger.shards[shard].sentAt
     return waiting.reversed().filter { index in
       let profile = ledger.profile(of: ledger.lane(of: index, in: batch))
+      // A flow (a sequence of requests) needs a connection only intermittently, so flows are not recalled.
       guard !ledger.nodes[profile.type].isFlow else { return false }
       let resource = Resource(
         node: node, name: profile.target.host ?? ledger.nodes[profile.type].name, port: profile.port)
@@ -161,6 +164,7 @@ struct Recaller: Sendable {
     }.reversed()
   }
 
+  /// Returns how many tasks to recall from the resource's queue.
   private func shedSurplus(of resource: Resource, isHost: Bool, after wait: Duration, _ ledger: inout Ledger) -> Int {
     guard isHost else { return ledger.nodes[resource.node].shedSurplus(ofWorker: resource.name, after: wait) }
     guard let slots = ledger.nodes[resource.node].report.connectionsPerHost, let key = ledger.keys.id(of: resource.name)
@@ -180,9 +184,11 @@ struct Recaller: Sendable {
     return waiting.filter { index in
       let profile = ledger.profile(of: ledger.lane(of: index, in: batch))
       let name = ledger.nodes[profile.type].name
+      // A negative number of free slots means that tasks are queued for the worker.
       guard profile.target.key == nil, ledger.nodes[node].freeWorkerSlots(for: name) < 0 else { return false }
       let program = SuspensionScope.program(batch, type: ledger.nodes[profile.type].constraint.type)
       let demand = Demand(type: profile.type, batch: ledger.suspensions.count(for: program) > 0 ? batch : .none)
+      // The number of tasks that the eligible nodes could start at once.
       let left =
         free[demand]
         ?? ledger.nodes[profile.type].nodes.filter {
@@ -191,6 +197,7 @@ struct Recaller: Sendable {
         }
         .reduce(0) { $0 + max(0, min(ledger.nodes[$1].credit, ledger.nodes[$1].freeWorkerSlots(for: name))) }
       free[demand] = left - 1
+      // Keep the node from being sent more tasks than its workers can start.
       if left > 0 { ledger.nodes[node].refuseQueue(ofWorker: name) }
       return left > 0
     }

@@ -7,10 +7,14 @@ import Messages
 /// A lost attempt is retried at once if the task is repeatable (safe to run more than once) or certainly had no side
 /// effects. Any other lost task ends with the status `unknown`.
 ///
-/// The `Ledger` holds the scheduler's tables. A task is overdue if its deadline expired, or a client canceled it, while
-/// it was on a node. A hedged task has a second copy on another node. A store is a destination for downloads.
+/// - The `Ledger` holds the scheduler's tables.
+/// - A task is overdue if its deadline expired, or a client canceled it, while it was on a node.
+/// - A hedged task has a second copy on another node.
+/// - A detour reroutes a task whose node cannot start a worker process or write to a store (a download destination).
+/// - An excused failure does not count as an attempt.
 struct Settlement: Sendable {
-  /// The outlier detector's decision on whether a failure counts as an attempt.
+  /// An override from the `OutlierDetector`, which finds nodes that cannot reach hosts, of whether a failure counts as
+  /// an attempt.
   private typealias Ruling = OutlierDetector.AttemptOverride
 
   /// The reason why an attempt was lost. `inherited` means that an earlier coordinator sent the attempt.
@@ -74,6 +78,7 @@ struct Settlement: Sendable {
         end.index, from: shard, milliseconds: isSample ? end.durationMilliseconds : nil, isFailure: end.isError)
       if let evidence { suspender.record(evidence, &ledger) }
       if isComplete {
+        // A probe is a shard that tests whether a node that was taken out of service works again.
         if ledger.shards[shard].isProbe { ledger.outliers.probeEnded(on: node, hasRun: true, at: ledger.now) }
         ledger.batches[batch].stragglers.record(end)
         lastMilliseconds = end.startedMilliseconds + end.durationMilliseconds
@@ -92,6 +97,8 @@ struct Settlement: Sendable {
       settle(end, ruling, of: shard, &ledger)
     }
     if attempts > 0 {
+      // Estimate the network round trip as the shard's age minus the time that the last attempt spent on the node.
+      // There is no estimate for a shard that an earlier coordinator sent.
       let age = ledger.shards[shard].originallySentAt == nil ? ledger.now - ledger.shards[shard].sentAt : nil
       let roundTrip = age.flatMap { age in lastMilliseconds.map { age - Duration(secondsClamped: $0 / 1e3) } }
       ledger.nodes[node].attemptsEnded(attempts, roundTrip: roundTrip, at: ledger.now)
@@ -105,7 +112,9 @@ struct Settlement: Sendable {
     switch end.outcome {
     case .ok(let value):
       stopRules.endDenials(in: batch, &ledger)
+      // A flow (a multi-step task) also uses up attempts by retrying its steps.
       ledger.batches[batch].countAttempt(of: end.index, 1 + end.stepRetries)
+      // The batch must not end before this result's child tasks have been added.
       if end.additions != nil { ledger.batches[batch].countParents(1) }
       ledger.finish(end.index, of: shard, .ok, .value(value), end)
     case .error(let error) where !error.hasBegun: handleRefusal(end, error, of: shard, &ledger)
@@ -136,13 +145,15 @@ struct Settlement: Sendable {
     let index = end.index
     applyRetryAfter(error.retryAfter, of: index, in: shard, &ledger)
     if keepWithoutCountingAttempt(end, error, of: shard, &ledger) { return }
+    // A final HTTP error that was not withheld above ends the batch's streak of access denials (`stop_after`).
     if error.code == .httpStatus, !error.isRetryable { stopRules.endDenials(in: batch, &ledger) }
     ledger.batches[batch].countAttempt(of: index, end.stepRetries)
     let task = ledger.batches[batch].tasks[index]
     let mayRepeat =
       (error.isRetryable || error.isExcused || conflictDelay != nil)
       && (task.isRepeatable || !error.mayHaveActed && !task.isOverdue) && !ledger.batches[batch].isCancelled
-    // For a task with an adaptive limit, failures during an outage of its host do not count as attempts.
+    // For a task with an adaptive limit, failures during an outage of its host are excused, unless another node has
+    // already excused the task (`excuseSpent`). A failure on an ejected node is excused once per task.
     let isOutage = ruling == .hostOutage || (error.isExcused && ruling != .excuseSpent)
     let isExcused =
       mayRepeat && (isOutage || ruling == .ejectedNode && ledger.batches[batch].claimRefund(for: index, upTo: 1))
@@ -205,8 +216,8 @@ struct Settlement: Sendable {
   private func handleRefusal(_ end: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     guard !ledger.batches[batch].isCancelled else { return requeueUnstarted(end.index, of: shard, nil, &ledger) }
-    // Apart from returning tasks on request, a node returns them on its own at their deadline, and when they get their
-    // first limit.
+    // Returning a task is not the node's fault if the task was recalled, may have reached its deadline, or may have
+    // been given its first limit by a change to the batch.
     let isExpected =
       ledger.shards[shard].endRecall(of: end.index) || !ledger.batches[batch].schedule.deadlinesByIndex.isEmpty
       || ledger.batches[batch].hasChangedLimits && ledger.shards[shard].hasGate
@@ -243,7 +254,7 @@ struct Settlement: Sendable {
     }
   }
 
-  /// Queues a task that did not start again, unless it is canceled or overdue, and refunds its rate limit charge.
+  /// Requeues a task that did not start, unless it is canceled or overdue, and refunds its rate limit charge.
   private func requeueUnstarted(_ index: Int, of shard: ShardID, _ end: AttemptResult?, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     ledger.refund(index, of: shard)
@@ -270,6 +281,7 @@ struct Settlement: Sendable {
       if !end.wasHandedBack { ledger.reportFailure(end.index, of: shard, end, error.json) }
       return false
     case .ok, .error:
+      // This copy decides the attempt, so cancel the other copy.
       ledger.abandon(end.index, in: ledger.shard(of: ledger.batches[batch].tasks[end.index]))
       return true
     case .cancelled, .notBegun, .lostTask: return false

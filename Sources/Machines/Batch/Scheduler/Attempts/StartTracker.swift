@@ -36,6 +36,8 @@ struct StartTracker: Sendable {
     guard ledger.shards.contains(shard) else { return }
     awaitingReport.append(shard)
     let node = ledger.shards[shard].node
+    // The timeout matters if the node's unacknowledged tasks limit what it can be sent, or if tasks wait to count as
+    // started.
     let fillsWindow = ledger.nodes[node].credit < ledger.nodes[node].freeCapacity && ledger.nodes[node].isSaturated
     needsTimer = needsTimer || fillsWindow || ledger.shards[shard].unstarted > 0
   }

@@ -24,10 +24,12 @@ struct StopRules: Sendable {
     let task = ledger.batches[batch].tasks[index]
     guard error.isAccessDenied || error.pausesBatch, !ledger.batches[batch].isCancelled else { return false }
     if error.pausesBatch { reason = reason ?? text ?? error.message }
+    // Denials are counted only if all tasks go to one host.
     guard task.isRepeatable || !error.mayHaveActed, !task.isOverdue,
       error.pausesBatch || ledger.batches[batch].denials.threshold > 0 && ledger.batches[batch].targetsOneHost()
     else { return false }
     ledger.reportFailure(index, of: shard, end, error.json)
+    // If the batch is paused or about to pause, the task runs again after the batch is resumed.
     guard reason == nil, !ledger.batches[batch].isPaused else {
       ledger.requeue(index, in: batch, atFront: true)
       return true

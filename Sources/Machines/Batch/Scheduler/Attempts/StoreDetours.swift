@@ -61,6 +61,7 @@ struct StoreDetours: Sendable {
     if ledger.failedStores.remove(stores) { ledger.agenda.add(.nodesChanged(opened: true)) }
   }
 
+  /// Ends an expired exclusion, unless a task that has tried the node is still queued.
   func timerFired(for store: String, on node: NodeID, _ ledger: inout Ledger) {
     guard let entry = ledger.failedStores.entry(for: store, on: node) else { return }
     if ledger.now < entry.until {

@@ -21,6 +21,7 @@ struct StragglerWatch: Sendable {
   }
 
   mutating func record(_ end: AttemptResult) {
+    // The clamp keeps an absurd time from a node from overflowing the conversion.
     times.record(UInt64(max(0, min((end.startedMilliseconds + end.durationMilliseconds) * 1_000, 1e15))))
   }
 

@@ -43,6 +43,7 @@ package struct TaskCancellation: Sendable {
 
   private func interrupt(_ index: Int, in batch: BatchID, _ ledger: inout Ledger) {
     ledger.batches[batch].setCancellation(.always, of: index)
+    // An overdue task is never sent again.
     ledger.batches[batch].markOverdue(index)
     ledger.batches[batch].forbidHedging(index)
     ledger.agenda.cancel(index, in: ledger.shard(of: ledger.batches[batch].tasks[index]))

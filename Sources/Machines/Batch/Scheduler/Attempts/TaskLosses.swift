@@ -51,6 +51,7 @@ struct TaskLosses: Sendable {
   ///   - strict: the trial size for suspects with early losses.
   ///   - share: the trial size at which all waiting suspects would get a trial immediately.
   func maxTrialSize(strict: Int, share: Int) -> Int {
+    // True if the early losses that still have their full weight of 2 would alone make the task a suspect.
     let isLikelyCause = entries.count { $0.weight > 1 } * 2 >= SchedulerLimits.suspectWeight
     return min(isLikelyCause ? strict : share, Int(trialSizeLimit))
   }
@@ -68,6 +69,7 @@ struct TaskLosses: Sendable {
     entries.removeAll { $0.weight == 0 }
     entries.append(entry)
     guard let trialSize else { return }
+    // Narrow down the culprit: halve the next trial after a late loss, and split it into many after an early loss.
     trialSizeLimit = UInt32(max(1, trialSize / (entry.isLate ? 2 : SchedulerLimits.maxSuspectsTriedAlone)))
     wasTriedAlone = wasTriedAlone || trialSize == 1
   }

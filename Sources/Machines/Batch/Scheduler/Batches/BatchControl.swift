@@ -90,6 +90,7 @@ enum BatchControl {
     ledger.agenda.add(.limitsChanged(batch))
   }
 
+  /// Adds (`step` 1) or removes (`step` -1) the batch's outstanding tasks in the counts of the changed limits.
   private static func recount(_ changed: [TaskKey: TaskLimit], of batch: BatchID, by step: Int, _ ledger: inout Ledger)
   {
     for shard in ledger.shards.running(of: batch) {

@@ -28,15 +28,17 @@ struct BatchState: Sendable {
   /// When each task was added, in milliseconds after `addedAt`.
   private(set) var arrivals: Arrivals
   private(set) var lanes: [Lane]
+  /// The type, priority and limit of lanes, stored once because many lanes share them.
   private(set) var kinds: [LaneKind]
   private(set) var types: [TypeUse]
-  /// Whether clients or task pools may still add tasks.
+  /// Whether more tasks may still be added, by clients or from pools of input items.
   private(set) var isOpen: Bool
   /// The number of results whose child tasks have not been added yet.
   private(set) var pendingParents: Int
   /// The lookup tables for adding tasks. Nil for a closed batch until one of its results adds child tasks.
   private var laneLookup: LaneLookup?
   private(set) var counts = TaskCounts()
+  /// The number of queued tasks, by the state of their lane.
   private(set) var queued = LaneTally()
   /// The running tasks that their nodes have reported as not started.
   private(set) var held = ReasonCounts()
@@ -59,7 +61,9 @@ struct BatchState: Sendable {
   private var changedLimits: [TaskKey: TaskLimit] = [:]
 
   var schedule = BatchSchedule()
+  /// Finds the oldest task that still waits for its first attempt.
   var oldestWaitingCursor = OldestWaitingCursor()
+  /// Attempt durations and second copies, for hedging.
   var stragglers = StragglerWatch()
   var losses = LossHistory()
   /// Consecutive responses that denied access, and their withheld results.
@@ -107,6 +111,7 @@ struct BatchState: Sendable {
     denials.withheldCount > 0 && !isCancelled && counts.ended + denials.withheldCount >= tasks.count
   }
   var hasChangedLimits: Bool { !changedLimits.isEmpty }
+  /// Whether a task with an entry in `refunds` is queued.
   var hasQueuedRefund: Bool { refunds.keys.contains { tasks[$0].state == .queued } }
 
   /// Whether the batch has tasks to hedge, and the copies would not delay any queued task.
@@ -144,6 +149,7 @@ struct BatchState: Sendable {
   func firstTask(in lane: LaneID) -> Int? {
     guard lanes[lane.offset].count > 0 else { return nil }
     var index = Int(lanes[lane.offset].head)
+    // Skip tasks that ended while they were queued, because `unlink` leaves them in the list.
     while tasks[index].state != .queued { index = Int(tasks[index].link) }
     return index
   }
@@ -286,6 +292,7 @@ struct BatchState: Sendable {
 
   mutating func backOff(_ index: Int, until due: Instant) {
     move(index, to: .backoff)
+    // Round up to a full millisecond.
     let milliseconds = ((due - addedAt).inNanoseconds + 999_999) / 1_000_000
     tasks[index].waitsUntil = milliseconds
     tasks[index].hasFailed = true
@@ -301,8 +308,10 @@ struct BatchState: Sendable {
 
   mutating func countAttempt(of index: Int, _ count: Int = 1) { tasks[index].attempts &+= UInt16(count) }
   mutating func countRetry() { retried += 1 }
+  /// Records that the task may have had side effects.
   mutating func markActed(_ index: Int) { tasks[index].mayHaveActed = true }
   mutating func forbidHedging(_ index: Int) { tasks[index].forbidsHedging = true }
+  /// Records that the task expired or was canceled while on a node, so that it is not sent again.
   mutating func markOverdue(_ index: Int) { tasks[index].isOverdue = true }
   mutating func allowCopy(of index: Int) { tasks[index].wasHedged = false }
 
@@ -400,6 +409,7 @@ struct BatchState: Sendable {
   /// - Parameter pauseEnd: when the pause ends, if the lane waits for a `Retry-After`.
   mutating func setState(_ state: Lane.State, of id: LaneID, pauseEnd: Instant? = nil) {
     let lane = lanes[id.offset]
+    // A parked lane waits for something other than a free slot, here for a `Retry-After`.
     if lane.state == .parked(.backoff) { schedule.laneResumed() }
     if state == .parked(.backoff), let pauseEnd { schedule.lanePaused(until: pauseEnd) }
     queued.add(-Int(lane.count), in: lane.state)
