@@ -2,6 +2,7 @@
 ///
 /// Terms used here:
 ///   - A turn is one iteration of the event loop. Per-turn limits keep one job from blocking the loop.
+///   - A step is one chunk of a long-running job.
 ///   - An open batch accepts more tasks after its submission.
 ///   - A pool is a named collection of items, which are inputs that a batch turns into tasks with a template.
 ///   - A queue is a long-lived chain of open batches, called segments. Its dead letters are copies of its failed tasks.
@@ -47,7 +48,7 @@ enum CoordinatorLimits {
   /// The delay before an item returns to its pool after its task failed without side effects. The delay gives a remote
   /// host time to restart.
   static let itemReturnDelay: Duration = .seconds(5)
-  /// The bytes of results that are read in one step to copy them into a pool.
+  /// The bytes of results that are read in one step to copy them into a pool or to a queue's dead letters.
   static let deliveredBytes = 1 << 20
   static let maxPools = 10_000
   static let maxQueues = 1_000
@@ -92,8 +93,8 @@ enum CoordinatorLimits {
   static let maxReadAttempts = 20
   /// The bytes of results that one journal read fetches for a client.
   static let readBytes = 128 << 10
-  /// Large results are read in groups, up to both of these limits. A client would never catch up if they were read one
-  /// by one.
+  /// If results are large, one read grows beyond `readBytes` to cover this many results, up to this many bytes. A
+  /// client would never catch up if large results were read one by one.
   static let longRead = (results: 16, bytes: 768 << 10)
   /// The number of results that a summary or a search examines in one turn.
   static let resultsPerTurn = 2_000

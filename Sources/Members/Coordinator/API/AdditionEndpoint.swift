@@ -8,8 +8,9 @@ import Net
 /// Handles `POST /batches/{id}/tasks` and `POST /batches/{id}/close`, which add tasks to an open batch (one that
 /// accepts more tasks after its submission) and close it.
 ///
-/// A batch's `intake` writes the added tasks to the journal and remembers the requests' idempotency keys. A batch with
-/// `manifest.joining` rejects additions, because it creates its tasks from pools (named collections of input items).
+/// A batch's `intake` writes the added tasks to the journal and remembers the requests' idempotency keys. It is nil
+/// once the batch has ended. A batch with `manifest.poolJoin` rejects additions, because it creates its tasks from
+/// pools (named collections of input items).
 ///
 /// Guarded by: the loop's thread.
 final class AdditionEndpoint {
@@ -33,6 +34,7 @@ final class AdditionEndpoint {
       switch intake.keys[key] {
       case .inProgress?: throw .keyInUse
       case .accepted(let earlier, _)?: return compare(exchange, options, with: earlier, batch)
+      // The key looks unused, but reject it if a database failover lost its request, whose tasks may have run.
       case nil: try registry.lostKeys.check(key.within(batch: batch.id))
       }
     }
@@ -88,7 +90,8 @@ final class AdditionEndpoint {
   }
 }
 
-/// Adapts an open batch to `AdditionTarget`, the destination of a request that adds tasks.
+/// Adapts an open batch to `AdditionTarget`, the destination of a request that adds tasks. A `TaskOffer` holds the
+/// tasks of one request.
 private struct OpenBatch: AdditionTarget {
   let batch: BatchRecord
   let intake: BatchIntake

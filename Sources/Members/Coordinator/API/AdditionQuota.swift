@@ -23,6 +23,8 @@ final class AdditionQuota {
     exemptBytes = retention.bytes / 64
   }
 
+  /// Whether the request fits in the quota, along with all data that retention may not delete (`journal.running`).
+  ///
   /// - Parameter heldBytes: the current size of the batch or pool that the request adds to.
   func admits(_ request: Footprint, heldBytes: @autoclosure () -> Int) -> Bool {
     request == .zero || (journal.running + uncommitted + request).total <= maxBytes || heldBytes() < exemptBytes

@@ -19,6 +19,7 @@ struct AwaitedHost {
   init?(of batch: BatchRecord, _ dispatcher: Dispatcher, _ keyNames: KeyNames, at now: Instant) {
     guard batch.outcome == nil, now - batch.createdInstant >= Self.minimumAge else { return nil }
     let progress = dispatcher.progress(of: batch)
+    // A host that is down takes precedence. Otherwise, running tasks mean that the batch is waiting for a response.
     let reason: WaitingReason? =
       progress.waiting.byName["host_down"] != nil ? .hostDown : progress.counts.running > 0 ? nil : progress.waitingFor
     var retried: Int?

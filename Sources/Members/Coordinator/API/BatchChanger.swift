@@ -9,7 +9,8 @@ import Net
 struct ChangeRequest {
   let document: ChangeDocument
   let exchange: HTTPExchange
-  /// The running batches to change. The list may change while secrets are being stored.
+  /// Returns the running batches to change. The list may change while the request's secrets (named credentials that
+  /// tasks refer to) are being stored.
   let batches: () -> [BatchRecord]
 }
 
@@ -17,8 +18,8 @@ struct ChangeRequest {
 /// once the change is durable.
 ///
 /// A batch is in doubt, and paused, if another coordinator may already have run some of its tasks. Resuming such a
-/// batch decides whether to resend or abandon those tasks, and makes this coordinator take over the nodes through
-/// `Fencing`.
+/// batch decides whether to resend or abandon those tasks. It also makes this coordinator take over the nodes through
+/// `Fencing`, which lets only one coordinator use them at a time.
 ///
 /// Guarded by: the loop's thread.
 struct BatchChanger {
@@ -41,6 +42,9 @@ struct BatchChanger {
     self.log = log
   }
 
+  /// Validates the change for every batch, stores any new secrets, and then applies the change.
+  ///
+  /// - Parameter response: builds the JSON body of the success response.
   func start(_ request: ChangeRequest, auditedAs target: Target, response: @escaping () -> [UInt8]) throws(Problem) {
     if let failure = journal.engine.failure { throw .noSpace(failure) }
     let checked = try request.batches().map { batch throws(Problem) in
@@ -119,6 +123,7 @@ struct BatchChanger {
   private static func forAll<Element>(
     _ elements: [Element], _ start: (Element, _ done: @escaping () -> Void) -> Void, then: @escaping () -> Void
   ) {
+    // The extra count belongs to the final `done()` below, so `then` also runs if there are no elements.
     var remaining = elements.count + 1
     let done = {
       remaining -= 1

@@ -46,6 +46,7 @@ enum BatchDocument {
     return writer.bytes
   }
 
+  /// Writes percentiles in milliseconds. The histogram holds microseconds.
   static func writeDurations(_ durations: Histogram, into writer: inout JSONWriter) {
     for (name, quantile) in [("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("max", 1.0)] {
       writer.key(name)
@@ -69,6 +70,7 @@ enum BatchDocument {
     // Under a rate limit, nothing is running for most of the time.
     let isAdvancing = progress.counts.running > 0 || progress.waitingFor == .limit
     let time = remainingTasks == 0 ? 0 : rate > 0 && isAdvancing ? Double(remainingTasks) / rate : nil
+    // Round both values to one decimal place.
     return ((rate * 10).rounded() / 10, time.map { ($0 * 10).rounded() / 10 })
   }
 }

@@ -6,8 +6,8 @@ import Net
 
 /// A batch that is still being submitted. Its tasks are written to the journal as they arrive.
 ///
-/// A task's optional `once` key deduplicates it within the batch. A pool is a named collection of input items. A retry
-/// is a new batch that reruns tasks of an earlier batch.
+/// A task's optional `once` key deduplicates it within the batch. A retry is a new batch that reruns tasks of an
+/// earlier batch.
 ///
 /// Guarded by: the loop's thread.
 final class BatchDraft {
@@ -30,11 +30,12 @@ final class BatchDraft {
   /// batch.
   var change = BatchChange()
   var secrets = Secrets()
-  /// The batch that `?inherit=` names.
+  /// The batch that `?inherit=` names. `inheritHistory` copies its state.
   var ancestor: BatchRecord?
-  /// The name of the pool that receives the values of the batch's results.
+  /// The name of the pool (a collection of inputs for other batches) that receives the values of the batch's results.
   var resultsTo: String?
-  /// The task template and the names of the pools whose items fill it in. Nil if the client submits the tasks directly.
+  /// The task template, and in `take` the names of the pools whose items fill it in. Nil if the client submits the
+  /// tasks directly.
   var joining: (template: JSONValue, take: [String])? { didSet { tasks.mayBeEmpty = joining != nil } }
   /// Whether more tasks may be added later. An open batch may start empty.
   var isOpen = false { didSet { tasks.mayBeEmpty = isOpen } }
@@ -53,6 +54,8 @@ final class BatchDraft {
 
   /// Copies another batch's `once` keys, context (a JSON value shared by all tasks) and uploaded code. Call this after
   /// the last task is added, because a task whose own key was already copied would be dropped as a duplicate.
+  ///
+  /// - Parameter amendment: changes to how the retried tasks run, such as a new timeout or proxy.
   func inheritHistory(of batch: BatchRecord?, amendment: TaskAmendment? = nil, _ done: @escaping (Problem?) -> Void) {
     guard let batch, batch.hasHistory else { return done(nil) }
     var history = GrowthHistory()

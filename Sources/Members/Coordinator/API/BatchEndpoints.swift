@@ -54,6 +54,7 @@ final class BatchEndpoints {
     BatchListing(exchange, registry, renderer, state: state, segments: segments, limit: limit, after: after).scan()
   }
 
+  /// Parses a task index from the request's path, and throws a 404 error if the batch has no such task.
   func index(_ text: String, in batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) -> Int {
     guard let index = Int(text), index >= 0, index < batch.total else {
       throw Problem(
@@ -98,7 +99,7 @@ final class BatchEndpoints {
 
   private func purge(_ id: UUIDv7, _ exchange: HTTPExchange) {
     log.audit(.purgeBatch, id.text, by: exchange)
-    // If the batch is part of a queue, first copy its failed tasks to the queue's dead letters.
+    // If the batch is part of a queue, first copy its failed tasks to the queue's dead-letter list.
     let remove = { [registry] in registry.remove(id) { exchange.respond(status: 204) } }
     if let queues = registry.queues { queues.updateDeadLetters(of: id, remove) } else { remove() }
   }
@@ -136,6 +137,7 @@ private final class PendingCancellation: BatchFollower {
   private func scheduleTimeout() {
     timer = loop.schedule(after: CoordinatorLimits.cancelResponseTimeout) { [self] in
       if isDurable { return respond() }
+      // Keep waiting while the journal is only slow. Give up once it is failing.
       guard let failure = journal.engine.failure else { return scheduleTimeout() }
       batch.unfollow(self)
       exchange?.respond(Problem.cancelNotDurable(failure))

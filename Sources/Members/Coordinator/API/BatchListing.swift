@@ -12,6 +12,7 @@ final class BatchListing: @unchecked Sendable {
   private let exchange: HTTPExchange
   private let registry: BatchRegistry
   private let renderer: BatchRenderer
+  /// The `?state=` filter, or nil for all batches.
   private let state: String?
   /// Whether to list segments, the batches that make up a queue.
   private let includesSegments: Bool
@@ -43,11 +44,13 @@ final class BatchListing: @unchecked Sendable {
       maxScanned: CoordinatorLimits.batchesScannedPerTurn)
     ids += found
     cursor = last
+    // The page is not full and older batches remain to be scanned.
     if ids.count <= limit, last != nil { return exchange.loop.execute { self.scan() } }
     hasMore = ids.count > limit
     renderNext()
   }
 
+  /// Renders the next batch of the page. `documents` parallels `ids`, so `documents.count` is the next index.
   private func renderNext() {
     guard exchange.isOpen else { return }
     guard documents.count < min(limit, ids.count) else { return respond() }

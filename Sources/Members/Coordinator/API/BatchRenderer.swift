@@ -6,8 +6,9 @@ import Messages
 
 /// Writes a batch's JSON status, as `GET /batches/{id}` returns it.
 ///
-/// A key is a host or custom string whose tasks share a rate limit, and a lease is a node's right to run tasks of a
-/// key. `Fencing` holds tasks back while another coordinator may still be using the nodes.
+/// A key is a host or custom string whose tasks share a rate limit. A lease is a node's right to run tasks of a key,
+/// and a silent lease is one held by an unresponsive node. `Fencing` holds tasks back while another coordinator may
+/// still be using the nodes.
 ///
 /// Guarded by: the loop's thread.
 final class BatchRenderer {
@@ -64,11 +65,13 @@ final class BatchRenderer {
       $0.member("open", batch.isOpen)
       if progress.isPaused, batch.outcome == nil { $0.member("paused", true) }
       if batch.outcome == nil { $0.member("stop_reason", ifPresent: batch.shownStopReason) }
+      // The batch is paused because another coordinator may already have run some of its tasks.
       $0.member("in_doubt", ifPresent: batch.pendingDoubt?.cause.rawValue)
       if !batch.manifest.secretNames.isEmpty { $0.member("secret_names", batch.manifest.secretNames) }
       if batch.outcome == nil { batch.change.write(into: &$0) }
       $0.member("total", batch.total)
       BatchDocument.write(counts, into: &$0)
+      // The counts of child tasks that results added to the batch.
       batch.growth.writeCounts(into: &$0)
       batch.warnings.write(into: &$0)
       batch.responses.write(into: &$0)
@@ -79,10 +82,12 @@ final class BatchRenderer {
         $0.member("damaged", true)
         $0.member("damage", corruption)
       }
+      // Pools are named collections of input items. A batch can take its inputs from pools and send its results to one.
       if let joining = batch.manifest.poolJoin { $0.member("take", joining.sources.map(\.name)) }
       $0.member("results_to", ifPresent: batch.manifest.resultsTo?.name)
       if let missing = batch.feeder?.emptyPoolNames, !missing.isEmpty { $0.member("missing_items", missing) }
       writeWaiting(progress, batch, into: &$0)
+      // The most frequent cause of failure among the tasks that are still being retried.
       if let cause = batch.failingAttempts(progress, at: loop.now)?.largest {
         $0.object("failing") { cause.writeCause(into: &$0) }
       }
@@ -115,11 +120,13 @@ final class BatchRenderer {
     }
   }
 
+  /// If the storage limit is reached, writes what occupies the space.
   private func writeFullStorage(into writer: inout JSONWriter) {
     guard registry.isFull() else { return }
     let largest = registry.running.max { $0.journal.account.footprint.stored < $1.journal.account.footprint.stored }
     writer.object("storage_full") {
       StorageUsage(registry).write(into: &$0)
+      // The finished batches of queues that retention may not delete.
       if let pinned = registry.queues?.pinnedBytes, pinned > 0 { $0.member("queue_bytes", pinned) }
       $0.member("largest_batch", ifPresent: largest?.id.text)
       $0.member("largest_batch_bytes", ifPresent: largest?.journal.account.footprint.stored)
@@ -148,6 +155,7 @@ final class BatchRenderer {
       writer.member("detail", "no available node supports an adaptive limit; upgrade one, or set a fixed limit")
     }
     if !progress.missingTaskTypes.isEmpty { writer.member("missing_task_types", progress.missingTaskTypes) }
+    // The tasks need a task type or node tags (`where`) that no reachable node has.
     if ["task_type", "where"].contains(reason.name) { writeUnreachableNodes(into: &writer) }
   }
 

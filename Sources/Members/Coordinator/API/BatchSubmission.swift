@@ -67,6 +67,8 @@ final class BatchSubmission<Draft: LineDraft>: SubmissionReceiver {
 
   let tooLargeHint = "send the tasks as application/x-ndjson, which has no size limit."
 
+  /// Called once the entire body is valid. Copies the state of the batch that `?inherit=` names, checks that no other
+  /// batch already retries the same tasks, and commits the batch.
   func accept(_ digest: BodyDigest) {
     batch.inheritHistory(of: batch.ancestor) { [self] problem in
       if let problem = problem ?? endpoint.claimRetriedTasks(of: batch, exchange, owner: exchange.caller?.name) {

@@ -64,6 +64,7 @@ final class CancellationEndpoint {
       return keeper.flush(batch)
     }
     guard exchange.isOpen else { return }
+    // With `?if=queued`, a task that has already started is left running, which is a conflict.
     guard progress.isBeingCancelled || !progress.hasStarted || dispatcher.progress(of: batch).isCancelled else {
       return exchange.respond(
         Problem(

@@ -9,10 +9,11 @@ import Net
 /// The body of `PATCH /batches/{id}` and `PATCH /queues/{name}`.
 struct ChangeDocument: Equatable {
   private(set) var isPaused: Bool?
-  /// Whether resuming the batch resends its unfinished non-repeatable tasks (tasks that must not run twice). This
-  /// applies to a batch that was paused because another coordinator may already have run them.
+  /// Whether resuming the batch resends its unfinished tasks that must not run twice. This applies to a batch that was
+  /// paused because another coordinator may already have run them.
   private(set) var resends = false
   let change: BatchChange
+  /// New values for the batch's secrets (named credentials that its tasks refer to).
   private(set) var secrets = Secrets()
 
   /// The changed fields other than `paused`, for the audit log.
@@ -115,8 +116,9 @@ final class ChangeEndpoint {
         detail: "Only a running batch can be changed.",
         instance: exchange.request.path)
     }
-    // Reject unknown keys. A host that is reached only by redirects appears in no task, but is known because a node
-    // holds a lease on it (the right to send it requests).
+    // Reject keys that no task uses, unless the batch is open and may still get such tasks. Also accept a key on which
+    // a node holds a lease (the right to send requests), because a host that is reached only by redirects appears in no
+    // task.
     let named = batch.isOpen ? [] : document.change.limits.keys.filter { $0 != BatchOverride.wildcardKey }
     let keys = named.filter { !leases.isLeased(key: $0) }.sorted()
     if let key = dispatcher.scheduler.unknownKeys(among: keys, in: batch.id).first {

@@ -27,6 +27,7 @@ final class CodeEndpoint {
   func store(_ hash: String, in batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     guard dispatcher.authenticatesClients else { throw .unauthenticatedCode }
     guard !memoryBudget.isFull else { throw .requestMemoryExhausted }
+    // The body's size is not known yet, so reserve the maximum.
     memoryBudget.usedBytes += ShippedCode.maxBytes
     let finish = { [memoryBudget] (problem: Problem?) in
       memoryBudget.usedBytes -= ShippedCode.maxBytes
@@ -53,6 +54,7 @@ final class CodeEndpoint {
     guard journal.writer.machine.codeBytes + code.bytes.count <= Self.maxTotalBytes else {
       return finish(.codeMemoryFull)
     }
+    // An offer is one atomic addition to the batch. This one carries code and no tasks.
     var offer = TaskOffer()
     offer.code = code
     intake.add(offer, finish)

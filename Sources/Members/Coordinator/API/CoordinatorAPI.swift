@@ -79,6 +79,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     pools.drain()
   }
 
+  /// The role that the request needs, or nil if it needs no credentials. A request is safe if its method is read-only.
   func role(for request: HTTPRequestHead) -> AccessRole? {
     guard let route = CoordinatorRoute(request.pathSegments) else { return .read }
     return route.template.role(isSafe: request.isSafe)
@@ -90,6 +91,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
       return
     }
     guard let batch = registry[id] else {
+      // The batch is on disk but could not be loaded, so its owner is unknown.
       if registry.isEvicted(id) { throw .forbidden(caller, requiring: .operate) }
       return
     }
@@ -103,7 +105,8 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     switch (route, fencing.standing) {
     case (.ready, _): throw refusal
     case (.login, _), (.keys, _), (.nodeDrain, _): break
-    // If this coordinator's data is stale, an operator can still take over, or change or cancel batches and queues.
+    // Stale means that a node has seen newer data than this coordinator has. An operator can then still take over, or
+    // change or cancel batches and queues.
     case (.takeover, .stale), (.batch, .stale): break
     case (.queue, .stale) where exchange.request.method != "PUT": break
     default: if !exchange.request.isSafe { throw refusal }
@@ -139,6 +142,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     do throws(Problem) {
       try checkOwner(exchange, route)
       try checkFencing(exchange, route)
+      // Reject batch requests that would interfere with the queue that the batch belongs to.
       try endpoints.queues.checkSegment(route, method: exchange.request.method)
       try dispatch(exchange, route, environment)
     } catch { exchange.respond(error) }
@@ -223,6 +227,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     exchange.respond(json: Array(#"{"status":"ready"}"#.utf8))
   }
 
+  /// Handles `POST /takeover`, an operator's order to take the nodes over from another coordinator process.
   private func takeOver(_ exchange: HTTPExchange) throws(Problem) {
     let reusesItems = try RequestQuery(exchange).flag("reuse_items")
     log.audit(.takeover, "self", detail: reusesItems ? "reuse_items" : nil, by: exchange)

@@ -28,13 +28,16 @@ enum CoordinatorRoute: Equatable {
   case retries(UUIDv7?)
   /// Previews which tasks a retry would rerun.
   case retryable(UUIDv7?)
+  /// A batch's recent history, for charts.
   case activity(UUIDv7?)
   /// A self-contained HTML report of a batch.
   case report(UUIDv7?)
   case task(UUIDv7?, index: String)
   /// Adds tasks to a batch, cancels tasks, or searches for a task by its ID.
   case tasks(UUIDv7?)
+  /// Stops a batch from accepting more tasks.
   case close(UUIDv7?)
+  /// Uploads code for a batch's tasks to run. `hash` is the code's SHA-256.
   case code(UUIDv7?, hash: String)
   case pools
   case pool(String)
@@ -44,6 +47,7 @@ enum CoordinatorRoute: Equatable {
   case queue(String)
   case queueTasks(String)
   case queueResults(String)
+  /// Acknowledges the results that a consumer has processed.
   case queueAck(String)
   case queueErrors(String)
   case queueRetry(String)

@@ -25,6 +25,7 @@ struct Endpoints {
     let dispatcher = service.dispatcher
     let registry = service.registry
     let journal = service.journal
+    // `ResultKeeper` writes results to the journal. `Fencing` lets only one coordinator use the nodes at a time.
     let keeper = service.keeper
     let fencing = service.fencing
     let renderer = service.renderer

@@ -19,6 +19,8 @@ struct ErrorsDocument {
     self.errors = errors
     let progress = dispatcher.progress(of: batch)
     let failing = batch.failingAttempts(progress, at: now)?.groups ?? []
+    // Nodes that fail tasks which succeed elsewhere, with their error codes. Ejected nodes cannot reach hosts that
+    // other nodes can.
     let suspended = dispatcher.scheduler.impairedNodes.map { ($0.name, $0.codes.map(\.rawValue)) }
     let blame = NodeBlame(
       errors, ok: progress.counts.ok, resultsByNode: batch.statistics.nodeCounts,

@@ -76,6 +76,7 @@ final class EventStream: BatchFollower, @unchecked Sendable {
   }
 
   private func wait(for delay: Duration, isHeartbeat: Bool) {
+    // An update is already scheduled and will include this change.
     if let timer, timer.isPending, !isHeartbeat, isUpdateScheduled { return }
     timer?.cancel()
     isUpdateScheduled = !isHeartbeat

@@ -24,7 +24,9 @@ final class FileTasks: @unchecked Sendable {
   private let name: String
   /// The input that has not been converted yet.
   private var text: ArraySlice<UInt8>
+  /// Converts the input to tasks. Created by `open()` on the first call of `next()`.
   private var maker: TaskMaker?
+  /// Whether `maker` has received the end of the input.
   private var hasEnded = false
   /// Whether `text` needs no more conversion.
   private var isNDJSON = false
@@ -44,6 +46,7 @@ final class FileTasks: @unchecked Sendable {
   func next(on loop: EventLoop, then: @escaping (Result<Piece, Problem>) -> Void) {
     let convert: @Sendable () -> Result<Piece, Problem> = { [self] in
       do throws(TableError) { return .success(try next()) } catch {
+        // Report the invalid lines, if any, and the error's own message unless it is only about those lines.
         let causes = [
           error.invalid.count > 0 ? error.invalid.report : nil, error.code == .invalidLines ? nil : error.text,
         ]
@@ -59,6 +62,7 @@ final class FileTasks: @unchecked Sendable {
       return text.isEmpty ? .end : .lines(Array(text.prefix(Self.pieceBytes)))
     }
     if maker == nil { maker = try open() }
+    // Any format other than JSON yields NDJSON directly. JSON text is collected first, to find out what it contains.
     guard maker?.isText == true else { return try nextPiece().map(Piece.lines) ?? .end }
     var json: [UInt8] = []
     while let piece = try nextPiece() { json += piece }
@@ -69,10 +73,12 @@ final class FileTasks: @unchecked Sendable {
       return try next()
     }
     guard value["tasks"] == nil else { return .document(json) }
+    // Wrap a single task or a bare array of tasks in a submission object.
     let list = value.kind == .array ? json : Array("[".utf8) + json + "]".utf8
     return .document(Array(#"{"tasks":"#.utf8) + list + "}".utf8)
   }
 
+  /// Returns the next output of `maker`, feeding it more input as needed. Returns nil at the end.
   private func nextPiece() throws(TableError) -> [UInt8]? {
     while true {
       if let piece = try maker?.next() { return piece }

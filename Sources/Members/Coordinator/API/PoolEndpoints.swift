@@ -7,8 +7,10 @@ import Net
 /// Handles `/pools`, `/pools/{name}`, `/pools/{name}/items` and `/pools/{name}/close`.
 ///
 /// A pool is a named collection of items, which are inputs that batches turn into tasks. Its items are either used once
-/// or lent (reusable). A batch feeds a pool if its results become the pool's items. A batch that is still being
-/// submitted holds a claim on each pool that it names. A pool's `intake` writes new items to the journal.
+/// or lent (reusable). A batch feeds a pool if its results become the pool's items.
+///
+/// A batch that is still being submitted holds a claim on each pool that it names, which prevents the pool's deletion.
+/// A pool's `intake` writes new items to the journal.
 ///
 /// Guarded by: the loop's thread.
 final class PoolEndpoints {
@@ -71,6 +73,7 @@ final class PoolEndpoints {
     let pool = try find(name, exchange)
     if let failure { throw failure }
     if let batch = pools.batches(feeding: pool).first { throw .poolIsFed(pool.name, by: batch) }
+    // A batch that is still being submitted will feed this pool.
     if pool.pendingProducerCount > 0 { throw .poolIsClaimed }
     pools.log.audit(.closePool, pool.name, by: exchange)
     pool.intake.close { [pools] problem in
@@ -88,6 +91,7 @@ final class PoolEndpoints {
       switch pools.use(ofKey: key, name) {
       case .inProgress?: throw .keyInUse
       case .accepted(let earlier, _)?: return compare(exchange, options, with: earlier.digest, name)
+      // The key looks unused, but reject it if a database failover lost its request, whose items may have been used.
       case nil: try registry.lostKeys.check(key.within(pool: name))
       }
     }
@@ -100,6 +104,7 @@ final class PoolEndpoints {
   /// The error response while the journal cannot be written.
   fileprivate var failure: Problem? { journal.engine.failure.map { .noSpace($0) } }
 
+  /// Whether the storage limit is reached, even after deleting finished batches to free space.
   fileprivate var isFull: Bool { !registry.freeSpace() }
 
   /// Handles a reused idempotency key. An identical request gets the pool's status, and a different request is
@@ -134,6 +139,7 @@ private final class ItemAddition: SubmissionReceiver {
     draft = ItemDraft { [endpoint] in endpoint.memoryBudget.usedBytes += $0 }
   }
 
+  /// The mode that the request asks for with `?reuse=`, or nil if it does not specify one.
   private var use: Pool.Use? { options.reuse.map { .lent($0) } }
 
   private var isReusable: Bool { use != nil || endpoint.pools[name]?.isLent == true }
@@ -146,6 +152,7 @@ private final class ItemAddition: SubmissionReceiver {
     if let failure = endpoint.failure { return failure }
     if endpoint.isFull { return .full }
     if endpoint.pools[name]?.intake.isClosed == true { return .closedPool(name) }
+    // Reject a `?reuse=` that conflicts with the pool's existing mode.
     if let problem = endpoint.pools.obstacle(to: use, of: name) { return problem }
     if draft.bytes > CoordinatorLimits.maxAdditionBytes { return .itemsTooLarge }
     guard endpoint.quota.admits(footprint, heldBytes: endpoint.pools.storedBytes(of: name)) else {
@@ -166,6 +173,7 @@ private final class ItemAddition: SubmissionReceiver {
     if let problem = rejection { return refuse(problem) }
     let pool: PoolRecord
     do throws(Problem) { pool = try endpoint.pools.open(name) } catch { return refuse(error) }
+    // The idempotency key and digest are stored with the items, so that a repeated request is recognized.
     let origin = options.scopedKey(of: exchange).map {
       ItemOrigin.call(BatchManifest.Addition($0, digest: digest.value))
     }

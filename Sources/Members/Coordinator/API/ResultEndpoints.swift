@@ -77,6 +77,8 @@ final class ResultEndpoints {
       }
       exchange.respond(json: writer.bytes)
     }
+    // The batch keeps a running summary by status. Scan the results unless that summary is the one requested, is
+    // complete, and needs no redaction.
     guard by ?? "status" == "status", batch.summary.results == batch.resultCount, batch.corruption == nil,
       !exchange.needsRedaction
     else {
@@ -99,6 +101,7 @@ final class ResultEndpoints {
     let finish = { [dispatcher] (errors: ErrorGroups) in
       var document = ErrorsDocument(errors, of: batch, dispatcher, at: exchange.loop.now)
       guard redacts else { return then(document.bytes) }
+      // Each group is redacted with the credentials of its first example task.
       ResultRedaction(
         document.groups.map { ($0["examples"]?.elements?.first?.int ?? 0, $0) }, of: batch, on: exchange.loop
       ) { groups in
@@ -118,6 +121,7 @@ final class ResultEndpoints {
     }.readNext()
   }
 
+  /// Writes the members that identify the batch at the start of a summary or an error list.
   static func write(_ batch: BatchRecord, into writer: inout JSONWriter) {
     writer.member("id", batch.id.text)
     writer.member("state", BatchDocument.state(of: batch))
@@ -134,6 +138,7 @@ private final class ResultScan: @unchecked Sendable {
   private let exchange: HTTPExchange
   private let visit: (JSONValue) -> Void
   private let completion: () -> Void
+  /// The completion-order position of the last result that was read.
   private var seq = 0
 
   /// - Parameter visit: called for each result. It may run on a background thread, so it must not access event loop

@@ -8,6 +8,7 @@ import Messages
 ///
 /// Guarded by: the loop's thread.
 final class ResultRedaction: @unchecked Sendable {
+  /// The most documents that are redacted in one event loop iteration.
   private static let documentsPerTurn = 100
 
   private let batch: BatchRecord
@@ -39,6 +40,7 @@ final class ResultRedaction: @unchecked Sendable {
 
   func run() {
     guard !pending.isEmpty else { return done(redacted) }
+    // The average size of a task: the length of the batch's task log divided by its number of tasks.
     let taskBytes = max(1, batch.journal.engine.end(of: batch.journal.tasks) / max(1, batch.total))
     let slice = pending.prefix(max(1, min(Self.documentsPerTurn, CoordinatorLimits.pooledBytes / taskBytes)))
     pending = pending.dropFirst(slice.count)
@@ -48,7 +50,7 @@ final class ResultRedaction: @unchecked Sendable {
         (task: tasks[$0.task].map { JSONValue(trusted: $0.bytes) } ?? .null, document: $0.document)
       }
       let redact: @Sendable () -> [JSONValue] = { pairs.map { RedactedTask($0.task).redactor.document($0.document) } }
-      // Redaction is much slower than parsing, so it always runs off the event loop.
+      // Redaction is much slower than parsing, so the size `.max` forces it off the event loop.
       BackgroundThread.offloadIfLarge(.max, on: loop, redact) { [self] in
         redacted += $0
         loop.execute { self.run() }

@@ -5,6 +5,7 @@ import Net
 
 /// The status filter and the output format that a client requested for a batch's results.
 struct ResultSelection: Sendable {
+  /// `lines` is NDJSON, with one result per line.
   enum Format: Equatable { case lines, csv }
 
   /// The statuses to include, or nil for all.

@@ -32,7 +32,8 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     case index(Int)
   }
 
-  /// Shorter lines are joined into one chunk; longer ones are not worth the copy.
+  /// If the average line is at most this long, the lines are joined into one write. Longer lines are not worth the
+  /// copy.
   private static let joinedLineBytes = 8 << 10
   /// Heartbeats let a client distinguish an idle batch from a frozen coordinator, and keep proxies from closing the
   /// connection.
@@ -51,6 +52,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private var position: Position
   private var hasEnded = false
   private var isPumping = false
+  /// Whether the stream is waiting for the client's buffer to drain, or has yielded to the event loop.
   private var awaitsDrain = false
   /// Whether the next chunk is being read or prepared.
   private var isReading = false
@@ -142,7 +144,8 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
       case .seq(let seq): readNext(after: seq)
       case .index(let index): readNext(from: index)
       }
-    // A stream in index order reads only from the journal, so it needs none of the cached results.
+    // Let the cache evict the results that were read. A stream in index order reads only from the journal, so it needs
+    // none of them.
     let read = if case .seq(let seq) = position { seq } else { Int.max }
     keeper.didRead(batch, through: read)
     guard !hasNext else { return true }
@@ -171,6 +174,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     batch.journal.readResults(after: seq, through: last, upTo: max(CoordinatorLimits.readBytes, largeReadBytes)) {
       [self] read in
       guard case .success(let lines) = read else { return retryRead() }
+      // An empty read means that the remaining results are unreadable, so skip them.
       position = .seq(lines.last?.seq ?? last)
       filterAndSend(lines)
     }
@@ -238,6 +242,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   }
 
   private func finish() {
+    // Record for retention that a client has read the batch to its end.
     if batch.outcome != nil, selection.statuses == nil { batch.reads.reachedEnd = true }
     if endsWithSummary, batch.outcome != nil {
       var writer = JSONWriter()

@@ -22,6 +22,7 @@ struct ResultSummary {
       count = 1
       example = status.flatMap { known?.statuses[$0]?.example } ?? result.detached
       if let status { statuses[status] = (1, example) }
+      // HTTP 401 and 402 may clear up once credentials are renewed or a bill is paid.
       let maySucceedLater = error["retryable"]?.bool == true || status == 401 || status == 402
       worthRetrying = maySucceedLater && error["may_have_executed"]?.bool != true ? 1 : 0
       notRepeatable = error["not_retried"]?.isString("not_repeatable") == true ? 1 : 0
@@ -57,7 +58,9 @@ struct ResultSummary {
   private struct Members {
     /// The top-level member that contains the field to count by.
     private(set) var grouped: JSONValue?
+    /// Whether the result names a node, which means that the task was started.
     private(set) var hasNode = false
+    /// The result's `arrival_ms`, `queued_ms` and `late_ms`.
     private(set) var arrival: JSONValue?
     private(set) var queued: JSONValue?
     private(set) var late: JSONValue?
@@ -96,7 +99,8 @@ struct ResultSummary {
 
   init(by path: [String]) { self.path = path.isEmpty ? ["status"] : path }
 
-  /// Counts results by status, without parsing the successful ones. `ends` supplies their timing and warnings.
+  /// Counts results by status, without parsing the successful ones. `ends` holds the same results in structured form,
+  /// and supplies their timing and warnings.
   init(_ lines: [ResultLine], of ends: [TaskEnd]) {
     self.init(by: [])
     results = lines.count { $0.status == .ok }
@@ -156,6 +160,7 @@ struct ResultSummary {
     writer.member("results", results)
     writer.member("by", path.joined(separator: "."))
     writer.object("counts") { object in
+      // Sort by count, descending, and then by name.
       for (text, count) in groups.sorted(by: { ($1.value, $0.key) < ($0.value, $1.key) }) { object.member(text, count) }
       if others > 0 { object.member("(others)", others) }
     }

@@ -130,6 +130,7 @@ struct SubmissionDocument: Sendable {
       throw .badRequest(
         "\(key.truncated) is not allowed here; a request that adds to a batch accepts tasks and defaults.",
         pointer: JSONPointer(tokens: [key.truncated]).description)
+    // A null value is the same as omitting the field.
     case "name" where value.isNull, "defaults" where value.isNull, "callback_url" where value.isNull,
       "results_to" where value.isNull, "open" where value.isNull, "template" where value.isNull,
       "take" where value.isNull, "secrets" where value.isNull, "stop_after" where value.isNull:

@@ -9,9 +9,12 @@ import Net
 /// Handles the requests that create a batch: `POST /batches` and `POST /batches/{id}/retry`. A retry is a new batch
 /// that reruns tasks of an earlier batch, and its links map the earlier tasks to the new ones.
 ///
-/// A `BatchDraft` is a batch that is still being received. A pool is a named collection of input items; a batch can
-/// take items from pools, and feed its results into one. A claim keeps a pool from being deleted until the batch is
-/// committed. `Fencing` reports whether this coordinator is in charge and has current data.
+/// A `BatchDraft` is a batch that is still being received. Secrets are named credentials that its tasks refer to.
+///
+/// A pool is a named collection of input items. A batch can take items from pools, and feed its results into one. A
+/// claim keeps a pool from being deleted until the batch is committed.
+///
+/// `Fencing` reports whether this coordinator is in charge and has current data.
 ///
 /// Guarded by: the loop's thread.
 final class SubmissionEndpoint {
@@ -56,6 +59,7 @@ final class SubmissionEndpoint {
     let scoped = ScopedKey(key, owner: exchange.caller?.name)
     switch registry.use(ofKey: scoped) {
     case nil:
+      // The key looks unused, but a database failover may have lost its batch, in which case this throws.
       try registry.lostKeys.check(scoped)
       respond(nil)
     case .inProgress?: throw .keyInUse
@@ -94,6 +98,7 @@ final class SubmissionEndpoint {
   }
 
   private func submit(_ exchange: HTTPExchange, _ ancestor: BatchRecord?) throws(Problem) {
+    // With `?retries=true`, the body also says which tasks of earlier batches the new tasks retry.
     let hasLinks = try RequestQuery(exchange).flag("retries")
     try beginDraft(exchange, SubmissionOptions(exchange)) { [self] options, draft in
       draft.ancestor = ancestor
@@ -129,11 +134,12 @@ final class SubmissionEndpoint {
     return nil
   }
 
-  /// Creates a new batch from the failed tasks of `batch`.
+  /// Creates a new batch from the failed tasks of `batch` or, with `?listed=true`, from the tasks that the body lists.
   func retry(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     let options = try SubmissionOptions(ofRetry: exchange)
     let isListed = try RequestQuery(exchange).flag("listed")
     if isListed { try Self.checkOwner(of: batch, exchange) }
+    // The body is needed only for the list of tasks or for the batch's secrets, which the caller must supply again.
     guard isListed || !batch.manifest.secretNames.isEmpty else {
       return try retry(batch, options, options.secrets, nil, exchange)
     }
@@ -142,6 +148,7 @@ final class SubmissionEndpoint {
         var (options, secrets) = (options, options.secrets)
         let body = try? JSONValue.parse(try result.get())
         let list = isListed ? try RetryList(body, of: batch) : nil
+        // The list counts toward the idempotency check, but the secrets do not.
         if isListed { options.signature += body?.setting("secrets", to: nil).text ?? "" }
         if let given = body?["secrets"] {
           secrets = try SubmissionOptions.checked(secrets: given, over: secrets)
@@ -169,6 +176,9 @@ final class SubmissionEndpoint {
     }
   }
 
+  /// Copies the selected tasks and the settings of `batch` into the draft, and then accepts or rejects the draft.
+  ///
+  /// - Parameter choice: the query's filter that selects the tasks to retry.
   private func fill(
     _ draft: BatchDraft, from batch: BatchRecord, _ choice: RetryChoice, _ list: RetryList?,
     _ options: SubmissionOptions, _ exchange: HTTPExchange
@@ -177,6 +187,7 @@ final class SubmissionEndpoint {
     draft.retry = retry
     draft.change = batch.change
     draft.trace = batch.manifest.trace
+    // Send the results to the same pool as the original batch did, if that pool can still receive them.
     draft.resultsTo = batch.manifest.resultsTo.map(\.name).flatMap { name in
       pools.obstacle(toFeeding: name, takingFrom: []) == nil ? name : nil
     }
@@ -206,6 +217,7 @@ final class SubmissionEndpoint {
       case .inProgress?: throw .keyInUse
       case .accepted(let digest, let id)?: return compare(exchange, options, with: digest, of: id)
       case .deleted?: throw .batchGone(key.text)
+      // The key looks unused, but reject it if a database failover lost its batch, whose tasks may have run.
       case nil: try registry.lostKeys.check(key)
       }
     }
@@ -252,6 +264,7 @@ final class SubmissionEndpoint {
     manifest.owner = exchange.caller?.name
     manifest.retryLinks = draft.retryLinks
     manifest.trace = exchange.request.headers[TraceParent.field].flatMap { TraceParent($0) } ?? draft.trace
+    // A batch that gets more tasks later, from a client or from pools, must store its defaults for those tasks.
     if draft.isOpen || draft.joining != nil {
       manifest.isOpen = true
       manifest.defaults = draft.tasks.defaults.map { Array($0.source.bytes) }
@@ -296,9 +309,10 @@ final class SubmissionEndpoint {
     }
   }
 
-  /// If `batch` retries tasks of a queue, marks their dead letters (the queue's copies of failed tasks) as retried. A
-  /// retry request gets its response only afterwards, because the client may then delete the batch, which until then is
-  /// the only record of the retry.
+  /// If `batch` retries tasks of a queue, marks their dead letters (the queue's copies of failed tasks) as retried.
+  ///
+  /// For `POST /batches/{id}/retry`, `then` waits for that update. Until then the new batch is the only record of the
+  /// retry, and the client may delete the batch as soon as it has the response.
   private func settleDeadLetters(retriedBy batch: BatchRecord, _ then: @escaping () -> Void) {
     guard let queues = registry.queues else { return then() }
     if let source = batch.manifest.retry?.of { return queues.updateDeadLetters(of: source, then) }

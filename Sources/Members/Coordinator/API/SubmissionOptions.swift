@@ -72,6 +72,7 @@ struct SubmissionOptions {
     try self.init(exchange.request.headers, RequestQuery(exchange), .document, .identity, ignoring: ["hold"])
   }
 
+  /// - Parameter ignoring: the query parameters that the caller handles itself, which are not task defaults.
   private init(
     _ headers: HTTPHeaders, _ query: RequestQuery, _ form: BodyFormat, _ coding: ContentCoding, ignoring: [String] = []
   ) throws(Problem) {
@@ -123,6 +124,7 @@ struct SubmissionOptions {
         "?\(other.name)= is not a known parameter; use ?status=, ?code=, ?host=, ?index=, ?new=, ?resendable=, "
           + "?listed=, ?inherit= and ?name=.")
     }
+    // A retry has no body of tasks. The format only goes into `signature`.
     coding = try Self.coding(headers)
     form = .lines
     reuse = nil
@@ -177,7 +179,8 @@ struct SubmissionOptions {
 
   private static func signature(_ form: BodyFormat, _ query: RequestQuery) -> String {
     let items = query.items.filter { $0.name != "follow" }.map { "\($0.name)=\($0.value)" }.sorted()
-    // Interpolating an enum loads its reflection metadata, which takes a millisecond.
+    // Spell out the common case, because interpolating an enum loads its reflection metadata, which takes a
+    // millisecond.
     return "\(form == .lines ? "lines" : "\(form)")?\(items.joined(separator: "&"))\n"
   }
 

@@ -87,6 +87,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   private var isReading = false
   /// NDJSON body events that wait while a chunk is being parsed or reading is paused.
   private var pendingEvents = FIFO<HTTPExchange.BodyEvent>()
+  /// The NDJSON parser. For an NDJSON body, it also computes the digest.
   private lazy var lines = Lines(digest)
   private var file: FileTasks?
 
@@ -186,6 +187,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
       return didParseChunk(canContinue: lines.feed(bytes, read))
     }
     isReading = true
+    // Move the parser to the other thread and leave an empty one here, so that its buffers are not copied.
     let before = lines
     lines = Lines(nil)
     lineReader.run(on: loop) {

@@ -126,6 +126,7 @@ final class TaskAddition: SubmissionReceiver {
 
   func accept(_ digest: BodyDigest) {
     if let problem = rejection { return refuse(problem) }
+    // Store the idempotency key and digest with the tasks, so that a repeated request is recognized.
     buffer.offer.addition = options.scopedKey(of: exchange).map { BatchManifest.Addition($0, digest: digest.value) }
     admission.quota.reserve(buffer.footprint)
     target.add(Swift.exchange(&buffer.offer, with: TaskOffer())) { [self] result in

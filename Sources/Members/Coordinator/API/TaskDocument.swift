@@ -50,6 +50,7 @@ final class TaskRenderer {
             silentLease: silentLease, times: keeper.keys)
           let head = document.head
           let task = tasks[index].map { JSONValue(trusted: $0.bytes) }
+          // Redaction is slow, so the size `.max` forces it off the event loop.
           BackgroundThread.offloadIfLarge(
             .max, on: loop, { TaskDocument.render(head, task, result, redactsValue: redactsValue) }, then: then)
         }
@@ -167,6 +168,7 @@ private struct TaskDocument {
     guard let node = result["node"]?.string, let duration = result["duration_ms"]?.double,
       let offset = TaskResult.startOffset(arrival: result["arrival_ms"], queued: result["queued_ms"])
     else { return }
+    // The cap of 1e15 ms keeps an absurd value in a result from overflowing `Int64`.
     let start = batch.createdAt.milliseconds + Int64(min(offset, 1e15))
     writer.object {
       $0.member("attempt", result["attempts"]?.int ?? 1)

@@ -29,6 +29,7 @@ final class TaskDraft: LineDraft {
   /// Whether the maximum number of errors has been collected, so reading further is pointless.
   var hasReachedErrorLimit: Bool { errors.count >= CoordinatorLimits.maxReportedErrors }
 
+  /// Returns a new line parser. It has mutable state and may be called on any thread, so it is wrapped in a lock.
   var reader: LineParser<TaskSpec>.Reader {
     { [reader = Lock(TaskSpecReader(defaults: defaults))] line in
       reader.withLock { reader in

@@ -23,6 +23,7 @@ final class TaskSearch: @unchecked Sendable {
   private let encoded: [UInt8]
   /// The index of the next task to scan.
   private var next: Int
+  /// The index at which this request stops scanning. It is 0 if no task of the batch has an ID.
   private let end: Int
 
   init(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {

@@ -29,6 +29,7 @@ struct CursorCheck {
         guard case .success(let lines) = read else { return readFailed() }
         // A missing or corrupt record cannot show that the cursor is wrong.
         guard let line = lines.first, segment.journal.lostResults[mark.seq] == nil else { return proceed() }
+        // On a mismatch, the cursor refers to results that this queue does not have.
         mark.matches(line.bytes) ? proceed() : completion(QueueProblem.cursor(.foreign, of: queue))
       }
     }

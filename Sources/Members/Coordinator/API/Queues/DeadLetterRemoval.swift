@@ -17,6 +17,7 @@ final class DeadLetterRemoval {
   /// Reports whether another coordinator has taken over, which stops the scan.
   private let fencing: Fencing
   private let log: Log
+  /// The query's filter that selects the dead letters.
   private let choice: RetryChoice
   /// Waits, with a timeout, until the current chunk is settled.
   private let settlement: WaitList
@@ -61,6 +62,14 @@ final class DeadLetterRemoval {
     }
   }
 
+  /// Scans the selected dead letters and responds when done.
+  ///
+  /// - Parameters:
+  ///   - action: the action for the audit log.
+  ///   - name: the response field that holds the number removed.
+  ///   - extract: returns the part of a dead letter that `remove` needs.
+  ///   - remove: handles one chunk, whose elements pair a dead letter's index in its log (`item`) with the extracted
+  ///     value, and then calls `next`.
   private func run<Value: Sendable>(
     _ action: AuditAction, counting name: String, extract: @escaping @Sendable (DeadLetter) -> Value,
     remove: @escaping (DeadLetterLog, DeadLetterWalk<Value>.Piece, _ next: @escaping () -> Void) -> Void
@@ -119,6 +128,11 @@ final class DeadLetterRemoval {
   }
 
   /// Responds with an error only if nothing was removed, because clients repeat a request that failed.
+  ///
+  /// - Parameters:
+  ///   - name: the response field that holds the number removed.
+  ///   - interruption: the error that ended the scan early, if any.
+  ///   - unavailable: the number of dead letters that were skipped because they could not be read.
   private func respond(counting name: String, _ interruption: Problem?, unavailable: Int) {
     let remaining = remaining + unavailable
     if removed == 0, var problem = interruption ?? failure {

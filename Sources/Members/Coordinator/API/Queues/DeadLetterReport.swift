@@ -60,6 +60,7 @@ struct DeadLetterReport {
     var counts = (tasks: 0, mayHaveExecuted: 0, inDoubt: 0)
     scan.start { log, piece, next in
       counts.tasks += piece.count
+      // Each element's `value` is the result of `mayHaveExecuted` above.
       counts.mayHaveExecuted += piece.count(where: \.value)
       let isInDoubt = log.isCorrupt || fencing.dataDoubt.covers(segment: log.name.segment)
       if isInDoubt { counts.inDoubt += piece.count }

@@ -21,6 +21,7 @@ final class DeadLetterScan<Value: Sendable>: @unchecked Sendable {
   private let select: @Sendable (DeadLetter) -> Value?
   /// The segments still to visit, each with the sequence number of the last result to include.
   private var segments: ArraySlice<(id: UUIDv7, through: Int)>
+  /// The visitor from `start`. The placeholder only calls `next(nil)`.
   private var visit: Visit = { $2(nil) }
   private var done: (Problem?) -> Void = { _ in }
   private var deadLetters: DeadLetters { queue.deadLetters }
@@ -57,8 +58,10 @@ final class DeadLetterScan<Value: Sendable>: @unchecked Sendable {
     guard let (id, through) = segments.popFirst() else { return finish(nil) }
     if let stopReason { return finish(stopReason) }
     deadLetters.copier.update(id, through: through) { [self] problem in
+      // The update failed, so count the failures that were not copied to the log.
       if problem != nil { unavailable += deadLetters.copier.uncopied(in: id) }
       guard let log = deadLetters.store[id] else { return proceed() }
+      // Skip a log in which some dead letters were already retried by a batch but are still marked as pending.
       guard deadLetters.copier.hasUnsettledRetries(id) else { return walk(log, through: through) }
       unavailable += log.index.pending
       proceed()

@@ -20,6 +20,7 @@ struct QueueAddition: AdditionTarget {
 
   func start(_ exchange: HTTPExchange, _ admission: TaskAddition.Admission) throws(Problem) {
     let options = try SubmissionOptions(ofAddition: exchange)
+    // The queue's idempotency keys may have to be read from the journal first.
     queue.keys.whenLoaded { failure in
       if let failure { return exchange.respond(failure) }
       do throws(Problem) { try start(exchange, options, admission) } catch { exchange.respond(error) }
@@ -38,6 +39,7 @@ struct QueueAddition: AdditionTarget {
           guard isSame else { return exchange.respond(.keyReused) }
           exchange.respond(json: QueueDocument(queue, dispatcher).bytes(receipt: earlier.receipt, in: segment))
         }
+      // The key looks unused, but reject it if a database failover lost its request, whose tasks may have run.
       case nil: try registry.lostKeys.check(key.within(queue: queue.name))
       }
     }
@@ -55,6 +57,7 @@ struct QueueAddition: AdditionTarget {
     guard !queue.isDropped else { return QueueProblem.missing(queue.name) }
     // The queue's task defaults are stored in its newest segment, which is not in memory until a rotation has read it.
     guard queue.current != nil else { return .unreadable }
+    // A queue that retains results until they are acknowledged rejects tasks while too many are unacknowledged.
     return queue.exceedsShare ? QueueProblem.unacknowledged(queue) : nil
   }
 
@@ -79,7 +82,9 @@ struct QueueAddition: AdditionTarget {
 
   /// Adds a group of tasks atomically to the open segment, and completes once they are durable.
   func add(_ offer: consuming TaskOffer, _ completion: @escaping (Result<Accepted, Problem>) -> Void) {
+    // `addition` is the request's idempotency key and digest, if it has a key.
     let addition = offer.addition
+    // Tasks with a long delay go to a segment of their own kind, so that they do not keep an ordinary one from ending.
     let kind = SegmentKind(for: offer)
     var offer = Optional(offer)
     queue.withOpenSegment(kind) { found in
@@ -101,6 +106,7 @@ struct QueueAddition: AdditionTarget {
     }
   }
 
+  /// Records rejections for lack of space, which the queue reports as backpressure.
   func didRefuse(_ request: Footprint, with problem: Problem) {
     guard problem.code == Problem.full.code || problem.code == JournalFailure.full.code else { return }
     queue.backpressure.recordRefusal(of: request, at: loop.now)

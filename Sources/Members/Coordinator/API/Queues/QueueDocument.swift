@@ -56,9 +56,11 @@ struct QueueDocument {
     }
     object.member("name", queue.name)
     object.member("owner", ifPresent: queue.owner)
+    // Whether the queue retains results until a consumer acknowledges them.
     object.member("hold", queue.chain.holdsResults)
     if unfinished.contains(where: \.isPaused) { object.member("paused", true) }
     object.member("stop_reason", ifPresent: unfinished.lazy.compactMap(\.shownStopReason).first)
+    // A segment is in doubt, and paused, if another coordinator may already have run some of its tasks.
     object.member("in_doubt", ifPresent: unfinished.lazy.compactMap(\.pendingDoubt).first?.cause.rawValue)
     if let current = queue.current {
       if !current.manifest.secretNames.isEmpty { object.member("secret_names", current.manifest.secretNames) }
@@ -69,6 +71,7 @@ struct QueueDocument {
     if !missingTypes.isEmpty { object.member("missing_task_types", missingTypes.sorted()) }
     object.member("bytes", finished.bytes + unfinishedBytes)
     if queue.chain.holdsResults { object.member("unacknowledged_bytes", queue.unacknowledgedBytes) }
+    // The queue's ID is a UUIDv7, which contains its creation time.
     object.member("created_at", queue.membership.queue.time.rfc3339)
   }
 

@@ -77,6 +77,7 @@ final class QueueEndpoints {
   }
 
   private static func check(_ name: String) throws(Problem) {
+    // Queue names follow the same rules as the names of pools (collections of task inputs).
     guard PoolName.isValid(name) else {
       throw .badRequest("'\(name)' is not a valid queue name: use \(PoolName.form).")
     }
@@ -131,6 +132,7 @@ final class QueueEndpoints {
   /// Responds to a `PUT` with the queue, or throws if the queue exists with different options.
   private func confirm(_ name: String, _ options: QueueOptions, isNew: Bool, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange)
+    // The queue stores a hash of the options that it was created with.
     guard queue.membership.options == options.digest else { throw QueueProblem.otherOptions(name) }
     exchange.respond(
       status: isNew ? 201 : 200, headers: ["Location": "/queues/\(name)"], json: QueueDocument(queue, dispatcher).bytes)
@@ -151,9 +153,11 @@ final class QueueEndpoints {
   /// deletion is durable, because a restart would then complete it.
   private func drop(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange)
+    // Wait for any rotation in progress.
     queue.whenSettled { [self] failure in
       if let problem = queue.isDropped ? QueueProblem.missing(name) : failure { return exchange.respond(problem) }
       log.audit(.dropQueue, name, by: exchange)
+      // `response` fires once, so whichever of the two `resumeAll` calls comes first sends the response.
       let response = WaitList(on: exchange.loop)
       response.wait { if let problem = $0 { exchange.respond(problem) } else { exchange.respond(status: 204) } }
       queues.drop(queue) { [loop = exchange.loop] progress in
@@ -174,6 +178,7 @@ final class QueueEndpoints {
     QueueAddition(queue: queue, dispatcher: dispatcher, registry: registry, loop: exchange.loop)
   }
 
+  /// Cancels the queue's tasks that have not started, but keeps the queue.
   private func purge(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange)
     try QueuePurge(of: queue, exchange, dispatcher: dispatcher, keeper: keeper, journal: registry.journal, log: log)

@@ -21,6 +21,7 @@ final class QueuePage: QueueConsumer {
   /// Reports whether another coordinator has taken over, in which case this one's data is stale.
   private let fencing: Fencing
   private let exchange: HTTPExchange
+  /// The cursor from the request. `cursor` advances from here as results are read.
   private let start: QueueCursor
   private let deadline: Instant
   private var cursor: QueueCursor
@@ -28,6 +29,7 @@ final class QueuePage: QueueConsumer {
   /// The completed parts of the response body, which precede `buffer`.
   private var parts: [ArraySlice<UInt8>] = []
   private var buffer = Array(#"{"results":["#.utf8)
+  /// The size of the results in the page so far.
   private var byteCount = 0
 
   init(
@@ -67,6 +69,7 @@ final class QueuePage: QueueConsumer {
     timer = exchange.loop.schedule(after: .zero) { [self] in read() }
   }
 
+  /// Ends the long poll early and responds with the results read so far.
   func endWait() {
     stopWaiting()
     respond()
@@ -102,6 +105,8 @@ final class QueuePage: QueueConsumer {
     segment.journal.readResults(after: next.after, through: next.through, upTo: bytes) { completion(try? $0.get()) }
   }
 
+  /// - Parameter lines: the results as stored, which the cursor is computed from, and as shown after any redaction of
+  ///   credentials. Nil if the read failed.
   private func finishFetch(
     _ next: QueueChain.Read, of segment: BatchRecord, _ lines: (stored: [ResultLine], shown: [ResultLine])?
   ) {
@@ -109,6 +114,7 @@ final class QueuePage: QueueConsumer {
     guard let lines else { return fetchFailed(next) }
     // If no line was returned, all remaining records in the range are corrupt, so skip them.
     let last = lines.stored.last?.seq ?? next.through
+    // Record the read for retention. `worked` is a clock that advances only while a coordinator runs.
     segment.reads.latest = registry.worked.now
     if segment.outcome != nil, last == segment.resultCount { segment.reads.reachedEnd = true }
     keeper.didRead(segment, through: last)
