@@ -15,6 +15,8 @@ package struct ExpectedResults: Sendable {
 
     init(taskBytes: Int) {
       let bytes = taskBytes + ceilingOverhead
+      // Keep the top five bits, rounded to nearest. The mantissa's leading 1 (16) carries into the exponent field, so a
+      // code of 0 would stand for 256 bytes. No task has that code, because `bytes` is at least 512.
       let exponent = Int.bitWidth - bytes.leadingZeroBitCount - 5
       let mantissa = (bytes + 1 << (exponent - 1)) >> exponent
       code = UInt8(clamping: (exponent - 5) << 4 + mantissa)
@@ -41,8 +43,10 @@ package struct ExpectedResults: Sendable {
 
   package init() {}
 
+  /// The estimated size of the results that are still to come.
   package var bytes: Int {
     guard resultCount >= Self.minResultsForMean else {
+      // Assume that each result is the size of its task plus `resultOverhead`.
       return ceiling - unfinishedCount * (Self.ceilingOverhead - Footprint.resultOverhead)
     }
     // Small tasks with small results do not imply that larger tasks will have equally small results. So add the amount

@@ -17,7 +17,7 @@ package struct BatchChange: Sendable, Equatable {
   /// Set if another coordinator may already have run some of the batch's tasks. This appears only in the journal, where
   /// older releases ignore it like any unknown JSON member.
   package var doubt: BatchDoubt?
-  /// Settings that apply only if the batch belongs to a queue. Older releases ignore these JSON members too.
+  /// Settings that apply only if the batch belongs to a task queue. Older releases ignore these JSON members too.
   package var queue = QueueSettings()
 
   package init(priority: Int8? = nil, limits: [String: TaskLimit] = [:]) {
@@ -72,6 +72,7 @@ package struct BatchChange: Sendable, Equatable {
     }
   }
 
+  /// Writes only `priority`, `stop_after` and `limits`.
   package func write(into object: inout JSONWriter) {
     if let priority { object.member("priority", Int(priority)) }
     if let stopAfter { object.member("stop_after", stopAfter) }
@@ -84,6 +85,7 @@ package struct BatchChange: Sendable, Equatable {
     }
   }
 
+  /// The complete change as JSON, including `queue` and `doubt`.
   package var bytes: [UInt8] {
     var writer = JSONWriter()
     writer.object { object in

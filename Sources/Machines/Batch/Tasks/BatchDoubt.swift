@@ -23,8 +23,8 @@ package struct BatchDoubt: Sendable, Equatable {
   }
 
   package let cause: Cause
-  /// The end (exclusive) of the affected task indexes. Later tasks were added afterward, so no other coordinator has
-  /// them.
+  /// The end (exclusive) of the affected task indexes. Tasks from this index on were added after the problem was
+  /// detected, so no other coordinator has them.
   package let bound: Int
   package var decision = Decision.pending
 

@@ -28,6 +28,7 @@ package struct ErrorSource: Hashable, Sendable {
   /// `host:port`, which after a redirect differs from the task's URL. If a proxy was unreachable, returns the proxy.
   private static func failedEndpoint(in message: String) -> String? {
     let words = message.split(separator: " ", maxSplits: 6)
+    // Matches "HOST:PORT through the proxy PROXY:PORT connect: …", or the same with "resolve".
     let isProxy =
       words.count > 5 && words[1...3] == ["through", "the", "proxy"] && ["connect:", "resolve"].contains(words[5])
     guard let word = isProxy ? words[4] : words.first else { return nil }
@@ -105,10 +106,12 @@ package struct ErrorGroups: Sendable, Equatable {
   /// The number of failures that are not in any group.
   package private(set) var ungroupedCount = 0
   package private(set) var count = 0
-  /// Parallel to `groups` until `seal()` is called. When the list is full, a new group replaces the one with the lowest
-  /// weight and inherits that weight (the Space-Saving algorithm). A frequent failure thus gets a group even if it
-  /// begins late.
+  /// The identity and inherited weight of each of `groups`; emptied by `seal()`.
+  ///
+  /// When the list is full, a new group replaces the one with the lowest weight and inherits that weight (the
+  /// Space-Saving algorithm). A frequent failure thus gets a group even if it begins late.
   private var slots: [(kind: Kind, inherited: Int)] = []
+  /// The index in `groups` of each identity.
   private var indexes: [Kind: Int] = [:]
 
   package init() {}
@@ -161,6 +164,7 @@ package struct ErrorGroups: Sendable, Equatable {
 
   private mutating func insert(_ group: Group, as kind: Kind) {
     func weight(_ index: Int) -> Int { groups[index].count + slots[index].inherited }
+    // The counts differ only after sealing or decoding, when no more groups can be added.
     if groups.count < Self.maxGroups, slots.count == groups.count {
       indexes[kind] = groups.count
       groups.append(group)
@@ -224,6 +228,7 @@ package struct ErrorGroups: Sendable, Equatable {
         continue
       }
       pattern.append(0x20)
+      // Where the current run of letters and digits begins in `pattern`. A digit replaces the whole run with `#`.
       var start = pattern.count
       var hasDigit = false
       for byte in word {
@@ -246,6 +251,7 @@ package struct ErrorGroups: Sendable, Equatable {
 // MARK: Journal encoding
 
 extension ErrorGroups {
+  /// - Parameter others: the number of failures that are not in any group.
   package init(_ json: JSONValue, others: Int) {
     self.ungroupedCount = max(0, others)
     for group in (json.elements ?? []).prefix(Self.maxGroups) {

@@ -33,6 +33,7 @@ package struct HostAddress: Hashable, Sendable {
       destination.host.allSatisfy({ $0 < 0x80 })
     else { return nil }
     return HostAddress(
+      // Hash the host name in lower case.
       key: TaskKey(destination.host.lazy.map { (0x41...0x5a).contains($0) ? $0 | 0x20 : $0 }), port: destination.port)
   }
 }

@@ -8,7 +8,9 @@ package struct HostSpread: Sendable, Equatable {
   private static let maxTrackedHosts = 16
   private static let maxTopHosts = 3
 
+  /// The number of distinct hosts.
   package private(set) var count = 0
+  /// The hashes of the hosts that were counted.
   private var seen: Set<Int> = []
   /// Approximate error counts of the most frequent hosts (the Space-Saving algorithm). When the list is full, a new
   /// host replaces the entry with the lowest weight and inherits that weight, so frequent hosts stay in the list.

@@ -6,8 +6,9 @@ package import Messages
 extension NodeTag {
   private static let storePrefix = "@store:"
   private static let readStorePrefix = "@read-store:"
-  /// One tag for each message version after `leases`. That version needs no tag, because the scheduler checks a task's
-  /// rate limit directly to decide whether it needs a node that enforces limits.
+  /// One tag for each message version (revision of the protocol between coordinator and node) after `leases`. The
+  /// `leases` version needs no tag, because the scheduler checks a task's rate limit directly to decide whether it
+  /// needs a node that enforces limits.
   private static let versions = MessageVersion.features.filter { $0.key > MessageVersion.leases }.map {
     (number: $0.key, tag: NodeTag(name: "@messages:\($0.key)", value: ""), features: $0.value)
   }

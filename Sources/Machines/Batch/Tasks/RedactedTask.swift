@@ -69,7 +69,7 @@ package struct RedactedTask: Sendable {
         // The first element of `[user, password]` is not a secret.
         _ = mask(value.mapChildren { $1.elements?.last ?? $1 })
         return .null
-      // Accept the misspelling `redactHeader` too, because such a task fails but is still stored and shown.
+      // Accept the misspelling "header" too, because such a task fails but is still stored and shown.
       case "headers", "header": return value.kind == .object ? value.mapChildren { redactHeader($0, $1) } : mask(value)
       case "proxy": return value.string.map { .string(redactProxy($0)) } ?? redactData(value)
       case "files" where value.kind == .array: return value.mapChildren { redactPart($1) }
@@ -102,6 +102,7 @@ package struct RedactedTask: Sendable {
   private mutating func redactProxy(_ written: String) -> String {
     let bytes = Array(written.utf8)
     let start = bytes.firstRange(of: Array("://".utf8))?.upperBound ?? 0
+    // Skip the colons inside a bracketed IPv6 address.
     let afterAddress = bytes[start...].lastIndex(of: UInt8(ascii: "]")) ?? start
     let colons = bytes[afterAddress...].indices.filter { bytes[$0] == UInt8(ascii: ":") }
     let credentials =
@@ -116,6 +117,7 @@ package struct RedactedTask: Sendable {
     if CredentialName(name.utf8) != .unrelated { return mask(value) }
     if Sensitivity(header: name) == .public { return redactData(value) }
     return Redactor.masked(value) {
+      // "{{" starts a template, whose flow variables must be marked as secret however short the value is.
       if $0.utf8.count >= Self.minUnknownSecretLength || $0.contains("{{") { registerCredential($0) }
     }
   }

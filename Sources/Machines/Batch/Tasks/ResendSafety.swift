@@ -2,9 +2,10 @@ package import JSON
 
 /// Decides from a failed task's result whether running the task again could repeat a side effect.
 package enum ResendSafety {
-  /// - Parameter isRepeatable: whether the task is safe to run twice, or nil if only the nodes know. The error of a
-  ///   non-repeatable task has a `may_have_executed` member, so in the nil case an error without it implies a
-  ///   repeatable task.
+  /// - Parameters:
+  ///   - result: the task's result line.
+  ///   - isRepeatable: whether the task is safe to run twice, or nil if only the nodes know. With nil, the error
+  ///     decides, because only errors of non-repeatable tasks have a `may_have_executed` member.
   package static func isSafe(_ result: JSONValue, isRepeatable: Bool?) -> Bool {
     if isRepeatable == true { return true }
     if result["status"]?.isString("cancelled") == true { return result["attempts"]?.int == 0 }

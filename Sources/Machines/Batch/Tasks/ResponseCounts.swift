@@ -46,6 +46,7 @@ package struct ResponseCounts: Equatable, Sendable {
     }
   }
 
+  /// Counts a successful result. An HTTP response starts like `{"status":200,"url":`, with a three-digit status.
   private mutating func add(value: ArraySlice<UInt8>) {
     guard value.first == UInt8(ascii: "{") else { return }
     guard value.hasPrefix(Self.statusKey) else {

@@ -6,7 +6,7 @@ import Messages
 /// credentials), but not what they do. A JSON null removes a setting.
 package struct TaskAmendment: Sendable {
   private static let maxMembers = 64
-  /// The arguments of `http` that `args` may set.
+  /// The arguments of an `http` task that `args` may set, such as those that error messages suggest as a fix.
   package static let argumentNames = FetchArgument.allCases.filter { $0.role == .remedy }.map(\.text) + [totalName]
   /// The argument name that refers to the nested member `total` of the `next` argument.
   package static let totalName = "next.total"
@@ -17,7 +17,7 @@ package struct TaskAmendment: Sendable {
   package var timeout: JSONValue?
   package var attempts: JSONValue?
   package var proxy: JSONValue?
-  /// Members to replace in the batch's context.
+  /// Members to replace in the batch's context (the JSON object that all of its tasks share).
   package var context: JSONValue?
   /// Replacement credentials, keyed by `NAME:HASH`, where the hash is that of the old value. A task that has a
   /// different credential, such as one for another service, is thus left unchanged.
@@ -78,6 +78,7 @@ package struct TaskAmendment: Sendable {
     case nil: return task
     case .http: return task.setting("args", to: applied(toRequest: args))
     case .flow:
+      // A flow (a task with several requests) takes these settings in one member that applies to all its requests.
       let overrides = applied(toRequest: args[FlowOverrides.name] ?? .object { _ in })
       return task.setting("args", to: args.setting(FlowOverrides.name, to: overrides))
     }

@@ -18,6 +18,7 @@ enum TaskDefaults {
   static func bytes(of fields: TaskFields, args: JSONValue?, over defaults: TaskFields) -> ArraySlice<UInt8> {
     guard let merged = merge(fields.source, over: defaults.source, nullIsAbsent: true)
     else { return onOneLine(fields.source) }
+    // `merged` has the task's own `args`, if any. Replace them if merging the defaults changed them.
     guard let args, args.bytes != fields.args?.bytes, fields.args != nil else { return merged.bytes }
     return JSONValue.object { writer in
       merged.forEachMember { key, value in

@@ -37,8 +37,10 @@ struct TaskSlot: Sendable {
     set { link = UInt32(min(max(0, newValue), Int64(Self.none) - 1)) }
   }
 
+  /// Whether the task is in backoff until exactly `due`, which is clamped in the same way as `waitsUntil`.
   func waits(until due: Int64) -> Bool { state == .backoff && waitsUntil == min(max(0, due), Int64(Self.none) - 1) }
 
+  /// While the task is running, `link` holds `stage` in its top three bits and `shardSlot` in the others.
   private static let stageShift: UInt32 = 29
 
   /// The slot of the task's shard in the shard table. Valid only while the task is running.

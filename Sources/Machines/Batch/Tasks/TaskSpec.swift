@@ -88,6 +88,7 @@ package struct TaskSpec: Sendable {
     limit = fields.limit
     attempts = fields.attempts ?? 1
     priority = fields.priority ?? 0
+    // For an `http` or `flow` task, the outline holds the facts about its requests that affect scheduling.
     let outline = FetchOutline(type: type, args: args)
     let repeatable =
       fields.isRepeatable ?? outline?.isRepeatable
@@ -109,6 +110,8 @@ package struct TaskSpec: Sendable {
     }
     hasEchoedFields = id != nil || fields.meta != nil
     let startAt = fields.startAt
+    // `start_at` and secrets need a node that supports the `jobs` version of the protocol. Such needs are expressed as
+    // reserved node tags.
     let usesJobFeatures = startAt != nil || args.map { Secrets.areUsed(in: $0.bytes) } ?? false
     let tags = NodeTag.adding(
       version: max(outline?.version ?? 1, usesJobFeatures ? MessageVersion.jobs : 1), stores: outline?.stores ?? [],
@@ -136,6 +139,7 @@ package struct TaskSpec: Sendable {
   mutating func applyVariant(_ variant: URLVariants.Variant, of line: ArraySlice<UInt8>) -> Bool {
     bytes = line
     id = variant.id
+    // A variant with `pathStart` differs only from the URL's path on, so its host is unchanged.
     if variant.pathStart != nil { return true }
     guard let host = HostAddress(url: variant.url) else { return false }
     traits.host = host
@@ -161,6 +165,7 @@ package struct TaskSpec: Sendable {
         if field == .meta, !value.isNull { meta = value } else if field == .args { args = value }
         if field?.isForCoordinator != true, !value.isNull || field == .args { writer.member(key, value) }
       }
+      // A page of a crawl needs `meta` on the node, for its referrer.
       if let meta, let args, FetchOutline.readsMeta(args) { writer.member("meta", meta) }
     }.bytes
   }

@@ -22,13 +22,14 @@ package struct TaskTable: Sendable {
   private var startTimes = DueRanges()
   /// When the `Retry-After` of each key ends.
   private(set) var pauses: [TaskKey: Int64] = [:]
-  /// For keys with a low rate limit: when the interval between starts that a previous coordinator began ends, and its
-  /// length.
+  /// Rate limit state from a previous coordinator, for keys with a low rate. `due` is when the key's next task may
+  /// start, and `interval` is the time between starts.
   var paces: [(key: TaskKey, due: Int64, interval: Duration)] = []
 
   private var constraintNumbers: [NodeConstraint: UInt32] = [:]
   private(set) var kindNumbers: [LaneKind: UInt32] = [:]
   private(set) var laneIndex = NumberIndex()
+  /// The kind and lane of the last task that was appended. Consecutive tasks usually share them, which saves a lookup.
   private var latestKind: UInt32?
   private var latestLane: UInt32?
 
@@ -159,6 +160,7 @@ package struct TaskTable: Sendable {
     startTimes.truncate(to: count)
   }
 
+  /// Returns the constraint's index in `constraints`, and adds the constraint if it is new.
   private mutating func number(of constraint: NodeConstraint) -> UInt32 {
     if let latestKind, case let number = kinds[Int(latestKind)].type, constraints[Int(number)] == constraint {
       return number
@@ -170,6 +172,7 @@ package struct TaskTable: Sendable {
     return number
   }
 
+  /// Returns the kind's index in `kinds`, and adds the kind if it is new.
   private mutating func number(of kind: LaneKind) -> UInt32 {
     if let latestKind, kinds[Int(latestKind)] == kind { return latestKind }
     let number = kindNumbers[kind] ?? UInt32(kinds.count)
@@ -181,6 +184,7 @@ package struct TaskTable: Sendable {
     return number
   }
 
+  /// Returns the lane's index in `lanes`, and adds the lane if it is new.
   private mutating func lane(_ identity: Lane.Identity) -> UInt32 {
     if let latestLane, lanes[Int(latestLane)].identity == identity { return latestLane }
     let number: UInt32

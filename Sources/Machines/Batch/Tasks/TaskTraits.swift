@@ -15,6 +15,7 @@ package struct TaskTraits: Hashable, Sendable {
   package var delay: UInt32
   /// The task expires this many milliseconds after it was accepted. 0 means no deadline.
   package var deadline: UInt32
+  /// The wall-clock time at which the task should start (its `start_at` field).
   package var startAt: Timestamp?
 
   package init(

@@ -36,7 +36,8 @@ struct Lane: Sendable {
   enum State: Equatable, Sendable {
     /// The lane is not scheduled, because it has no queued tasks.
     case idle
-    /// The lane waits to be routed, which usually happens before the scheduler finishes its current input.
+    /// The lane waits to be routed (assigned to a queue), which usually happens before the scheduler finishes its
+    /// current input.
     case pending
     /// The lane is in a run queue, and waits until a node can accept more tasks.
     case ready
@@ -48,9 +49,11 @@ struct Lane: Sendable {
 
   let target: TaskTarget
   let kind: UInt32
-  /// The index of the first task. Tasks that ended while they were queued stay linked until they reach the head.
+  /// The index of the first task. A task that ends while it is queued stays linked until it reaches the head.
   var head = TaskSlot.none
+  /// The index of the last task.
   var tail = TaskSlot.none
+  /// The number of tasks that are still queued.
   var count: UInt32 = 0
   let port: UInt16
   var state = State.idle

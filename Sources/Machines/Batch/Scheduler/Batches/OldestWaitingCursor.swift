@@ -8,8 +8,9 @@ struct OldestWaitingCursor: Sendable {
   static let maxStepsPerSearch = 250_000
 
   private var index = 0
-  /// Ranges of tasks at or after `index` whose delay has ended, lowest index first. They are recorded here because a
-  /// `TaskSlot` does not show that its task had a delay once the delay is over.
+  /// Ranges of task indexes, at or after `index`, whose delay has ended. All have `due` set to 0, so the heap orders
+  /// them by index. They are recorded here because a `TaskSlot` does not show that its task had a delay once the delay
+  /// is over.
   private var delayed = MinHeap<DueRanges.Part>()
 
   mutating func delayEnded(_ part: DueRanges.Part) {
@@ -36,6 +37,7 @@ struct OldestWaitingCursor: Sendable {
 extension BatchState {
   /// Returns the arrival time of the oldest task that waits for its first attempt and never had a delay.
   mutating func oldestWaiting() -> Instant? {
+    // `held` counts the tasks that were sent to a node but still wait there.
     guard counts.queued + held.total > 0, !isCancelled else { return nil }
     return oldestWaitingCursor.advance(in: tasks).map { instant(arrivals[$0]) }
   }

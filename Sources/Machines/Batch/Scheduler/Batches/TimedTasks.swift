@@ -16,6 +16,11 @@ struct TimedTasks: Sendable {
     count += Int(part.end - part.first)
   }
 
+  /// Records that a timer is needed for the earliest due time.
+  ///
+  /// - Parameters:
+  ///   - origin: when the batch was accepted.
+  ///   - earliest: a lower bound for the timer's time.
   /// - Returns: the time for which the caller must set a timer; nil if there are no tasks or the current timer fires
   ///   early enough.
   mutating func arm(origin: Instant, notBefore earliest: Instant) -> Instant? {
@@ -29,6 +34,7 @@ struct TimedTasks: Sendable {
   /// Removes and returns tasks that are due. The number per call is limited, so that a large batch does not block the
   /// event loop.
   ///
+  /// - Parameter age: the milliseconds since the batch was accepted.
   /// - Returns: nil if the timer that fired had been replaced.
   mutating func fire(age: Int64, at now: Instant) -> [DueRanges.Part]? {
     guard let timer, timer <= now else { return nil }
@@ -53,6 +59,7 @@ struct BatchSchedule: Sendable {
   enum Kind: CaseIterable { case delay, retry, deadline }
 
   private var timed = Kind.allCases.map { _ in TimedTasks() }
+  /// The same deadlines as in the heap, in task order, for looking up the deadline of a given task.
   private(set) var deadlinesByIndex = DueRanges()
   /// The end time of the `Retry-After` pause for each of the batch's paused lanes (queues of similar tasks).
   private var pauseEnds = MinHeap<Instant>()

@@ -10,7 +10,7 @@ enum Lookahead {
   /// tasks may be sent ahead of the rate schedule. `queue` is the target length of the gate's queue, in seconds.
   case gate(pace: Double, queue: Double)
 
-  /// For tasks that are safe to run twice. The lookahead is long enough that one shard per second suffices.
+  /// For tasks that are safe to run twice. The lookahead is long enough that sending one shard per second suffices.
   static let repeatable = Lookahead.gate(pace: 2, queue: 2)
   /// For repeatable tasks on a heavily loaded node. `queue` exceeds `pace` because starts of repeatable tasks are
   /// reported only twice a second, so the queue looks longer than it is.
@@ -72,13 +72,16 @@ struct KeyLimiter: Sendable {
   /// - Returns: the number of tasks. If it is 0 only because of the rate, `retryAt` is when to try again.
   func credit(_ limit: TaskLimit, waiting: Int, _ lookahead: Lookahead, at now: Instant) -> (Int, retryAt: Instant?) {
     let share = limitStates.first { $0.limit == limit } ?? LimitState(limit: limit, lastStart: lastStart)
+    // How many seconds ahead of the rate schedule tasks may be sent.
     var credit = Int.max
     var horizon = 0.0
+    // The smallest number of tasks that is worth sending.
     var group = 1
     switch lookahead {
     case .none:
       credit = freeSlots(of: share)
       if let rate = limit.ratePerSecond {
+        // Allow a small burst. The first task of the burst needs no horizon, which is why 1 is subtracted.
         horizon = max(0, (rate * SchedulerLimits.limitBurst.inSeconds).rounded(.down) - 1) / rate
       }
     case .gate(let pace, let queue):
@@ -90,10 +93,13 @@ struct KeyLimiter: Sendable {
     guard let rate = limit.ratePerSecond else { return (credit, nil) }
     let highest = highestRate(besides: rate, at: now)
     var retryAt: Instant?
+    // Two schedules must allow the tasks: that of this limit, and that of the whole key at its highest rate.
     for (due, rate) in [(share.due, rate), (Self.due(after: lastStart, rate: highest), highest)] {
+      // The number of starts that fall within the horizon. The 1e-6 absorbs rounding errors.
       let starts = (horizon - (max(due, now) - now).inSeconds) * rate + 1 + 1e-6
       credit = min(credit, Int(max(0, min(starts, 1e9))))
       guard starts < Double(group) else { continue }
+      // The time at which the last start of a full group comes within the horizon.
       let opens = due + Self.seconds(Double(group - 1) / rate - horizon)
       retryAt = max(retryAt ?? opens, opens, now + .nanoseconds(1))
     }
@@ -106,6 +112,8 @@ struct KeyLimiter: Sendable {
       && limitStates.allSatisfy { Double($0.occupancy.gated) >= ($0.limit.ratePerSecond ?? .infinity) * time.inSeconds }
   }
 
+  /// Returns how many more tasks the concurrency limits allow: the state's own limit, and the highest limit in use,
+  /// which applies to all of the key's tasks together.
   private func freeSlots(of share: LimitState) -> Int {
     guard let own = share.limit.concurrency else { return .max }
     var highest = own
@@ -134,6 +142,7 @@ struct KeyLimiter: Sendable {
     let size = Int(min(max(floor, share.startRate(at: now) * seconds), Double(SchedulerLimits.maxGateQueueLength)))
     let credit = size - share.occupancy.unstarted
     let freeSlots = limit.isAuto ? 0 : (limit.concurrency ?? 0) - share.occupancy.outstanding
+    // Unless a slot is free, wait until half of the queue is free or all waiting tasks fit.
     return freeSlots > 0 || credit >= min(waiting, max(1, size / 2)) ? max(credit, freeSlots) : 0
   }
 
@@ -179,6 +188,7 @@ struct KeyLimiter: Sendable {
     lastStart = refunded(lastStart, rate: highestRate(besides: rate, at: now))
   }
 
+  /// Moves `start` back by one interval of `rate`, but not before the latest start on a node without a gate.
   private func refunded(_ start: Instant?, rate: Double) -> Instant? {
     guard let start else { return nil }
     let earlier = start + Self.seconds(-1 / rate)
@@ -187,6 +197,7 @@ struct KeyLimiter: Sendable {
     return min(start, max(earlier, floor))
   }
 
+  /// Returns the limit's index in `limitStates`, and adds the limit if it is new.
   private mutating func index(of limit: TaskLimit, at now: Instant) -> Int {
     if let index = limitStates.firstIndex(where: { $0.limit == limit }) { return index }
     if limitStates.count >= SchedulerLimits.maxLimitsPerKey {
@@ -201,6 +212,7 @@ struct KeyLimiter: Sendable {
   private func highestRate(besides rate: Double, at now: Instant) -> Double {
     limitStates.reduce(rate) { highest, share in
       guard let other = share.limit.ratePerSecond, other > highest else { return highest }
+      // A rate is in use until shortly after it would have allowed its next start.
       return share.lastStart == lastStart || share.due + SchedulerLimits.rateRetention > now ? other : highest
     }
   }

@@ -14,7 +14,9 @@ struct KeyState: Sendable {
     var backlog = Backlog()
   }
 
+  /// Enforces the key's rate and concurrency limits.
   var limiter = KeyLimiter()
+  /// The lanes that are blocked on this key.
   var waiters = WaitQueue()
   /// When the current `Retry-After` pause ends.
   private(set) var pausedUntil = Instant.zero
@@ -32,6 +34,7 @@ struct KeyState: Sendable {
   private(set) var leaseHolder = NodeID.none
   /// When the key's wakeup timer is due.
   private var alarm = Instant.distantFuture
+  /// Whether the key is in `KeyTable`'s list of changed keys.
   private var isChanged = false
   /// The number of the `SchedulerLimits.refillInterval` period in which a refill of the gate's queue was postponed. It
   /// is truncated to 16 bits to fit into the struct's padding.
@@ -48,6 +51,7 @@ struct KeyState: Sendable {
   /// Updates the counts for tasks that are limited by this key: tasks that declare it, or that declare no key and
   /// request this host.
   mutating func apply(_ transition: Transition, _ limit: TaskLimit?, on node: NodeID, hasGate: Bool, at now: Instant) {
+    // A nil `from` means that the tasks enter the node, and a nil `to` means that they leave it.
     if !hasGate, transition.from == nil { ungatedTaskCount += Int32(transition.tasks) }
     if !hasGate, transition.to == nil { ungatedTaskCount -= Int32(transition.tasks) }
     updateHostProblem(transition)
@@ -66,6 +70,7 @@ struct KeyState: Sendable {
 
   // MARK: Connections
 
+  /// Returns the counts of the node's tasks for this port of the host.
   func backlog(on node: NodeID, port: UInt16) -> Backlog {
     let (address, index) = search(node, port)
     return index < connections.count && connections[index].address == address ? connections[index].backlog : Backlog()
@@ -88,6 +93,7 @@ struct KeyState: Sendable {
   mutating func withBacklog<Result>(on node: NodeID, port: UInt16, _ body: (inout Backlog) -> Result) -> Result {
     var (address, index) = search(node, port)
     if index == connections.count || connections[index].address != address {
+      // Drop empty entries only when the count is a power of two, so that the scan is rare.
       if connections.count >= SchedulerLimits.maxBacklogsPerHost, connections.count.nonzeroBitCount == 1 {
         connections.removeAll { $0.backlog.occupancy.outstanding == 0 }
         index = search(node, port).index
@@ -97,6 +103,7 @@ struct KeyState: Sendable {
     return body(&connections[index].backlog)
   }
 
+  /// Binary search. Returns the entry's address, and the index at which the entry is or would be inserted.
   private func search(_ node: NodeID, _ port: UInt16) -> (address: UInt64, index: Int) {
     let address = UInt64(node.slot) << 16 | UInt64(port)
     var low = 0

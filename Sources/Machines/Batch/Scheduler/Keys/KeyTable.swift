@@ -5,7 +5,9 @@ package import Messages
 /// is a trivial type, so that an array of them is copied with one `memcpy`.
 package struct KeyActivity: Sendable {
   package let key: TaskKey
+  /// Counts of the key's tasks that are on nodes. Those that are `held` still wait there.
   fileprivate(set) var occupancy = Occupancy()
+  /// The number of the key's tasks that are queued on the coordinator.
   fileprivate(set) var queued: Int32 = 0
   /// The index of one task with this key. `TaskKey` is only a hash, so the key's name has to be read from a task.
   fileprivate(set) var exampleIndex = TaskSlot.none
@@ -20,7 +22,10 @@ package struct KeyActivity: Sendable {
 }
 
 /// The state of all keys that are in use. A key is removed as soon as nothing depends on it, because a batch may have
-/// millions of keys. If a removed key's rate limit does not allow another start yet, a small `RateDebt` is kept for it.
+/// millions of keys.
+///
+/// If a removed key's rate limit does not allow another start yet, the table keeps a small record of its last start,
+/// called a debt. Otherwise the key's next task could start too early.
 struct KeyTable: Sendable {
   private var states = SlotTable<KeyID, KeyState>(vacant: KeyState())
   private var byKey: [TaskKey: KeyID] = [:]
@@ -50,6 +55,7 @@ struct KeyTable: Sendable {
 
   func activity(of id: KeyID) -> KeyActivity { activity[Int(id.slot)] }
 
+  /// Returns a copy of the key's rate limiter. Pass nil for `id` if the key is not in the table.
   func limiter(of key: TaskKey, _ id: KeyID?) -> KeyLimiter {
     if let id { return states[id].limiter }
     var limiter = KeyLimiter()
@@ -83,6 +89,7 @@ struct KeyTable: Sendable {
     let id = open(subject)
     activity[Int(id.slot)].occupancy.apply(transition)
     states[id].apply(transition, profile.limit, on: node, hasGate: hasGate, at: now)
+    // Tasks that only enter a node (`from` is nil) cannot unblock any waiting task.
     if transition.from != nil { markChanged(id) }
     guard let host = profile.target.host else { return id }
     let hostID = host == subject ? id : open(host)

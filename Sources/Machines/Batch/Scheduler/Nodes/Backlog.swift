@@ -36,6 +36,7 @@ struct Backlog: Sendable {
   func credit(slots: Int, initialQueue: Int, trustsReports: Bool = false) -> Int {
     guard acceptsQueue else { return max(0, slots - active) }
     let queue = Self.queue(slots: slots, seconds: averageSeconds, initial: initialQueue)
+    // Reported queue length: the tasks that have not started, except those that wait at the rate limiter.
     let credit = max(slots + queue - active, trustsReports ? queue - (occupancy.unstarted - occupancy.gated) : 0)
     // Wait until half of the queue is free, because refilling it task by task would cost one HTTP request per task.
     return credit * 2 >= queue ? credit : 0
@@ -59,6 +60,11 @@ struct Backlog: Sendable {
 
   mutating func refuseQueue() { acceptsQueue = false }
 
+  /// Returns the target queue length: the number of tasks that the slots finish within `targetShardDuration`.
+  ///
+  /// - Parameters:
+  ///   - seconds: the average attempt duration; negative if it is unknown.
+  ///   - initial: the length to use while the duration is unknown.
   private static func queue(slots: Int, seconds: Float, initial: Int) -> Int {
     let bySpeed = Double(slots) * SchedulerLimits.targetShardDuration.inSeconds / Double(max(seconds, 1e-4))
     return max(1, slots / SchedulerLimits.slotsPerQueuedTask, seconds < 0 ? initial : Int(min(bySpeed, 1e6)))

@@ -65,6 +65,7 @@ struct CrashHistory: Sendable {
       diedAt = diedAt ?? now
       recordBrokenShard()
     case .broken, .garbled: recordBrokenShard()
+    // The node became unreachable after one of its shards broke, so assume that its process has ended.
     case .notSent where markedWhenBroken != nil: beginLife(after: &lastLife)
     case .finished: markedWhenBroken = nil
     case .left, .notSent, .refused, .withheld, .recalled: break

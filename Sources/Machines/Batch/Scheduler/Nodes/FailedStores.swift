@@ -1,6 +1,6 @@
 import Clockwork
 
-/// Records which directory stores (directories that downloads are saved to) each node failed to write to. Until its
+/// Records the stores (named directories that downloads are saved to) that each node has failed to write to. Until its
 /// entry expires, a node gets no tasks for that store, as long as another node can run them.
 ///
 /// An expired entry is kept, so that it can be renewed. There is at most one entry per store and node.

@@ -33,8 +33,10 @@ struct NodeState: Sendable {
   private var foreignLoad = 0
   /// The same count from the latest report alone.
   private var latestForeignLoad = 0
+  /// The number of other coordinators that have tasks on the node.
   private var otherCoordinators = 0
 
+  /// The node gets no shards until this time, after a shard broke or was refused.
   private(set) var backoffUntil = Instant.zero
   private var backoff = Duration.zero
 
@@ -45,7 +47,9 @@ struct NodeState: Sendable {
   /// The number of attempts that have ended since `measuredSince`.
   private var endedSince = 0
 
+  /// State for finding tasks that crash the node.
   var crashes: CrashHistory
+  /// State for delaying a small shard until the node has credit for a larger one.
   var linger = Linger()
 
   init(_ report: NodeReport, life: UInt64) {
@@ -92,10 +96,12 @@ struct NodeState: Sendable {
   /// How many tasks a shard should hold while many tasks are queued.
   var shardSize: Int {
     let capacity = report.capacity
+    // The tasks that the node finishes within the target duration, or a guess before the first measurement.
     let bySpeed =
       rate.map { Int(min($0 * SchedulerLimits.targetShardDuration.inSeconds, 1e6).rounded(.up)) }
       ?? max(SchedulerLimits.initialShardTasks, capacity / 16)
     let wanted = max(bySpeed, capacity / SchedulerLimits.shardsAcrossCapacity)
+    // If the send window is the bottleneck, several shards must fit into it at once.
     let pipelined = windowSize < capacity ? windowSize / SchedulerLimits.shardsInWindow : .max
     return max(1, min(wanted, SchedulerLimits.maxShardTasks, pipelined))
   }
@@ -119,6 +125,7 @@ struct NodeState: Sendable {
       process = reporter
       crashes.recordReport(from: reporter, at: now)
     }
+    // The node's count includes this coordinator if this coordinator has tasks there.
     otherCoordinators = max(0, new.coordinators - (outstanding > 0 ? 1 : 0))
     let seen = max(0, new.load - outstanding)
     foreignLoad = min(seen, latestForeignLoad)
@@ -153,7 +160,8 @@ struct NodeState: Sendable {
     window.add(tasks)
   }
 
-  /// - Parameter sample: nil if the acknowledgement says nothing about the node's speed.
+  /// - Parameter sample: how long the acknowledgment took, and how many tasks were unacknowledged when the shard was
+  ///   sent. Nil if the acknowledgment says nothing about the node's speed.
   mutating func shardAcknowledged(tasks: Int, sample: (delay: Duration, backlog: Int)?) {
     window.add(-tasks)
     if let sample { window.adapt(toDelay: sample.delay, backlog: sample.backlog, capacity: report.capacity) }

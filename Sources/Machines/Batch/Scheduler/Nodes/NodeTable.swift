@@ -72,6 +72,7 @@ struct NodeTable: Sendable {
 
   func node(_ node: NodeID, runs type: TypeID) -> Bool { typesOfNode[Int(node.slot)].contains(type) }
 
+  /// Whether a node that can run the type is accepting new shards.
   func hasOpenNode(for type: TypeID) -> Bool { types[type].nodes.contains { states[$0].report.availability == .open } }
 
   /// Whether any node has the type, with or without the required tags.

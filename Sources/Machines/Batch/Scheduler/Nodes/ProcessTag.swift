@@ -1,6 +1,6 @@
 /// Identifies one process of a node in the journal's records of node crashes.
 ///
-/// Such a record has a 64-bit `life` field (the node's incarnation number). The tag occupies the upper 40 bits of that
+/// Such a record has a 64-bit field for the node's incarnation number. The tag occupies the upper 40 bits of that
 /// field, and a counter occupies the lower 24. This keeps the record format compatible with earlier releases, which
 /// wrote random values that match no process.
 struct ProcessTag: Hashable, Sendable {

@@ -24,6 +24,7 @@ struct SendWindow: Sendable {
   /// - Parameter backlog: the number of unacknowledged tasks right after the shard was sent.
   mutating func adapt(toDelay delay: Duration, backlog: Int, capacity: Int) {
     let target = SchedulerLimits.acknowledgementDelay + min(pathDelay ?? .zero, SchedulerLimits.maxRoundTrip) * 2
+    // The backlog that would have been acknowledged in exactly the target delay.
     let fitting = Int(min(Double(backlog) * target.inSeconds / max(delay.inSeconds, 1e-6), 1e9))
     if delay <= target {
       size = max(size, min(fitting, size * 2, capacity))

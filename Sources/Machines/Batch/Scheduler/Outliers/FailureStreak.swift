@@ -28,8 +28,9 @@ struct FailureStreak: Sendable {
   /// Whether peers have failed on every one of these hosts too.
   var peersFailedOnAllHosts: Bool { entries.allSatisfy { $0.peers == .failed } }
 
-  /// If a peer has reached one of the hosts, enough failures on hosts where no peer failed justify an ejection. Without
-  /// such a peer, the node must have failed on many hosts while a peer succeeded on any host.
+  /// Whether the node should be ejected. There are two cases:
+  /// - A peer has reached one of the hosts, and the node has enough failures on hosts where no peer failed.
+  /// - No peer has reached any of the hosts, but the node has failed on many hosts while a peer succeeded elsewhere.
   var justifiesEjection: Bool {
     guard hasHostReachedByPeer else { return hasPeerSuccess && spansManyHosts }
     return entries.reduce(0) { $0 + ($1.peers == .failed ? 0 : $1.failures) } >= OutlierLimits.failuresToEject
@@ -38,6 +39,7 @@ struct FailureStreak: Sendable {
   /// Whether a peer's success on any host would justify an ejection.
   var awaitsPeerSuccess: Bool { !hasPeerSuccess && spansManyHosts }
 
+  /// Whether the node has failed on enough distinct host names, not counting those on which peers failed too.
   private var spansManyHosts: Bool {
     entries.count >= OutlierLimits.hostsToEject
       && Set(entries.lazy.filter { $0.peers != .failed }.map(\.host.key)).count >= OutlierLimits.hostsToEject

@@ -4,8 +4,8 @@ import Messages
 /// A node's hangs since it last got a response from any host. A hang is a request that was sent, but timed out or lost
 /// its connection without a response.
 ///
-/// If a host on which the node hung responds to another node, the node is the likely cause, and may be reported for
-/// suspension.
+/// If a host on which the node hung responds to another node, the node is the likely cause. The scheduler may then
+/// suspend the node, which stops sending it `http` tasks.
 struct HangStreak: Sendable {
   private var lastFailure: AttemptError?
   /// The duration of the longest hang.

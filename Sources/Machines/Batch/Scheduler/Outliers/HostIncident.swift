@@ -15,11 +15,12 @@ struct HostIncident: Sendable {
   /// The rerouting of the host's tasks away from a node that failed; nil if the tasks are routed as usual.
   var move: HostMove?
   private(set) var failedNodes: [NodeID] = []
-  /// Whether another node has reached the host since the last of `failedNodes` began to fail.
+  /// Whether another node has reached the host since `firstFailure`.
   private(set) var wasReachedByPeer = false
-  /// The start of the first failed attempt on the last of `failedNodes`.
+  /// When the most recently added node of `failedNodes` began its first failed attempt.
   private var firstFailure = Instant.zero
   private var lastFailure = Instant.zero
+  /// The start of the attempt that showed that the host's last outage was over.
   private var recoveredAt = Instant.zero
   private let openedAt: Instant
 
@@ -31,8 +32,8 @@ struct HostIncident: Sendable {
   func isStale(_ attempt: RequestAttempt) -> Bool { attempt.beganAt < recoveredAt }
 
   /// Whether a failed attempt is exempt from the task's attempt limit, because the host's tasks were rerouted during an
-  /// outage. A node exempts such failures only for a host that it has seen working, so the new node would otherwise
-  /// count them.
+  /// outage. A node exempts failures only for a host that it has seen working, so the node that took over the tasks
+  /// would count them.
   func excuses(_ attempt: RequestAttempt) -> Bool {
     guard let move, move.isOutage, attempt.node != move.origin else { return false }
     return !move.hasSucceeded || isStale(attempt)
@@ -51,12 +52,14 @@ struct HostIncident: Sendable {
     // Ignore requests that predate the failure, because a server that is shutting down still completes the requests
     // that it has accepted.
     guard (hasFailed ? attempt.beganAt : attempt.dispatchedAt) >= firstFailure else { return .inconclusive }
+    // The rerouting ends if the avoided node itself reaches the host.
     if move?.avoided == attempt.node { move = nil } else { move?.recordSuccess(at: now) }
     guard !failedNodes.isEmpty else { return .inconclusive }
     // A first attempt that was sent long after the failures proves nothing, because the host may have been started in
     // between.
     let isTimely =
       wasReachedByPeer || attempt.isRetry || attempt.dispatchedAt - lastFailure <= OutlierLimits.witnessWindow
+    // If a node that failed now reaches the host, the host must have been down.
     wasReachedByPeer = isTimely && !hasFailed
     if wasReachedByPeer { return .nodesAtFault(failedNodes) }
     recoveredAt = attempt.beganAt

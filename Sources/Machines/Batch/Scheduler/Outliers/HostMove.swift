@@ -1,8 +1,8 @@
 import Clockwork
 
-/// The rerouting of a host's tasks away from a node (the origin) that could not connect to the host, or whose request
-/// hung (got no response). The move tests whether the node or the host is the cause. So if the host also fails on the
-/// next node, its tasks do not move to a third node.
+/// The rerouting of a host's tasks from one node (the origin) to another (the next node). A move begins when the origin
+/// cannot connect to the host, or when its request hangs (gets no response). The move tests whether the node or the
+/// host is the cause. So if the host also fails on the next node, its tasks do not move to a third node.
 ///
 /// A gate is a node's rate and concurrency limiter. When a gate detects an outage of a host, it excuses the failures,
 /// which means that they do not count as attempts.
@@ -25,6 +25,7 @@ struct HostMove: Sendable {
   private(set) var isOutage: Bool
   /// How long the request hung; nil after a connect failure.
   private let hangDuration: Duration?
+  /// When the origin had last received a response from any host, as of the start of the move.
   private let originRespondedAt: Instant?
   private var phase = Phase.untried
 
@@ -60,9 +61,11 @@ struct HostMove: Sendable {
     hangDuration != nil && hasSucceeded && attempt.node != origin && attempt.isRetry && !attempt.isHostDown
   }
 
-  /// Whether this failure should start a new move. If both nodes have failed, one of them may be broken while the host
-  /// was only restarting. So the failure of a first attempt moves the host again, unless the node's gate is waiting for
-  /// an outage to end. In that phase, the failure of a retry does not move the host.
+  /// Whether this failure should start a new move.
+  ///
+  /// If both nodes have failed, one of them may be broken while the host was only restarting. So the failure of a
+  /// task's first attempt moves the host again, unless the node's gate is waiting for an outage to end. The failure of
+  /// a retry does not.
   func isSuperseded(by attempt: RequestAttempt) -> Bool {
     guard attempt.node != avoided else { return false }
     return switch phase {

@@ -12,7 +12,7 @@ import Messages
 /// still be able to run other task types. They extend the node's `HangStreak`. If the host then responds to a peer, the
 /// detector **accuses** the node, and the `Suspender` may stop sending it `http` tasks.
 ///
-/// This is a pure state machine. `Settlement` feeds it, and `NodePreference` and `Prober` read it.
+/// This is a pure state machine. `Settlement` reports finished attempts to it, and task placement reads its decisions.
 struct OutlierDetector: Sendable {
   enum Change: Sendable {
     case moved(HostAddress, from: NodeID)
@@ -35,10 +35,13 @@ struct OutlierDetector: Sendable {
   }
 
   private struct Health: Sendable {
+    /// The node that occupies this slot; `.none` if the slot is vacant.
     var id = NodeID.none
     var streak = FailureStreak()
     var hangs = HangStreak()
+    /// When the node last received a response from any host.
     var respondedAt: Instant?
+    /// The node's latest DNS, connect or TLS failure.
     var failure: AttemptError?
     var failedAt = Instant.zero
     var restoredAt = Instant.zero
@@ -117,6 +120,7 @@ struct OutlierDetector: Sendable {
     nodeCount -= 1
     suspects.removeAll { $0 == node }
     ejections.removeAll { $0.node == node }
+    // At most half of the nodes may be ejected.
     if ejections.count > nodeCount / 2, let newest = ejections.last { restore(newest.node, at: now) }
   }
 
@@ -168,6 +172,7 @@ struct OutlierDetector: Sendable {
     return incident.excuses(attempt) ? .hostOutage : nil
   }
 
+  /// Whether the failed attempt got no response, and its node has had none from any host since the attempt began.
   private func hasNoResponse(since attempt: RequestAttempt) -> Bool {
     (attempt.isUnsent || attempt.isHang) && (self[attempt.node].respondedAt ?? .zero) <= attempt.beganAt
   }
@@ -198,6 +203,7 @@ struct OutlierDetector: Sendable {
     for peer in peers { update(peer, at: now) { $0.record(.failed, on: host) } }
     guard hasNoResponse(since: attempt) else { return }
     let outcome: FailureStreak.PeerOutcome = incident.wasReachedByPeer ? .succeeded : peers.isEmpty ? .unknown : .failed
+    // If the cluster's latest response is not this node's own, a peer received it.
     let peerResponse = respondedAt == self[node].respondedAt ? nil : respondedAt
     update(node, at: now) {
       $0.recordFailure(on: host, beganAt: attempt.beganAt, peers: outcome)
@@ -223,6 +229,8 @@ struct OutlierDetector: Sendable {
     incidents.store(incident, of: host)
   }
 
+  /// Handles a peer's response from a host that hung on the move's origin node. This counts against the origin only if
+  /// the origin has received no response since the move began.
   private mutating func accuse(_ move: HostMove, of host: HostAddress) {
     guard (self[move.origin].respondedAt ?? .zero) < move.since else { return }
     if let hangs = self[move.origin].hangs.takeSuspensionEvidence() {
@@ -244,6 +252,7 @@ struct OutlierDetector: Sendable {
 
   /// Applies `change` to the node's streak, then ejects or restores the node if the streak justifies it.
   private mutating func update(_ node: NodeID, at now: Instant, _ change: (inout FailureStreak) -> Void) {
+    // Once an ejection is proven (a peer has reached a host that the node could not), the streak is frozen.
     guard contains(node), ejection(of: node).map({ ejections[$0].isProven }) != true else { return }
     change(&self[node].streak)
     if ejectsNodes, !isEjected(node), ejections.count < nodeCount / 2, self[node].streak.justifiesEjection {

@@ -41,6 +41,7 @@ struct RequestAttempt: Sendable {
     case .error, .cancelled, .notBegun, .lostTask: return nil
     }
     isHang = failure?.isHang == true
+    // `hostProblem` is the reason that a node last reported for holding back the host's tasks.
     isHostDown = isHang && host.flatMap { ledger.keys.id(of: $0.key) }.map { ledger.keys[$0].hostProblem } == .hostDown
     // A gate excuses the first failure of any URL. Treating that as an outage would give a hanging URL a free attempt
     // on the next node too, so ignore this hang and wait for the outcome of the retry.

@@ -4,9 +4,11 @@ import Messages
 /// Decides how many of a lane's tasks may be sent to a node, given the limits on their key and host. The node's own
 /// capacity is checked separately.
 ///
-/// A lane is a queue of one batch's tasks that are scheduled alike. A key (a host or a custom string) groups the tasks
-/// that share a rate or concurrency limit. A node enforces that limit in its gate (rate limiter) while it holds the
-/// key's lease, which only one node holds at a time. Credit is the number of tasks that may be sent now.
+/// Terms:
+/// - A lane is a queue of one batch's tasks that are scheduled alike.
+/// - A key (a host or a custom string) groups the tasks that share a rate or concurrency limit.
+/// - A gate is a node's rate limiter. It enforces a key's limit while the node holds the key's exclusive lease.
+/// - Credit is the number of tasks that may be sent now.
 struct Admission {
   /// Why no task may be sent, and the key on which the lane has to wait.
   struct Obstacle {
@@ -27,12 +29,13 @@ struct Admission {
   }
 
   let profile: LaneProfile
+  /// Which nodes the tasks should avoid because of known problems.
   let preference: NodePreference
   private let waitingCount: Int
   private let isRepeatable: Bool
   /// Whether the tasks are flows, which make several requests each.
   private let isFlow: Bool
-  /// The tasks' key, or their host if they have no key. Nil if the key table has no such entry.
+  /// The ID of the tasks' key, or of their host if they have no key. Nil if the key table has no such entry.
   private let subjectID: KeyID?
   private let hostID: KeyID?
 
@@ -107,6 +110,7 @@ struct Admission {
   ///   immediately.
   func verdict(on node: NodeID, sendsAhead: Bool = true, _ ledger: borrowing Ledger) -> Verdict {
     guard let subject = profile.target.subject else { return .send(.max) }
+    // The key is paused by a `Retry-After` response.
     if profile.target.key != nil, let subjectID, case let end = ledger.keys[subjectID].pausedUntil, end > ledger.now {
       return .wait(Obstacle(key: subject, reason: .backoff, until: end))
     }
@@ -116,6 +120,7 @@ struct Admission {
     }
     guard let host = profile.target.host else { return .send(byLimit) }
     let backlog = hostID.map { ledger.keys[$0].backlog(on: node, port: profile.port) } ?? Backlog()
+    // The host was rerouted during an outage, so it gets one task at a time until `end`.
     if let end = preference.trialEnd {
       return backlog.occupancy.outstanding == 0 ? .send(1) : .wait(Obstacle(key: host, reason: .hostDown, until: end))
     }
@@ -137,6 +142,7 @@ struct Admission {
     of subject: TaskKey, on node: NodeID, sendsAhead: Bool, _ ledger: borrowing Ledger
   ) -> (Int, retryAt: Instant?) {
     guard let limit = profile.limit else { return (.max, nil) }
+    // A gate can enforce the limit only if none of the key's tasks are on nodes that lack a gate.
     let isGated =
       ledger.nodes[node].report.enforcesLimits && subjectID.map { ledger.keys[$0].ungatedTaskCount == 0 } ?? true
     var lookahead = Lookahead.none
@@ -155,6 +161,7 @@ struct Admission {
     // A flow that has started holds no connection between its requests.
     let queue = max(1, slots / 2)
     let credit = queue - (backlog.occupancy.unstarted - backlog.occupancy.gated)
+    // Refill only once a quarter of the queue is free, to avoid tiny shards.
     return credit * 4 >= queue ? credit : 0
   }
 }

@@ -39,6 +39,7 @@ struct BatchShares: Sendable {
       share = share + 1
       extra = extra - 1
     }
+    // Record at least 1, because 0 would mark the node as exhausted before it got any task.
     remainingShares[node] = max(1, share)
     return share
   }

@@ -26,7 +26,7 @@ struct NodePreference {
   private let target: TaskTarget
   /// The node that the tasks' host has been moved away from.
   private let avoidedNode: NodeID?
-  /// Until this time, the host gets only one request at a time from each node. See `HostMove.trialEnd`.
+  /// Until this time, each node sends the host only one request at a time, because the host was moved during an outage.
   let trialEnd: Instant?
   /// Whether the outcome of these tasks would show that a node has recovered.
   let canProbe: Bool
@@ -46,6 +46,7 @@ struct NodePreference {
     self.type = type
     self.batch = batch
     self.target = target
+    // An ejected node needs no extra penalty, because it already ranks below `fallback`.
     avoidedNode = move.flatMap { ledger.outliers.isEjected($0.avoided) ? nil : $0.avoided }
     trialEnd = move?.trialEnd(at: ledger.now)
     canProbe = host != nil || ledger.nodes[type].isFlow
@@ -57,6 +58,7 @@ struct NodePreference {
       guard ledger.nodes[node].report.availability != .draining, !needsGate || ledger.nodes[node].report.enforcesLimits
       else { continue }
       let isOpen = ledger.nodes[node].report.availability == .open
+      // A node that is not accepting new shards ranks no better than `fallback`.
       bestRank = min(bestRank ?? .declined, max(rank(node, ledger), isOpen ? .preferred : .fallback))
       if bestRank == .preferred { break }
     }
@@ -75,6 +77,7 @@ struct NodePreference {
 
   private func rank(_ node: NodeID, _ ledger: borrowing Ledger) -> Rank {
     if let scope = ledger.suspension(of: node, for: type, target, in: batch) {
+      // Only a suspension for a program that failed to load is limited to one batch.
       return scope.batch == nil ? .suspended : .declined
     }
     if ledger.outliers.shouldWithholdTasks(from: node, canProbe: canProbe, at: ledger.now) { return .ejected }

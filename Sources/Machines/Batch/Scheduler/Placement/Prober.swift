@@ -13,6 +13,7 @@ enum Prober {
     for ejection in ledger.outliers.ejections where ejection.nextProbe <= ledger.now {
       let node = ejection.node
       guard ledger.nodes[node].acceptsShards(at: ledger.now) else { continue }
+      // The run queues that all nodes share, followed by those of specific nodes.
       let candidates = queues.queues(at: .none) + queues.homeQueues
       guard let ref = lane(for: node, among: candidates, &queues, ledger, where: { $1.preference.canProbe }) else {
         continue
@@ -53,8 +54,8 @@ enum Prober {
       ledger.suspension(of: node, for: admission.profile.type, admission.profile.target, in: batch) == scope
     }
     // A batch-scoped suspension means that the node could not load the batch's program. Do not probe while a task that
-    // was requeued without using an attempt is still queued. Another function of the batch might load and restore the
-    // node, which would then fail on the same task again.
+    // was requeued for that reason is still queued. The probe might use another function of the batch and restore the
+    // node, which would then fail on the requeued task again.
     return found.flatMap { scope.batch != nil && ledger.batches[$0.batch].hasQueuedRefund ? nil : $0 }
   }
 

@@ -18,6 +18,7 @@ struct Router: Sendable {
   }
 
   var queues = RunQueues()
+  /// Lanes that wait to be routed, because there were too many to route in one step (a slice).
   private var backlog = RoutingBacklog()
   private var isSliceDue = false
   private var homes = HomeCache()
@@ -31,9 +32,11 @@ struct Router: Sendable {
     case .retired(let batch):
       queues.remove(batch)
       unroutable[batch] = nil
+    // A batch that was paused takes turns in its run queues again.
     case .resumed(let batch): queues.resume(batch)
     case .reprioritized(let batch):
       guard ledger.batches.isActive(batch), !ledger.batches[batch].lanes.isEmpty else { return }
+      // The change gives all of the batch's lanes the same priority, so any lane will do.
       queues.setPriority(ledger.batches[batch].priority(of: LaneID(0)), of: batch)
     case .limitsChanged(let batch): retry(batch, &ledger)
     case .hasLosses, .hasSuspects, .awaitsSilence, .keyPaused, .demoted, .lastBatchEnded: break
@@ -96,6 +99,7 @@ struct Router: Sendable {
     switch admission.verdict(on: home, ledger) {
     case .send(let credit): return .queue(QueueID(type: type, home: home), credit: credit)
     case .wait(let obstacle):
+      // If only the home's connections are the obstacle, spill to the best other node that has credit.
       let other = obstacle.isLocal ? best { admission.verdict(on: $0, ledger).credit > 0 } : nil
       guard let other else { return .park(obstacle) }
       return .queue(QueueID(type: type, home: other), credit: admission.verdict(on: other, ledger).credit)
@@ -121,6 +125,7 @@ struct Router: Sendable {
     case nil: ledger.batches[ref.batch].setState(.idle, of: ref.lane)
     case .queue(let queue, _):
       append(ref, to: queue, &ledger)
+      // A queue without a home is shared, so any node may now have work.
       if queue.home == .none { ledger.agenda.touchAllNodes() } else { ledger.recheck(queue.home) }
     case .park(let obstacle):
       let key = ledger.keys.open(obstacle.key)
@@ -151,6 +156,7 @@ struct Router: Sendable {
   /// Routes the lanes that are parked on the key again. Each group of waiters gets some lanes into the run queues,
   /// which then share the key's credit fairly.
   private mutating func wakeWaiters(of key: KeyID, _ ledger: inout Ledger) {
+    // Non-nil if the node has enough rate-limited tasks queued, so that such lanes can stay parked until then.
     let refill = ledger.keys[key].postponeRefill(at: ledger.now)
     let groups = ledger.keys[key].waiters.removeFirst(SchedulerLimits.maxGroupsPerWake)
     var isIncomplete = !ledger.keys[key].waiters.isEmpty
@@ -168,6 +174,8 @@ struct Router: Sendable {
     if isIncomplete { ledger.wake(key, at: ledger.now + SchedulerLimits.linger) }
   }
 
+  /// Routes the group's lanes until the key blocks one of them, or until they cover the key's credit.
+  ///
   /// - Returns: whether the credit ran out before all of the group's lanes were examined.
   private mutating func wake(_ group: inout WaitQueue.Group, at key: KeyID, _ ledger: inout Ledger) -> Bool {
     var woken = 0

@@ -22,6 +22,7 @@ struct RoutingBacklog: Sendable {
     let size = SchedulerLimits.routingSlice(nodes: ledger.nodes.ids.count) / 2
     let slice = (0..<size).compactMap { _ in lanes.popFirst() }
     if lanes.isEmpty {
+      // Release the queue's storage.
       lanes = FIFO()
     } else {
       ledger.timers.add(ledger.now + SchedulerLimits.routingGap, .routing)

@@ -18,10 +18,11 @@ struct RunQueues: Sendable {
     /// An entry is stale if its pass is lower than its batch's current pass, or if the batch has no stream here.
     var turns = MinHeap<Turn>()
     var streams: [BatchID: LaneStream] = [:]
-    /// Batches with an entry in `turns`. A suspended batch loses its entry and keeps its stream.
+    /// Batches with an entry in `turns`. A suspended batch (such as a paused one) loses its entry and keeps its stream.
     var batchesWithTurn: Set<BatchID> = []
   }
 
+  /// The fair-queueing state of one batch.
   private struct Account: Sendable {
     /// The order in which the batch was registered, which breaks ties.
     let order: UInt64

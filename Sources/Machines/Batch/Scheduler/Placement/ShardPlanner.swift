@@ -3,11 +3,13 @@ import Messages
 
 /// Decides which node gets the next shard, which batch the shard comes from, and how large it is.
 ///
-/// Tasks wait in lanes (queues of similar tasks), and lanes wait in run queues. A run queue is either shared by all
-/// nodes or belongs to a home, the preferred node for the lanes' key or host. Batches take turns in each run queue. To
-/// serve a node is to send it shards, up to its credit (the number of tasks that it can accept now). A node with too
-/// little credit for a worthwhile shard lingers, which means that it waits briefly for more. Relief is work stealing
-/// from overloaded homes.
+/// Terms:
+/// - A lane is a queue of similar tasks. Lanes wait in run queues, in which batches take turns.
+/// - A home is the preferred node for a lane's rate-limit key or host. Each run queue belongs to one home, or has the
+///   home `.none` and is shared by all nodes.
+/// - A node's credit is the number of tasks that it can accept now. To serve a node is to send it shards.
+/// - A node lingers (waits briefly) if it has too little credit for a worthwhile shard.
+/// - Relief is work stealing from overloaded homes.
 struct ShardPlanner: Sendable {
   /// Orders nodes by descending credit, and then by their position in the input.
   private struct Candidate: Comparable {
@@ -112,6 +114,8 @@ struct ShardPlanner: Sendable {
       let others = queues.flatMap { router.queues.turns(in: $0) }.filter { mayServe($0, node, ledger) }
       guard let other = others.min() else {
         let credit = credit(of: node, for: turn.batch, ledger)
+        // No batch may use the node now. Wait for any increase in credit or, if only the node's reserve is left, until
+        // there is enough for a minimal shard on top of the reserve.
         linger(node, for: credit > 0 ? total + 1 : total - credit + smallest, &ledger)
         return false
       }
@@ -120,6 +124,7 @@ struct ShardPlanner: Sendable {
     let credit = credit(of: node, for: turn.batch, ledger)
     let share = share(of: turn, for: node, ledger)
     guard credit >= min(smallest, share) || hasLingered(node, ledger) else {
+      // `total - credit` is the reserve, which this batch may not use.
       linger(node, for: min(smallest, share) + total - credit, &ledger)
       return false
     }
@@ -177,12 +182,14 @@ struct ShardPlanner: Sendable {
       1, min(ready, shares[turn.batch]?.share(of: node, capacity: ledger.nodes[node].report.capacity) ?? ready))
   }
 
+  /// Whether the node has waited long enough to be sent a small shard, and has few enough open shards.
   private func hasLingered(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     guard let since = ledger.nodes[node].linger.since else { return false }
     return ledger.now - since >= SchedulerLimits.linger
       && ledger.nodes[node].openShards < SchedulerLimits.maxOpenShardsForSmallShards
   }
 
+  /// Makes the node wait until its credit reaches `credit`, or until the linger timer fires.
   private func linger(_ node: NodeID, for credit: Int, _ ledger: inout Ledger) {
     guard ledger.nodes[node].linger.wait(for: credit, at: ledger.now) else { return }
     ledger.timers.add(ledger.now + SchedulerLimits.linger, .node(node))
@@ -247,6 +254,8 @@ struct ShardPlanner: Sendable {
     return isBelow
   }
 
+  /// Whether the usable nodes could run more than `loadBound` times their current load. Only then may tasks with a
+  /// custom key spill over from their home (consistent hashing with bounded loads).
   private static func isBelowLoadBound(_ ledger: borrowing Ledger) -> Bool {
     var load = 0
     var limit = 0
@@ -276,6 +285,7 @@ struct ShardPlanner: Sendable {
       let allowed = admission.map { $0.permits(node, ledger) ? $0.verdict(on: node, ledger).credit : 0 } ?? 0
       let byWorker = ledger.nodes[node].workerCredit(for: ledger.nodes[queue.type].name)
       let isRelief = queue.home != .none && queue.home != node
+      // Skip the queue if the node's worker processes are full, or if the node may not steal the queue's first lane.
       if byWorker <= 0 || isRelief && admission.map({ allowed == 0 || !mayLeave(queue.home, $0, ledger) }) == true {
         queues.removeAll { $0 == queue }
         continue
@@ -285,6 +295,7 @@ struct ShardPlanner: Sendable {
       if taskCount > 0 { ledger.assign(taskCount, from: ref, to: shard, into: &entries) }
       router.queues.charge(batch, tasks: taskCount, priority: priority)
       madeProgress = true
+      // A lane that is now empty or blocked by its limits leaves the run queue and is routed again.
       guard taskCount == waiting || taskCount == allowed else { continue }
       router.queues.removeFirst(of: batch, in: queue)
       ledger.reroute(ref)
@@ -301,6 +312,7 @@ struct ShardPlanner: Sendable {
     return madeProgress
   }
 
+  /// Returns the batch's lane with the highest priority among the first lanes of `queues`.
   private func firstLane(of batch: BatchID, in queues: [QueueID]) -> (QueueID, LaneID, priority: Int8)? {
     var best: (QueueID, LaneID, priority: Int8)?
     for queue in queues {

@@ -41,11 +41,13 @@ enum Audit {
     }
     let byType = batch.types.reduce(SIMD3<Int>.zero) { $0 &+ SIMD3($1.waiting, $1.runnable, $1.dispatched) }
     guard byType == SIMD3(counts.waiting, runnable, counts.running) else { return false }
+    // Tasks that are suspected of crashing nodes (`losses.waiting`) are queued outside the lanes.
     return tally == batch.queued && (batch.isCancelled || inLanes + batch.losses.waiting.count == counts.queued)
   }
 
   /// Checks the task counts of each shard and each node.
   private static func nodesAreConsistent(_ ledger: Ledger) -> Bool {
+    // Per node: the outstanding tasks, the unacknowledged ones, and those that were on a node when it went down.
     var counts: [NodeID: SIMD3<Int>] = [:]
     for id in ledger.shards.ids {
       let shard = ledger.shards[id]

@@ -21,6 +21,7 @@ extension Scheduler {
   package var loads: [UUIDv7: BatchLoad] {
     var loads: [UUIDv7: BatchLoad] = Dictionary(minimumCapacity: ledger.batches.count)
     for batch in ledger.batches.ids {
+      // Held tasks wait on a node. Parked tasks wait on the coordinator, blocked by their rate-limit key or host.
       let held = ledger.batches[batch].held
       let parked = ledger.batches[batch].queued.parked
       var counts = ledger.batches[batch].counts

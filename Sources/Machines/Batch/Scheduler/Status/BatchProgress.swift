@@ -39,6 +39,7 @@ package struct BatchProgress: Sendable, Equatable {
     isPaused = batch.isPaused
     counts.showAsQueued(batch.held.total)
     guard counts.waiting > 0, !isCancelled else { return }
+    // The task types that have waiting tasks but no available node.
     let unserved = batch.types.filter { $0.waiting > 0 }.compactMap { use in
       WaitingReason(ofType: use.type, ledger.nodes).map { (use: use, reason: $0) }
     }
@@ -49,6 +50,8 @@ package struct BatchProgress: Sendable, Equatable {
       .compactMap(\.remedy).first
     needsNewerNode = batch.queued.unroutable > 0 && unserved.isEmpty
 
+    // Each task gets only the first reason that applies, so the order matters. Held tasks wait on a node, and parked
+    // tasks wait on the coordinator.
     waiting = WaitingCounts(of: counts.waiting)
     for reason in HoldReason.allCases { waiting.add(batch.held[reason], reason.rawValue) }
     if isPaused { waiting.addRemaining("paused") }
@@ -57,11 +60,15 @@ package struct BatchProgress: Sendable, Equatable {
     waiting.add(delayed, "delay")
     waiting.add(batch.counts.backoff - delayed, "backoff")
     for reason in HoldReason.allCases { waiting.add(batch.queued.parked[reason], reason.rawValue) }
+    // Any unroutable tasks that are left need a node that can enforce their limit.
     waiting.add(batch.queued.unroutable, "limit")
     waiting.addRemaining("capacity")
     waitingFor = mainReason(of: batch, unserved: unserved.map(\.reason))
   }
 
+  /// Picks a pause or a missing kind of node if there is one, and otherwise the reason that blocks the most tasks.
+  ///
+  /// - Parameter unserved: the reason for each task type that has waiting tasks but no available node.
   private func mainReason(of batch: BatchState, unserved: [WaitingReason]) -> WaitingReason? {
     if isPaused, batch.counts.waiting > 0 { return .paused }
     if let missing = unserved.first(where: { $0 == .taskType }) ?? unserved.first(where: { $0 == .tags }) {
@@ -70,6 +77,7 @@ package struct BatchProgress: Sendable, Equatable {
     if batch.counts.queued > 0, unserved.count == batch.types.count(where: { $0.waiting > 0 }) { return .nodeSuspect }
     var tasks = batch.held
     for reason in HoldReason.allCases { tasks[reason] += batch.queued.parked[reason] }
+    // `losses.waiting` holds the queued tasks that are suspected of crashing nodes.
     tasks[.capacity] += batch.queued.ready + batch.losses.waiting.count
     if needsNewerNode { tasks[.limit] += batch.queued.unroutable }
     if let most = HoldReason.allCases.max(by: { tasks[$0] < tasks[$1] }), tasks[most] > 0 {

@@ -69,7 +69,9 @@ extension Scheduler {
       let batch = ledger.batches[id]
       let counts = batch.counts
       guard counts.running == 0, !batch.isCancelled else { return false }
+      // Results are about to add child tasks to the batch.
       if counts.waiting == 0, batch.pendingParents > 0 { return false }
+      // No task is waiting, except for its start delay.
       if counts.queued == 0, batch.schedule[.delay].count >= counts.backoff { return true }
       return allNodesReported && batch.schedule[.deadline].first == nil
         && (batch.isPaused || !batch.types.contains { $0.waiting > 0 && !ledger.nodes[$0.type].nodes.isEmpty })

@@ -19,6 +19,7 @@ extension Scheduler {
     return index.flatMap { index in ledger.target(of: index, in: batch).subject.map { (index, $0) } }
   }
 
+  /// Returns the index of the first sampled task that matches. Tasks on nodes are tried before queued tasks.
   private func sample(_ batch: BatchID, includesQueued: Bool, _ matches: (Int) -> Bool) -> Int? {
     var budget = SchedulerLimits.maxLanesSampled
     for shard in ledger.shards.running(of: batch) where budget > 0 {

@@ -74,6 +74,7 @@ extension Scheduler {
     else { return nil }
     let activity = ledger.keys.activity(of: key)
     guard task.state == .queued else {
+      // The task is already on a node, so only the tasks of its lane that were sent earlier are ahead of it.
       let ahead = heldAtLimit(in: batch).prefix { $0 != index }.count {
         ledger.batches[batch].tasks[$0].lane == task.lane
       }
@@ -94,10 +95,12 @@ extension Scheduler {
       let lane = sample.filter({ lanes[$0].state == .parked(.limit) }).max(by: { lanes[$0].count < lanes[$1].count }),
       let first = ledger.batches[batch].firstTask(in: LaneID(lane))
     else { return heldAtLimit(in: batch).last }
+    // The tail may be a task that has ended but is still linked.
     return ledger.batches[batch].tasks[Int(lanes[lane].tail)].state == .queued ? Int(lanes[lane].tail) : first
   }
 
   /// Returns the names that match no task in the batch. A task matches by its key, or by its host if it has no key.
+  /// Returns an empty array if the batch is too large to search.
   package func unknownKeys(among names: [String], in id: UUIDv7) -> [String] {
     guard let batch = ledger.batches.id(of: id), ledger.batches[batch].lanes.count <= SchedulerLimits.maxLanesSearched
     else {
@@ -121,6 +124,7 @@ extension Scheduler {
   private func throttled(_ key: KeyID) -> ThrottledKey? {
     let activity = ledger.keys.activity(of: key)
     let lanes = throttledLanes(of: key)
+    // During a DNS lookup, an outage or a `Retry-After` pause, the tasks at a gate are not waiting for the limit.
     let isGated = ledger.keys[key].hostProblem == nil && ledger.keys[key].pausedUntil <= ledger.now
     let tasks = lanes.reduce(isGated ? activity.occupancy.gated : 0) { $0 + count(of: $1) }
     let longest = lanes.max { count(of: $0) < count(of: $1) }.flatMap { ref in
@@ -147,6 +151,8 @@ extension Scheduler {
 
   private func count(of ref: LaneRef) -> Int { Int(ledger.batches[ref.batch].lanes[ref.lane.offset].count) }
 
+  /// Counts the queued tasks ahead of the task in its lane, by following the lane's linked list for a bounded number of
+  /// steps.
   private func position(of index: Int, in ref: LaneRef) -> Int {
     let lane = ledger.batches[ref.batch].lanes[ref.lane.offset]
     let tasks = ledger.batches[ref.batch].tasks

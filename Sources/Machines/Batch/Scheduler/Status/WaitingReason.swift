@@ -65,12 +65,14 @@ package enum WaitingReason: Sendable, Equatable {
   init?(of task: TaskSlot, in batch: BatchID, _ ledger: Ledger) {
     let lane = ledger.batches[batch].lanes[task.lane.offset]
     let isCancelled = ledger.batches[batch].isCancelled
+    // When the `Retry-After` pause of the task's rate-limit key ends, if the key is paused.
     let pauseEnd = lane.target.key.flatMap(ledger.keys.id(of:)).map { ledger.keys[$0].pausedUntil }
       .flatMap { $0 > ledger.now ? $0 : nil }
     switch task.state {
     case .queued where ledger.batches[batch].isPaused && !isCancelled,
       .backoff where ledger.batches[batch].isPaused && !isCancelled:
       self = .paused
+    // A due time at the maximum has saturated, so the real time is unknown.
     case .backoff where !task.waits(until: .max):
       let due = ledger.batches[batch].instant(task.waitsUntil)
       self = task.attempts == 0 && !task.hasFailed ? .delay(until: due) : .backoff(until: due)
@@ -81,6 +83,7 @@ package enum WaitingReason: Sendable, Equatable {
       } else if case .parked(let reason) = lane.state {
         self.init(reason, pauseEnd: pauseEnd)
       } else {
+        // The type has nodes, so an unroutable lane lacks a node that can enforce its limit.
         self = lane.state == .unroutable ? .limit : .capacity
       }
     case .running:

@@ -18,6 +18,7 @@ enum Declines {
     }
   }
 
+  /// Handles a declined attempt by suspending its node for the batch's program.
   static func record(_ attempt: TypedAttempt, _ error: AttemptError, _ ledger: inout Ledger) {
     let node = attempt.node
     let failure = FailureSummary(error, longest: attempt.duration)

@@ -81,6 +81,7 @@ struct FailureRates: Sendable {
     histories[node] = history
   }
 
+  /// Exponentiation by squaring.
   private static func power(_ base: Double, _ exponent: Int) -> Double {
     guard exponent > 0 else { return 1 }
     return power(base * base, exponent / 2) * (exponent.isMultiple(of: 2) ? 1 : base)

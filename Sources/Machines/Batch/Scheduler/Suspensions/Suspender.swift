@@ -12,7 +12,7 @@ import Messages
 ///
 /// `NodePreference` then keeps those tasks off the node, and `Prober` occasionally sends it one as a test (a probe). A
 /// success restores the node. So does a task that runs much longer than the failed ones did, because a healthy task may
-/// take hours to finish.
+/// take hours to finish. At most half of the nodes are suspended for one `type` or `http` scope.
 struct Suspender: Sendable {
   private let suspendsNodes: Bool
   /// An entry is created at the first failure, so that a cluster without failures tracks nothing.
@@ -102,8 +102,8 @@ struct Suspender: Sendable {
       Suspension(of: node, for: scope, among: constraint, failure, watchedSince: streak.since, at: ledger.now), &ledger)
   }
 
-  /// Only requests that start after the suspension can restore the node. Requests that are already running could
-  /// outlast the hangs merely by having a longer timeout.
+  /// Suspends the node for `http` tasks. Only requests that start after the suspension can restore the node, because
+  /// requests that are already running could outlast the hangs merely by having a longer timeout.
   mutating func suspendForHangs(_ node: NodeID, _ hangs: FailureSummary, _ ledger: inout Ledger) {
     guard suspendsNodes, maySuspend(node, for: .http, among: ledger.nodes.ids.count, ledger) else { return }
     let firstProbe = ledger.now + SuspensionLimits.firstProbeDelay

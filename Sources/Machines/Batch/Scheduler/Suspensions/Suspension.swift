@@ -38,6 +38,7 @@ struct Suspension: Sendable {
   /// A task that runs this long counts as a success, because it has gotten further than the failed tasks did.
   var survivalThreshold: Duration { failure.longest * 2 + SuspensionLimits.survivalMargin }
 
+  /// Whether the latest probe is still outstanding.
   func awaitsProbe(_ shards: borrowing ShardTable) -> Bool {
     probe.map { shards.contains($0) && shards[$0].remaining > 0 } ?? false
   }
@@ -48,6 +49,7 @@ struct Suspension: Sendable {
     var earliest: Instant?
     for shard in ledger.shards.ids where ledger.shards[shard].node == node {
       let batch = ledger.shards[shard].batch
+      // A shard is stranded if its node was declared dead while the shard was open.
       guard ledger.shards[shard].remaining > 0, ledger.shards[shard].latestStart >= watchedSince,
         !ledger.shards[shard].isStranded
       else { continue }
@@ -65,7 +67,8 @@ struct Suspension: Sendable {
     return earliest
   }
 
-  /// Keeps the next delay short, because a probe that is refused or cancelled should not cause backoff.
+  /// Records a probe. The next probe is due after the minimum delay, because a probe that is refused or cancelled
+  /// should not cause backoff.
   mutating func probeSent(_ shard: ShardID, at now: Instant) {
     probe = shard
     nextProbe = now + SuspensionLimits.firstProbeDelay

@@ -6,12 +6,14 @@ import Messages
 enum SuspensionControl {
   static func begin(_ suspension: Suspension, _ ledger: inout Ledger) {
     ledger.suspensions.insert(suspension)
+    // This event announces that tasks now avoid the node.
     ledger.agenda.add(.demoted(suspension.node))
     scheduleReview(suspension.node, for: suspension.scope, startedAt: ledger.now, &ledger)
   }
 
   static func end(of node: NodeID, for scope: SuspensionScope, _ ledger: inout Ledger) {
     ledger.suspensions.remove(node, for: scope)
+    // `opened` means that a node has become available, so waiting tasks are routed again.
     ledger.agenda.add(.nodesChanged(opened: true))
   }
 
