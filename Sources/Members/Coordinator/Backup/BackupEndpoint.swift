@@ -51,6 +51,9 @@ final class BackupEndpoint {
     for exchange in Array(exchanges.values) { fail(exchange, failure.text) }
   }
 
+  /// Reads the next chunk on the background thread, and writes it to the response. Repeats once the client has read it.
+  ///
+  /// - Parameter sent: the number of bytes written so far.
   private func send(_ source: BackupSource, to exchange: HTTPExchange, on thread: BackgroundThread, sent: Int = 0) {
     guard exchanges[ObjectIdentifier(exchange)] != nil else { return }
     thread.run(on: exchange.loop) {
@@ -62,6 +65,7 @@ final class BackupEndpoint {
         exchange.write(piece)
         exchange.onDrain { [self] in send(source, to: exchange, on: thread, sent: sent + piece.count) }
       case .success(nil):
+        // All logs are copied. A batch that was missing on disk counts as lost only if it has not been deleted since.
         thread.run(on: exchange.loop, { source.missingBatches }) { [self] missing in
           let lost = missing.filter(registry.contains)
           thread.run(on: exchange.loop, { source.finish(lost: lost) }) { [self] end in

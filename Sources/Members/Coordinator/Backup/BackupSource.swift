@@ -5,8 +5,8 @@ import Loop
 
 /// Produces the backup archive for a journal snapshot, in chunks, by reading the journal's files. Its methods block.
 ///
-/// Each batch and each pool (a named collection of input items for tasks) has a directory of log files. A member is a
-/// file in the tar archive.
+/// Each batch and each pool (a named collection of input items for tasks) has a directory of log files. A batch has the
+/// logs `tasks`, `results` and, once it has ended, `ended`. A member is a file in the tar archive.
 ///
 /// Guarded by: the backup's background thread, which is its only user after initialization.
 final class BackupSource: @unchecked Sendable {
@@ -73,6 +73,7 @@ final class BackupSource: @unchecked Sendable {
   ///
   /// - Parameter lost: the batches in `missingBatches` that the coordinator still lists.
   func finish(lost: [UUIDv7]) -> (bytes: [UInt8], omitted: [String]) {
+    // The directories that the coordinator could not load at startup, or whose pools it refuses to serve.
     let unserved = (snapshot.unreadablePaths + snapshot.withheldPools.map { directory.path(ofPool: $0) }).filter {
       path in
       let id = path.split(separator: "/").last.flatMap { UUIDv7(String($0)) }
@@ -94,6 +95,7 @@ final class BackupSource: @unchecked Sendable {
     String(decoding: path.utf8.dropFirst(directory.path.utf8.count + 1), as: UTF8.self)
   }
 
+  /// Lists the batches on disk, and writes the journal's top-level metadata files. Only `format` must exist.
   private func begin() throws(FileError) {
     let known = Set(entries.map(\.id))
     evicted = try Directory.names(in: directory.batches).compactMap { UUIDv7($0) }.filter { !known.contains($0) }
@@ -106,6 +108,7 @@ final class BackupSource: @unchecked Sendable {
   }
 
   private func copyChunk(of log: OpenLog) throws(FileError) {
+    // `missingBytes` is the unwritten part of the current member, so zero means that this log has not been started.
     if writer.missingBytes == 0 { writer.beginMember(memberName(log.path), size: log.length) }
     let count = min(writer.missingBytes, Self.chunkBytes)
     let bytes = try log.file.read(count, at: log.length - writer.missingBytes)
@@ -114,14 +117,15 @@ final class BackupSource: @unchecked Sendable {
     if writer.missingBytes == 0 { logs.removeFirst() }
   }
 
+  /// Opens the entry's logs, each limited to its length in the snapshot.
   private func openLogs(of entry: JournalSnapshot.Entry) throws(FileError) -> [OpenLog] {
     var logs: [OpenLog] = []
     for kind in LogID.Kind.allCases {
       guard let length = entry.lengths[kind] else { continue }
       let path = directory.path(of: LogID(entry.id, kind))
       guard var log = try OpenLog(path) else {
-        // Retention has deleted the batch, which is only allowed once it has ended. Back up the log that remains to
-        // record its idempotency key.
+        // The log is missing. Retention may have deleted the batch after it ended. In that case, back up the log that
+        // remains to record its idempotency key.
         let remainingLogs = entry.isRequired ? [] : try openEndedLogs(of: entry.id)
         if entry.isRequired || remainingLogs.isEmpty && exists(entry.id) {
           throw FileError("open \(path)", code: ENOENT)

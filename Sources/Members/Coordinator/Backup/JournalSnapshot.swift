@@ -10,8 +10,8 @@ struct JournalSnapshot: Sendable {
   struct Entry: Sendable {
     let id: UUIDv7
     let lengths: [LogID.Kind: Int]
-    /// True for a pool, and for a running batch that uses one. They record each other's progress, so the backup must
-    /// not omit any of them.
+    /// Whether the backup fails if this entry is missing on disk. True for a pool, and for a running batch that uses
+    /// one, because they record each other's progress.
     let isRequired: Bool
   }
 

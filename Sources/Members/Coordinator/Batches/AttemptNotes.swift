@@ -1,7 +1,7 @@
 import Batch
 
-/// Records of a batch's attempts that were not the last attempt of their task. Attempts beyond a fixed limit are not
-/// recorded.
+/// The history of a batch's earlier attempts: those that were not the last attempt of their task. Only a fixed number
+/// of attempts per batch is recorded.
 struct AttemptNotes {
   private var byIndex: [Int: [AttemptNote]] = [:]
   private var count = 0

@@ -9,8 +9,7 @@ import Messages
 /// Guarded by: the loop's thread.
 final class BatchController {
   private let registry: BatchRegistry
-  /// Has a channel to each node that enforces rate limits, over which changed priorities and limits (overrides) are
-  /// sent.
+  /// Sends overrides (a batch's changed priority and rate limits) to the nodes that enforce rate limits.
   private let leases: LeaseBroker
   private let loop: EventLoop
   private let log: Log

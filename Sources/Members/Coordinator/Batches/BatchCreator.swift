@@ -15,7 +15,7 @@ final class BatchCreator {
   private let loop: EventLoop
   private let log: Log
   private var random = SystemRandomNumberGenerator()
-  /// Committed drafts that are not durable yet.
+  /// The drafts that have been committed but are not durable yet, with the time of each commit.
   private var drafts: [UUIDv7: (draft: BatchDraft, since: Instant)] = [:]
   /// The most recently issued ID and its timestamp.
   private var latest: (time: Timestamp, id: UUIDv7)?

@@ -35,6 +35,9 @@ final class BatchIntake: @unchecked Sendable {
   func reserve(key: ScopedKey) { keys.reserve(key) }
   func release(key: ScopedKey) { keys.release(key) }
 
+  /// Records that added tasks have become durable.
+  ///
+  /// - Parameter addition: the idempotency key and digest of the request that added them, if it had a key.
   func accepted(_ receipt: TaskReceipt, under addition: BatchManifest.Addition?) {
     latestReceipt = receipt
     if let addition, batch.manifest.queue == nil { keys.bind(addition) }
@@ -50,6 +53,7 @@ final class BatchIntake: @unchecked Sendable {
   /// Closes the batch permanently, and calls `completion` once that is durable.
   func close(_ completion: @escaping (Problem?) -> Void) { writer.feed(.close(id, request(completion))) }
 
+  /// Wraps `completion` in a journal request, which translates the journal's refusal into an HTTP error.
   private func request(_ completion: @escaping (Problem?) -> Void) -> JournalMachine.Request {
     writer.request { [batch, unowned writer] refusal in
       switch refusal {

@@ -8,12 +8,14 @@ import Messages
 /// and its followers (observers).
 ///
 /// An open batch accepts more tasks after its submission. A pool is a named collection of items that batches use as
-/// task input or fill with results. A result is published (made visible to readers) only once it is durable.
+/// task input or fill with results. A result is published (made visible to readers) only once it is durable. A
+/// `TaskEnd` is the final result of one task.
 ///
 /// Guarded by: the loop's thread.
 final class BatchRecord {
   var manifest: BatchManifest
   let journal: BatchJournal
+  /// The batch's creation time on the loop's monotonic clock.
   let createdInstant: Instant
 
   /// The number of durable tasks.
@@ -37,6 +39,7 @@ final class BatchRecord {
   var latestArrival = Duration.zero
   /// Nil while the batch is running.
   private(set) var outcome: Outcome?
+  /// The attempts that were not the last attempt of their task.
   private(set) var attempts = AttemptNotes()
   private var failing = FailingAttempts()
   /// The times until which the batch's hosts or rate limit keys must wait, for example after a `Retry-After` header.
@@ -47,6 +50,7 @@ final class BatchRecord {
   var errors: ErrorGroups? = ErrorGroups()
   /// The warning counts of all encoded results, including results that earlier coordinators wrote.
   private(set) var warnings = WarningCounts()
+  /// The number of results with each HTTP status.
   private(set) var responses = ResponseCounts()
   /// Events, such as a pause or a changed limit, that annotate the batch's charts on the dashboard.
   var marks = Marks()
@@ -59,8 +63,8 @@ final class BatchRecord {
   var refusal: String?
   /// Why this coordinator paused the batch.
   var stopReason: String?
-  /// Why an earlier coordinator paused the batch. It is not reported as `stop_reason`, because a client job that is run
-  /// again would give up on seeing that field.
+  /// Why an earlier coordinator paused the batch. It is not reported as `stop_reason`, because a client that reruns its
+  /// job would see that field and give up.
   var restoredStopReason: String?
   /// Nil without a callback URL.
   var callback: CallbackState?
@@ -78,8 +82,8 @@ final class BatchRecord {
   struct Outcome {
     let progress: BatchProgress
     let finishedAt: Timestamp
-    /// When the batch ended, in milliseconds of total coordinator uptime (`WorkedTime`). Retention measures age from
-    /// this.
+    /// When the batch ended, in milliseconds of the total time that coordinators have run on this journal. Retention
+    /// measures age by this clock, which stops during downtime.
     let workedAt: Int64
     /// The counts of child tasks that the batch's results added or skipped.
     let growth: BatchGrowth?
@@ -202,6 +206,7 @@ final class BatchRecord {
     failing.groups(at: now, isBackingOff: ["backoff", "host_down"].contains { progress.waiting.byName[$0] != nil })
   }
 
+  /// Records that a host or rate limit key must wait, so that the wait survives a restart.
   func note(_ pause: KeyPause) {
     let until = timestamp(of: pause.until)
     if let key = pause.key { pauses.add(key, until: until, interval: pause.interval) }
@@ -216,6 +221,7 @@ final class BatchRecord {
 
   /// Converts a node loss that an earlier coordinator recorded back into a report.
   func lossReport(_ loss: JournalRecord.LossRecord) -> NodeLossReport {
+    // Clamp the stored time, so that a corrupt value cannot overflow.
     let sinceCreation = Duration.milliseconds(max(0, min(loss.at &- createdAt.milliseconds, 1 << 50)))
     return NodeLossReport(
       batch: id, node: loss.node, life: loss.life, at: createdInstant + sinceCreation, trialSize: Int(loss.trialSize),
@@ -223,6 +229,8 @@ final class BatchRecord {
   }
 
   /// The batch's final state in the form that the journal stores.
+  ///
+  /// - Parameter worked: the current value of the clock that `Outcome.workedAt` describes.
   func storedOutcome(_ progress: BatchProgress, at time: Timestamp, worked: Int64) -> BatchOutcome {
     var outcome = BatchOutcome(
       progress: progress, finishedAt: time, resultCount: journal.resultCount, nodeCounts: statistics.nodeCounts,
@@ -277,12 +285,13 @@ final class BatchRecord {
   /// Discards the activity charts of an ended batch to free memory.
   func forgetActivity() { statistics.forgetActivity() }
 
+  /// Marks the batch as ended, and frees the state that only a running batch needs.
   func finish(_ progress: BatchProgress, at time: Timestamp, worked: Int64, growth: BatchGrowth? = nil) {
     feeder?.end()
     intake = nil
     feeder = nil
     pauses = StoredPauses()
-    // A retry inherits `change`, but must not inherit the doubt.
+    // A retry inherits `change`, but must not inherit the suspicion that another coordinator has run tasks.
     change.doubt = nil
     statistics.end()
     errors?.seal()

@@ -21,8 +21,8 @@ struct IdempotencyKey: Sendable {
 /// Running batches and the most recently used ended batches are in memory. Other ended batches are evicted: only a few
 /// bytes of each stay in memory, and the batch is loaded from disk on demand.
 ///
-/// A segment is a batch that belongs to a queue. A pool is a named collection of input items for tasks. Times are
-/// milliseconds on the `worked` clock.
+/// A segment is a batch that belongs to a queue. A pool is a named collection of input items for tasks. All `Int64`
+/// times are milliseconds on the `worked` clock, which stops while no coordinator is running.
 ///
 /// Guarded by: the loop's thread.
 final class BatchRegistry {
@@ -55,6 +55,7 @@ final class BatchRegistry {
   private var sortedIDs: [UUIDv7] = []
   /// The number of deleted batches that are still in `sortedIDs`.
   private var staleIDCount = 0
+  /// Decides which ended batches to delete next.
   private var retention: RetentionQueue
   /// Batches that stay out of `retention` when they have ended.
   private var pinned: Set<UUIDv7> = []
@@ -72,7 +73,7 @@ final class BatchRegistry {
   var unreadablePaths: [String] = []
   /// Pools that are not served, because a batch that may use their items is unreadable.
   var withheldPools: [UUIDv7] = []
-  /// Deletes one used-up pool to free space. Returns false if there is none.
+  /// Deletes one pool whose items are all used up, to free space. Returns false if there is none.
   var dropUsedUpPool: () -> Bool = { false }
   /// Whether `dropUsedUpPool` would delete a pool.
   var hasUsedUpPool: () -> Bool = { false }
@@ -140,7 +141,11 @@ final class BatchRegistry {
     noteRestored(id, endedAt: batch.endedAt)
   }
 
-  /// Submission times are not stored, so only the batch that finished last counts as having just finished.
+  /// Registers a restored ended batch with retention.
+  ///
+  /// Retention considers whether a batch ended after the latest submission, but submission times are not stored. A
+  /// submission is therefore assumed just before each end, so that only the last batch to end counts as having ended
+  /// since.
   private func noteRestored(_ id: UUIDv7, endedAt: Int64) {
     worked.advance(past: endedAt)
     retention.noteSubmission(at: min(endedAt, worked.now) - 1)
@@ -168,6 +173,7 @@ final class BatchRegistry {
   func list(before id: UUIDv7?, state: String?, segments: Bool = true, upTo count: Int, maxScanned: Int) -> (
     ids: [UUIDv7], last: UUIDv7?
   ) {
+    // Binary search for the position of `id`.
     var low = 0
     var high = sortedIDs.count
     while let id, low < high {
@@ -272,6 +278,7 @@ final class BatchRegistry {
       queues?.deadLetters.batchErased(id)
       then()
     }
+    // A tombstone is a small record that remains on disk, so that the idempotency key survives a restart.
     let key = keyOfBatch.removeValue(forKey: id)
     guard let key, let until = endedAt.map({ $0 + CoordinatorLimits.idempotencyKeyRetentionMilliseconds }),
       until > worked.now
@@ -314,7 +321,8 @@ final class BatchRegistry {
     return true
   }
 
-  /// Whether even a small batch would be refused. A batch counts toward the limit while it is still being read.
+  /// Whether even a small batch would be refused. The margin allows for the new batch itself, which counts toward the
+  /// limit while it is still being read.
   func refusesBatches() -> Bool { isFull(adding: 2 * CoordinatorLimits.batchOverheadBytes) }
 
   /// Whether the size limit is exceeded, and nothing can be deleted now.

@@ -2,8 +2,8 @@ import Batch
 import Clockwork
 import Messages
 
-/// Statistics of a batch's tasks, updated as their results arrive: durations, totals per node, and the recent activity
-/// by host and by outcome that the dashboard charts.
+/// Statistics of a batch's tasks, updated as their results (`TaskEnd`) arrive: durations, totals per node, and the
+/// recent activity by host and by outcome that the dashboard charts.
 struct BatchStatistics {
   /// The number of tasks that one node has run for the batch, their failures and their total duration.
   struct Work {
@@ -15,7 +15,7 @@ struct BatchStatistics {
   private(set) var durations = Histogram()
   /// The number of results from each node.
   private(set) var nodeCounts: [String: Int] = [:]
-  /// The work of each node since this coordinator process started running the batch.
+  /// The totals of each node since this coordinator process started running the batch.
   private(set) var work: [String: Work] = [:]
   private(set) var hosts = HostTimes()
   /// The task outcomes in each time interval (column) of `hosts`.
@@ -65,7 +65,8 @@ struct BatchStatistics {
   /// Counts a failure at the task's host. The task must already have been passed to `note`.
   mutating func noteFailure(of end: TaskEnd) { hosts.noteFailure(at: end.target.chartRow) }
 
-  /// Records a failed attempt that will be retried. A lost attempt is ignored, because it says nothing about its host.
+  /// Records a failed attempt that will be retried. An attempt that was lost with its node is ignored, because it says
+  /// nothing about the target host.
   mutating func note(_ failed: FailedAttempt, _ source: ErrorSource) {
     guard source.code != "lost" else { return }
     hosts.advance(to: HostTimes.column(at: failed.endedAt))

@@ -29,7 +29,7 @@ struct HostTimes {
   }
 
   struct Row {
-    /// The hash of the host's key.
+    /// The hash of the host's name.
     let host: UInt64
     /// The index of one task for this host, from which the host's name can be looked up.
     let example: Int
@@ -134,6 +134,7 @@ struct HostTimes {
     row * CoarseHistogram.bucketCount..<(row + 1) * CoarseHistogram.bucketCount
   }
 
+  /// Summarizes the row's histogram into a cell for the column `old`, and drops the cells that are too old to show.
   private mutating func close(_ row: Int, _ old: Int) {
     if let cell = cell(of: row, old) {
       rows[row].cells.append(cell)

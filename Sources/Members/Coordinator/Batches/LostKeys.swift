@@ -27,6 +27,7 @@ struct LostKeys {
     return first.id
   }
 
+  /// Throws if the key belongs to a lost request.
   func check(_ key: ScopedKey) throws(Problem) {
     guard recordCounts[key] ?? recordCounts[key.unowned] != nil else { return }
     throw Problem(

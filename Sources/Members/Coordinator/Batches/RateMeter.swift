@@ -6,6 +6,7 @@ struct RateMeter {
 
   private var windowStart: Instant
   private var inWindow = 0
+  /// The count and the duration of the previous window.
   private var previous: (count: Int, length: Duration)?
 
   init(since: Instant) { windowStart = since }

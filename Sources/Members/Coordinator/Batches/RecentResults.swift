@@ -30,6 +30,7 @@ struct RecentResults {
   /// Returns the results after `seq`, ending with the one that brings their size to `bytes`. Returns nil if the first
   /// of them is not cached.
   func lines(of batch: UUIDv7, after seq: Int, upTo bytes: Int) -> [ResultLine]? {
+    // Find the newest group that starts at or before the first wanted result, `seq + 1`.
     guard let lines = groups.last(where: { $0.batch == batch && $0.lines[0].seq - 1 <= seq })?.lines else { return nil }
     var left = bytes
     let next = lines.dropFirst(seq - lines[0].seq + 1).prefix { line in

@@ -6,8 +6,8 @@ package struct Retention: Sendable, Equatable {
   package var age: Duration
   /// The limit on the total size of all batches. Running batches count toward it, but only ended ones are deleted.
   package var bytes: Int
-  /// The journal's hard size limit. A batch whose results have not been read yet may exceed `bytes`, but not this
-  /// limit.
+  /// The journal's hard size limit. Batches whose results have not been read yet may take the total above `bytes`, but
+  /// not above this limit.
   private(set) var capacity = Int.max
 
   package init(age: Duration, bytes: Int) {
@@ -15,6 +15,7 @@ package struct Retention: Sendable, Equatable {
     self.bytes = bytes
   }
 
+  /// Caps both limits, for a journal that is held in memory.
   mutating func limit(toMemory memory: Int) {
     bytes = min(bytes, memory)
     capacity = memory

@@ -93,11 +93,14 @@ struct RetriedFailures: Sendable {
   /// If the batch belongs to a queue, the indexes of the tasks that the queue itself has retried.
   var byQueue: Set<Int> = []
 
+  /// Includes everything that the retries' filters matched. A retry without a filter, or whose filter has
+  /// `results == 0` because it named specific indexes, contributes its links instead.
   init(_ records: [RetryRecord]) {
     self.init(records.filter { $0.selection?.results ?? 0 == 0 }.flatMap(\.links), records.compactMap(\.selection))
   }
 
-  /// Includes only the tasks that the retries actually copied, wherever links record them. A kind may match more tasks.
+  /// Includes only the tasks that the retries actually copied, as recorded by their links. A retry without links falls
+  /// back to its filter, which may match more tasks.
   init(takenBy records: [RetryRecord]) {
     self.init(records.flatMap(\.links), records.filter(\.links.isEmpty).compactMap(\.selection))
   }

@@ -38,6 +38,7 @@ final class SecretFiles: SecretVault {
     }
   }
 
+  /// Returns the secrets of the running batches, and deletes all other files. Blocks.
   func load(_ running: Set<UUIDv7>) -> [UUIDv7: [UInt8]] {
     var found: [UUIDv7: [UInt8]] = [:]
     for name in (try? Directory.names(in: directory)) ?? [] {

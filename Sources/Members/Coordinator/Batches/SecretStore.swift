@@ -29,6 +29,7 @@ final class SecretStore {
     let old = secrets.updateValue(new, forKey: batch)
     guard let vault else { return completion(nil) }
     vault.write(Array(new.json.bytes), for: batch) { [self] failure in
+      // Roll back, unless a later call has replaced the secrets again.
       if failure != nil, secrets[batch] == new { secrets[batch] = old }
       completion(failure)
     }

@@ -8,6 +8,7 @@ struct StorageUsage {
   private let limit: Int
   /// Bytes that retention may not delete.
   private let running: Int
+  /// Bytes of ended batches, which retention may delete.
   private let finished: Int
 
   init(_ registry: BatchRegistry) {
@@ -17,7 +18,7 @@ struct StorageUsage {
   }
 
   var runningShare: Double { Double(running) / Double(max(1, limit)) }
-  /// The alert rules for Prometheus have the same threshold.
+  /// Whether undeletable data takes up most of the limit. The alert rules for Prometheus have the same threshold.
   var isFillingUp: Bool { runningShare > 0.8 }
 
   func write(into metrics: inout MetricsWriter) {

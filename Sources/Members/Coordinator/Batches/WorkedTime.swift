@@ -22,6 +22,7 @@ final class WorkedTime {
     since = loop.now
   }
 
+  /// The current time on the loop's monotonic clock.
   var instant: Instant { loop.now }
   var now: Int64 { before + (loop.now - since).inNanoseconds / 1_000_000 }
 

@@ -30,6 +30,7 @@ struct CallbackRules: Sendable {
   static func redacted(_ url: String) -> String {
     let end = url.firstIndex { $0 == "?" || $0 == "#" } ?? url.endIndex
     var redacted = String(url[..<end])
+    // Skip the `//` after the scheme, and mask everything before an `@` in the host part.
     if let slash = redacted.firstIndex(of: "/"),
       let start = redacted.index(slash, offsetBy: 2, limitedBy: redacted.endIndex)
     {

@@ -142,6 +142,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   }
 
   private func callNext() {
+    // Covers the batches whose callbacks another coordinator may already have sent.
     let doubt = fencing.dataDoubt
     while mayCall, callsInFlight < rules.maxConcurrentCalls,
       let index = queue.firstIndex(where: {
@@ -157,6 +158,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     callsInFlight += 1
     callsInFlightByServer[callback.url.authority, default: 0] += 1
     callback.calls += 1
+    // Stays zero if no response arrives.
     var status = 0
     var retryAfter = Duration.zero
     let transfer = client.start(

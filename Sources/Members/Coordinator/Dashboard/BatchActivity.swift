@@ -84,6 +84,7 @@ struct BatchActivity {
   }
 
   private func writeOutcomes(into array: inout JSONWriter) {
+    // The instant at which the last column starts.
     let moment = HostTimes.end(ofColumn: lastColumn - 1)
     for (position, counts) in batch.statistics.outcomes.list(at: moment).enumerated() where counts.ended > 0 {
       array.array {
@@ -117,6 +118,7 @@ struct BatchActivity {
     let work = batch.statistics.work.filter { $0.value.count > 0 }
     let all = work.values.reduce(into: BatchStatistics.Work()) { $0.add($1) }
     let nodes = work.map { (name: $0.key, work: $0.value, distance: $0.value.distance(from: all)) }
+    // Sort by descending distance, and then by name.
     for node in nodes.sorted(by: { ($1.distance, $0.name) < ($0.distance, $1.name) }).prefix(Self.maxNodes) {
       array.object {
         $0.member("node", node.name)
@@ -139,8 +141,8 @@ extension BatchStatistics.Work {
   fileprivate var mean: Double { Double(microseconds) / Double(max(1, count)) }
   fileprivate var failureShare: Double { Double(failures) / Double(max(1, count)) }
 
-  /// Scores the deviation from the average. Taking twice as long weighs as much as a failure rate that differs by 10
-  /// percentage points.
+  /// Scores the deviation from the average. Taking twice or half as long weighs as much as a failure rate that differs
+  /// by 10 percentage points.
   fileprivate func distance(from average: Self) -> Double {
     let ratio = max(mean, 1) / max(average.mean, 1)
     return max(ratio, 1 / ratio) - 1 + (failureShare - average.failureShare).magnitude * 10

@@ -33,6 +33,7 @@ enum BatchRow {
       let causes = [batch.errors, batch.failingAttempts(progress, at: now)].compactMap { $0?.largest }
       $0.member("errors_top", ifPresent: causes.max { $0.count < $1.count }.map(text))
     }
+    // The state is 0 while the batch runs and 1 once it has ended. Rows whose state has changed are sent first.
     return (batch.id, DeltaRows.Row(state: batch.outcome == nil ? 0 : 1, json: writer.bytes))
   }
 

@@ -70,6 +70,7 @@ final class DashboardFeed: @unchecked Sendable {
     if isFirst { tick() } else { exchange.write(event(frame.fullState)) }
   }
 
+  /// Refreshes the problems, sends a frame if there are viewers, and schedules the next tick.
   private func tick() {
     let isDue = frameNumber >= nextReport || viewers.values.allSatisfy(\.needsFullFrame)
     let report = watch.refresh(at: loop.now, members: isDue ? self.report : nil)

@@ -27,8 +27,10 @@ struct DashboardFrame {
   private var batches = DeltaRows<UUIDv7>()
   private var batchCount = 0
   private var sentBatchCount = 0
+  /// The encoded `cluster` member of the frame.
   private var cluster: [UInt8] = []
   private var nodes = NodeCells()
+  /// Results per second over the last five minutes, oldest first.
   private var rates: [Double] = []
   private var time = ""
 

@@ -2,7 +2,8 @@
 /// viewers) carries only the changed rows. Changes that do not fit in one frame are sent in a later frame.
 struct DeltaRows<Key: Hashable> {
   struct Row: Equatable {
-    /// A row whose state has changed is sent before rows with other changes.
+    /// A number that stands for the row's status. A row whose status has changed is sent before rows with other
+    /// changes.
     let state: Int
     /// The row, encoded as JSON.
     let json: [UInt8]

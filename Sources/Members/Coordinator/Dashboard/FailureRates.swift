@@ -12,19 +12,23 @@ struct FailureRates {
     let batch: BatchLabel?
   }
 
-  /// A Boyer-Moore majority vote.
+  /// A Boyer-Moore majority vote, which finds the most common key in constant memory.
   private struct Vote<Key: Equatable, Value> {
+    /// The current candidate. `value` is what is reported if the candidate wins.
     var key: Key?
     var value: Value?
+    /// The candidate's votes minus the votes against it.
     var lead = 0
 
     mutating func add(_ later: Vote) {
       let agrees = later.key == key
       lead += agrees ? later.lead : -later.lead
+      // Adopt the other candidate if it has overtaken this one, or to get a newer value for the same key.
       guard lead < 0 || agrees && later.lead > 0 else { return }
       self = Vote(key: later.key, value: later.value, lead: abs(lead))
     }
 
+    /// The candidate's value, if its lead alone exceeds half of the `count` votes.
     func winner(of count: Int) -> Value? { lead * 2 > count ? value : nil }
   }
 
@@ -57,6 +61,7 @@ struct FailureRates {
       // Twelve time slots of five seconds cover one minute.
       causes[cause] = RecentSlots(12, of: Votes())
     }
+    // All batches of one queue have the same `owner`, so they vote together.
     let votes = Votes(
       count: 1, host: Vote(key: source.host, value: source.host, lead: 1),
       batch: Vote(key: batch?.owner, value: batch, lead: 1))

@@ -6,9 +6,9 @@ import Loop
 import Messages
 import Net
 
-/// Serves `GET /hosts`, which lists one row per key with its limits, its running and waiting tasks, and its recent
-/// latency and failures. A key groups tasks that share a rate limit: it is a custom string, or else the tasks' host.
-/// Keys with the most waiting tasks come first.
+/// Serves `GET /hosts`, which lists one row per rate limit key with its limits, its running and waiting tasks, and its
+/// recent latency and failures. A task's key is a custom string, or else its host. Keys with the most waiting tasks
+/// come first.
 ///
 /// Guarded by: the loop's thread.
 final class HostListing {
@@ -21,7 +21,7 @@ final class HostListing {
 
   /// The sort order is cached for at least this long, and is shared by all requests.
   private static let minOrderLifetime: Duration = .seconds(1)
-  /// A long list stays cached for longer: one second for this many keys.
+  /// A long list stays cached for longer: one second per this many keys.
   private static let keysSortedPerSecond = 20_000
 
   private let dispatcher: Dispatcher
@@ -75,6 +75,7 @@ final class HostListing {
       var rows = activity.filter { !$0.isIdle }.map { Row(key: $0.key, running: $0.running, waiting: $0.waiting) }
       let inUse = Set(rows.map(\.key))
       for key in known where !inUse.contains(key) { rows.append(Row(key: key, running: 0, waiting: 0)) }
+      // Sort by descending waiting and running counts. The hash breaks ties.
       rows.sort { ($1.waiting, $1.running, $0.key.hash) < ($0.waiting, $0.running, $1.key.hash) }
       return rows.map(\.key)
     }

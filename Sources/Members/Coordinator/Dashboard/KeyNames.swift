@@ -37,6 +37,7 @@ final class KeyNames {
     // Evict before loading, so that no name that this call requests is evicted.
     if names.count >= Self.maxNames { names = [:] }
     let unknown = Dictionary(grouping: examples.filter { names[$0.key] == nil }, by: \.batch)
+    // Starts at one, which the final `done()` releases, so that `then` cannot run before all reads have started.
     var pendingReads = 1
     let done = {
       pendingReads -= 1

@@ -2,9 +2,9 @@ import Batch
 import Clockwork
 import Messages
 
-/// Recent latency and failure statistics for each key, across all batches, updated whenever an attempt ends. A key is
-/// the host or custom string by which tasks share a rate limit. Time is divided into ten-second intervals, called
-/// columns after the dashboard's charts.
+/// Recent latency and failure statistics for each rate limit key, across all batches, updated whenever an attempt ends.
+/// A task's key is a custom string, or else its host. Time is divided into ten-second intervals, which are called
+/// columns because each is one column of the dashboard's charts.
 struct KeyTally {
   /// The maximum number of tracked keys. Each takes about 1.5 KB. Attempts with other keys are not counted.
   private static let maxKeys = 4_096
@@ -30,6 +30,7 @@ struct KeyTally {
 
   // MARK: Recording
 
+  /// Records the last attempt of each task that has ended. `target.subject` is the task's rate limit key.
   mutating func note(_ ends: [TaskEnd], at now: Instant) {
     for end in ends {
       guard let key = end.target.subject, end.node != nil, end.attempts > 0 else { continue }

@@ -14,8 +14,10 @@ struct NodeCells {
   private var names: [String?] = []
   /// The state of `names` that viewers have received.
   private var sentNames: [String?] = []
+  /// Each node's state and load, by slot.
   private var rows = DeltaRows<Int>()
-  /// Separate from `rows`, because a released `ignareo top` ignores a row of more than four numbers.
+  /// Each node's resource usage. It is separate from `rows`, because older releases of `ignareo top` ignore a row of
+  /// more than four numbers.
   private var usage = DeltaRows<Int>()
 
   mutating func update(_ report: NodesReport) {
@@ -42,6 +44,7 @@ struct NodeCells {
     }
   }
 
+  /// Returns the node's slot. A new node gets the first free slot, or else a new one.
   private mutating func slot(of name: String) -> Int {
     if let slot = slots[name] { return slot }
     let slot = slots.count < names.count ? names.firstIndex(of: nil) ?? names.count : names.count
@@ -112,6 +115,8 @@ struct NodeCells {
     sentNames = names
   }
 
+  /// Writes as many changes as fit. The rows of `rows` get at most half of the remaining space.
+  ///
   /// - Parameter end: the maximum size of `object`, in bytes.
   mutating func writeChanges(upTo end: Int, into object: inout JSONWriter) {
     let changed = names.indices.filter { $0 >= sentNames.count || names[$0] != sentNames[$0] }

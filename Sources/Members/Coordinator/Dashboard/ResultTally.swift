@@ -39,11 +39,12 @@ struct ResultTally {
     if failedBatches.count > Self.maxFailedBatches { _ = failedBatches.popFirst() }
   }
 
+  /// Records a task that has failed for good.
   mutating func note(_ source: ErrorSource, of batch: BatchLabel? = nil, at now: Instant) {
     failures.note(source, of: batch, at: now)
   }
 
-  /// An attempt has failed, and its task is retried.
+  /// Records a failed attempt that will be retried.
   mutating func noteRetry(_ source: ErrorSource, of batch: BatchLabel, at now: Instant) {
     retries.note(source, of: batch, at: now)
   }

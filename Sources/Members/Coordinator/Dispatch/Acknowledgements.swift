@@ -86,6 +86,7 @@ final class Acknowledgements: @unchecked Sendable {
       onBody: { _ in },
       onEnd: { [weak self] result in
         guard let self, nodes[node]?.authority == waiting.authority else { return }
+        // If the node is unreachable, drop its remaining acknowledgements.
         if case .failure = result { nodes[node]?.ids = [] }
         nodes[node]?.isSending = false
         send(to: node)

@@ -43,6 +43,7 @@ final class CodeDistributor {
     }
     uploads[node.node, default: [:]][next.hash] = .checking(waiters: [resume])
     send(node.findCode(next.hash)) { [weak self] failure in
+      // The lookup fails if the node does not have the code.
       guard failure != nil else { return self?.settle(next, on: node.node, failure: nil) ?? () }
       self?.send(node.upload(next)) { self?.settle(next, on: node.node, failure: $0) }
     }
@@ -67,6 +68,7 @@ final class CodeDistributor {
     guard case .checking(let waiters)? = uploads[node]?.removeValue(forKey: code.hash) else { return }
     if let failure { log.warning("code_not_sent", ["node": node, "hash": code.hash, "cause": failure]) }
     uploads[node]?[code.hash] = .settled(at: loop.now)
+    // Remove the expired entries of all nodes.
     uploads = uploads.compactMapValues { known in
       let current = known.filter { if case .checking = $0.value { true } else { isSettled($0.value) } }
       return current.isEmpty ? nil : current

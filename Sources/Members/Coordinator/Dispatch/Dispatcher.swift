@@ -10,7 +10,8 @@ import Messages
 /// about its state.
 ///
 /// A node is used only after `Fencing` has admitted it, which ensures that no other coordinator process controls it. A
-/// non-repeatable task is one that must not run twice.
+/// non-repeatable task is one that must not run twice. The machine's `takeover` holds the batches restored from the
+/// journal until the nodes have reported which of their shards they still have.
 ///
 /// Guarded by: the loop's thread; each entry point asserts this.
 final class Dispatcher: FencingDelegate, @unchecked Sendable {
@@ -18,7 +19,8 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   var authenticatesClients = false
   /// Called after each input, because the scheduler may then have capacity for more tasks.
   var onInputHandled: () -> Void = {}
-  /// The coordinator is shutting down, so the result streams of idle batches end, and their clients reconnect.
+  /// Whether the coordinator is shutting down. The result streams of idle batches then end, and their clients
+  /// reconnect.
   private(set) var isDraining = false
 
   private let registry: BatchRegistry
@@ -69,7 +71,8 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   /// Starts dispatching after the coordinator has joined the cluster.
   ///
   /// - Parameters:
-  ///   - term: identifies this coordinator process to the nodes.
+  ///   - term: identifies this coordinator process to the nodes. It includes the epoch, a generation number by which
+  ///     nodes reject superseded processes.
   ///   - raiseEpoch: durably stores a changed term.
   func begin(_ term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
     fencing.begin(term, raiseEpoch: raiseEpoch)
@@ -128,6 +131,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     return report
   }
 
+  /// Called with each new report of a node's load or availability.
   func nodeSeen(_ report: NodeReport, at authority: Authority) {
     guard fencing.admits(report, at: authority) else { return }
     transport.updateSender()
@@ -137,6 +141,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     feed(.node(report))
   }
 
+  /// Called when a node has announced that it is leaving the cluster.
   func nodeLeft(_ report: NodeReport, at authority: Authority) {
     guard fencing.isAdmitted(report.name) else { return nodeGone(report.name) }
     mark(.nodeLeft, report.name)
@@ -158,6 +163,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     log.warning("node_awaited", ["node": name, "effect": "its non-repeatable tasks wait for it until --grace ends"])
   }
 
+  /// Called when a node will not be waited for, for example because its address has changed. Forgets the node at once.
   func nodeGone(_ name: String) {
     if nodes.authorities[name] != nil, !machine.awaitsReturn(of: name) { mark(.nodeDied, name) }
     forget(name)
@@ -222,6 +228,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     let expected = nodes.expectedNodes()
     // A node that has joined but not yet reported its task types may support the type that a batch is waiting for.
     let knowsAll = expected?.allSatisfy { nodes.authorities[$0] != nil } ?? true
+    // While no node is known (`expected` is nil), restored batches cannot make progress either.
     return runningBatches - machine.scheduler.idleBatches(allNodesReported: knowsAll)
       - (expected == nil ? machine.takeover.count : 0)
   }
@@ -250,6 +257,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   func finishSending(within wait: Duration) async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       loop.execute { [self] in
+        // Reporting that the journal is full stops the machine from sending new tasks.
         feed(.full(true))
         awaitTransit(until: loop.now + min(wait, CoordinatorLimits.transitWait)) { continuation.resume() }
       }
@@ -298,7 +306,8 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     var next = 0
     while next < inputs.count {
       let input = inputs[next]
-      // Drop the queue's reference, so that a batch's task table is uniquely referenced and is not copied.
+      // Overwrite the queue's reference with a placeholder, so that a batch's task table is uniquely referenced and is
+      // not copied.
       inputs[next] = .wake
       next += 1
       if machine.takeover.count > 0 { machine.expectedNodes = nodes.expectedNodes() }

@@ -26,6 +26,7 @@ final class NodeWatch: @unchecked Sendable {
   private let nodes: NodeRegistry
   private let loop: EventLoop
   private let log: Log
+  /// The nodes that have responded to a poll and have not left or died since.
   private var known: [String: KnownNode] = [:]
   /// A cache of the names of `liveNodes`; nil when invalidated.
   private var cachedNames: [String]?
@@ -100,18 +101,21 @@ final class NodeWatch: @unchecked Sendable {
     guard let authority = member.meta.http else { return }
     // Older releases identify their process only through gossip, which lags briefly after a restart.
     let process = (load.process ?? member.meta.started.map { Int($0) }).map { UInt64(truncatingIfNeeded: $0) }
-    // Prefer `shardHistory` for detecting a restart, because `process` also changes after the node's event loop was
-    // blocked.
+    // To detect a restart, prefer `shardHistory` (the ID of the node's record of accepted shards), because `process`
+    // also changes after the node's event loop was blocked.
     feed(.responded(member.name, process: load.shardHistory ?? process))
     guard review.state(of: member.name) != .dead else { return }
     let before = known[member.name]
+    // The address of a dead node whose return the dispatcher is waiting for.
     var awaited: Authority? {
       dispatcher.query { $0.awaitsReturn(of: member.name) } ? nodes.authorities[member.name] : nil
     }
+    // A node at a new address is treated as a new node.
     if let former = before?.authority ?? awaited, former != authority { dispatcher.nodeGone(member.name) }
     let tags = before?.tags.updated(member.meta.tags, load) ?? ReportedTags(member.meta.tags, load)
     var report = dispatcher.report(of: member.name, load, availability(of: member, load), tags: tags)
     known[member.name] = KnownNode(report: report, authority: authority, tags: tags)
+    // `liveNodes` includes a node that gossip considers dead only once it is in `known`, so the list has just changed.
     if before == nil, !member.isAliveOrSuspect { cachedNames = nil }
     report.process = process
     dispatcher.nodeSeen(report, at: authority)

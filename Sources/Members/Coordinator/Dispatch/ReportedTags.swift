@@ -9,6 +9,7 @@ struct ReportedTags {
   private let version: Int
   /// The names of the node's stores (download destinations), from which some feature tags are derived.
   private let stores: [String]
+  /// The names of the stores that the node's tasks may upload from.
   private let readStores: [String]
 
   init(_ own: [String: String], _ load: MemberLoad) {

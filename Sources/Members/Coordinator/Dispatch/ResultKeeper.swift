@@ -2,9 +2,11 @@ import Batch
 import Clockwork
 import Loop
 
-/// Handles task results on their way through the journal: passes them to the `JournalMachine` (the state machine that
-/// orders journal writes), encodes them, publishes them to readers once they are durable, and updates statistics. A
-/// result's echo is the `id` and `meta` of its task, which the result repeats.
+/// Handles task results (`TaskEnd`) on their way through the journal. It passes them to the `JournalMachine`, the state
+/// machine that orders journal writes. It then encodes them, updates statistics, and publishes them to readers once
+/// they are durable.
+///
+/// A result's echo is the `id` and `meta` that the client gave its task, which the result repeats.
 ///
 /// A few small results are encoded inline. Anything more is encoded off the event loop, so that the loop stays
 /// responsive to nodes and clients.
@@ -27,8 +29,11 @@ final class ResultKeeper {
   private(set) var keys = KeyTally()
   /// The number of batches whose end is not durable yet.
   private(set) var endingBatches = 0
+  /// Delays commits briefly, so that several groups of results share one write.
   private let coalescer: Coalescer
+  /// The echoes of tasks that were sent to nodes, cached to avoid reading them from the journal again.
   let ids = TaskIDCache()
+  /// The newest published results, cached for clients that stream them live.
   private(set) var recent = RecentResults()
   /// Limits how many results are encoded inline in one event loop iteration.
   private let budget: TurnBudget
@@ -70,6 +75,7 @@ final class ResultKeeper {
     writer.feed(.barrier(batch.id, writer.request { _ in then() }))
   }
 
+  /// Called when all of the batch's tasks have ended. The journal's machine later requests `conclude`.
   func end(_ batch: BatchRecord, _ progress: BatchProgress) {
     endingBatches += 1
     writer.feed(.batchEnded(batch.id, progress))
@@ -95,6 +101,7 @@ final class ResultKeeper {
 
   // MARK: Effects
 
+  /// Flushes the batch's results, after a short delay if more results may share the commit.
   func coalesce(_ batch: BatchRecord) {
     let waits = coalescer.postpone(for: batch, workSince: batch.createdInstant + batch.latestArrival) {
       [weak self, id = batch.id] in self?.writer.feed(.flush(id))
@@ -103,6 +110,7 @@ final class ResultKeeper {
   }
 
   func encode(_ records: ResultRecords, of batch: BatchRecord) {
+    // `take` returns nil if the echoes are not cached.
     guard let echoes = batch.hasIDs ? ids.take(records.group.ends, of: batch.id) : [] else {
       return readEchoes(for: records, of: batch)
     }
@@ -154,12 +162,14 @@ final class ResultKeeper {
     tally.count(results.counts, at: loop.now)
     if batch.isFollowed { recent.add(results.lines, bytes: results.byteCount, of: batch.id) }
     batch.publish(results.through, results.counts, at: loop.now)
+    // Report to the feeder, which builds tasks from pool items, what becomes of the items that these tasks took.
     if !results.itemsEnds.isEmpty { batch.feeder?.ended(results.itemsEnds) }
   }
 
   /// Records the batch's outcome in the journal, after its results have been delivered to its output pool (a stored
   /// collection of items for other batches), if any.
   func conclude(_ batch: BatchRecord, _ progress: BatchProgress) {
+    // Return the items that wait for a retry to their input pools, because this batch will not retry them.
     batch.feeder?.endBackoff()
     let conclude = { [self] in
       writer.feed(.concluded(batch.id, batch.storedOutcome(progress, at: WallClock.now, worked: workedTime())))

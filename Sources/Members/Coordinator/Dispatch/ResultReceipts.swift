@@ -43,7 +43,9 @@ final class ResultReceipts: @unchecked Sendable {
     self.send = send
   }
 
+  /// Advances the cursor, and sends the node a receipt once enough large results have accumulated.
   func note(_ news: ShardEvent, at cursor: inout Cursor) {
+    // A resumed stream states how many results it skips.
     if case .accepted(let start?) = news { cursor.lines = Int(UInt32(clamping: start)) }
     guard case .results(let ends) = news else { return }
     cursor.lines += ends.count

@@ -30,8 +30,8 @@ struct ShardBody: Sendable {
     bytes.reserveCapacity(
       min(tasks.byteCount + tasks.count * Self.lineOverheadBytes, CoordinatorLimits.maxShardBodyBytes))
     var writer = ShardTaskWriter(version: version)
-    // A task that is abbreviated on the wire (a `ShardVariant`) counts at its full size, as in the node's memory
-    // budget.
+    // A task that is abbreviated on the wire (a `ShardVariant`) counts at its full size, because the node's memory
+    // budget counts it that way.
     var taskBytes = 0
     var isFull = false
     for entry in entries {
@@ -49,13 +49,14 @@ struct ShardBody: Sendable {
       taskBytes += task.bytes.count + Self.lineOverheadBytes
       count += 1
     }
+    // Search the raw bytes first, which is cheap, and parse the lines only if a secret's placeholder may be present.
     guard Secrets.areUsed(in: bytes[...]) else { return }
     usesSecrets = bytes.split(separator: 0x0a).contains {
       JSONValue(trusted: $0)["args"].map { Secrets.areUsed(in: $0.bytes) } ?? false
     }
   }
 
-  /// - Returns: false if some of the task's code is missing.
+  /// Adds the uploaded code that the task refers to, if any. Returns false if some of that code is missing.
   private mutating func addCode(of bytes: ArraySlice<UInt8>, from stored: BatchCode) -> Bool {
     guard bytes.firstMatch(of: Self.codeMarker) != nil, case let task = JSONValue(trusted: bytes),
       task["task"]?.string == ShippedCode.taskType

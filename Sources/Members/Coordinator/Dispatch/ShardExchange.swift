@@ -26,6 +26,7 @@ final class ShardExchange: @unchecked Sendable {
   private let lines = ShardLines()
   private let budget: TurnBudget
   private let reader: BackgroundThread?
+  /// Whether the line that marks the end of a complete response has arrived.
   private var sawEnd = false
   /// The bytes that arrived while an earlier chunk is being parsed off the event loop; nil if no such parse is running.
   private var unread: [UInt8]?
@@ -70,6 +71,7 @@ final class ShardExchange: @unchecked Sendable {
       .milliseconds(min($0, 1 << 50))
     }
     guard status == 200 else { return }
+    // The header of a resumed stream states how many results the node skips.
     guard let start = head.headers[ShardResponseHeader.after] else { return onNews(.accepted(after: nil)) }
     guard let number = Int(start) else {
       return onNews(.malformed(reason: "it resumes after result '\(start.prefix(20))', which is not a number"))
@@ -119,7 +121,9 @@ final class ShardExchange: @unchecked Sendable {
     for found in found where !isOver {
       switch found {
       case .line(.attempt(let end)): pendingResults.append(end)
+      // A load line is a heartbeat. Results already prove that the node is alive.
       case .line(.load): if pendingResults.isEmpty { onNews(.alive) }
+      // `held` lists the tasks that the node has accepted but not started.
       case .line(.held(let indexes)):
         flushResults()
         onNews(.held(indexes))
@@ -149,6 +153,8 @@ final class ShardExchange: @unchecked Sendable {
     onNews(.ended(outcome(result)))
   }
 
+  /// Classifies the finished request. `refused` means that the node responded with an error status, whereas `isRefused`
+  /// means that the TCP connection was refused. `status` is zero if no response arrived.
   private func outcome(_ result: Result<HTTPClientTiming, HTTPClientError>) -> ShardRequestOutcome {
     if status != 0, status != 200 {
       // An error status counts as a refusal even if the response body is incomplete.

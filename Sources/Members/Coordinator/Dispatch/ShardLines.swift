@@ -32,6 +32,7 @@ final class ShardLines: @unchecked Sendable {
   /// one string, which is far cheaper to parse.
   func cost(of bytes: [UInt8]) -> Int {
     var start = 0
+    // Count line breaks. If they run out within this many iterations, the lines are long on average.
     for _ in 0...bytes.count / Self.longLineBytes + 1 {
       guard let end = LineSplitter.lineBreak(in: bytes[...], from: start) else {
         return (bytes.count + (start > 0 ? lines.bufferedBytes : 0)) / Self.longLineDiscount

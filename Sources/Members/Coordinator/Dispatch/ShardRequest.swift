@@ -6,8 +6,10 @@ import Messages
 import Net
 
 /// Builds the HTTP requests that a coordinator sends to one node: for shards (`/shards`), uploaded code (`/code`) and
-/// claims (`/claims`). A claim makes one coordinator process the only one of its identity that the node accepts
-/// requests from.
+/// claims (`/claims`).
+///
+/// Several coordinator processes may share one identity, for example during a failover. A claim makes the node accept
+/// requests from only one of them.
 struct ShardRequest {
   /// The node's name. `authority` is the host and port of its API.
   let node: String
@@ -69,6 +71,7 @@ struct ShardRequest {
     return request
   }
 
+  /// Checks whether the node has the code with this hash.
   func findCode(_ hash: String) -> HTTPClientRequest {
     var request = request("/code/\(hash)", [])
     request.timeout = CoordinatorLimits.nodeResponseTimeout

@@ -160,7 +160,8 @@ final class ShardTransport: @unchecked Sendable {
       return feed(.shardEvent(shard.id, .ended(.unsent(reason: "its node is gone", isRefused: false))))
     }
     let acknowledged = acknowledgements.take(for: shard.node)
-    // An override is a change that an operator has made to the running batch's limits.
+    // An override is a change that an operator has made to the running batch's limits. A node that enforces limits
+    // always gets an override line, even if nothing has changed.
     let override = leases.enforcesLimits(shard.node) ? controller.override(of: shard.batch) ?? .unchanged : nil
     let (version, hasStorePeer) = dispatcher.query {
       ($0.version(of: shard.node), $0.scheduler.hasStorePeer(for: shard))
@@ -169,6 +170,8 @@ final class ShardTransport: @unchecked Sendable {
     // Tasks that use secrets go only to nodes that support the secrets line. Without that line, the tasks would send
     // their placeholders unexpanded.
     let secrets = body.usesSecrets || context?.usesSecrets == true ? (secrets[shard.batch] ?? Secrets()).line : []
+    // These lines precede the tasks in the body. The context is a value that a result has set for all later tasks of
+    // the batch, such as robots.txt rules.
     let preamble = (override?.line ?? []) + secrets + (context?.line ?? [])
     let request = requests(shard.node, at: authority).post(
       preamble.isEmpty ? body.bytes : preamble + body.bytes, id: wireID, batch: shard.batch, acknowledged: acknowledged,
@@ -178,12 +181,14 @@ final class ShardTransport: @unchecked Sendable {
     begin(request, at: ResultReceipts.Cursor(shard: shard, wireID: wireID), since: body.chosenAt) {
       [weak self] outcome in
       switch outcome {
+      // The node did not process the request, so queue its acknowledgements again.
       case .refused, .unsent: self?.acknowledgements.add(acknowledged, of: shard.node, at: authority)
       case .complete, .broken: break
       }
     }
   }
 
+  /// Resumes the result stream of a shard that the node already has, skipping the first `count` results.
   func attach(_ shard: Shard, _ wireID: UUIDv7, after count: Int) {
     guard let authority = nodes.authorities[shard.node] else {
       return feed(.shardEvent(shard.id, .ended(.broken(reason: "its node is gone", isRefused: false))))
@@ -204,6 +209,7 @@ final class ShardTransport: @unchecked Sendable {
     let exchange = ShardExchange(on: loop, readingBudget, resultReader) { [weak self] news in
       guard let self else { return }
       if case .accepted = news, let chosen { dispatchTimes.record(loop.now - chosen) }
+      // Fencing learns whether the node accepts this coordinator process, or is controlled by another one (`holder`).
       if case .accepted = news { fencing.feed(.obeyed(by: node)) }
       if case .ended(let outcome) = news {
         if let holder = exchanges.removeValue(forKey: id)?.holder { fencing.feed(.refused(by: node, holder)) }
@@ -225,6 +231,7 @@ final class ShardTransport: @unchecked Sendable {
 
   // MARK: Control requests
 
+  /// Cancels tasks of a shard on its node, and reports the response to the machine under the request number `number`.
   func cancel(_ number: Int, _ shard: Shard, _ wireID: UUIDv7, _ cancellation: ShardCancellation) {
     guard let authority = nodes.authorities[shard.node] else {
       return feed(.cancelCompleted(number, isAccepted: false))

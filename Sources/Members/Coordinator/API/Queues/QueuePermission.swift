@@ -4,6 +4,8 @@ import Net
 /// A permission that a caller with the role `submit` needs for a queue. The queue's owner and callers with the role
 /// `operate` have all permissions.
 enum QueuePermission {
+  // Adding tasks is open to the queue's producers, and acknowledging results to its consumers. Managing the queue is
+  // // reserved for its owner and for operators.
   case add, acknowledge, manage
 
   /// - Parameter caller: nil if the coordinator does not require authentication.

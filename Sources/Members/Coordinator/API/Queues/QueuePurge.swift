@@ -34,6 +34,7 @@ final class QueuePurge {
   private var unvisited: [(segment: BatchRecord, indexes: Range<Int>)]
   /// Tasks that were sent to a node that has not yet reported whether they have started.
   private var atNodes: [Slice] = []
+  /// When the purge stops waiting for nodes to report on `atNodes`. Nil until every task has been tried once.
   private var deadline: Instant?
 
   init(
@@ -64,8 +65,8 @@ final class QueuePurge {
     cancel(Slice(segment: segment, indexes: Array(slice)), then: visitNext)
   }
 
-  /// Cancels the tasks that are on nodes again, until none is left or the deadline passes. A task that a node returns
-  /// for another reason is queued again without its cancellation.
+  /// Repeats the cancellation of the tasks that are on nodes, until none is left or the deadline passes. The repetition
+  /// is needed because a task that a node returns for another reason is queued again without its cancellation.
   private func revisit(_ slices: [Slice]) {
     if let slice = slices.last { return cancel(slice) { self.revisit(slices.dropLast()) } }
     let deadline = deadline ?? exchange.loop.now + CoordinatorLimits.nodeResponseTimeout

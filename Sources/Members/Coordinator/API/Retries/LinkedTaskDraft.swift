@@ -16,12 +16,14 @@ final class LinkedTaskDraft: LineDraft {
   }
 
   private let batch: BatchDraft
+  /// The total number of runs in all links so far.
   private var runCount = 0
   /// The number of links to each source batch.
   private var linkCounts: [UUIDv7: Int] = [:]
 
   init(_ batch: BatchDraft) { self.batch = batch }
 
+  /// Parses a line as a task. If that fails and the line has a `retry_of` member, parses it as a link.
   var reader: LineParser<Line>.Reader {
     { [readTask = batch.tasks.reader] line in
       readTask(line).map(Line.task).flatMapError { error in

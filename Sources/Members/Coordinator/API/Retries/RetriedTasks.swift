@@ -53,6 +53,7 @@ final class RetriedTasks: @unchecked Sendable {
     lastSeq = batch.resultCount
   }
 
+  /// Starts or continues the copy. Each call performs one read, of selected tasks or else of more results.
   func read() {
     guard exchange.isOpen else { return done(.submitterLeft) }
     if let problem = checkCapacity() { return done(problem) }
@@ -67,6 +68,7 @@ final class RetriedTasks: @unchecked Sendable {
     }
   }
 
+  /// Reads the next results in task index order instead of completion order, so that the new batch preserves the order.
   private func readByIndex() {
     guard nextIndex < batch.total else { return finish() }
     let end = min(batch.total, nextIndex + batch.journal.resultsPerRead(of: CoordinatorLimits.readBytes))
@@ -91,6 +93,7 @@ final class RetriedTasks: @unchecked Sendable {
       for index in indexes {
         if let list {
           // The client matches results to its list by position.
+          // A refused task is one that was stored as invalid, and so was never sent to a node.
           guard let task = tasks[index], !task.isRefused else {
             return done(.badRequest("Task \(index) is invalid or lost, and cannot run again.", pointer: "/indexes"))
           }
@@ -112,6 +115,8 @@ final class RetriedTasks: @unchecked Sendable {
     }
   }
 
+  /// How many of the batch's tasks to read at once: a byte budget divided by the average task size, with an upper
+  /// limit. The limits are shared with reading pool items, hence their names.
   static func tasksPerRead(of batch: BatchRecord) -> Int {
     let logBytes = batch.journal.engine.end(of: batch.journal.tasks)
     return min(
@@ -122,6 +127,7 @@ final class RetriedTasks: @unchecked Sendable {
   private func add(_ task: ArraySlice<UInt8>, from index: Int) {
     let target = draft.total
     draft.tasks.add(draft.tasks.reader(task), line: index)
+    // Link the old index to the new one, unless the draft rejected the task.
     if draft.total > target, links?.add(index, of: batch.id, as: target) == false { links = nil }
   }
 
@@ -154,7 +160,9 @@ extension Problem {
   static let submitterLeft = Problem(
     status: 400, code: "bad_request", title: "The client disconnected", detail: "Nothing was stored.")
 
-  /// - Parameter unknown: how many tasks ended as `unknown` and were not selected.
+  /// - Parameters:
+  ///   - missing: a message about selected tasks whose records are corrupt. It replaces the usual explanation.
+  ///   - unknown: how many tasks ended as `unknown` and were not selected.
   fileprivate static func nothingToRetry(_ choice: RetryChoice, _ missing: String?, unknown: Int) -> Problem {
     let others =
       unknown == 0

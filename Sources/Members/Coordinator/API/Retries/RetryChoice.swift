@@ -15,7 +15,7 @@ struct RetryChoice: Sendable {
   private let hosts: Set<String>?
   /// The failures to skip because they were already retried. Nil if those are selected too.
   private let alreadyRetried: RetriedFailures?
-  /// Whether to select only tasks that pass `ResendSafety.isResendable`. They are retried in index order, so that the
+  /// Whether to select only tasks that are valid and safe to send again. They are retried in index order, so that the
   /// client can match the new tasks to the old ones.
   let isResendableOnly: Bool
   /// The index of the only task to select. Nil selects any task.
@@ -80,6 +80,7 @@ struct RetryChoice: Sendable {
   /// Returns the index of the result's task, or nil if the filter does not select the result.
   func index(of result: ResultLine) -> Int? {
     guard statuses.contains(result.status) else { return nil }
+    // `dropLast` removes the line's newline.
     return index(of: JSONValue(trusted: result.bytes.dropLast()), result.status, seq: result.seq)
   }
 
@@ -90,6 +91,7 @@ struct RetryChoice: Sendable {
   private func index(of line: JSONValue, _ status: TaskState, seq: Int) -> Int? {
     if isResendableOnly, !ResendSafety.isResendable(line) { return nil }
     let code = line["error"]?["code"]?.string
+    // Extract the host only if a filter needs it.
     let host = hosts == nil && alreadyRetried == nil ? nil : line["error"].flatMap { ErrorSource($0).host }
     if let hosts, !hosts.contains(host ?? "") { return nil }
     if let codes {
@@ -102,8 +104,8 @@ struct RetryChoice: Sendable {
 
   /// Describes this retry for the new batch's manifest.
   ///
-  /// - Parameter isListed: whether the client listed the tasks by index. Such a retry does not mark all failures that
-  ///   match the filter as retried.
+  /// - Parameter isListed: whether the client listed the tasks by index. A retry of specific indexes records
+  ///   `results: 0`, so that it does not mark all failures that match the filter as retried.
   func retry(of batch: BatchRecord, isListed: Bool) -> BatchManifest.Retry {
     BatchManifest.Retry(
       of: batch.id, statuses: statuses.map(\.name).sorted(), codes: (codes ?? []).map(\.rawValue).sorted(),

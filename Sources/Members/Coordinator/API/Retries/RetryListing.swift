@@ -19,6 +19,7 @@ enum RetryListing {
       guard let after = UUIDv7(text) else { throw .badParameter("after", text, "a batch ID") }
       remaining = remaining.drop { $0.id <= after }
     }
+    // End the page early once its links contain too many runs. The first entry is always included.
     var runs = 0
     let page = remaining.prefix(maxBatchesPerPage).prefix { entry in
       defer { runs += entry.record.links.reduce(0) { $0 + $1.runCount } }

@@ -5,8 +5,8 @@ import Messages
 import Net
 
 /// Serves `GET /batches/{id}/retryable`: counts the tasks that a retry would run, and how many of them may already have
-/// taken effect. Repeatable tasks (those that are safe to run twice) are not counted as such, unless their result
-/// explicitly says so.
+/// taken effect. The second count excludes repeatable tasks (those that are safe to run twice), unless their result has
+/// the status `unknown` or sets `may_have_executed`.
 ///
 /// Guarded by: the loop's thread, on which every step runs.
 final class RetryPreview: @unchecked Sendable {
