@@ -6,8 +6,7 @@ import Messages
 /// URLs differ only in their dates. A calendar generates such pages without end, and they lead to nothing else, whereas
 /// each page of an archive has links of its own.
 ///
-/// A URL's `subject` is a hash of the URL without its dates. "Other links" are links that leave the chain. A `present`
-/// parameter is the current year.
+/// A URL's `subject` is a hash of the URL without its dates. "Other links" are links that leave the chain.
 struct CalendarChain: Equatable, Sendable {
   /// The number of pages in the chain so far, capped at `CrawlLimits.calendarPages`.
   var length = 0
@@ -21,9 +20,10 @@ struct CalendarChain: Equatable, Sendable {
   ///
   /// - Parameter links: the page's links that are in the crawl's scope.
   func extended(by page: URLDate, at url: CrawlURL, links: [FoundLink], in present: Int) -> CalendarChain {
+    // The range is 1...255, because a zero byte in `digests` is an unused entry.
     let digest = UInt32(Self.digest(of: links, on: page, at: url, in: present) % 255 + 1)
     let isKnown = (0..<4).contains { digests >> (8 * $0) & 0xff == digest }
-    // A box of random links makes every page new, and such a calendar must end too.
+    // New links count only in plausible years. Otherwise a calendar with a box of random links would never end.
     let counts = (CrawlLimits.firstArchiveYear...present + CrawlLimits.plannedYears).contains(page.year)
     return CalendarChain(
       length: min(length + 1, CrawlLimits.calendarPages),
@@ -31,7 +31,8 @@ struct CalendarChain: Equatable, Sendable {
       digests: isKnown ? digests : digests << 8 | digest)
   }
 
-  /// Whether a link of the chain's last page only continues a calendar.
+  /// Whether the crawl should stop at this link of the chain's last page. That is so if the chain is long, has had no
+  /// new links for years, and the link leads to a year that is out of bounds.
   func ends(before link: URLDate, from page: URLDate, in present: Int) -> Bool {
     length >= CrawlLimits.calendarPages && abs(link.year - lastChangeYear) > CrawlLimits.emptyYears
       && abs(page.year - lastChangeYear) >= CrawlLimits.emptyYears && Self.isRunaway(from: page, to: link, in: present)
@@ -44,9 +45,12 @@ struct CalendarChain: Equatable, Sendable {
 
   /// A digest of the page's links that leave the chain.
   private static func digest(of links: [FoundLink], on page: URLDate, at url: CrawlURL, in present: Int) -> UInt64 {
-    // `/report/1975-03` may be an archive's content, but for the future it is as empty as `/add?date=2031-05-12`.
+    // A dated link such as `/report/1975-03` may be an archive's content, so it is hashed with its date. On a page in
+    // the future, or as a calendar export or a return link, it is hashed without its date, and so is the same on every
+    // page.
     let mayBeArchive = page.year <= present
     var others = Set<UInt64>()
+    // Links within the chain to a shorter period, such as from a month to its days.
     var details = Set<UInt64>()
     for link in links {
       guard let date = URLDate(link.url) else {

@@ -17,7 +17,9 @@ struct ChainRules {
   private let shape: UInt64?
   private let date: URLDate?
   private let hasItems: Bool
+  /// A 32-bit hash of the page's items, or else of its links to URLs of another shape. It repeats on empty pages.
   private var cachedDigest: Int?
+  /// The result of `calendar(at:_:)`.
   private var cachedCalendar: (chain: CalendarChain, end: CrawlURL?)?
 
   /// An explicit depth limit already ends every chain, so it disables these rules. That lets the user crawl pages that
@@ -49,12 +51,15 @@ struct ChainRules {
       guard next.run <= CrawlLimits.emptyRun else { return .emptyPages }
     }
     guard let date, plan.isInScope(link), let target = URLDate(link) else { return nil }
+    // A crawl that runs under the first version of the rules tracks no chain, and judges by the dates alone.
     guard plan.revision != .first else {
       return CalendarChain.isRunaway(from: date, to: target, in: plan.year) ? .calendar : nil
     }
     guard Self.continues(date, with: target) else { return nil }
     let (chain, end) = calendar(at: date, links)
     next.calendar = chain
+    // A link to a shorter period, such as a day, carries the link at which the chain ended. If that day has content,
+    // its task follows the withheld link after all.
     if target.precision > date.precision { next.withheldLink = end ?? step.withheldLink }
     return chain.ends(before: target, from: date, in: plan.year) ? .calendar : nil
   }
@@ -83,6 +88,7 @@ struct ChainRules {
     return (chain, end?.url)
   }
 
+  /// Whether the link is a further page of the same calendar.
   private static func continues(_ page: URLDate, with link: URLDate) -> Bool {
     link.subject == page.subject && abs(link.year - page.year) <= CrawlLimits.calendarJump
   }

@@ -26,6 +26,7 @@ package struct ChoiceMark: Equatable, Sendable {
   }
 
   package init?(text: String) {
+    // Each choice has up to two parts: the cookie and its path.
     var pairs = Array(text.utf8).split(separator: UInt8(ascii: ";"), maxSplits: 2 * Self.choiceLimit - 1)
       .map { $0.drop(while: \.isSpace) }[...]
     var choices: [LocaleChoice] = []
@@ -55,7 +56,7 @@ package struct ChoiceMark: Equatable, Sendable {
 
   func adding(to meta: JSONValue?) -> JSONValue { (meta ?? .null).setting(Self.name, to: .string(text)) }
 
-  /// For a child that must not inherit its parent's mark.
+  /// Returns `meta` with the mark set to null, for a child task that must not inherit its parent's mark.
   static func removing(from meta: JSONValue?) -> JSONValue {
     .object { object in
       meta?.forEachMember { object.member($0, $1) }

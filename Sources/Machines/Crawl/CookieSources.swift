@@ -6,6 +6,7 @@ package import JSON
 /// Each URL is a member of the batch's context (a JSON object that all its tasks share), in the form
 /// `"cookies REDIRECTS ORIGIN": URL`. An origin thus has at most one URL for each position in a chain of redirects.
 package struct CookieSources: Sendable {
+  /// How many redirects led from the start URL to `url`, or one of the negative markers `pending` and `revalidated`.
   private struct Source {
     let redirects: Int
     let origin: [UInt8]
@@ -42,7 +43,10 @@ package struct CookieSources: Sendable {
     }
   }
 
-  /// The URLs whose cookies a task on this site needs, as strings that may have placeholders for secrets.
+  /// Returns the URLs whose cookies a task on this site needs, as strings that may have placeholders for secrets. A
+  /// task in a start URL's redirect chain gets only the URLs that precede it.
+  ///
+  /// - Parameter step: the task's crawl state.
   package func urls(for site: CrawlSite, before step: CrawlStep) -> [JSONValue] {
     urls(for: site, redirects: 0..<(step.kind == .start ? step.redirects : .max))
   }
@@ -57,6 +61,8 @@ package struct CookieSources: Sendable {
     step.kind == .start ? [] : urls(for: site, redirects: Self.revalidated..<Self.pending)
   }
 
+  /// Returns the URLs at the site's origin. If the site is an alias, such as a `www` variant, the URLs at the original
+  /// origin count too.
   private func urls(for site: CrawlSite, redirects: Range<Int>) -> [JSONValue] {
     sources.compactMap {
       redirects.contains($0.redirects) && ($0.origin == site.origin || $0.origin == site.aliasOf) ? $0.url : nil

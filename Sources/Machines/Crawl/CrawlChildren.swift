@@ -5,14 +5,16 @@ package import Messages
 /// The tasks that one task of a crawl (the parent) adds, and the URLs that it skips.
 ///
 /// The parent offers links to the batch, which drops those whose deduplication key it already has, and those beyond a
-/// quota (`max_pages` or `max_pages_per_site`). An action link is a link that may log out or change data. An alias is
-/// another origin of the same site, such as its `www` variant.
+/// quota (`max_pages` or `max_pages_per_site`). A `CrawlStep` is a task's crawl state.
+///
+/// An action link is a link that may log out or change data. An alias is another origin of the same site, such as its
+/// `www` variant.
 package struct CrawlChildren: Sendable {
   package private(set) var tasks: [ChildTask] = []
   package private(set) var skipped: [(key: OnceKey, reason: SkipReason)] = []
   /// Nil unless the crawl lists its links.
   package private(set) var report: LinkReport?
-  /// Only the skipped URLs; nil unless the crawl checks links.
+  /// A report of only the skipped URLs; nil unless the crawl checks for dead links.
   package private(set) var skipReport: LinkReport?
   /// The children must wait until the batch's earlier tasks have ended.
   package private(set) var mustWait = false
@@ -34,9 +36,10 @@ package struct CrawlChildren: Sendable {
   private let inheritedRate: Double?
   /// False if the parent may have been added before the `Crawl-delay` of its site was known.
   private let isInheritedRateKnown: Bool
-  /// Whether the parent has the rate limit and the limit key of an external site, which no child may inherit.
+  /// Whether the parent has the limit and the rate-limit key of an external site, which no child may inherit.
   private let isParentAtOtherSite: Bool
-  /// For a start URL in a crawl with a quota for each site: its `CrawlSite.key`, and a key of the URL itself.
+  /// The parent's slot in its site's page quota, which the target of a redirect takes over. `holder` is the hash of the
+  /// parent's URL. Nil unless the parent is a start URL in a crawl with a quota for each site.
   private let parentSlot: (site: OnceKey, holder: OnceKey)?
   private var offers = SiteOffers()
   private var byteCount = 0
@@ -54,6 +57,7 @@ package struct CrawlChildren: Sendable {
       parentSlot = nil
     }
     isParentAtOtherSite = parent.map { plan.isAtOtherSite($0.url) } == true
+    // The task that requests a new alias is added before the alias's robots.txt, with its `Crawl-delay`, has been read.
     isInheritedRateKnown =
       parent?.kind == .page || index.map { plan.sites[$0].aliasOf == nil || plan.sites[$0].delay == nil } != false
   }
@@ -67,6 +71,7 @@ package struct CrawlChildren: Sendable {
   }
 
   private mutating func count(_ link: FoundLink, as reason: SkipReason) {
+    // Tasks and skipped URLs share one limit, of which `CrawlLimits.links` is reserved for tasks.
     if skipped.count < TaskAdditions.maxCount - CrawlLimits.links { skipped.append((link.key, reason)) }
   }
 
@@ -113,6 +118,7 @@ package struct CrawlChildren: Sendable {
   mutating func add(_ link: FoundLink, _ step: CrawlStep, meta: JSONValue?, waits: Bool = false) {
     guard !isFull else { return skip(link, .tooManyLinks) }
     let siteQuota = siteQuota(for: link.url, step)
+    // Sitemaps and deferred redirect targets (`moved`) are not pages, so `max_pages` does not count them.
     let isInOutput = step.kind != .sitemap && step.kind != .moved
     if siteQuota != nil || isInOutput && plan.options.hasMaxPages, step.kind != .start,
       isOmitted?(link.url, step.kind) == true
@@ -158,6 +164,7 @@ package struct CrawlChildren: Sendable {
     }
   }
 
+  /// Returns the child task's JSON, as a patch to the parent task: the child inherits every member that is left out.
   private func task(for url: CrawlURL, _ step: CrawlStep, meta: JSONValue?) -> JSONValue {
     var buffer: [UInt8] = []
     buffer.reserveCapacity(2 * url.bytes.count + (meta?.bytes.count ?? 0) + (step.site?.json.bytes.count ?? 0) + 96)
@@ -179,15 +186,15 @@ package struct CrawlChildren: Sendable {
       }
       guard rate != inheritedRate || !isInheritedRateKnown else { return }
       if !plan.pace.hasCustomKey { task.member("key", "@host") }
-      // An older coordinator cannot remove an inherited member.
+      // Sets the highest rate to mean "no limit", because an older coordinator cannot remove an inherited member.
       task.object("limit") { $0.member("rate_per_s", rate ?? TaskLimit.rateRange.upperBound) }
     }
     return JSONValue(trusted: writer.bytes[...])
   }
 
-  /// Writes the task's limit and its limit key. An external site gets a fixed concurrency, because an adaptive limit
-  /// would wait for that site after a 429 or an outage. Its key is its origin, because it may share a host with the
-  /// crawled site.
+  /// Writes the task's limit and its rate-limit key. An external site gets a fixed concurrency, because an adaptive
+  /// limit would wait for that site after a 429 or an outage. Its key is its origin, because it may share a host with
+  /// the crawled site.
   private func replaceLimit(in task: inout JSONWriter, rate: Double?, otherOrigin: String?) {
     var limit = plan.pace.limit
     limit.ratePerSecond = rate

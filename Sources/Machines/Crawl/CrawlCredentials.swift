@@ -19,7 +19,8 @@ package enum CrawlCredentials {
     return found
   }
 
-  /// Whether the crawl relies on its nodes to skip action links (links that may log out or change data).
+  /// Whether the crawl relies on its nodes to skip action links (links that may log out or change data). Unless
+  /// `follow_actions` is set, it does so whenever it has credentials or secrets.
   package static func forbidActions(in arguments: JSONValue) -> Bool {
     guard let crawl = arguments["crawl"], crawl.kind == .object else { return false }
     return crawl["follow_actions"]?.bool.map(!) ?? (arePresent(in: arguments) || Secrets.areUsed(in: arguments.bytes))

@@ -29,7 +29,7 @@ package enum CrawlLimits {
   /// How many skipped action links (links that may log out or change data) a page's warning names.
   static let namedActions = 5
 
-  /// The total size of the URLs in one task's `LinkReport`.
+  /// The maximum total size of the URLs in one task's list of the links that it has found (`LinkReport`).
   package static let reportBytes = 16 << 20
 
   /// In a crawl where each input row is a separate site: the longest wait for a `Retry-After` before the first page,
@@ -41,12 +41,16 @@ package enum CrawlLimits {
   /// The maximum number of requests in flight to an external site, and also the number of timeouts after which the site
   /// gets no more requests.
   static let otherSiteRequests = 3
+  /// The maximum number of such given-up external sites that a crawl records for all nodes.
   static let abandonedOrigins = 256
-  /// The size limit for the links in one task's `LinkEvidence`, and the same for its ids.
+  /// The size limit for the links that one task reports for a link check. The same limit applies to its element ids.
   static let evidenceBytes = 8 << 20
 
+  /// The maximum length of a URL. A longer one is treated as a crawler trap.
   static let urlBytes = 2_048
+  /// The maximum length of a URL that matches an `include` pattern.
   static let includedURLBytes = 32 << 10
+  /// The maximum number of segments in a path, and how often one segment may occur in it.
   static let pathSegments = 20
   static let segmentRepeats = 3
   /// The maximum number of consecutive pages whose URLs differ only in a number and that have no new links.
@@ -70,6 +74,7 @@ package enum CrawlLimits {
 
   /// Work budgets for matching robots.txt rules and the user's patterns. A step is about one byte compared.
   static let stepsPerURL = 1 << 20
+  /// The steps charged, per byte of a URL, for testing whether it is an action link.
   static let actionStepsPerByte = 16
   package static let stepsPerPage = 1 << 28
 }

@@ -8,6 +8,7 @@ package struct CrawlOptions: Sendable {
   package var hasSeparateSites = false
   /// With separate sites, the path prefixes that make up `within` at each site.
   package var paths: [String] = []
+  /// URLs that match one of these are not requested.
   package var exclude: [Pattern] = []
   /// URLs that match one of these are exempt from the rules for traps and duplicates.
   package var include: [Pattern] = []
@@ -15,6 +16,7 @@ package struct CrawlOptions: Sendable {
   package var maxPages = CrawlLimits.defaultPages
   package var maxPagesPerSite: Int?
   package var readsSitemaps = false
+  /// Whether links outside the scope are requested too, without following their own links.
   package var checksExternal = false
   /// Whether assets are requested too, and each result includes the data for a link check (`LinkEvidence`). Links to
   /// other origins are checked only with `checksExternal`.

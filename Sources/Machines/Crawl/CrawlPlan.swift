@@ -12,6 +12,7 @@ package final class CrawlPlan: Sendable {
   /// The rate and concurrency limit of the crawl's first task, which `Crawl-delay` may only tighten.
   package struct Pace: Sendable {
     let limit: TaskLimit
+    /// Whether the user has chosen the rate-limit key. By default, each host has its own limit.
     let hasCustomKey: Bool
 
     package init(_ limit: TaskLimit = TaskLimit(), hasCustomKey: Bool = false) {
@@ -36,10 +37,12 @@ package final class CrawlPlan: Sendable {
   let pace: Pace
   /// The year in which the crawl began.
   let year: Int
+  /// The version of the crawl rules.
   let revision: CrawlRevision
   /// How many of `sites` are aliases.
   package let aliasCount: Int
-  /// By origin, why a `CircuitBreaker` on some node has opened.
+  /// The external origins that a link check no longer requests, each with the reason, such as a 429 or repeated
+  /// timeouts.
   package let abandonedOrigins: [String: String]
   /// The user's prefixes, and the same paths at the aliases of their origins.
   private let scope: [CrawlURL]
@@ -163,13 +166,15 @@ package final class CrawlPlan: Sendable {
   /// Whether a page's links can neither become tasks nor be reported, because the crawl's only site has no quota left.
   package func ignoresLinks(of step: CrawlStep) -> Bool {
     guard let quota = options.maxPagesPerSite, quota <= step.exhaustedQuota else { return false }
+    // With several sites, a link may still lead to a site that has quota left.
     return !options.listsLinks && !options.checksExternal && !options.checksLinks
       && sites.allSatisfy { $0.key == sites[0].key }
   }
 
   package func site(of url: CrawlURL) -> CrawlSite? { siteIndex(of: url).map { sites[$0] } }
 
-  /// Headers go only to the origins of the start URLs, whereas a login's cookies have domains of their own.
+  /// Whether a request to the URL carries credentials. Headers go only to the origins of the start URLs, whereas a
+  /// login's cookies may go to any of the crawl's sites.
   package func sendsCredentials(to url: CrawlURL) -> Bool {
     site(of: url).map { $0.isStart || options.hasLogin } ?? false
   }
@@ -223,6 +228,8 @@ package final class CrawlPlan: Sendable {
 
   /// Returns the kind of a queued task under the current filters, which a rerun may have changed. Returns nil if they
   /// forbid its URL.
+  ///
+  /// - Parameter step: the task's crawl state.
   package func kind(of step: CrawlStep, at url: CrawlURL) -> CrawlStep.Kind? {
     guard options.isAmended, [.page, .external, .check, .probe].contains(step.kind) else { return step.kind }
     var steps = CrawlLimits.stepsPerURL

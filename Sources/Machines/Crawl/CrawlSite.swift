@@ -6,8 +6,7 @@ package import Messages
 /// prefix in the crawl's scope, or an alias of one (see `alias(at:)`).
 package struct CrawlSite: Sendable {
   package let origin: [UInt8]
-  /// Whether a start URL has this origin, or has redirected to it from `http`. Only such a site gets the task's
-  /// credentials.
+  /// Whether the site gets the task's credentials: a start URL has this origin, or has redirected to it from `http`.
   package let isStart: Bool
   /// For an alias, the origin of the start URL that has redirected to it. It has the scope of that origin.
   package private(set) var aliasOf: [UInt8]?
@@ -32,7 +31,7 @@ package struct CrawlSite: Sendable {
 
   package var name: String { String(decoding: origin, as: UTF8.self) }
 
-  /// The same for all origins that share a `max_pages_per_site`.
+  /// Identifies the site's page quota (`max_pages_per_site`), which its aliases share.
   package var key: OnceKey { CrawlURL.siteKey(ofOrigin: (aliasOf ?? origin)[...]) }
 
   /// Returns the alias at `url`: the same site under another origin, with or without `www`, or over `https`. Returns

@@ -1,10 +1,11 @@
 package import JSON
 package import Messages
 
-/// The per-task state of a crawl: the `crawl` argument of a task that a crawl has added. Every such task carries one,
-/// so it is encoded as a short list: `[REVISION,"page",CRAWL,DEPTH,…]`, without trailing zeros, followed by any
-/// `withheldLink` and `site`. The first `CrawlRevision` (version of the crawl rules) omits REVISION, and has only the
-/// first seven numbers.
+/// The per-task state of a crawl: the `crawl` argument of a task that a crawl has added.
+///
+/// Every such task carries one, so it is encoded as a short list: `[REVISION,"page",CRAWL,DEPTH,…]`. Trailing zeros are
+/// dropped, and any `withheldLink` and `site` follow the numbers. REVISION is the version of the crawl rules. The first
+/// revision omits it, and has only the first seven numbers.
 ///
 /// A URL's key is the hash by which the batch deduplicates tasks.
 package struct CrawlStep: Equatable, Sendable {
@@ -25,9 +26,10 @@ package struct CrawlStep: Equatable, Sendable {
     case probe
   }
 
+  /// How many numbers follow the kind in the encoded list.
   private static let numberCount = 13
   private static let firstRevisionCount = 7
-  /// The number of elements in the longest step.
+  /// The number of elements in the longest step: the numbers, the revision, the kind, `withheldLink` and `site`.
   package static let elementLimit = numberCount + 4
 
   package var kind: Kind
@@ -47,6 +49,7 @@ package struct CrawlStep: Equatable, Sendable {
   var previousURL = 0
   var calendar = CalendarChain()
   /// For a sitemap, or a link that is checked at an external site: whether a site with a public address has led to it.
+  /// If so, it may not lead to a private address (SSRF protection).
   package internal(set) var isOfPublicSite = false
   /// For a day page of a suspected endless calendar: the link to a further month that was not followed. It is followed
   /// after all if this page has content.
@@ -73,6 +76,7 @@ package struct CrawlStep: Equatable, Sendable {
     json.forEachElement { element in
       defer { isFirst = false }
       if kind == nil {
+        // Skips a leading revision number.
         if isFirst, element.int.flatMap(CrawlRevision.init(rawValue:)) ?? .first != .first { return }
         kind = element.isString("page") ? .page : element.string.flatMap(Kind.init)
         isValid = isValid && kind != nil
@@ -103,13 +107,14 @@ package struct CrawlStep: Equatable, Sendable {
 
   /// The revision that a step names. Any other `crawl` argument counts as the first.
   package static func revision(of json: JSONValue) -> CrawlRevision {
+    // Reads the digit after the `[` without parsing the list.
     guard json.kind == .array, let digit = json.bytes.dropFirst().first(where: { !$0.isSpace }), digit.isDigit else {
       return .first
     }
     return CrawlRevision(rawValue: Int(digit - UInt8(ascii: "0"))) ?? .second
   }
 
-  /// Returns a key from which a node knows that the batch has a task for exactly this URL, and would drop a link to it.
+  /// Returns the key under which the batch holds this task, so that a node can drop further links to exactly this URL.
   /// Returns nil for sitemaps, probes, checks and redirect targets, whose tasks may have been added under a different
   /// key than a link's.
   package func onceKey(at url: CrawlURL) -> OnceKey? {
@@ -151,7 +156,7 @@ extension ChildTask {
   package mutating func changeStep(_ change: (inout CrawlStep) -> Void) {
     guard let args = json["args"], let crawl = args["crawl"], var step = CrawlStep(json: crawl) else { return }
     change(&step)
-    // The first revision has none of the fields that are changed.
+    // The first revision cannot encode the fields that callers change, so its step is written as the second.
     let revision = CrawlStep.revision(of: crawl)
     let changed = JSONValue.writing { step.write(revision == .first ? .second : revision, into: &$0) }
     source = .parentPatch(json.setting("args", to: args.setting("crawl", to: changed)))

@@ -5,9 +5,11 @@ package import Messages
 
 /// Decides, for one task of a crawl, which of the URLs that it has found become tasks (its children).
 ///
-/// A `CrawlStep` is a task's crawl state, whereas `steps` is a work budget. The batch accepts one task for each key (a
-/// hash of the normalized URL), and a link is "taken" if the batch already has its task. An alias is another origin of
-/// a site, such as its `www` variant. A `ChoiceMark` passes language or region cookies (choices) on to a child.
+/// The batch accepts one task for each key, which is a hash of the normalized URL. A link is "taken" if the batch
+/// already has its task. A link's `objection` is a reason to skip it that the caller has already found.
+///
+/// A `CrawlStep` is a task's crawl state, whereas `steps` is a work budget for pattern matching. An alias is another
+/// origin of a site, such as its `www` variant. A `ChoiceMark` passes language or region cookies on to a child.
 package struct LinkFilter: Sendable {
   package private(set) var children: CrawlChildren
   /// Whether the response came from a public address. If so, its links to other sites may not lead to private ones.
@@ -116,7 +118,8 @@ package struct LinkFilter: Sendable {
       meta = meta ?? CrawlChildren.meta(depth: next.depth, referrer: url)
       add(page: link, next, meta: meta, objection: objection)
     }
-    // The released link keeps this page's depth and referrer, because the page that withheld it links to both.
+    // An earlier page may have withheld a link as a suspected calendar trap, which this page's content now disproves.
+    // That link keeps this page's depth and referrer, because the earlier page links to both.
     guard let (released, next) = chains.releasedLink(links: linksInScope) else { return }
     add(page: resolver.link(to: released), next, meta: nil, objection: nil)
   }
@@ -139,7 +142,7 @@ package struct LinkFilter: Sendable {
     let unknown = unknownLinks(among: references, base: declared, isTaken)
     guard !unknown.isEmpty else { return }
     resolver.decoder = decoder
-    // A URL that is also linked elsewhere needs only one task if that reads it.
+    // An asset's URL may also be linked as a page elsewhere. If its task may read it as a page, one task serves both.
     let mayRead = !isSelective && (!isNofollow || plan.options.ignoresRobots)
     let known = Set(children.tasks.compactMap(\.once) + [resolver.link(to: url).key])
     let next = CrawlStep(mayRead ? .page : .check, crawl: plan.id, depth: step.depth + 1)
@@ -156,7 +159,7 @@ package struct LinkFilter: Sendable {
     page.base.flatMap { ParsedURL($0, base: ParsedURL(url.bytes)) }
   }
 
-  /// Leaves out the plain links that the batch has taken, without resolving them.
+  /// Leaves out the links that the batch has taken, if they are simple enough to be hashed without resolving them.
   @inline(__always)
   private func unknownLinks(among links: [PageLinks.Link], base: ParsedURL?, _ isTaken: (OnceKey) -> Bool)
     -> [PageLinks.Link]
@@ -195,16 +198,19 @@ package struct LinkFilter: Sendable {
         // The target's own task reads the robots.txt of the alias, and adds it to the batch's plan.
         plan = plan.adding(alias)
       } else if step.kind == .page, step.depth == 0, plan.row == nil, objection == nil, link.url.exceededLimit == nil {
-        // A sitemap's pages run at the same time as the start URLs, unless the sites are separate.
+        // This page came from a sitemap, so a start URL that is still running may yet make the alias part of the scope.
+        // The target waits for the batch's earlier tasks, and is evaluated again then.
         next.kind = .moved
         link.key = OnceKey(Array("moved ".utf8) + target.bytes)
         children.add(link, next, meta: nil, waits: true)
         return nil
       }
     }
+    // An external URL may redirect into the scope. If it does not, `add(page:)` makes the target external again.
     if step.kind == .external { next.kind = .page }
     markChildren(unlessSpelledBy: [target])
-    // Redirects that only change a session id lead back to a key of their own chain, and the page would be lost.
+    // A redirect that only changes a session id has the key of an earlier URL in its chain. It gets a separate key, or
+    // the batch would drop it as a duplicate.
     if link.key == own.key || short(link.key) == next.firstKey {
       link.key = OnceKey(Array("exactly ".utf8) + target.bytes)
     }
@@ -212,7 +218,8 @@ package struct LinkFilter: Sendable {
     return verdict ?? (plan.isInScope(target) ? nil : .scope)
   }
 
-  /// Evaluates the task's own URL again, as an ordinary page. Used by tasks of the kind `moved` or `probe`.
+  /// Evaluates the task's own URL again, as an ordinary page. Used by a redirect target that has waited for the start
+  /// URLs (`moved`), and by a task that checks whether a page was removed (`probe`).
   package mutating func reevaluate() {
     var next = step
     next.kind = .page
@@ -292,18 +299,20 @@ package struct LinkFilter: Sendable {
   private mutating func add(
     sitemap link: FoundLink, _ step: CrawlStep, meta: JSONValue?, obeysRobots: Bool, objection: SkipReason? = nil
   ) -> SkipReason? {
-    // A page may link to the sitemap too, and that link needs its own result. Each new alias widens the scope, so a
-    // sitemap that was read without it is read again, as is one that separate sites share.
+    // A sitemap gets a separate key, because a page may link to it too, and that link needs its own result. The key
+    // also includes the scope, so the sitemap is read again for each new alias, or for each input row that shares it.
     var link = link
     let scope = plan.row == nil ? String(repeating: "+", count: plan.aliasCount) : plan.sites.map(\.name).joined()
     link.key = OnceKey(Array(("sitemap " + scope).utf8) + link.url.bytes)
-    // Only a node that knows the second revision keeps a public site's sitemaps from private addresses.
+    // Under the first revision of the crawl rules, a node may lack SSRF protection for sitemaps, so sitemaps at other
+    // origins are skipped.
     let isForeign = plan.revision == .first && plan.siteIndex(of: link.url) == nil
     let reason = isForeign ? .scope : objection ?? verdict(on: link, isPage: false, obeysRobots: obeysRobots)
     if let reason { children.skip(link, reason) } else { children.add(link, step, meta: meta) }
     return reason
   }
 
+  /// Whether a public site has supplied this external link, which therefore may not lead to a private address.
   private func isChosenInPublic(_ link: CrawlURL) -> Bool {
     guard !plan.options.checksLinks else { return isAtPublicAddress && plan.isAtOtherSite(link) }
     // A private site's link may lead back into its network through a public redirect.
@@ -317,12 +326,14 @@ package struct LinkFilter: Sendable {
     return plan.excludes(link.url, decoder: resolver.decoder, steps: &steps)
   }
 
+  /// Returns why the link is skipped under the limits, patterns and robots.txt, or nil if it may be requested.
   private mutating func verdict(on link: FoundLink, isPage: Bool, obeysRobots: Bool) -> SkipReason? {
     let url = link.url
     if let excess = url.exceededLimit, !link.isIncluded || url.bytes.count > CrawlLimits.includedURLBytes {
       return excess
     }
     guard !isOutOfSteps else { return .tooManyLinks }
+    // A secret may be sent only to the origin of a start URL.
     if !masks.isEmpty, plan.site(of: url)?.isStart != true, masks.contains(where: { $0.matches(url.text) }) {
       return .secret
     }

@@ -18,6 +18,7 @@ package struct LinkReport: Sendable {
 
   /// - Parameter group: `offered`, `included`, or the name of a `SkipReason`.
   mutating func add(_ url: CrawlURL, to group: String) {
+    // The 3 bytes are the quotes and the comma in JSON.
     byteCount += url.bytes.count + 3
     guard byteCount <= CrawlLimits.reportBytes else { return isTruncated = true }
     groups[group, default: []].append(url.text)

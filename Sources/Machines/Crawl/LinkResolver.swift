@@ -52,10 +52,12 @@ struct LinkResolver: Sendable {
   mutating func resolve(_ links: [PageLinks.Link], against base: ParsedURL?) -> [FoundLink] {
     var resolved: [FoundLink] = []
     resolved.reserveCapacity(min(links.count, 1_024))
+    // The index in `resolved` for each deduplication key.
     var indexes = [UInt64: Int](minimumCapacity: min(links.count, 1_024))
-    // Every link is at least as long as its base, so a long one would multiply the page's size.
+    // Bounds the total size of the resolved URLs, because a long base URL would multiply the page's size.
     var bytesLeft = 2 * CrawlLimits.childBytes
-    // Navigation bars and tables of contents repeat their links, and parsing is most of a link's cost.
+    // The index in `resolved` for each link text, or nil if it is not an HTTP URL. This saves parsing the links that
+    // navigation bars and tables of contents repeat.
     var spellings = [UInt64: Int?](minimumCapacity: min(links.count, 1_024))
     for link in links where resolved.count < TaskAdditions.maxCount && bytesLeft > 0 {
       let spelling = Self.spelling(of: link.href)
@@ -74,7 +76,7 @@ struct LinkResolver: Sendable {
       var found = self.link(to: url)
       found.isNofollow = link.isNofollow
       let earlier = indexes[found.key.hash]
-      // Of two spellings of one page, robots.txt or a pattern may forbid only the first.
+      // Different URLs with the same key are all kept, because robots.txt or a pattern may forbid only the first.
       if let earlier, resolved[earlier].url == url {
         if !link.isNofollow { resolved[earlier].isNofollow = false }
         position = earlier

@@ -23,6 +23,7 @@ package struct RowSite: Equatable, Sendable {
 
   /// The row's origin, followed by its aliases. None has robots.txt rules yet.
   package var sites: [CrawlSite] {
+    // The bound allows for the row's origin and one alias for each URL of a redirect chain.
     let urls = origins.prefix(CrawlLimits.redirects + 2).compactMap { CrawlURL($0) }
     guard let first = urls.first.map({ CrawlSite(origin: $0.origin, isStart: true) }) else { return [] }
     return [first] + urls.dropFirst().compactMap(first.alias)
@@ -35,6 +36,6 @@ package struct RowSite: Equatable, Sendable {
     return RowSite(json: json.setting("origins", to: list))
   }
 
-  /// - Parameter members: as `CookieSources.changes` gives them.
+  /// - Parameter members: the JSON members that record start URLs with cookies, from `CookieSources.changes`.
   package func adding(cookieSources members: JSONValue) -> RowSite { RowSite(json: json.appending(membersOf: members)) }
 }

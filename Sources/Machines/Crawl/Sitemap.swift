@@ -10,6 +10,7 @@ package struct Sitemap: Sendable {
   package let locations: [String]
 
   package init(_ body: [UInt8]) throws(Invalid) {
+    // The byte sequences are gzip's magic number and the UTF-8 byte order mark.
     let bytes = body.starts(with: [0x1f, 0x8b]) ? try Self.decompress(body) : body
     let text = bytes.dropFirst(bytes.starts(with: [0xef, 0xbb, 0xbf]) ? 3 : 0).trimmed
     guard text.first == UInt8(ascii: "<") else {

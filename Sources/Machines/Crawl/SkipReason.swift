@@ -1,12 +1,17 @@
 /// Why a crawl does not request a URL. The batch counts URLs by these names.
 package enum SkipReason: String, Error, Sendable, CaseIterable {
+  /// The URL is outside the crawl's prefixes, matches an `exclude` pattern, is too many links from a start URL, is
+  /// linked with `nofollow`, or is disallowed by robots.txt.
   case scope, excluded, depth, nofollow, robots
   case robotsUnreachable = "robots_unreachable"
   case longURL = "long_url"
   case deepPath = "deep_path"
   case repeatingPath = "repeating_path"
+  /// The URL continues a calendar that seems endless.
   case calendar
+  /// The URL continues a long run of numbered pages that have nothing new.
   case emptyPages = "empty_pages"
+  /// The URL is part of a redirect loop, or of too long a chain of redirects.
   case redirects
   case tooManyLinks = "too_many_links"
   case maxPages = "max_pages"

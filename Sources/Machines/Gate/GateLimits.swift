@@ -1,8 +1,9 @@
 /// Timeouts and limits of the host gate, which enforces rate and concurrency limits on a node for each key (a host or a
 /// custom name).
 ///
-/// The coordinator grants each key's lease (the right to use its limit) to one node at a time, over a long poll. Debt
-/// is the wait that recent starts still impose under a rate limit.
+/// The coordinator grants each key's lease (the right to use its limit) to one node at a time, over a long poll. A
+/// start is the moment at which a task begins to run or a request is sent. Debt is the wait that recent starts still
+/// impose under a rate limit.
 package enum GateLimits {
   /// How long a node delays its response to a lease poll when it has nothing to report.
   package static let poll = Duration.seconds(5)
@@ -32,8 +33,8 @@ package enum GateLimits {
   /// attempt.
   static let healthCheckPause = Duration.seconds(10)
 
-  /// Once a rate limit has allowed the next start for this long, it has no debt left. This exceeds every `Pace`
-  /// tolerance.
+  /// How long after a rate limit allows the next start its debt counts as gone. This exceeds the time by which `Pace`
+  /// may backdate a start.
   static let settling = Duration.milliseconds(250)
   /// How long an unused key keeps its lease.
   static let idle = Duration.seconds(2)

@@ -27,8 +27,10 @@ package struct RetryAdvice: Equatable, Sendable {
     let isLimitable = status == 403 || status == 429
     let quotas = isLimitable ? Quota.all(in: headers, now: now, defaultRemaining: status == 429 ? 0 : nil) : []
     let exhausted = quotas.filter { $0.remaining < 1 }
+    // Keeps only a to z, in lower case, so that `rate_limit` and `Rate limit` both match "ratelimit".
     let bodyText = isLimitable ? body.prefix(4_096).map { $0 | 0x20 }.filter { $0 &- 0x61 < 26 } : []
     func says(_ words: String) -> Bool { bodyText.firstRange(of: Array(words.utf8)) != nil }
+    // A 429 is a rate limit unless the account is out of credit. A 403 is one only if the response indicates that.
     isRateLimit =
       status == 429
       ? !says("insufficientquota") : status == 403 && (asked != nil || !exhausted.isEmpty || says("ratelimit"))
@@ -40,5 +42,6 @@ package struct RetryAdvice: Equatable, Sendable {
     delay = isRetryable ? asked ?? implied : nil
   }
 
+  /// False for the statuses that reject a request because of its credentials or its rate.
   package static func mayHaveExecuted(status: Int) -> Bool { status != 429 && !(401...403).contains(status) }
 }

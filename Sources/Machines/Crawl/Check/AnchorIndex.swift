@@ -7,6 +7,7 @@ import Messages
 struct AnchorIndex {
   /// The ids of one page.
   struct Page {
+    /// The page's range in `AnchorIndex.hashes`.
     fileprivate let hashes: Range<Int32>
     /// Why the page's ids may be incomplete. A missing anchor is then reported as unchecked instead of dead.
     fileprivate let doubt: LinkEvidence.Doubt?
@@ -16,6 +17,7 @@ struct AnchorIndex {
   private static let capacity = 32 << 20
   /// Code hosts such as GitHub put this prefix before the ids in a rendered file, and a script adds it to the fragment.
   private static let forgePrefix = Array("user-content-".utf8)
+  /// Begins a text fragment (`#:~:text=…`), which needs no element.
   private static let textDirective = Array(":~:".utf8)
 
   /// Sorted within each page.

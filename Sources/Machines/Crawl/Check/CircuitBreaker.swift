@@ -16,7 +16,7 @@ package struct CircuitBreaker: Equatable, Sendable {
 
   package init() {}
 
-  /// Nil while the site gets requests.
+  /// Why the site gets no more requests, or nil while it does.
   package var cause: String? {
     if isRateLimited { return "the site responded 429 to another link" }
     return timeouts < CrawlLimits.otherSiteRequests ? nil : "\(timeouts) other links to the site got no response"

@@ -4,7 +4,8 @@ import Messages
 /// The facts that one crawl task contributes to a link check (a search for dead links), such as its page's links and
 /// element ids. `LinkJudge` combines the evidence of all tasks.
 package struct LinkEvidence: Equatable, Sendable {
-  /// Why a page may have more ids than were found.
+  /// Why a page may have more ids than were found: it was read only in part, scripts seem to build it, or it forwards
+  /// to another page.
   package enum Doubt: String, Sendable { case truncated, scripts, forwarding }
 
   /// Which list to parse: the page's ids (`target`) or its `links`. The lists are long, and each of the two passes over
@@ -23,10 +24,11 @@ package struct LinkEvidence: Equatable, Sendable {
   private(set) var firstOmittedLink: String?
   /// Nil unless the response is HTML, and was read.
   package private(set) var ids: [String]?
+  /// Why `ids` may be incomplete.
   package var doubt: Doubt?
-  /// A `LinkReport` of the URLs that the task has not offered to the batch.
+  /// The URLs that the task has not offered to the batch, grouped by `SkipReason` (the JSON of a `LinkReport`).
   package var skipped: JSONValue?
-  /// Why an external site has not shown whether the task's URL exists.
+  /// Why the URL could not be checked, if an external site has not shown whether it exists.
   package var obstacle: String?
   /// Whether an external site's redirect sets a cookie. A browser would send the cookie back, and so may escape a
   /// redirect loop.
@@ -93,6 +95,7 @@ package struct LinkEvidence: Equatable, Sendable {
     return reasons
   }
 
+  /// Returns the leading texts that fit in `CrawlLimits.evidenceBytes`, with 3 bytes each for JSON's quotes and comma.
   private static func fitting(_ texts: [String]) -> [String] {
     var bytesLeft = CrawlLimits.evidenceBytes
     return Array(

@@ -37,7 +37,7 @@ package struct LinkJudge {
     let skipReasons = page.skipReasons
     var reported: Set<OnceKey> = []
     var findings: [Finding] = []
-    // Every link is at least as long as its base, so a long one would multiply the page's size.
+    // Bounds the total size of the resolved URLs, because a long base URL would multiply the page's size.
     var bytesLeft = 2 * CrawlLimits.childBytes
     func omitting(from link: String) -> [Finding] {
       findings + [Finding(link: link, problem: .unchecked("its page has too many links from this one on"))]
@@ -54,6 +54,7 @@ package struct LinkJudge {
     return page.firstOmittedLink.map(omitting) ?? findings
   }
 
+  /// Judges a link that could not be parsed. Returns nil if it has a scheme other than HTTP, or is excluded.
   private func problem(ofInvalid text: String) -> LinkProblem? {
     let bytes = Array(text.utf8)
     let scheme = bytes.prefix { $0.isLetter || $0.isDigit || "+-.".utf8.contains($0) }
@@ -131,6 +132,7 @@ package struct LinkJudge {
         && String(validating: PercentEncoding.decoded(url.bytes, plusIsSpace: false), as: UTF8.self) == nil
   }
 
+  /// Returns the problem for a chain of redirects that never reaches a page.
   private func endless(_ chain: [LinkTargets.Redirect], _ cause: String) -> LinkProblem {
     chain.contains(where: \.setsCookie) ? .unchecked("\(cause), which a browser's cookies may end") : .dead(cause)
   }

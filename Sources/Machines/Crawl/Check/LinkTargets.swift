@@ -6,7 +6,9 @@ import Messages
 /// URL. A URL's exact key hashes it as written. Its canonical key is shared by all URLs that count as the same page.
 struct LinkTargets {
   enum Outcome {
+    /// The URL works, and its element ids are unknown.
     case fine
+    /// The URL is an HTML page with these element ids.
     case page(AnchorIndex.Page)
     /// An index into `problems`.
     case problem(Int32)
@@ -81,6 +83,8 @@ struct LinkTargets {
     guard result["status"]?.isString("ok") == true, let value = result["value"] else {
       return result["error"].map { outcome(ofError: $0) }
     }
+    // A value with a `crawl` member comes from a task that requested no page. The filters have excluded its URL
+    // (`skipped`), or it only evaluated a redirect target again (`moved`).
     if let role = value["crawl"] {
       if role.isString("skipped") { return .skipped(.excluded) }
       return role.isString("moved") ? evidence.skipReasons.values.first.map(Outcome.skipped) : nil
@@ -128,6 +132,7 @@ struct LinkTargets {
     return .problem(Int32(problems.count - 1))
   }
 
+  /// Charges the text to the `textBytes` budget, and returns whether it fits.
   private mutating func reserve(_ text: String) -> Bool {
     // The 64 bytes account for the string's header and its table entry.
     textBytesLeft = max(-1, textBytesLeft - text.utf8.count - 64)

@@ -9,6 +9,7 @@ package struct RobotsFile: Sendable {
   /// The groups of one agent, merged.
   private struct Group {
     let agent: String
+    /// Whether the file has a group for this agent.
     var exists = false
     /// Whether the group that is being parsed names this agent.
     var isCurrent = false
@@ -24,8 +25,10 @@ package struct RobotsFile: Sendable {
   package init(_ bytes: [UInt8], agents: [String], isTruncated: Bool = false) {
     var groups = (agents.map { $0.lowercased() }.filter { !$0.isEmpty } + ["*"]).map { Group(agent: $0) }
     var sitemaps = [String]()
+    // Whether a rule, or a `Crawl-delay`, has appeared since the last `User-agent` line.
     var followsRule = false
     var followsDelay = false
+    // Skips a UTF-8 byte order mark, even an incomplete one.
     let text = bytes.dropFirst(zip(bytes, [0xef, 0xbb, 0xbf]).prefix { $0 == $1 }.count)
     let lines = text.split(omittingEmptySubsequences: false) { $0 == 0x0a || $0 == 0x0d }
     for case let (name, value)? in lines.dropLast(isTruncated ? 1 : 0).lazy.map(Self.record) {
@@ -72,7 +75,7 @@ package struct RobotsFile: Sendable {
     return value.prefix { $0.isLetter || $0 == UInt8(ascii: "-") || $0 == UInt8(ascii: "_") }.lowercased
   }
 
-  /// The colon may be missing, since `Disallow /private` is plain enough.
+  /// Splits a line into its lowercased name and its value. The colon may be missing, as in `Disallow /private`.
   private static func record(_ line: ArraySlice<UInt8>) -> (name: String, value: ArraySlice<UInt8>)? {
     let line = line.prefix { $0 != UInt8(ascii: "#") }.drop { $0 == 0x20 || $0 == 0x09 }
     let name = line.prefix { $0 != .colon && !$0.isSpace }

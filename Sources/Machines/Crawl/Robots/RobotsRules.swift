@@ -29,6 +29,7 @@ package struct RobotsRules: Sendable {
   private let bytes: [UInt8]
   /// Sorted by `prefixHash`, so that a URL is compared only with the rules whose literal prefix it starts with.
   private let entries: [Entry]
+  /// By length, whether any rule has a literal prefix of that length.
   private let hasPrefixOfLength: [Bool]
 
   init(_ rules: [Rule]) {
@@ -70,6 +71,8 @@ package struct RobotsRules: Sendable {
   package func allow(_ url: CrawlURL, steps: inout Int) -> Bool {
     guard !entries.isEmpty, !url.pathAndQuery.elementsEqual("/robots.txt".utf8) else { return true }
     let target = Self.comparable(url.pathAndQuery, escapingStars: true)
+    // A rule's rank is twice its length, plus 1 for `Allow`, so an odd rank allows. Without a match, the URL is
+    // allowed.
     var best = 1
     var hash = UInt64(0)
     for length in 0..<min(target.count + 1, hasPrefixOfLength.count) {
@@ -97,9 +100,11 @@ package struct RobotsRules: Sendable {
     return low
   }
 
+  /// One step of FNV-1a.
   private static func hash(_ hash: UInt64, _ byte: UInt8) -> UInt64 { (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }
 
-  /// Section 2.2.3: a rule writes the characters `*` and `$` as escapes.
+  /// Normalizes a pattern or URL for comparison. A literal `$` or `*` becomes an escape, which is how a rule writes it
+  /// (RFC 9309, section 2.2.3).
   private static func comparable(_ text: ArraySlice<UInt8>, escapingStars: Bool) -> [UInt8] {
     var text = PercentEncoding.normalized(text)
     if text.contains(.dollar) { text.replace([.dollar], with: "%24".utf8) }
@@ -107,7 +112,8 @@ package struct RobotsRules: Sendable {
     return text
   }
 
-  /// After a mismatch only the last `*` takes another byte, so the cost is at most the product of the lengths.
+  /// Matches a pattern against the start of the target. After a mismatch, only the last `*` consumes another byte, so
+  /// the cost is at most the product of the lengths.
   private static func matches(_ pattern: ArraySlice<UInt8>, _ target: [UInt8], steps: inout Int) -> Bool {
     var index = pattern.startIndex
     var offset = 0

@@ -7,6 +7,7 @@ package enum RobotsTag {
 
   /// - Parameter agents: the crawler's names, in lower case.
   package static func isNofollow(_ value: String, agents: [String]) -> Bool {
+    // Whether the directives are meant for this crawler. A crawler's name applies until the next name.
     var applies = true
     for item in Array(value.utf8).split(separator: UInt8(ascii: ",")) {
       var directive = item

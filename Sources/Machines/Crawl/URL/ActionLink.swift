@@ -15,12 +15,14 @@ package enum ActionLink {
   ]
   /// Parameters whose value names an operation.
   private static let selectors: Set<String> = ["action", "act", "do", "op", "cmd", "task", "mode", "method", "func"]
+  /// Names of anti-CSRF parameters, in lower case and without separators.
   private static let nonces: Set<String> = ["token", "sesskey", "formkey", "formhash", "authenticitytoken", "atltoken"]
   private static let scriptExtensions: Set<String> = ["php", "asp", "aspx", "jsp", "cgi", "pl", "do", "action", "json"]
 
   /// - Parameter page: the page that contains the link. A token that is also in the page's own URL is ignored, because
   ///   it was harmless there, like an API key that is in every link.
   package static func matches(_ url: CrawlURL, on page: CrawlURL? = nil) -> Bool {
+    // The page's own directories are ignored, because requesting the page under them was harmless.
     let ownSegments = page?.path.split(separator: .slash).dropLast() ?? []
     if url.path.split(separator: .slash).contains(where: { !ownSegments.contains($0) && isAction(segment: $0) }) {
       return true
@@ -66,6 +68,7 @@ package enum ActionLink {
 
   private static func isNonce(_ parameter: ArraySlice<UInt8>) -> Bool {
     let name = words(split(parameter).name).joined()
+    // "annonce" is French for an advertisement.
     return nonces.contains(name) || name.hasSuffix("nonce") && !name.hasSuffix("annonce") || name.contains("csrf")
       || name.contains("xsrf")
   }
@@ -81,6 +84,7 @@ package enum ActionLink {
   }
 
   private static func beginsWithVerb(_ word: String) -> Bool {
+    // Short verbs such as `del` and `ban` must match exactly, because they also begin `delivery` and `banner`.
     verbs.contains { word == $0 || $0.utf8.count > 3 && word.hasPrefix($0) }
   }
 

@@ -32,7 +32,9 @@ package struct LocaleChoice: Equatable, Sendable {
   private static let scripts = words("arab cyrl hans hant latn")
   /// Valid codes that may also be the reply in a consent link, such as `no` or `si`.
   private static let consentReplies = words("all da ja ne no si")
+  /// Values of on/off settings, which have the form of a code but are not one.
   private static let switches = words("off ok on yes")
+  /// Parts of parameter and cookie names that indicate a language, region or currency.
   private static let labelParts = ["lang", "lng", "locale", "i18n", "culture", "country", "region", "curr"]
 
   package let name: ArraySlice<UInt8>
@@ -41,6 +43,7 @@ package struct LocaleChoice: Equatable, Sendable {
 
   /// Nil unless the value has the form of a code, and the cookie is safe to write into a header.
   package init?(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>, path: ArraySlice<UInt8>) {
+    // The value may have two quotes around the code. 0x21...0x7e is visible ASCII.
     guard (1...Self.maxNameLength).contains(name.count), value.count <= Self.maxCodeLength + 2,
       name.first != UInt8(ascii: "$"), name.allSatisfy({ (0x21...0x7e).contains($0) && !";=".utf8.contains($0) }),
       Self.isCode(Self.code(in: value), isLabeled: true), path.first == .slash, path.count <= Self.maxPathLength,
@@ -54,7 +57,7 @@ package struct LocaleChoice: Equatable, Sendable {
   /// `name=value`
   package var pair: String { String(decoding: name + [.equals] + value, as: UTF8.self) }
 
-  /// The same for all spellings of the value.
+  /// The value without quotes, in lower case and with `-` for `_`, such as `pt-br`.
   package var code: String { Self.code(in: value) }
 
   /// Whether the cookie's path matches (RFC 6265, section 5.1.4).
@@ -93,6 +96,7 @@ package struct LocaleChoice: Equatable, Sendable {
     guard (2...3).contains(first.count), first.utf8.allSatisfy(\.isLetter), subtags.allSatisfy(isSubtag) else {
       return false
     }
+    // A label or a subtag is evidence enough. A bare, unlabeled word must be a listed code.
     guard !isLabeled, subtags.isEmpty else { return !switches.contains(first) }
     return (languagesAndCountries.contains(first) || currencies.contains(first)) && !consentReplies.contains(first)
   }

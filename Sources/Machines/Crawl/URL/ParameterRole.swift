@@ -14,6 +14,7 @@ package enum ParameterRole {
   /// From this length on, a run of letters and digits is not a word.
   private static let tokenLength = 16
 
+  /// - Parameter revision: the version of the crawl rules. The first version guesses mostly by the parameter's name.
   init(_ parameter: ArraySlice<UInt8>, _ revision: CrawlRevision) {
     let name = parameter.prefix { $0 != .equals }.lowercased
     if Self.visitNames.contains(name) || name.hasPrefix("utm_") || name.hasPrefix("aspsessionid") {
@@ -34,7 +35,8 @@ package enum ParameterRole {
   /// Whether a value looks like a session id.
   package static func isRandom(_ value: ArraySlice<UInt8>) -> Bool { isLongEnough(value) && looksRandom(value) }
 
-  /// Whether the value is long enough for a session id, unlike `10000001` or `2026-spring`.
+  /// Whether the value is long enough for a session id, unlike `10000001` or `2026-spring`. Below `tokenLength`, it
+  /// needs ten digits, or eight alphanumeric characters that include a digit.
   private static func isLongEnough(_ value: ArraySlice<UInt8>) -> Bool {
     guard value.count < tokenLength else { return true }
     let letters = value.count(where: \.isLetter)
@@ -57,6 +59,7 @@ package enum ParameterRole {
   /// Counts the transitions between digits, uppercase and lowercase characters. A capital at the start of a word does
   /// not count.
   private static func changesOfKind(in word: ArraySlice<UInt8>) -> Int {
+    // The top three bits of an ASCII byte are 1 for a digit, 2 for upper case and 3 for lower case.
     func kind(_ byte: UInt8) -> UInt8 { byte >> 5 }
     let rest = word.dropFirst(word.prefix(2).allSatisfy(\.isLetter) ? 1 : 0)
     return zip(rest, rest.dropFirst()).count { kind($0) != kind($1) }

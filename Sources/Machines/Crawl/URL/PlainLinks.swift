@@ -3,6 +3,7 @@ import Messages
 /// A fast path that computes the exact keys (`CrawlURL.exactKey`, a hash of the absolute URL) of simple links such as
 /// `next.html#top` and `/docs/`, without resolving them.
 struct PlainLinks {
+  /// The hash state after the base URL's origin, from which an absolute path continues.
   private let origin: TaskKey.Builder
   /// The hash state for the base URL's directory. Nil if its path has characters that normalization may change.
   private let directory: TaskKey.Builder?

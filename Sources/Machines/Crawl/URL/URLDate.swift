@@ -36,6 +36,7 @@ struct URLDate {
       if isNumber, word.count <= 2 || word.count == 4 && Self.years.contains(Self.number(word)) {
         precision += 1
       } else if isNumber, Self.isCompactDate(word) {
+        // A date such as `20310512` has a year, a month and a day.
         precision += 3
       } else if !Self.viewWords.contains(word.lowercased) {
         for byte in word { subject.append(byte) }

@@ -11,6 +11,7 @@ extension CrawlURL {
   /// The key for a URL that is exempt from the duplicate rules. Only its percent-encoding is normalized.
   var literalKey: OnceKey { OnceKey(originBytes + PercentEncoding.normalized(pathAndQuery)) }
 
+  /// A hash of the URL exactly as it is.
   var exactKey: OnceKey { OnceKey(bytes) }
 
   /// A key for the host and port, which ignores the scheme and a leading `www.`.
@@ -25,6 +26,7 @@ extension CrawlURL {
   var isPlain: Bool { pathAndQuery.allSatisfy(Self.isPlain) }
 
   /// Whether the byte is alphanumeric or one of `-./_`, which neither parsing nor `key` changes.
+  // The 13 bytes from 0x2d are `-./` and the digits.
   @inline(__always)
   static func isPlain(_ byte: UInt8) -> Bool { byte.isLetter || byte &- 0x2d < 13 || byte == UInt8(ascii: "_") }
 

@@ -39,6 +39,8 @@ extension CrawlURL {
     return Self.decoded(own[...], plusIsSpace: false).starts(with: Self.decoded(start[...], plusIsSpace: false))
   }
 
+  /// Returns the forms of the URL that patterns are matched against: as requested, decoded as UTF-8, and decoded in the
+  /// page's charset.
   private func spellings(_ decoder: CharsetDecoder?) -> [[UInt8]] {
     guard pathAndQuery.contains(.percent) || query.contains(UInt8(ascii: "+")) else { return [bytes] }
     let start = originBytes + Self.decoded(path, plusIsSpace: false)
@@ -50,7 +52,8 @@ extension CrawlURL {
     return [bytes, utf8, (isPathUTF8 ? Array(start) : decoder(Array(start))) + decoder(query)]
   }
 
-  /// `%2F` and `%3F` stay, so that `\?` matches only a query, and `/admin` does not match `?next=%2Fadmin`.
+  /// Percent-decodes the text, except for `%2F` and `%3F`. Thus `\?` matches only a query, and `/admin` does not match
+  /// `?next=%2Fadmin`.
   private static func decoded(_ text: ArraySlice<UInt8>, plusIsSpace: Bool) -> [UInt8] {
     var guarded: [UInt8] = []
     for index in text.indices {

@@ -5,6 +5,7 @@ extension CrawlURL {
   /// The limit on length, path depth or repeated segments that this URL exceeds, if any.
   var exceededLimit: SkipReason? {
     guard bytes.count <= CrawlLimits.urlBytes else { return .longURL }
+    // A path with so few segments can exceed neither limit.
     guard path.count(where: { $0 == .slash }) > CrawlLimits.segmentRepeats else { return nil }
     // Empty segments count, because `//` grows as well.
     let segments = path.dropFirst().dropLast(path.last == .slash ? 1 : 0)
@@ -24,7 +25,7 @@ extension CrawlURL {
     var isNumber = false
     for byte in pathAndQuery {
       if byte.isDigit, !isNumber {
-        // A counter that runs backward gets a sign.
+        // Replaces the whole word with `#`. A preceding `-` is dropped too, because a counter may become negative.
         if wordStart > 0, shape[wordStart - 1] == UInt8(ascii: "-") { wordStart -= 1 }
         shape.removeLast(shape.count - wordStart)
         shape.append(UInt8(ascii: "#"))

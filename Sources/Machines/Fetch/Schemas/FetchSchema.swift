@@ -14,6 +14,7 @@ package enum FetchSchema {
     schema.member("required", [FetchArgument.url.text])
     schema.member("additionalProperties", false)
     schema.array("allOf") { rules in
+      // After the size rule comes one rule for each pair of body arguments that cannot be combined.
       rules.raw(bodyLimit.utf8)
       let bodies = RequestContent.names
       for (index, first) in bodies.enumerated() {
@@ -87,15 +88,17 @@ package enum FetchSchema {
     }
   }
 
-  /// Only a download may be larger than what a node holds in memory.
+  /// Caps `max_body_bytes` unless `save` streams the body to a file, because a node holds any other body in memory.
   private static let bodyLimit =
     #"{"anyOf":[{"required":["save"],"properties":{"save":{"type":"object"}}},"#
     + #"{"properties":{"max_body_bytes":{"maximum":\#(FetchLimits.bodyBytes)}}}]}"#
 
+  /// The schema of `query` and `form`: an object whose values are scalars or lists of scalars.
   private static let pairs =
     #"{"type":["object","null"],"additionalProperties":{"type":["string","number","boolean","null","array"],"#
     + #""items":{"type":["string","number","boolean","null"]}}}"#
 
+  /// A user name and a password.
   private static let credentials = #"{"type":"array","items":{"type":"string"},"minItems":2,"maxItems":2}"#
   private static let auth =
     #"{"type":["object","null"],"properties":{"basic":\#(credentials),"digest":\#(credentials),"#
@@ -114,8 +117,10 @@ package enum FetchSchema {
     + #""base64":{"type":"string","contentEncoding":"base64"}},"required":["name"],"#
     + #""oneOf":[{"required":["text"]},{"required":["base64"]},{"required":["file"]}],"additionalProperties":false}}"#
 
-  /// RFC 9110, section 5.6.2.
+  /// The start of a regular expression for an HTTP token (RFC 9110, section 5.6.2). Each use appends a quantifier and
+  /// `$`.
   private static let token = "^[!#$%&'*+.^_`|~0-9A-Za-z-]"
+  /// A status code, a range such as `200-299`, or a comparison such as `<400`.
   private static let status =
     #"{"type":["integer","string"],"minimum":100,"maximum":999,"#
     + #""pattern":"^([<>]=?[1-9][0-9][0-9]|[1-9][0-9][0-9](-[1-9][0-9][0-9])?)$"}"#

@@ -55,6 +55,7 @@ package enum FlowSchema {
         for verb in verbs { properties.member(verb, raw: url.utf8) }
         properties.member("as", raw: name.utf8)
         FetchSchema.value["properties"]?.forEachMember { name, field in
+          // The step's verb member, such as `"get": URL`, replaces `url` and `method`.
           guard FetchArgument.namesInFlows.contains(name.string), !(name == "url"), !(name == "method") else { return }
           properties.object(name.string) { either in
             either.array("anyOf") { array in
@@ -128,7 +129,8 @@ package enum FlowSchema {
 
   private static let conditions = ##"{"type":"array","minItems":1,"items":{"$ref":"#/$defs/condition"}}"##
 
-  /// A string that consists of a single placeholder, and so may become a value of any type.
+  /// A string that consists of a single placeholder, and so may become a value of any type. The schema refers to it as
+  /// `#/$defs/filled`.
   private static let filled = compact(
     ##"""
     {"type":"string","pattern":"^\\{\\{[^{}]+\\}\\}$",

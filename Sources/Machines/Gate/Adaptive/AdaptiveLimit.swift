@@ -4,7 +4,7 @@ package import Messages
 /// Finds the load that one host can take. Latency, overload errors, announced quotas and outages each impose a bound,
 /// and the lowest applies.
 ///
-/// The bounds change only in `updateSharedState`, `didSend` and `observe`. `notBefore` can move in either direction.
+/// The bounds change only in `updateSharedState`, `didSend` and `observe`.
 package struct AdaptiveLimit: Sendable {
   /// Records the conditions under which a request was sent. `didSend` returns it, and the caller passes it to
   /// `observe`.
@@ -22,13 +22,18 @@ package struct AdaptiveLimit: Sendable {
 
   /// The user's limit, which the adaptive bounds never exceed.
   package var ceiling: TaskLimit
+  /// Bounds the concurrency by latency.
   private var window = LatencyWindow()
+  /// Bounds the concurrency and the rate after overload errors.
   private var overload = OverloadLimit()
+  /// Raises the concurrency faster at a host with slow responses.
   private var ramp = SlowHostRamp()
+  /// Keeps requests apart for a host that allows no bursts.
   private var spacing = SpacingLimit()
   private var quotas = QuotaBudget()
   private var breaker = CircuitBreaker()
   private var traffic = Traffic()
+  /// The latest request that succeeded and is safe to repeat, to test whether the host is up.
   private var check: HealthCheck?
   private var hasLease = true
   private var lastOutcomeAt = Instant.zero
@@ -50,6 +55,7 @@ package struct AdaptiveLimit: Sendable {
     return min(rate, ceiling.ratePerSecond ?? rate)
   }
 
+  /// The earliest time for the next request. It can move in either direction.
   package var notBefore: Instant { max(breaker.nextProbe ?? .zero, quotas.notBefore(traffic), spacing.notBefore) }
   var quotaAvailableAt: Instant { quotas.notBefore(traffic) }
   package var isDown: Bool { breaker.nextProbe != nil }
@@ -59,6 +65,7 @@ package struct AdaptiveLimit: Sendable {
   /// Whether requests are spaced in time, which only one node at a time can do.
   var isPacing: Bool { overload.ratePerSecond != nil || !quotas.isEmpty || isDown || spacing.isPacing }
 
+  /// Returns a request that has worked before, if only that can show whether the failure of `url` means an outage.
   func healthCheck(after url: UInt64) -> HealthCheck? { breaker.needsHealthCheck(after: url) ? check : nil }
 
   /// Updates whether this node holds the host's lease (the right to use its limit, which one node has at a time), and
@@ -127,9 +134,10 @@ package struct AdaptiveLimit: Sendable {
     }
   }
 
+  /// Records a 429 or 503, and returns whether too short a gap between requests explains it.
   private mutating func spacingExplains(_ refused: Ticket, at now: Instant) -> Bool {
     let wasPacing = spacing.isPacing
-    // The window has grown without being tested.
+    // When the spacing ends, the window restarts, because it has grown without being tested.
     defer { if wasPacing, !spacing.isPacing { window.restart() } }
     return spacing.recordRefusal(refused, at: now)
   }
@@ -138,9 +146,13 @@ package struct AdaptiveLimit: Sendable {
     window.record(latency, inFlight: ticket.inFlight, sequence: ticket.sequence)
     if window.isCongested { ramp.stop() }
     let ended = traffic.sent - traffic.inFlight
+    // `overtaken` estimates how many earlier requests are still in flight.
     window.raise(to: ramp.recordSuccess(latency: latency, overtaken: ticket.sequence - ended, at: now))
   }
 
+  /// Records a failure, and returns whether it does not count as an attempt.
+  ///
+  /// - Parameter isSilent: whether there was no response at all.
   private mutating func fail(_ url: UInt64, _ ticket: Ticket, isSilent: Bool, at now: Instant) -> Bool {
     defer { if isDown { ramp.stop() } }
     return breaker.recordFailure(

@@ -10,6 +10,8 @@ struct CircuitBreaker: Sendable {
     case open(since: Instant, nextProbe: Instant)
   }
 
+  /// The breaker opens once consecutive failures involve `urlsToOpen` URLs, and either number `failuresToOpen` or
+  /// include one URL twice.
   private static let failuresToOpen = 5
   private static let urlsToOpen = 3
   private static let minProbeDelay = Duration.milliseconds(250)
@@ -24,6 +26,7 @@ struct CircuitBreaker: Sendable {
   private var state = State.unreachable(silentFailures: 0)
   /// The URLs of the consecutive failures while closed, each at most twice.
   private var streak: [UInt64] = []
+  /// When each URL first failed.
   private var firstFailures: [UInt64: Instant] = [:]
   /// The newest times in `firstFailures`, at most `urlsToOpen`.
   private var latestFailures: [Instant] = []
@@ -42,12 +45,15 @@ struct CircuitBreaker: Sendable {
   /// timeouts overlap, or its tasks would take hours to fail.
   var concurrency: Int? {
     switch state {
+    // Quadruples with each failure that got no response, up to 512 times the initial size.
     case .unreachable(let failures): Int(LatencyWindow.initialSize) << min(2 * failures, 9)
     case .closed: nil
     case .open: 1
     }
   }
 
+  /// Whether to request a URL that has worked before. That is needed if the last probe was `url` and got an error
+  /// status, because that URL alone may be broken.
   func needsHealthCheck(after url: UInt64) -> Bool {
     nextProbe != nil && refusedProbe == url && newFailures <= GateLimits.brokenURLs
   }
@@ -89,14 +95,15 @@ struct CircuitBreaker: Sendable {
       return false
     case .open(let since, _):
       _ = remember(url, at: now)
+      // A request that was sent before the breaker opened is not a probe.
       guard sentAt >= since else { return true }
       refusedProbe = isSilent ? nil : url
       open(since: since, timeout: timeout, at: now)
       return true
     case .closed:
       guard !failsAlone(url) else { return false }
-      // An outage is recognized only after several failures. Excusing each URL's first one saves those tasks too.
-      // An error status describes the host when the request arrived; silence may have begun at any time since.
+      // An outage is recognized only after several failures, so each URL's first failure is excused in case one has
+      // begun. An error status is dated to when the request arrived, and a missing response to the present.
       let isFirst = remember(url, at: isSilent ? now : min(now, sentAt + Self.reordering))
       if sentAt >= healthyAt, streak.count(where: { $0 == url }) < 2 { streak.append(url) }
       let urls = Set(streak).count
@@ -108,11 +115,13 @@ struct CircuitBreaker: Sendable {
     }
   }
 
-  /// Late responses to earlier requests reset the streak, and a task must not use up its attempts meanwhile.
+  /// Whether several URLs have just begun to fail. Their failures are excused even without a streak, because late
+  /// responses to earlier requests reset the streak.
   private func suspectsOutage(at now: Instant) -> Bool {
     latestFailures.count { $0 > healthyAt && now - $0 < Self.shortestOutage } == Self.urlsToOpen
   }
 
+  /// Schedules the next probe after a quarter of the outage so far, and at the latest when the outage times out.
   private mutating func open(since: Instant, timeout: Duration, at now: Instant) {
     let delay = min(max((now - since) / 4, Self.minProbeDelay), Self.maxProbeDelay)
     state = .open(since: since, nextProbe: min(now + delay, since + timeout))

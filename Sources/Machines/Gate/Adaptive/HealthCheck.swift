@@ -3,7 +3,7 @@ package import HTTP
 /// A URL that has worked and is safe to request again. When all remaining URLs of a host fail, only such a request can
 /// distinguish broken pages from an outage.
 package struct HealthCheck: Equatable, Sendable {
-  /// The value that a health check passes to `HostGate.leave` as its `url`.
+  /// The reserved URL hash under which the outcome of a health check is reported to `HostGate.leave`.
   package static let identity = UInt64.max
 
   package let url: String

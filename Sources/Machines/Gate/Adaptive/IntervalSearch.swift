@@ -7,6 +7,7 @@ struct IntervalSearch: Sendable {
   private static let smallestStep = 0.04
   private static let largestStep = 0.5
   private static let maxSuccessesPerProbe = 150
+  /// How late a timer may send a request.
   private static let timerLateness = 0.003
 
   private(set) var interval: Double
@@ -22,6 +23,9 @@ struct IntervalSearch: Sendable {
   private var successesSinceProbe = 0
   private var successesSinceRefusal = 0
 
+  /// - Parameters:
+  ///   - refused: a gap between requests that the host has refused.
+  ///   - accepted: the shortest gap that it has accepted, or infinity.
   init(refused: Double, accepted: Double, at now: Instant) {
     interval = min(accepted, max(Self.firstInterval, 2 * refused))
     changedAt = now
@@ -34,8 +38,10 @@ struct IntervalSearch: Sendable {
   /// - Parameter gap: the time since the previous request, which was not refused.
   mutating func recordSuccess(gap: Double, sentAt: Instant, at now: Instant) {
     successesSinceRefusal += 1
+    // A gap much longer than the interval does not test the interval.
     guard sentAt >= changedAt, gap <= 1.2 * interval + Self.timerLateness else { return }
     successesSinceProbe += 1
+    // A successful probe is followed at once by a larger one. Otherwise the next probe waits for enough successes.
     if interval < accepted ?? .infinity {
       step = min(Self.largestStep, 1.5 * step)
     } else if successesSinceProbe < successesPerProbe {
@@ -54,12 +60,15 @@ struct IntervalSearch: Sendable {
     changedAt = now
     guard let accepted else { return interval = max(1.5 * interval, gap) }
     if interval < accepted {
+      // The probe has failed, so the next is smaller and comes later.
       interval = accepted
       step = max(Self.smallestStep, step / 3)
       successesPerProbe = min(Self.maxSuccessesPerProbe, 3 * successesPerProbe)
       successesSinceProbe = 0
     } else if (1..<20).contains(successes) {
-      // Rarer refusals cost less than a longer interval, and consecutive ones may be broken pages or an outage.
+      // The host refuses an interval that it has accepted, so the interval grows. It stays after 20 or more successes,
+      // because such rare refusals cost less than a longer interval. It also stays after none, because consecutive
+      // refusals may be broken pages or an outage.
       interval *= 1 + Self.smallestStep
       self.accepted = interval
       successesPerProbe = max(1, successesPerProbe * 2 / 3)

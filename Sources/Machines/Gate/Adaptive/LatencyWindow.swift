@@ -11,7 +11,9 @@ struct LatencyWindow: Sendable {
     var count = 0.0
     var sum = 0.0
     var sumOfSquares = 0.0
+    /// A load is the number of requests that were in flight when a sample's request was sent.
     var sumOfLoads = 0.0
+    /// The highest sequence number among the samples' requests.
     var lastSequence = 0
 
     var mean: Double { sum / count }
@@ -36,7 +38,9 @@ struct LatencyWindow: Sendable {
   /// How much each response adds to the window.
   private var growth = 1.0
   private var round = Round()
+  /// The moving average of the rounds' variances.
   private var variance: Double?
+  /// The fastest round, which represents the unloaded latency.
   private var baseline: Round?
   /// The slowest round since latency became too high.
   private var congested: Round?
@@ -68,23 +72,28 @@ struct LatencyWindow: Sendable {
       baseline?.add(sample, load: load, sequence: sequence)
     }
     round.add(sample, load: load, sequence: sequence)
+    // A round ends after a third of the window, but needs at least six samples.
     guard round.count >= max(6, window / 3) else { return }
     adjust()
     round = Round()
   }
 
+  /// Compares the finished round with the baseline, and grows or shrinks the window.
   private mutating func adjust() {
     let variance = 0.8 * (self.variance ?? round.variance) + 0.2 * round.variance
     self.variance = variance
     func error(_ round: Round) -> Double { 1.5 * (variance / round.count).squareRoot() }
     let base = baseline.flatMap { $0.mean + error($0) < round.mean + error(round) ? $0 : nil } ?? round
     baseline = base
+    // How many times the latency has doubled since the baseline, beyond the margins of error.
     let doublings = (round.mean - error(round)) - (base.mean + error(base))
     guard doublings > 1 else {
+      // Growth slows once latency is about a quarter above the baseline.
       growth = doublings < 0.3 ? 1 : 0.1
       congested = nil
       return
     }
+    // Rounds within 0.4 doublings (about 30%) of each other count as equally slow.
     let worst = congested.flatMap { $0.mean + 0.4 > round.mean ? $0 : nil } ?? round
     if window <= Self.initialSize || round.load < worst.load / 3 && round.mean > worst.mean - 0.4 {
       // Less load did not help, so the host or its pages have become slower.

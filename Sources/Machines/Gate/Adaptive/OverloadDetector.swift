@@ -2,11 +2,14 @@
 struct OverloadDetector: Sendable {
   /// After this many consecutive decreases of the limit that did not stop the errors, load is not their cause.
   private static let futileDecreases = 4
+  /// A higher share of errors is never accepted as `background`.
   private static let maximumBackground = 0.4
 
+  /// The cumulative sum. Each error adds 1, and each success subtracts a fraction that grows with `background`.
   private var score = 0.0
   /// The share of requests that fail at any load.
   private var background = 0.0
+  /// A moving average over about 500 requests.
   private var recentErrorRate = 0.0
   /// Counted since the last decrease that helped.
   private var futile = (decreases: 0, errors: 0.0, successes: 0.0)
@@ -25,6 +28,7 @@ struct OverloadDetector: Sendable {
     futile.errors += 1
     recentErrorRate = 0.998 * recentErrorRate + 0.002
     let isNoisy = background > 0.005
+    // More errors are required if many requests are in flight, or if the host has background errors.
     let threshold = 2.5 + min(Double(inFlight / 16), 8) + (isNoisy ? 3 + 15 * background : 0)
     score = min(score + 1, threshold)
     return score >= threshold || isExplicit && !isNoisy

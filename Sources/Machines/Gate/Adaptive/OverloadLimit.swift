@@ -22,11 +22,12 @@ struct OverloadLimit: Sendable {
   private static let longestGapSeconds = 6.0
 
   private var detector = OverloadDetector()
+  /// The concurrency that the host accepted before the last errors. It is 0 if the host refused every request.
   private var acceptedConcurrency: Int?
   private var acceptedRate: Double?
   /// Halves with each refusal, until a request succeeds.
   private var backoffRate: Double?
-  /// 0 at a decrease, 1 when the bounds exceed what the host accepted.
+  /// 0 at a decrease, and 1 when the bounds reach the load that the host accepted. Above 3, the bounds are removed.
   private var progress = 0.0
   private var decreasedAt: Instant?
   /// Whether a request has succeeded that was admitted after the last decrease.
@@ -47,7 +48,9 @@ struct OverloadLimit: Sendable {
 
   private var rise: Double { progress * progress * progress }
 
+  /// The accepted concurrency, plus a tenth of it (at least 1) for each unit of `rise`.
   var concurrency: Int? { acceptedConcurrency.map { max(1, $0) + Int(max(1, Double($0) / 10) * rise) } }
+  /// Starts at 90% of the accepted rate, and reaches that rate when `rise` is 1.
   var ratePerSecond: Double? { backoffRate ?? acceptedRate.map { $0 * (0.9 + 0.1 * rise) } }
 
   mutating func recordSuccess(inFlight: Int, admittedAt: Instant, at now: Instant) {
@@ -62,8 +65,8 @@ struct OverloadLimit: Sendable {
       acceptedConcurrency = nil
       hasCollapsed = true
     }
-    // A rate that was measured from a few responses may be far too low, so it is probed sooner. Without a 429
-    // to end it, a probe costs too many errors for that.
+    // A rate that was measured from a few responses may be far too low, so it is probed sooner. That applies only to a
+    // host that responds with 429, because other probes cost too many errors.
     let successesPerProbe = limitsRate ? min(Self.probeInterval, 20 + 4 * evidence) : Self.probeInterval
     let interval = max(successesPerProbe, 4 * Double(acceptedConcurrency ?? 0), 2 * (acceptedRate ?? 0))
     progress += max(1 / interval, acceptedRate == nil ? 0 : elapsed / Self.probeSeconds)
@@ -74,6 +77,8 @@ struct OverloadLimit: Sendable {
   mutating func recordError(_ signal: Signal, inFlight: Int, admittedAt: Instant, at now: Instant) -> Bool {
     _ = advance(to: now)
     guard detector.recordError(isExplicit: signal == .tooFast, inFlight: inFlight) else { return false }
+    // An error is current if its request was admitted under the present bounds. An onset is the first such error since
+    // the host recovered.
     let isCurrent = decreasedAt.map { admittedAt >= $0 } ?? true
     let isOnset = hasRecovered && isCurrent
     if signal == .tooFast, !limitsRate,
@@ -83,6 +88,7 @@ struct OverloadLimit: Sendable {
       limitsRate = true
     }
     if isOnset {
+      // The last decrease has helped if the host then stayed free of errors for most of the way to the next probe.
       if detector.reclassify(decreaseHelped: decreasedAt == nil || progress > 0.6) {
         removeBounds()
         return false
@@ -95,8 +101,8 @@ struct OverloadLimit: Sendable {
       hasRecovered = false
       decreasedAt = now
     }
-    // One collapse may be a restart or a run of broken URLs. Errors soon after it suggest a rate limiter that responds
-    // with 503.
+    // A collapse (errors down to a concurrency of one) may be a restart or a run of broken URLs. Further errors soon
+    // after it suggest a rate limiter that responds with 503.
     if signal == .tooFast && limitsRate || hasCollapsed {
       if isCurrent || ratePerSecond == nil { decreaseRate(isOnset: isOnset, isExplicit: signal == .tooFast, at: now) }
       return false
@@ -128,6 +134,7 @@ struct OverloadLimit: Sendable {
     progress = 0
   }
 
+  /// Adds the time since the last outcome to the cycle, and returns it in seconds.
   private mutating func advance(to now: Instant) -> Double {
     let elapsed = min(max(0, (now - (lastOutcomeAt ?? now)).inSeconds), Self.longestGapSeconds)
     lastOutcomeAt = now

@@ -3,6 +3,7 @@ import Clockwork
 /// Tracks the quotas that a host announces in its rate-limit headers, and delays requests until the reset of a quota
 /// that is used up. Requests are identified by their sequence numbers.
 struct QuotaBudget: Sendable {
+  /// The state of one quota.
   private struct Account {
     let id: UInt64
     var remaining: Double
@@ -18,17 +19,19 @@ struct QuotaBudget: Sendable {
     var spent = 0.0
     var requests = 0.0
 
+    /// Estimates how many more requests the quota allows, after those that its balance may not include yet.
     func affordableRequests(_ traffic: Traffic) -> Double {
-      // Reordered responses can explain a small excess.
+      // A request costs 1 unless clearly more was spent. Reordered responses can explain a small excess.
       let cost = requests > 0 && spent > requests + 4 ? spent / requests : 1
       let unaccounted = Double(max(traffic.sent - sequence, traffic.inFlight) + traffic.elsewhere)
-      // Costs vary, and a quota that refills continuously hides a part of them.
+      // A token quota gets a safety margin, because costs vary, and continuous refills hide a part of them.
       return cost < 1.5 ? remaining - unaccounted : remaining / cost - 1.5 * unaccounted - 2
     }
   }
 
   /// The wait if a host announces no reset, and between probes that have no response yet.
   private static let probeDelay = Duration.seconds(1)
+  /// The longest delay for the last request that a quota allows.
   private static let longestRefillCheck = Duration.seconds(5)
 
   private var accounts: [Account] = []
@@ -56,6 +59,8 @@ struct QuotaBudget: Sendable {
     }
   }
 
+  /// Marks the first request after a quota's reset as its probe. If the quota is used up, the next request waits for
+  /// the probe's response, or for `probeDelay`.
   mutating func didSend(_ traffic: Traffic, at now: Instant) {
     for index in accounts.indices where accounts[index].resetAt <= now {
       accounts[index].probe = accounts[index].probe ?? traffic.sent
@@ -81,6 +86,7 @@ struct QuotaBudget: Sendable {
   /// Requests overtake each other, so among concurrent ones the lowest balance of a period is the latest.
   private static func update(_ account: inout Account, with report: Account) {
     let isConcurrent = report.sequence <= account.concurrentThrough
+    // Ignores a late response from the quota's previous period.
     if report.sequence <= account.sequence, report.resetAt + probeDelay < account.resetAt { return }
     let spent = account.remaining - report.remaining
     let requests = max(0, report.sequence - account.sequence)

@@ -46,10 +46,12 @@ struct QuotaFields {
 
   /// Rejects nearly every field without allocating.
   private static func mentionsLimit(_ name: ArraySlice<UInt8>) -> Bool {
+    // `| 0x20` converts to lower case, and 0x6c is `l`.
     name.indices.contains { name[$0] | 0x20 == 0x6c && name[$0...].starts(with: marker) { $0 | 0x20 == $1 } }
   }
 
-  /// `x-ratelimit-remaining-tokens`, `anthropic-ratelimit-tokens-remaining`, `x-rate-limit-reset`.
+  /// Reads a header that has one value, such as `x-ratelimit-remaining-tokens`, `anthropic-ratelimit-tokens-remaining`
+  /// or `x-rate-limit-reset`.
   private mutating func readSingle(_ name: String, _ value: Substring) {
     let words = name.split(separator: "-")
     let start = words.indices.first { words[$0] == "ratelimit" || words[...$0].suffix(2) == ["rate", "limit"] }
@@ -62,7 +64,8 @@ struct QuotaFields {
     set(suffix.remove(at: role), to: value, in: suffix.joined(separator: "-"), isInMilliseconds: isInMilliseconds)
   }
 
-  /// `"minute";r=50;t=30, "day";r=900`, or `limit=100, remaining=50, reset=30` of earlier drafts.
+  /// Reads the `RateLimit` header: `"minute";r=50;t=30, "day";r=900`, or `limit=100, remaining=50, reset=30` in earlier
+  /// IETF drafts.
   private mutating func readList(_ value: Substring) {
     for item in value.split(separator: ",") {
       var name = ""

@@ -11,6 +11,7 @@ enum ResetTime {
   /// - Parameter isInMilliseconds: the header's name states that unit for a plain number.
   static func delay(_ text: Substring, isInMilliseconds: Bool, unixSeconds now: Double?) -> Duration? {
     let number = QuotaFields.number(text).map { isInMilliseconds ? $0 / 1e3 : $0 }
+    // A number below 1e9 (the year 2001 as Unix time) is a delay. From 1e12 on, it is Unix time in milliseconds.
     var seconds = number.flatMap { $0 < 1e9 ? $0 : nil } ?? withUnits(text)
     if seconds == nil, let now {
       let epoch = number.map { $0 < 1e12 ? $0 : $0 / 1e3 }

@@ -6,6 +6,7 @@ import Clockwork
 /// The requests' timeout bounds the risk: the host must be able to finish them all even if it is already saturated.
 struct SlowHostRamp: Sendable {
   static let slowLatency = Duration.seconds(2)
+  /// How long after the last request `guess` rises, while the first responses are still outstanding.
   private static let silenceStep = Duration.seconds(1)
   private static let largestGuess = 20.0
   /// Without evidence, the host is assumed to serve one request at a time, and to take this long.
@@ -14,6 +15,7 @@ struct SlowHostRamp: Sendable {
 
   /// The concurrency to try while there are too few responses to judge by.
   private(set) var guess = 0
+  /// When the last request was sent, while the host has sent too few responses to judge by.
   private var silentSince: Instant?
   private var timeoutSeconds = 0.0
   private var responses = 0
@@ -29,6 +31,7 @@ struct SlowHostRamp: Sendable {
     return silentSince + Self.silenceStep
   }
 
+  /// How many requests a host that serves one at a time could finish within the timeout.
   private var guessLimit: Int { Int(min(Self.largestGuess, timeoutSeconds / Self.assumedSeconds)) }
 
   mutating func didSend(timeoutSeconds: Double, at now: Instant) {
@@ -52,6 +55,7 @@ struct SlowHostRamp: Sendable {
     responseGap += ((now - last).inSeconds - responseGap) / Double(min(responses, Self.responsesPerEstimate))
     if responses <= Self.responsesPerEstimate { earlyLatency = max(earlyLatency, latency) }
     guard latency >= Self.slowLatency, latency <= earlyLatency * 5 / 4 else { return 0 }
+    // Allows four times the observed parallelism, but no more than the host finishes in half the timeout.
     return min(4 * Double(overtaken), timeoutSeconds / 2 / max(responseGap, 1e-3))
   }
 

@@ -6,8 +6,11 @@ import Clockwork
 /// rate. The gap before each request does.
 struct SpacingLimit: Sendable {
   private enum State {
+    /// No refusal has pointed to such a limiter yet.
     case watching(shortestAcceptedGap: Double)
+    /// Requests are kept apart while the search looks for the shortest interval that the host accepts.
     case pacing(IntervalSearch)
+    /// The host has no such limiter, or its gaps cannot be measured.
     case ruledOut
   }
 
@@ -17,7 +20,8 @@ struct SpacingLimit: Sendable {
     var isAccepted = false
   }
 
-  /// In seconds. Timers cannot keep shorter gaps, and longer ones look like an outage.
+  /// The range of gaps that this type handles, in seconds. Timers cannot keep shorter gaps, and longer ones look like
+  /// an outage.
   private static let gaps = 0.002...2.5
   private static let rememberedRequests = 64
 
@@ -60,6 +64,7 @@ struct SpacingLimit: Sendable {
       guard gap >= Self.gaps.lowerBound else { return ruleOut() }
       state = .watching(shortestAcceptedGap: min(shortest, gap))
     case .pacing(var search):
+      // The gap is meaningful only if the preceding request was not refused.
       guard index > 0, recent[index - 1].sequence == ticket.sequence - 1 else { break }
       if ticket.localInFlight > 1 { singleWorkerRefusals = nil }
       search.recordSuccess(gap: (ticket.sentAt - recent[index - 1].sentAt).inSeconds, sentAt: ticket.sentAt, at: now)
@@ -77,6 +82,7 @@ struct SpacingLimit: Sendable {
     switch state {
     case .ruledOut: return false
     case .watching(let shortest):
+      // Only a gap that is clearly shorter than every accepted one points to such a limiter.
       guard gap < min(0.8 * shortest, Self.gaps.upperBound) else { return false }
       state = .pacing(IntervalSearch(refused: gap, accepted: shortest, at: now))
     case .pacing(var search):
@@ -84,6 +90,7 @@ struct SpacingLimit: Sendable {
         state = .watching(shortestAcceptedGap: .infinity)
         return false
       }
+      // A refusal after a gap far longer than the interval has another cause.
       guard !search.hasSucceeded || gap < 3.5 * search.interval else { return false }
       singleWorkerRefusals = ticket.localInFlight > 1 ? singleWorkerRefusals.map { $0 + 1 } : nil
       search.recordRefusal(gap: gap, sentAt: ticket.sentAt, at: now)

@@ -4,8 +4,10 @@ import Messages
 /// The coordinator's state of one lease: the right to use the rate and concurrency limit of a key (a host or a custom
 /// name), which one node holds at a time.
 ///
-/// A session is a node's channel to the coordinator. A recall asks the holder to give the lease back. Debt records
-/// recent starts, for which the next holder must wait under the rate limit, and is settled when that wait is over.
+/// A session is a node's channel to the coordinator. A recall asks the holder to give the lease back.
+///
+/// Debt records when the rate limit last let a task or request start, so that the next holder keeps the required
+/// interval. It is settled when that interval has passed.
 struct Lease: Sendable {
   typealias Session = LeaseTable.Session
 
@@ -18,9 +20,11 @@ struct Lease: Sendable {
   /// The total of `residues` that was last sent to the holder. Nil for an adopted holder (see `adopt`).
   private var announced: SlotUsage?
   private var debt: [PaceMark] = []
+  /// The time to which the ages in `debt` refer.
   private var releasedAt = Instant.zero
   /// The longest interval between starts that any node has reported.
   private var interval = Duration.zero
+  /// When the debt is settled.
   private var settled = Instant.zero
 
   init() {}
@@ -76,7 +80,8 @@ struct Lease: Sendable {
   mutating func release(by session: Session, debt: [PaceMark], at now: Instant) {
     guard holder == session else { return }
     holder = nil
-    // A holder that started nothing reports no debt, and the earlier one still applies.
+    // New debt replaces the earlier debt. A holder that started nothing reports none, so the earlier debt still
+    // applies.
     if !debt.isEmpty {
       self.debt = []
       settled = now
@@ -134,6 +139,7 @@ struct Lease: Sendable {
     debt.map { PaceMark(point: $0.point, rate: $0.rate, age: $0.age + (now - releasedAt)) }
   }
 
+  /// The slots in use on nodes other than the holder.
   private var elsewhere: SlotUsage {
     residues.reduce(SlotUsage()) {
       SlotUsage(tasks: $0.tasks + $1.usage.tasks, requests: $0.requests + $1.usage.requests)

@@ -8,6 +8,7 @@ package struct LeaseStream<Outgoing: Sendable>: Sendable {
   package private(set) var offset = 0
   /// How many of the peer's items were accepted.
   package private(set) var received = 0
+  /// How many outgoing items have been sent at least once.
   private var sent = 0
 
   package init() {}
@@ -25,6 +26,12 @@ package struct LeaseStream<Outgoing: Sendable>: Sendable {
     return items
   }
 
+  /// Processes a message from the peer. Its items are ignored if earlier ones are missing, because the peer sends them
+  /// again.
+  ///
+  /// - Parameters:
+  ///   - first: the position of the first of `items` in the peer's stream.
+  ///   - count: how many outgoing items the peer has received.
   /// - Returns: the incoming items that are new.
   package mutating func accept<Item>(_ items: [Item], from first: Int, acknowledging count: Int) -> ArraySlice<Item> {
     while offset < min(count, sent), unacknowledged.popFirst() != nil { offset += 1 }

@@ -5,10 +5,12 @@ package import Messages
 /// custom name). Nodes send reports, and the table responds with orders, such as a grant or a recall (a request to give
 /// the lease back).
 ///
-/// A lease is exclusive, and rotates among the nodes that want it. Its debt (the wait that recent starts still impose)
-/// and the slots that earlier holders still use pass to the next holder, so a handover waits for no running request and
-/// exceeds no limit. Splitting a rate among nodes instead would let every node add its own extra request to the same
-/// second.
+/// A lease is exclusive, and rotates among the nodes that want it. Splitting a rate among nodes instead would let every
+/// node add its own extra request to the same second.
+///
+/// A lease's debt is the wait that recent requests still impose under the rate limit, and is settled when that wait is
+/// over. The debt and the slots that earlier holders still use pass to the next holder, so a handover waits for no
+/// running request and exceeds no limit.
 package struct LeaseTable: Sendable {
   /// An ordered, lossless exchange of reports and orders with one node.
   package struct Session: Hashable, Sendable {
@@ -35,20 +37,26 @@ package struct LeaseTable: Sendable {
   }
 
   private enum Timer: Sendable {
+    /// Checks whether the session has been silent for so long that its leases expire.
     case silence(Session)
+    /// Drops an unused lease whose debt is settled.
     case settled(TaskKey)
+    /// Drops all compacted leases once their debt is settled.
     case remainders
   }
 
   private struct Peer {
     var lastContactAt: Instant
+    /// The keys whose lease the session holds, waits for, or still uses slots of.
     var keys: Set<TaskKey> = []
   }
 
   private var leases: [TaskKey: Lease] = [:]
   /// Unused leases that still have debt, in compact form. Used once there are too many leases for a timer each.
   private var remainders: [TaskKey: Lease.Remainder] = [:]
+  /// The size of `remainders` at which its settled entries are next removed. While it is 0, no timer is set for them.
   private var nextSweep = 0
+  /// When the debt of all `remainders` is settled.
   private var remaindersSettled = Instant.zero
   private var peers: [Session: Peer] = [:]
   private var timers = Timers<Timer>()
@@ -79,7 +87,8 @@ package struct LeaseTable: Sendable {
     return Array(quiet.sorted { $0.lastContactAt < $1.lastContactAt }.lazy.flatMap(\.keys).prefix(count))
   }
 
-  /// The node's earlier sessions keep their leases until this one reports `.synced`.
+  /// Opens a session. The node's earlier sessions keep their leases until this one has reported all its state
+  /// (`.synced`).
   ///
   /// - Parameter node: any number that identifies the node.
   package mutating func open(node: Int, at now: Instant, into effects: inout [Effect]) -> Session {
@@ -172,6 +181,7 @@ package struct LeaseTable: Sendable {
     }
   }
 
+  /// Changes a lease, sends the resulting orders, and drops or compacts the lease if it has become unused.
   private mutating func update(
     _ key: TaskKey, for session: Session, at now: Instant, into effects: inout [Effect], _ change: (inout Lease) -> Void
   ) {

@@ -46,10 +46,12 @@ struct AdaptivePacer: Sendable {
     (limit.concurrency, limit.ratePerSecond.map { max($0, 1e-6) }, limit.notBefore)
   }
 
+  /// Passes on whether this node holds the lease (the right to use the host's limit), and the load of the other nodes.
   mutating func updateSharedState(hasLease: Bool, elsewhere: Int, at now: Instant) {
     update { $0.updateSharedState(hasLease: hasLease, elsewhere: elsewhere, at: now) }
   }
 
+  /// The earliest time for the next start, or for the next admission.
   func due(isStart: Bool) -> Instant {
     max(notBefore, ratePerSecond.map { (isStart ? starts : admissions).due(at: $0) } ?? .zero)
   }
@@ -59,12 +61,14 @@ struct AdaptivePacer: Sendable {
     admissions.charge(rate, earliest: waitingSince, at: now)
   }
 
-  /// Records a start. A request whose earlier start expired unused keeps its ticket, so that it is not counted twice.
+  /// Records a start, and sets the ticket with which its outcome is later reported. A request whose earlier start
+  /// expired unused keeps its ticket, so that it is not counted twice.
   mutating func start(_ ticket: inout AdaptiveLimit.Ticket?, timeoutSeconds: Float, at now: Instant) {
     if let rate = ratePerSecond { starts.charge(rate, earliest: .zero, at: now) } else { starts.advance(to: now) }
     if ticket == nil { ticket = update { $0.didSend(timeoutSeconds: Double(timeoutSeconds), at: now) } }
   }
 
+  /// Returns whether the outcome is a failure that does not count as an attempt.
   mutating func observe(
     _ outcome: HostOutcome, ticket: AdaptiveLimit.Ticket?, url: UInt64, admittedAt: Instant, at now: Instant
   ) -> Bool {

@@ -15,6 +15,7 @@ struct ClaimQueue: Sendable {
     }
 
     static func < (left: Entry, right: Entry) -> Bool {
+      // The priorities are swapped, so that the higher one sorts first.
       (right.priority, left.order, left.id) < (left.priority, right.order, right.id)
     }
   }
@@ -36,6 +37,7 @@ struct ClaimQueue: Sendable {
   mutating func remove(_ entry: Entry) {
     count -= 1
     if entry == first { first = popRest() } else { removed.insert(entry) }
+    // Rebuilds the heap once removed entries outnumber the live ones.
     guard removed.elements.count > max(64, count) else { return }
     var live = MinHeap<Entry>()
     while let next = popRest() { live.insert(next) }

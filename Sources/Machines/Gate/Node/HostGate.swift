@@ -24,11 +24,13 @@ package struct HostGate: Sendable {
   private var indices: [TaskKey: Int] = [:]
   /// Outside the dictionary, which would move these large values on every rehash and removal.
   private var gates: [KeyGate] = []
+  /// The unused indices of `gates`.
   private var vacancies: [Int] = []
   /// Caches the entry of `indices` that was used last, because a task makes five calls with the same key.
   private var latest: (key: TaskKey, index: Int)?
   private var timers = Timers<TaskKey>()
   private var lastID = 0
+  /// When all of this node's leases expire, unless they are renewed.
   private var validUntil = Instant.zero
   /// The wakeup that was requested and has not come yet.
   package private(set) var nextWakeup: Instant?
@@ -101,6 +103,8 @@ package struct HostGate: Sendable {
 
   // MARK: Leases
 
+  /// Applies a message from the coordinator: a grant, a recall (a request to give a lease back), or the slots that
+  /// other nodes use.
   package mutating func obey(_ order: LeaseOrder, at now: Instant, into effects: inout [Effect]) {
     switch order {
     case .grant(let key, _, _), .recall(let key), .elsewhere(let key, _):
@@ -180,6 +184,8 @@ package struct HostGate: Sendable {
     return result
   }
 
+  /// Resumes the key's claims that may proceed, and then removes the key if it has expired, or else sets its timer.
+  ///
   /// - Returns: whether a timer was set.
   @discardableResult
   private mutating func advance(_ key: TaskKey, _ index: Int, at now: Instant, into effects: inout [Effect]) -> Bool {

@@ -10,6 +10,7 @@ struct KeyGate: Sendable {
   private let key: TaskKey
   private var tasks = Meter(.task)
   private var requests = Meter(.request)
+  /// Decides when to ask for the lease, and when to give it back.
   private var tenure = Tenure()
   /// The concurrency slots in use on other nodes.
   private var elsewhere = SlotUsage()
@@ -18,6 +19,7 @@ struct KeyGate: Sendable {
   /// Whether the node may know of debt that the coordinator does not. Known debt is not reported again: it does not
   /// age in transit, so it would never be settled while the lease circles among nodes that cannot use it.
   private var hasNewDebt = false
+  /// The end of the latest `Retry-After`.
   private(set) var pausedUntil = Instant.zero
   private var idleSince: Instant?
   /// The earliest timer that is set for this key.
@@ -35,6 +37,7 @@ struct KeyGate: Sendable {
     requests.isHostDown ? .hostDown : pausedUntil > now ? .backoff : .limit
   }
 
+  /// Returns the wait that the host itself has asked for, by `Retry-After` or an exhausted quota, if any.
   func hostHold(under limit: TaskLimit, at now: Instant) -> HostHold? {
     // Only an adaptive limit obeys the host's quota.
     let quotaEnd = limit.isAuto ? requests.quotaAvailableAt : .zero
@@ -42,6 +45,7 @@ struct KeyGate: Sendable {
     return end > now ? HostHold(cause: quotaEnd > pausedUntil ? .quota : .retryAfter, remaining: end - now) : nil
   }
 
+  /// Returns a request that has worked before and can test whether the host is up, unless a long `Retry-After` applies.
   func healthCheck(after url: UInt64, at now: Instant) -> HealthCheck? {
     pausedUntil <= now + GateLimits.healthCheckPause ? requests.healthCheck(after: url) : nil
   }
@@ -59,6 +63,7 @@ struct KeyGate: Sendable {
     }
   }
 
+  /// Reports the lease or its debt again, at the start of a new session with the coordinator.
   mutating func resync(isValid: Bool, at now: Instant, into effects: inout [HostGate.Effect]) {
     tenure.resync(isValid: isValid)
     reportedUsage = SlotUsage()
@@ -91,6 +96,8 @@ struct KeyGate: Sendable {
       reportedUsage = usage
       effects.append(.report(.usage(key, usage)))
     }
+    // A request that waits only for a slot on another node keeps the lease in demand. A task does not, because the
+    // tasks on that node may need the lease to finish.
     let demand = Tenure.Demand(
       neededAt: ofRequests.waitsForRemoteSlot ? now : min(ofTasks.needsLeaseAt, ofRequests.needsLeaseAt),
       waitsForRemoteTask: ofTasks.waitsForRemoteSlot, isConnecting: tasks.connecting + requests.connecting > 0)
@@ -109,6 +116,7 @@ struct KeyGate: Sendable {
   /// lease until its debt is settled, because debt on a node survives a restart of the coordinator.
   @inline(__always) func expiry(isCrowded: Bool) -> Instant? {
     guard let idleSince, !tenure.isAsked else { return nil }
+    // Expiries are rounded up so that many keys share one wakeup.
     if isCrowded, !requests.isHostDown { return (idleSince + .milliseconds(1)).roundedUp(toNanoseconds: 100_000_000) }
     return max(idleSince + GateLimits.idle, pausedUntil, tasks.retainUntil, requests.retainUntil)
       .roundedUp(toNanoseconds: 500_000_000)
@@ -133,6 +141,7 @@ struct KeyGate: Sendable {
 
   private var usage: SlotUsage { SlotUsage(tasks: tasks.slots, requests: requests.slots) }
 
+  /// The time between two starts at the slowest rate in use, or zero without a rate limit.
   private var interval: Duration {
     Duration(secondsClamped: 1 / min(tasks.slowestRate ?? .infinity, requests.slowestRate ?? .infinity))
   }

@@ -4,15 +4,17 @@ import Messages
 /// Queues and counts either the tasks or the requests of one key (a host or a custom name), under their rate and
 /// concurrency limits.
 ///
-/// Each is a claim, which passes two steps: admission gives it a concurrency slot, and the start lets it act. Limited
-/// claims need the key's lease, which the coordinator grants to one node at a time. Debt is the wait that recent starts
-/// still impose, and passes from node to node with the lease.
+/// Each task or request is a claim, which passes two steps. Admission gives it a concurrency slot, after which it finds
+/// a connection or process. The start then lets it act. Rate limits pace both steps.
+///
+/// A claim with a limit needs the key's lease, which the coordinator grants to one node at a time.
 struct Meter: Sendable {
   /// The state outside the meter that affects whether claims may proceed.
   struct Conditions {
     var hasLease: Bool
     /// Slots in use on other nodes.
     var elsewhere: Int
+    /// The end of the host's `Retry-After`.
     var pausedUntil: Instant
   }
 
@@ -22,23 +24,28 @@ struct Meter: Sendable {
     var wakeup = Instant.distantFuture
     /// When a claim next needs the lease.
     var needsLeaseAt = Instant.distantFuture
+    /// Whether a claim is blocked only by slots that other nodes use.
     var waitsForRemoteSlot = false
   }
 
   private enum Stage { case awaitingAdmission, admitted, awaitingStart, started }
 
   private struct State {
+    /// The claim's limit and priority.
     var terms: Claim.Terms
     var stage: Stage
     /// The time of the claim's arrival, and later of its admission.
     var since: Instant
+    /// Set at the start of a request with an adaptive limit, which needs it to learn from the outcome.
     var ticket: AdaptiveLimit.Ticket?
   }
 
   /// The claims that have the same limit.
   private struct Lane {
     let limit: TaskLimit
+    /// The claims that have been admitted and have not left.
     var slots = 0
+    /// The claims that wait for their admission, and those that wait for their start.
     var admissions = ClaimQueue()
     var starts = ClaimQueue()
 
@@ -51,12 +58,13 @@ struct Meter: Sendable {
   private var lanes: [Lane] = []
   private var admissionPacer: Pacer
   private var startPacer: Pacer
+  /// Applies the limits that are learned from the host's responses (`TaskLimit.isAuto`).
   private var adaptive = AdaptivePacer()
   /// Claims that wait for their admission or their start.
   private var queued = 0
   /// Slots taken by claims that have a limit.
   private(set) var slots = 0
-  /// Admitted claims that need the lease again for their start.
+  /// Admitted claims that have a rate limit and have not asked to start yet. They will need the lease again.
   private(set) var connecting = 0
 
   init(_ scope: Claim.Scope) {
@@ -72,6 +80,8 @@ struct Meter: Sendable {
   /// The meter must be kept until this time, or pacing state would be lost.
   var retainUntil: Instant { max(admissionPacer.settled, startPacer.settled, adaptive.retainUntil) }
 
+  /// Returns a request that has worked before and can test whether the host is up. Returns nil if many claims remain,
+  /// because one working page must not cause them all to fail.
   func healthCheck(after url: UInt64) -> HealthCheck? {
     claims.count < GateLimits.brokenURLs ? adaptive.healthCheck(after: url) : nil
   }
@@ -107,7 +117,7 @@ struct Meter: Sendable {
     count(id, state, by: 1)
   }
 
-  /// Adds a claim to the queue and the counters of its stage, or removes it from them.
+  /// Adds a claim to the queue and the counters of its stage (`step` is 1), or removes it from them (`step` is -1).
   private mutating func count(_ id: Int, _ state: State, by step: Int) {
     let lane = lane(for: state.terms.limit)
     let entry = ClaimQueue.Entry(id, state.terms)
@@ -137,6 +147,7 @@ struct Meter: Sendable {
 
   private func adapts(_ limit: TaskLimit) -> Bool { limit.isAuto && scope == .request }
 
+  /// Bounds the adaptive limit by the highest of the user's limits that are adaptive.
   private mutating func updateCeiling() {
     guard lanes.contains(where: { adapts($0.limit) }) else { return }
     adaptive.setCeiling(highestOf: lanes.map(\.limit).filter(\.isAuto))
@@ -144,7 +155,7 @@ struct Meter: Sendable {
 
   // MARK: Serving
 
-  /// Grants every step that the limits allow now.
+  /// Grants every admission and start that the limits allow now, and calls `granted` with the id of each claim.
   mutating func serve(_ conditions: Conditions, at now: Instant, granted: (Int) -> Void) -> Outlook {
     prune(at: now)
     adaptive.updateSharedState(hasLease: conditions.hasLease, elsewhere: conditions.elsewhere, at: now)
@@ -160,6 +171,7 @@ struct Meter: Sendable {
     return Outlook()
   }
 
+  /// Drops the lanes and rates that no claim uses.
   private mutating func prune(at now: Instant) {
     if lanes.count > 1, lanes.contains(where: \.isEmpty) {
       lanes.removeAll(where: \.isEmpty)
@@ -171,6 +183,8 @@ struct Meter: Sendable {
     startPacer.prune(at: now) { rate in lanes.contains { $0.limit.ratePerSecond == rate } }
   }
 
+  /// Returns the id of the highest-priority claim that may start now (`isStart`), or be admitted now. Records in
+  /// `outlook` what the first claims of the other lanes wait for.
   private func next(isStart: Bool, _ conditions: Conditions, _ outlook: inout Outlook, at now: Instant) -> Int? {
     var best: ClaimQueue.Entry?
     for lane in lanes.indices {
@@ -181,6 +195,7 @@ struct Meter: Sendable {
         if let increase = adaptive.nextIncrease { outlook.wakeup = min(outlook.wakeup, increase) }
         continue
       }
+      // An admitted claim already has its slot, so its start needs the lease only if starts are paced.
       let needsLease =
         isStart ? limit.ratePerSecond != nil || adapts(limit) && adaptive.isPacing : lanes[lane].isLimited
       if conditions.hasLease, free <= conditions.elsewhere {
@@ -199,12 +214,14 @@ struct Meter: Sendable {
     return best?.id
   }
 
+  /// How many more claims the lane may admit, not counting slots in use on other nodes.
   private func freeSlots(in lane: Int) -> Int {
     let limit = lanes[lane].limit
-    // Claims that wait for their start hold connections, so admitting more would only tie up more connections.
+    // Claims that wait for their start hold connections, so their number is capped at a quarter second's worth, or 2.
     if let rate = limit.ratePerSecond, lanes[lane].starts.count >= max(2, Int(rate / 4)) { return 0 }
     let adaptiveSlots = adapts(limit) ? adaptive.concurrency - slots : .max
     guard let own = limit.concurrency else { return adaptiveSlots }
+    // Each lane keeps to its own concurrency, and all lanes together keep to the highest.
     var highest = own
     for lane in lanes.indices where lanes[lane].isLimited {
       highest = max(highest, lanes[lane].limit.concurrency ?? .max)
@@ -212,6 +229,7 @@ struct Meter: Sendable {
     return min(adaptiveSlots, own - lanes[lane].slots, highest - slots)
   }
 
+  /// Returns the earliest time for the next start or admission under this limit, and the rate that applies.
   private func due(_ limit: TaskLimit, isStart: Bool, pausedUntil: Instant) -> (Instant, rate: Double?) {
     var due = limit.ratePerSecond.map { isStart ? startPacer.due(at: $0) : admissionPacer.due(at: $0) } ?? .zero
     // An admitted claim has a connection, so it continues through a pause unless its limit is adaptive.
@@ -244,11 +262,13 @@ struct Meter: Sendable {
 
   // MARK: Debt
 
+  /// Appends the debt: records of the latest admissions and starts, which let the lease's next holder keep to the rate.
   func appendDebt(to debt: inout [PaceMark], at now: Instant) {
     admissionPacer.appendDebt(to: &debt, at: now)
     startPacer.appendDebt(to: &debt, at: now)
   }
 
+  /// Takes over the debt of the lease's previous holder.
   mutating func assume(_ debt: [PaceMark], at now: Instant) {
     admissionPacer.assume(debt, at: now)
     startPacer.assume(debt, at: now)

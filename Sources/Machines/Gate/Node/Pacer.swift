@@ -8,6 +8,7 @@ import Messages
 /// that holds the key's lease (the right to use its limit).
 struct Pacer: Sendable {
   private let point: PaceMark.Point
+  /// Paces the starts of all rates together, at the highest rate.
   private var total = Pace()
   /// The highest rate first.
   private var paces: [(rate: Double, pace: Pace)] = []
@@ -45,6 +46,8 @@ struct Pacer: Sendable {
     paces.removeAll { $0.pace.due(at: $0.rate) + GateLimits.settling <= now && !isInUse($0.rate) }
   }
 
+  /// Appends the age of the last start overall (with a nil rate) and of the last start at each rate, unless the debt is
+  /// settled.
   func appendDebt(to debt: inout [PaceMark], at now: Instant) {
     guard let last = total.last, settled > now else { return }
     debt.append(PaceMark(point: point, rate: nil, age: max(.zero, now - last)))
@@ -70,6 +73,7 @@ struct Pacer: Sendable {
       }
     }
     guard isOwed, let last = total.last else { return }
+    // A rate for which no start is known waits from the last start overall.
     for index in paces.indices where !namesRates || paces[index].pace.last == nil {
       paces[index].pace.advance(to: last)
     }

@@ -11,6 +11,8 @@ struct Tenure: Sendable {
     var neededAt: Instant
     /// Whether tasks on other nodes occupy the concurrency slots. Those tasks may need the lease to finish.
     var waitsForRemoteTask: Bool
+    /// Whether an admitted task or request is still finding its connection or process, and will need the lease to
+    /// start.
     var isConnecting: Bool
   }
 
@@ -22,6 +24,7 @@ struct Tenure: Sendable {
   /// The end of the time slice. The slice begins when the lease is first needed, which for a slow rate can be long
   /// after the grant.
   private var sliceEnd: Instant?
+  /// The node does not ask for the lease before this time.
   private var asksFrom = Instant.zero
   /// How long before it needs the lease the node asks for it. This varies from grant to grant, so that the same node
   /// does not win every start of a slow rate.
@@ -42,6 +45,8 @@ struct Tenure: Sendable {
   /// Resets the state for a new session with the coordinator, which knows of no earlier request or recall.
   mutating func resync(isValid: Bool) { phase = isHeld && isValid ? .held : .absent }
 
+  /// Decides whether to ask for the lease or to release it now. Returns nil for neither.
+  ///
   /// - Parameter wakeup: lowered to the time at which the decision may change without any other event.
   mutating func next(_ demand: Demand, at now: Instant, wakeup: inout Instant) -> Step? {
     let isNeeded = demand.neededAt <= now + lead
