@@ -1,10 +1,10 @@
 package import Batch
 package import JSON
 
-/// Runs a job's batches, either on a cluster or embedded in this process.
+/// Runs a job's batches, either on a cluster or embedded (with a coordinator and a node in this process).
 ///
-/// A job turns the rows of an input file into tasks, and submits them in rounds of one batch each. A remembered job
-/// keeps its state on disk, so that a later run of the same command can resume it.
+/// A job turns the rows of an input file into tasks, and submits them in one or more batches. A remembered job keeps
+/// its state on disk, so that a later run of the same command can resume it.
 package protocol JobBackend {
   /// Whether this backend is the one that an earlier run used. `coordinator` is nil for an embedded run.
   func isAt(_ coordinator: String?) -> Bool
@@ -13,7 +13,7 @@ package protocol JobBackend {
   /// - Parameter journal: the directory of the embedded coordinator's journal; nil for a job that is not remembered.
   func open(journal: String?) async throws
   var hasOpenJournal: Bool { get }
-  /// Makes an embedded node append its attempts to this file, if it exists.
+  /// Makes an embedded node log its attempts to this file, if the file exists.
   func logAttempts(to path: String)
   func isReachable() async -> Bool
   /// Looks up the batch that was submitted with this idempotency key.
@@ -27,7 +27,11 @@ package protocol JobBackend {
   func retries(of batch: String) async throws -> [RetryBatch]
   /// Waits for the end of another client's batch, and does not change it.
   func awaitEnd(of batch: String) async throws
-  /// Unpauses the batch with the current secrets.
+  /// Unpauses the batch, and gives it this run's secrets.
+  ///
+  /// - Parameters:
+  ///   - isRetry: whether all of the batch's tasks have run before.
+  ///   - changesLimit: whether this run's rate or concurrency limit differs from the batch's.
   func resume(_ batch: String, isRetry: Bool, changesLimit: Bool) async throws
   /// Streams the batch's results until it ends, is suspended, or the user detaches.
   ///
@@ -52,6 +56,7 @@ package enum KeyLookup: Equatable, Sendable {
   /// The coordinator runs an older release that cannot look up keys. It also cannot let a batch inherit from another,
   /// or change the settings of retried tasks.
   case unsupported
+  /// No batch was submitted with this key.
   case unused
   /// The submission was accepted, but its batch was deleted or lost.
   case gone
@@ -87,16 +92,17 @@ package struct BatchRequest: Sendable {
   /// The earlier tasks that this request retries. The coordinator rejects the request if another batch has already
   /// retried one of them.
   package internal(set) var links: [RetryLink] = []
-  /// Whether this is the job's first batch. There, an error in the first task usually affects all tasks. That does not
-  /// hold in later rounds.
+  /// Whether this is the job's first batch. Only in that batch does an error in the first task suggest that all tasks
+  /// will fail.
   package internal(set) var isFirstRound = true
   /// Whether all of the tasks have failed before.
   package internal(set) var isRetry = false
-  /// The start time that the job computed when it began. Set only if the same `--at` text means another day in this
-  /// run.
+  /// The start time (RFC 3339) to which `--at` resolved when the job began. Set only if the same text resolves to
+  /// another time in this run.
   package internal(set) var earlierStart: String?
 }
 
+/// The error of a failed submission, with what is known about whether the batch was created.
 package struct BatchRejection: Error {
   package let cause: any Error
   /// Whether the coordinator itself rejected the batch. False if the error may come from a proxy, in which case the
@@ -118,13 +124,15 @@ package struct BatchRejection: Error {
   }
 }
 
+/// A batch's task counts and progress.
 package struct BatchState: Sendable {
   let submitted: Int
+  /// The number of child tasks that results have added.
   let added: Int
   let ok: Int
   let hasEnded: Bool
-  /// Whether the coordinator knows that it was restored from a backup, and holds back the tasks that may have been
-  /// sent.
+  /// Whether the coordinator is holding back tasks because it was restored from a backup, and may have sent them
+  /// already.
   let isInDoubt: Bool
 
   package init(submitted: Int, added: Int, ok: Int, hasEnded: Bool, isInDoubt: Bool = false) {
@@ -136,8 +144,10 @@ package struct BatchState: Sendable {
   }
 }
 
+/// Why `JobBackend.follow` has returned.
 package enum BatchEnding: Sendable {
   case ended
+  /// The user has stopped following the batch, which keeps running.
   case detached(batch: String)
   /// - Parameter isDrained: whether no task with side effects is in flight.
   case suspended(cause: any Error, isDrained: Bool)

@@ -9,7 +9,9 @@ package struct JobDescription: Sendable {
   package struct Resend: Equatable, Sendable {
     /// Only the failures that cannot have taken effect.
     package var safeFailures = false
+    /// All failed rows, including those that may have taken effect.
     package var failed = false
+    /// The rows whose outcome is unknown.
     package var unknown = false
     package var ids: Set<String> = []
     /// The rows whose uploaded file has changed. A row no longer counts as changed once it is sent, so repeating the
@@ -22,6 +24,7 @@ package struct JobDescription: Sendable {
     /// keeps files up to date may well be the first run.
     package var needsEarlierRun: Bool { safeFailures || repeatsEffects }
 
+    /// Whether this choice may repeat side effects.
     package var repeatsEffects: Bool { failed || unknown || !ids.isEmpty }
 
     var digest: Digest { Digest("\(safeFailures) \(failed) \(unknown) \(ids.sorted().joined(separator: "\n"))") }
@@ -39,7 +42,9 @@ package struct JobDescription: Sendable {
   package var stateDirectory: String?
   /// The value of `--coordinator`; nil for an embedded run, which uses an in-process coordinator and node.
   package var coordinator: String?
+  /// `--fresh`: discards the stored state, and sends every row.
   package var isFresh = false
+  /// `--only-new`: keeps stored results, even those of rows that have changed, and sends the remaining rows.
   package var sendsOnlyNew = false
   /// `--repeatable`: the tasks are safe to run twice. The flag has already been applied to the tasks as a default.
   package var isRepeatable = false
@@ -48,11 +53,13 @@ package struct JobDescription: Sendable {
   package var first: Int?
   /// If set, each task's `id` is its row's identity.
   package var idColumn: String?
+  /// The name of the request header that carries each row's idempotency key.
   package var idempotencyHeader: String?
   /// The user's idempotency key for the submission of the first batch.
   package var batchKey: String?
   /// The tasks' rate or concurrency limit, as JSON in the API's format. Null means no limit.
   package var limit = JSONValue.null
+  /// Whether the user has specified `limit`, instead of getting the default.
   package var hasExplicitLimit = false
   /// `--at`, as typed and as resolved. The text is kept because a time of day means tomorrow once it has passed.
   package var start: (text: String, time: Timestamp)?
@@ -61,6 +68,7 @@ package struct JobDescription: Sendable {
   package var cacheMode: CacheMode?
   /// The fields of a result that the output has; nil for all.
   package var columns: [String]?
+  /// Whether the output is a table, such as CSV.
   package var isTable = false
   /// Whether a remembered job emits its results as events. Other jobs always do.
   package var emitsResults = false
@@ -68,7 +76,7 @@ package struct JobDescription: Sendable {
   package var showsResponses = false
   /// The output has one line for each element of a JSON response.
   package var splitsResponses = false
-  /// Each row is a site to crawl, whose pages name it in `meta.site`.
+  /// Whether each row is a site to crawl. Each page's result then names its site in `meta.site`.
   package var listsSites = false
   /// Each site's pages also have their row's cells in `meta`.
   package var keepsSiteCells = false
@@ -76,6 +84,7 @@ package struct JobDescription: Sendable {
   package var templates: [JSONValue] = []
   /// The lowercased names of the headers that the template fills from a row's cells.
   package var cellHeaders: Set<String> = []
+  /// The result field by which the final summary groups the results.
   package var summaryField: String?
   /// A `--fail-if` condition that needs a batch's statistics, and so cannot be evaluated on stored results.
   package var batchCondition: String?

@@ -10,6 +10,7 @@ package enum JobEvent: Sendable {
   case result(ArraySlice<UInt8>)
   /// All results received so far have been emitted, so the consumer should flush its buffer.
   case caughtUp
+  /// The job continues an unfinished earlier run.
   case resuming(startedAt: String)
   case startingOver(Restart)
   /// The coordinator no longer has the last run's batch. Of its rows without a result, `unknown` may have taken effect,
@@ -28,7 +29,7 @@ package enum JobEvent: Sendable {
   case possiblyTakenOver(by: String, rows: Int)
   /// What this run will send. Emitted only for a job that has run before.
   case planned(RerunSummary)
-  /// `--only-new` cannot know which rows the existing output covers.
+  /// The output file has content but the job has no stored state, so `--only-new` cannot know which rows were sent.
   case outputWithoutState
   /// The coordinator runs an older release that cannot apply changed settings to child tasks.
   case addedTasksKeepSettings
@@ -46,13 +47,14 @@ package struct RerunSummary: Equatable, Sendable {
   package internal(set) var changed = 0
   /// Kept rows whose uploaded file has changed.
   package internal(set) var changedFiles = 0
-  /// Rows whose cells have changed, but that count as sent because their request is the same as before.
+  /// Rows whose cells have changed, but that count as sent because their request is unchanged.
   package internal(set) var matchedByRequest = 0
   /// Kept rows whose cells have changed only in formatting, such as `007` to `7`.
   package internal(set) var respelled = 0
   /// Kept rows that did not succeed, but may have taken effect.
   package internal(set) var unsafe = 0
-  /// Stored failures that an ignored check turns into warnings.
+  /// Stored failures that `--ignore-check` turns into warnings. A check is a built-in test that fails a suspicious
+  /// response, such as a login page.
   package internal(set) var waived = 0
   /// Failures of an ignored check that remain failures, because they have no response for `--ok-if` to test.
   package internal(set) var untested = 0
@@ -60,16 +62,17 @@ package struct RerunSummary: Equatable, Sendable {
   package internal(set) var reassessed = 0
   /// Rows whose stored results lack the data to evaluate a new `--ok-if`.
   package internal(set) var unassessed = 0
-  /// Rows beyond `first` that are still to run.
+  /// Rows beyond the limit of `--first` that are still to run.
   package internal(set) var postponed = 0
   /// Rows with a result that were removed from the input since the last run.
   package internal(set) var removed = 0
   /// Crawled pages that were dropped because their row was removed, although other rows of their site may link to them.
   package internal(set) var sharedPages = 0
-  /// `--repeatable` is new, and the job does not start over.
+  /// Whether this run adds `--repeatable` to a job that keeps its stored results.
   package internal(set) var becomesRepeatable = false
   package internal(set) var wasFinished = false
-  /// The age of a finished job's oldest results; nil if the command asks only for what is missing.
+  /// The age of a finished job's oldest results; nil if the job is unfinished, or if the command asks only for missing
+  /// results.
   package internal(set) var age: Duration?
   package internal(set) var changedSettings: [String] = []
   /// A crawl's filters have changed, but its skipped links stay skipped.
@@ -82,6 +85,7 @@ package struct JobTotals: Equatable, Sendable {
   package internal(set) var failed = 0
   /// These also count as `failed`.
   package internal(set) var cancelled = 0
+  /// Results whose task may or may not have run.
   package internal(set) var unknown = 0
   /// Failures that are safe to resend, and that may succeed later or with other credentials.
   package internal(set) var worthRetrying = 0

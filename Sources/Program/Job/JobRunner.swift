@@ -6,7 +6,8 @@ import Loop
 /// submits the batches, and writes the output.
 ///
 /// The ledger is the job's state, with one entry for each input row and each child task that a result added. A round is
-/// one batch of the job. It is open until its results are folded (merged) into the ledger.
+/// one batch of the job. It is open until its results are folded (merged) into the ledger. A write is a task with side
+/// effects, and a row is due if this run must send it.
 ///
 /// Guarded by: the task that runs the job.
 package final class JobRunner {
@@ -16,7 +17,7 @@ package final class JobRunner {
     /// The totals are nil if no output was written.
     case suspended(JobTotals?, cause: any Error)
     case detached(batch: String)
-    /// Rows were to be resent, but the job had no failures and was forgotten.
+    /// The command asked to resend rows, but the job has no stored state, as after a run without failures.
     case nothingToResend
   }
 
@@ -24,6 +25,7 @@ package final class JobRunner {
   private let store: JobStore
   private let backend: any JobBackend
   private let emit: (JobEvent) -> Void
+  /// Emits results while the job runs; nil unless the job emits its results as events.
   private let feed: ResultFeed?
   /// Maps each task index in the last ended batch to its index in the output. Empty if they are the same.
   package private(set) var outputIndexes: [Int32] = []
@@ -50,8 +52,11 @@ package final class JobRunner {
     guard !job.isFresh, var ledger = try store.load(for: input),
       !RerunPlan.startsOver(ledger, input) || RerunPlan.onlyWaivesWrites(ledger, input)
     else { return nil }
+    // An older release computed request digests differently, and an earlier run may have mistaken the first row for
+    // headings. Correct both, so that the rows still match.
     try ReleasedIdentity.adopt(&ledger, by: &input, results: store.results)
     input.reconcileHeading(with: &ledger)
+    // Discard a finished job if the input is an unrelated job, or if the command only adds `--repeatable`.
     let isReplaced = RerunPlan.replacesWrites(ledger, input) || Repeatability.isOnlyChange(ledger, input)
     return ledger.rows.isEmpty || isReplaced ? nil : ledger
   }
@@ -72,6 +77,8 @@ package final class JobRunner {
       plan.count(ledger, in: &summary)
     }
     try checkConditions(ledger)
+    // Another client may have retried failed writes at the previous coordinator, which this run cannot check. A row's
+    // `batch` is nonzero if such retries are possible.
     if let coordinator = ledger.record.coordinator, !backend.isAt(coordinator) {
       let count = ledger.rows.count { $0.batch != 0 && $0.flags[.sideEffects] && $0.isDue(first: job.first) }
       if count > 0 { emit(.retriesUnknown(at: coordinator, rows: count)) }
@@ -79,6 +86,7 @@ package final class JobRunner {
     return summary
   }
 
+  /// Refuses a `--fail-if` condition that needs a batch's statistics, if the output would include stored results.
   private func checkConditions(_ ledger: JobLedger) throws(JobError) {
     guard let condition = job.batchCondition, ledger.rows.contains(where: { $0.isInOutput && !$0.isUnfinished })
     else { return }
@@ -108,6 +116,7 @@ package final class JobRunner {
     return (summary, try due.prefix(count).map { try input.task(at: Int(ledger.rows[$0].position)) })
   }
 
+  /// Sends the rows that are due, and writes all results to `output`.
   package func run(to output: any JobOutput) async throws -> Ending {
     var ledger = try storedLedger() ?? Self.newLedger()
     if !ledger.rows.isEmpty {
@@ -123,6 +132,7 @@ package final class JobRunner {
       }
       try await begin(&ledger, output)
     } else {
+      // An output without stored state comes from a run in which every row succeeded, so no failure is left to resend.
       guard output.isEmpty || !job.resend.ids.isEmpty || store.readableRecord() != nil else { return .nothingToResend }
       throw JobError.refusal("no earlier run is recorded for this output, so there is nothing to send again")
     }
@@ -148,10 +158,12 @@ package final class JobRunner {
   /// Deletes the files that the job no longer needs. Close the backend first.
   package func cleanUp() { store.prune() }
 
+  /// Whether the job's state can be deleted once every row has succeeded, because repeating the job would be harmless.
   private func isDisposable(_ ledger: JobLedger) -> Bool {
     !ledger.hasSideEffects && !input.hasWrites && !ledger.record.keepsResults && job.first == nil
   }
 
+  /// Throws `Restart` if a changed pagination or crawl option requires the job to start over.
   private func checkTraversal(_ ledger: JobLedger) throws {
     if try TraversalChange.restarts(ledger, input, results: store.results) { throw Restart.traversalChanged }
   }
@@ -160,6 +172,8 @@ package final class JobRunner {
     emit(.startingOver(restart))
     let old = exchange(&ledger, with: Self.newLedger()).record
     guard backend.hasOpenJournal else { return try await begin(&ledger, output) }
+    // The embedded coordinator is already running on the old job's journal. Cancel the old batch, and reuse the
+    // journal.
     if let batch = old.round?.batch, try await backend.exists(batch), try await !backend.state(of: batch).hasEnded {
       try await backend.cancel(batch)
     }
@@ -175,14 +189,16 @@ package final class JobRunner {
     }
     store.forget()
     store.prune(sparing: backend.hasOpenJournal ? store.journal(of: ledger.record) : nil)
-    // A run that left no state wrote a complete output.
+    // Without stored state, the existing output counts as complete, because only a successful run deletes its state.
     ledger.record.isOutputComplete = old?.isOutputComplete != false || output.isEmpty
     if !ledger.record.isOutputComplete { try store.commit(ledger) }
     _ = try plan(&ledger)
   }
 
-  /// Applies what has happened to the job's earlier batches on the cluster. Does nothing if the coordinator is
-  /// unreachable, because the job can still write its stored results.
+  /// Updates the ledger with what has happened to the job's earlier batches on the cluster, such as retries by other
+  /// clients. Does nothing if the coordinator is unreachable, because the job can still write its stored results.
+  ///
+  /// - Parameter waits: whether to wait for such retries to end.
   private func reconcile(_ ledger: inout JobLedger, isDryRun: Bool = false, waits: Bool = false) async throws {
     guard ledger.record.round == nil, !ledger.record.batches.isEmpty || !ledger.record.missing.isEmpty,
       job.coordinator != nil,
@@ -193,6 +209,8 @@ package final class JobRunner {
     if !isDryRun { try store.commit(ledger) }
   }
 
+  /// Prepares to continue a stored job. Resumes its open round if possible, and otherwise ends that round and plans
+  /// anew.
   private func continueJob(_ ledger: inout JobLedger) async throws {
     try checkTraversal(ledger)
     store.prune()
@@ -261,6 +279,7 @@ package final class JobRunner {
     return nil
   }
 
+  /// Writes the results so far to the output, and ends the run as suspended.
   private func suspend(_ partial: JobLedger, committed: inout JobLedger, _ output: any JobOutput, cause: any Error)
     async throws -> Ending
   {
@@ -270,6 +289,9 @@ package final class JobRunner {
     return .suspended(output.isFile ? totals : nil, cause: cause)
   }
 
+  /// Writes the results in `ledger` to the output. Keeps a backup before an incomplete output replaces a complete one.
+  ///
+  /// - Parameter committed: the ledger that is on disk. `ledger` may have further results that are not committed.
   private func export(_ ledger: JobLedger, committed: inout JobLedger, to output: any JobOutput) throws -> JobTotals {
     var export = try ResultExport(input, results: store.results())
     try output.begin()

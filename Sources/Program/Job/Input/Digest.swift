@@ -18,6 +18,7 @@ struct Digest: Hashable, Sendable {
 
   var text: String { String(bits, radix: 16) }
 
+  /// Returns a digest of both values, which depends on their order.
   func appending(_ other: Digest) -> Digest { Digest(bits: TaskKey.mix(TaskKey.mix(bits &+ 1) ^ other.bits)) }
 
   /// Adds a named member to the hash. The order of insertions does not matter.

@@ -6,21 +6,22 @@ package import JSON
 /// Finds the file names that several of a job's downloads would use.
 ///
 /// A store (a node's download destination) gives a name to the first download that asks for it, and a name with a hash
-/// suffix to the others. Nodes with local stores cannot see each other's files, so each affected task is marked: it
-/// lists the contested names in `save.shared_names`. A flow is a task with several steps.
+/// suffix to the others. Nodes with local stores cannot see each other's files, so the job must find these conflicts.
+/// It marks each affected task by listing the contested names in `save.shared_names`.
 package struct DownloadNames: Sendable {
   private struct File {
     let store: String
     let path: String
     let name: String
-    /// Whether marking the task can give the file another name. A flow step's own `save` cannot be marked, because that
-    /// would change the request hash that identifies the owner of the flow's files.
+    /// Whether marking the task can give the file another name. This is false for a `save` in a step of a flow (a
+    /// multi-step task), because marking the step would change the request hash that identifies the owner of the flow's
+    /// files.
     let isRenamable: Bool
   }
 
   /// A download's request for a path.
   private struct Claim {
-    /// A part of the request's digest.
+    /// The low 32 bits of the request's digest.
     let request: UInt32
     let isRenamable: Bool
   }
@@ -29,10 +30,12 @@ package struct DownloadNames: Sendable {
   /// these.
   private static let maxPaths = 10_000_000
   private static let maxStores = 64
+  /// Tasks without these bytes save nothing, and are skipped without parsing.
   private static let marker = Array("\"save\"".utf8)
 
   /// For each path, the first download that cannot be renamed, or else the first download.
   private var claims: [Digest: Claim] = [:]
+  /// The digests of the contested paths that marking resolves.
   private var shared: Set<Digest> = []
   /// The stores of the downloads that can be marked.
   package private(set) var stores: Set<String> = []
@@ -53,6 +56,7 @@ package struct DownloadNames: Sendable {
         if claims.count < Self.maxPaths { claims[key] = claim }
         continue
       }
+      // Identical requests download the same file, so they do not conflict.
       guard earlier.request != request else { continue }
       if earlier.isRenamable || file.isRenamable {
         share(file.path)
@@ -102,24 +106,29 @@ package struct DownloadNames: Sendable {
       guard flow.requests.allSatisfy({ $0["save"] == nil }) else {
         return flow.requests.compactMap { file(flow.url(of: $0), of: $0, $0["save"], isMarkable: false) }
       }
+      // No step has its own `save`, so the flow's `save` applies to each GET step and to the last step.
       let saved = flow.requests.dropLast().filter { $0["get"] != nil } + flow.requests.suffix(1)
       return saved.compactMap { file(flow.url(of: $0), of: $0, args[FlowOverrides.name]?["save"]) }
     case .http, nil: return []
     }
   }
 
+  /// Returns the file that a request saves; nil if it saves none, or if its name is not known in advance.
   private static func file(
     _ url: String?, of request: JSONValue, _ save: JSONValue?, isMarkable: Bool = true, isMarkdown: Bool = false
   ) -> File? {
     guard let store = save?["store"]?.string, var url else { return nil }
+    // Normalize the URL unless the fast parser accepts it.
     if url.withUTF8({ PlainURL.authority(of: $0.span) }) == nil {
       // A flow's URL may start with a variable.
       if url.hasPrefix("{{") { url = "http://host/" + url }
       url = ParsedURL(url)?.text ?? url
     }
+    // Arguments in `query` give the URL a query string, which can affect the file name.
     if request["query"]?.members?.contains(where: { !$0.value.isNull && $0.value.elements?.isEmpty != true }) == true {
       url += "?"
     }
+    // A path that still contains a `{{` placeholder is known only when the task runs.
     guard let target = try? SavePath(save?["path"]?.string ?? "", url: url, owner: "", isMarkdown: isMarkdown),
       let name = target.plainName,
       case let path = target.path(of: name), !path.utf8.contains(UInt8(ascii: "{")) || !path.contains("{{")

@@ -3,9 +3,9 @@ import Messages
 import Tables
 
 /// The digests and traits of one row of a job's current input. A rerun compares them with the stored rows to decide
-/// what to send.
+/// what to send. A write is a task with side effects.
 struct InputRow: Sendable {
-  /// Zero without an id column.
+  /// The digest of the row's id; zero without an id column.
   var id = Digest()
   /// The digest of the row's cells, or of its whole task in a file of tasks.
   var content: Digest
@@ -17,7 +17,7 @@ struct InputRow: Sendable {
   var normalized = NormalizedRow()
   /// Whether the id is a number such as `1.1`, for which trailing zeros matter.
   var hasFractionalID = false
-  /// A hash of the task's `id` and `meta`, which its result repeats.
+  /// A hash of the task's `id` and `meta`, which are copied into its result.
   var echo: UInt32 = 0
   /// The parts of the response that the output shows.
   var shown = FetchPlan.Wants()
@@ -28,12 +28,14 @@ struct InputRow: Sendable {
   var isNonRepeatable = false
   /// Whether the task is an `http` task with GET or HEAD.
   var isRead = false
+  /// Whether the task's result may add child tasks, as a crawl does.
   var mayAddTasks = false
   /// Whether `--resend` lists the row's id.
   var isChosen = false
-  /// The ignored checks whose stored failures become warnings.
+  /// The checks that `--ignore-check` disables, so that their stored failures become warnings. A check is a built-in
+  /// test that fails a suspicious response, such as a login page.
   var waived = CheckSet()
-  /// Whether the task is a write with an `ok_if` condition. A failed check ends such a task before the condition is
-  /// tested, and stores no response.
+  /// Whether the task is a write with an `ok_if` condition. If a check has failed such a task, no response was stored,
+  /// so the condition cannot be tested later.
   var needsResponse = false
 }

@@ -4,12 +4,14 @@ import JSON
 /// Adds a job's defaults to a task that lacks them: the number of attempts, a rate or concurrency limit, and `want`,
 /// which lists the parts of the response that the result's `value` includes.
 struct JobDefaults {
+  /// A set of response parts, such as status, headers and body.
   typealias Wants = FetchPlan.Wants
 
   /// Maps each member of a result's `value` to the response part that produces it.
   static let parts: [String: Wants] = [
     "body": .body, "body_base64": .body, "json": .json, "headers": .headers, "bytes": .bytes, "timing_ms": .timing,
   ]
+  /// Each response part and its name in `want`.
   private static let names: [(Wants, String)] = [
     (.body, "body"), (.bytes, "bytes"), (.headers, "headers"), (.json, "json"), (.status, "status"),
     (.timing, "timing"), (.html, "html"),
@@ -17,7 +19,8 @@ struct JobDefaults {
   /// All parts but `json`, which the job parses from the body later. With `json`, the node would discard a response
   /// that is not JSON.
   private static let wholeResponse: Wants = [.status, .headers, .body, .bytes, .timing]
-  /// The `want` that `--rows` gives a task, with and without `--next`.
+  /// The `want` that `--rows` (which splits each JSON response into output rows) gives a task, with and without
+  /// `--next`.
   private static let splitWants: [JSONValue?] = [#"["status","json"]"#, #"["status","json","headers"]"#].map {
     JSONValue(trusted: ArraySlice($0.utf8))
   }
@@ -49,19 +52,24 @@ struct JobDefaults {
     }
   }
 
+  /// Appends the task with its defaults to `line`.
+  ///
   /// - Returns: the parts of the response that the output shows, and those that the task fetches. Both are empty if the
   ///   task decides that itself.
   func apply(to task: TaskOutline, hasSideEffects: Bool, into line: inout [UInt8]) -> (shown: Wants, fetched: Wants) {
     let isSplit = job.splitsResponses && Self.splitWants.contains(task.args?["want"]) && task.args?["save"] == nil
-    // Keep the whole response of a write. Even a repeatable POST may have cost money.
+    // Keep the whole response of a write (a task with side effects). Even a repeatable POST may have cost money.
     let keepsAll = (hasSideEffects || job.isRepeatable && task.isWrite) && job.stateDirectory != nil
     guard isSplit, keepsAll, !task.mayAddTasks, let args = task.args else {
       return write(task, isSplit: isSplit, keepsAll: keepsAll, into: &line)
     }
+    // Remove the `want` that `--rows` has set, so that the task can fetch the whole response.
     let whole = TaskOutline(JSONValue(trusted: task.bytes).setting("args", to: args.setting("want", to: nil)))
     return write(whole, isSplit: true, keepsAll: true, into: &line)
   }
 
+  /// Appends the task's JSON to `line`. The defaults are spliced in after the opening braces of the task and its
+  /// `args`.
   private func write(_ task: TaskOutline, isSplit: Bool, keepsAll: Bool, into line: inout [UInt8])
     -> (shown: Wants, fetched: Wants)
   {
@@ -73,6 +81,7 @@ struct JobDefaults {
       line += rest
       return isSplit ? ([.status, .json], [.status, .json]) : ([], [])
     }
+    // The parts that a task returns if it has no `want`.
     let usual: Wants = task.parsesBody ? .status : .status.union(.body)
     let shown =
       isSplit ? [.status, .json, .headers] : columnWants?.union(summaryWants) ?? defaultWants(for: task) ?? usual
@@ -101,8 +110,9 @@ struct JobDefaults {
   private func appendLimit(of task: TaskOutline, to line: inout [UInt8]) {
     guard !task.hasLimit, !job.limit.isNull else { return }
     let hasHost = task.kind == .http || FetchKind.host(type: task.type.string ?? "", args: task.args) != nil
-    // An adaptive limit learns from responses, so tasks without a URL get only one that was asked for.
+    // An adaptive limit learns from responses, so a task without a URL gets a limit only if the user has specified one.
     guard hasHost || job.hasExplicitLimit else { return }
+    // The rate-limit key decides which tasks share the limit: those of one host, or all tasks of this run.
     if !task.hasKey { line += (hasHost ? "\"key\":\"@host\"," : "\"key\":\"run\",").utf8 }
     line += "\"limit\":".utf8
     line += job.limit.bytes

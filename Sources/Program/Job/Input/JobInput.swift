@@ -9,9 +9,10 @@ package import Tables
 /// All tasks of a job, one for each input row. They are read before any is sent, because the handling of one depends on
 /// the others.
 ///
-/// For a job with state on disk, it also computes the digests with which a rerun recognizes rows. A role is a category
-/// of a task's parts, such as request, credentials or timeout. A write is a task with side effects, a flow is a task
-/// with several steps, and a listing is a paginated request.
+/// For a job with state on disk, this type also computes the digests with which a rerun recognizes rows.
+///
+/// A role is a category of a task's parts, such as request, credentials or timeout. A write is a task with side
+/// effects. A flow is a task with several steps.
 package struct JobInput: Sendable {
   typealias Role = TaskParts.Role
 
@@ -23,28 +24,33 @@ package struct JobInput: Sendable {
   let job: JobDescription
   /// The tasks, one per line, with the job's defaults applied.
   let lines = LineFile()
-  /// For the first rows, an object with the parts of the request, or an empty line if that is not to be stored.
+  /// One line for each row: a JSON object with the parts of its request, or an empty line if the request is not stored.
+  /// Trailing empty lines are omitted.
   let descriptions = LineFile()
   private(set) var rows: [InputRow] = []
   /// The digest of all requests and their credentials, in order.
   private(set) var requests = Digest()
   /// Like `requests`, but without the first row.
   private var laterRequests = Digest()
-  /// The digest of the first task's type, method and origin.
+  /// The digest of the first task's type, method and URL origin. A different value suggests a different job.
   private(set) var target = Digest()
-  /// For each role in which all tasks agree, their parts.
+  /// The settings that are the same in all tasks, by role.
   private(set) var sharedParts: [Role: JSONValue] = [:]
+  /// Whether the input is a file of JSON tasks instead of a table.
   private(set) var isTaskFile = false
   /// Whether any task has `ok_if`.
   private(set) var hasConditions = false
-  /// Whether any task starts a listing or a crawl.
+  /// Whether any task starts a paginated request or a crawl.
   package private(set) var hasPages = false
   /// The ids to resend that no row has.
   private(set) var unmatchedIDs: Set<String>
 
   package private(set) var count = 0
   package private(set) var hasSideEffects = false
+  /// Whether any task changes data on a server. Unlike `hasSideEffects`, this includes PUT and DELETE, which are safe
+  /// to retry.
   package private(set) var hasWrites = false
+  /// Whether any flow has a `wait_until` step.
   package private(set) var hasTimedFlows = false
   package private(set) var hasOnlyFlows = true
   /// Whether results may add child tasks, in which case `count` says nothing about the job's size.
@@ -54,7 +60,8 @@ package struct JobInput: Sendable {
   /// Nil if no task sets a timeout.
   package private(set) var longestTimeout: Duration?
   package private(set) var hasUploads = false
-  /// Empty for an in-process run, where all downloads go to one directory that shows any name conflict.
+  /// Finds conflicting file names. Empty for an in-process run, where all downloads go to one directory, so the node
+  /// detects conflicts itself.
   package private(set) var downloadNames = DownloadNames()
   /// Whether the cluster supports `save.shared_names`, and some download may need it.
   package var marksSharedNames = false
@@ -66,6 +73,7 @@ package struct JobInput: Sendable {
   private var formerHeading = FormerHeading()
   private let defaults: JobDefaults
   private var parts: TaskParts
+  /// Recognizes tasks that differ from an earlier one only in URL and id, which saves parsing them.
   private var variants = URLVariants()
   /// The outline of the task that `variants` compares later tasks with.
   private var model: TaskOutline?
@@ -77,6 +85,7 @@ package struct JobInput: Sendable {
   private var digests = Role.allCases.map { _ in Digest() }
   /// The number of lines in `descriptions`.
   private var describedRows = 0
+  /// A buffer that all tasks reuse.
   private var line: [UInt8] = []
 
   package init(_ job: JobDescription) {
@@ -114,21 +123,25 @@ package struct JobInput: Sendable {
     return job.resend.changedFiles ? digest.appending(Digest("changed")) : digest
   }
 
+  /// Adds the task of the next input row.
+  ///
   /// - Parameters:
   ///   - content: the digest of the row's cells; nil in a file of tasks.
-  ///   - former: the row's digests if the first row is read as headings (see `FormerHeading`). Either all rows have it,
-  ///     or none.
+  ///   - normalized: a digest of the cells that ignores their formatting.
+  ///   - former: the digests that the row had if an earlier run mistook the first row for headings. Either all rows
+  ///     have them, or none.
   package mutating func add(
     _ json: JSONValue, content: UInt64?, normalized: NormalizedRow? = nil,
     former: (content: OnceKey, normalized: NormalizedRow)? = nil
   ) throws(JobError) {
     let task = outline(of: json)
-    // The coordinator would drop it too, and then results would not match the rows by index.
+    // Drop a duplicate here. The coordinator would drop it too, and then results would not match the rows by index.
     if let once = task.once, !onceKeys.insert(OnceKey(once.utf8)).inserted { return duplicates += 1 }
     count += 1
     guard task.type.kind == .string else {
       throw JobError("task \(count) has no \"task\" type; rows need --template or --format rows")
     }
+    // A placeholder stands for an invalid row and sends no request, so it needs no idempotency key.
     let isKeyed = job.idempotencyHeader != nil && !task.isPlaceholder
     guard !isKeyed || task.kind == .http && !task.mayAddTasks else {
       throw .refusal("--idempotency-header needs one request for each row, but row \(count) may send several")
@@ -181,6 +194,8 @@ package struct JobInput: Sendable {
   }
 
   /// Makes the content of uploaded files a part of their rows' requests. Call it after the last task.
+  ///
+  /// - Parameter version: returns text that changes with the file's content; nil if the file cannot be read.
   package mutating func digestUploads(version: (StoredFile) async throws -> String?) async throws {
     guard hasUploads else { return }
     let reader = LineFile.Reader(lines)
@@ -195,6 +210,7 @@ package struct JobInput: Sendable {
     }
   }
 
+  /// Computes the row's digests, stores the text of its request if needed, and updates the digests of the whole input.
   private mutating func identify(_ task: TaskOutline, content: UInt64?) throws(JobError) -> InputRow {
     var digests = exchange(&self.digests, with: [])
     defer { self.digests = digests }
@@ -210,6 +226,7 @@ package struct JobInput: Sendable {
     }
     line = description.bytes
     if isDescribed {
+      // Pad with empty lines for the rows that were not described.
       for _ in exchange(&describedRows, with: count)..<count - 1 { try descriptions.append([]) }
       try descriptions.append(line[...])
     }
@@ -221,10 +238,12 @@ package struct JobInput: Sendable {
     row.isNonRepeatable = task.isRepeatable == false
     row.isRead = task.isRead && task.kind == .http
     row.mayAddTasks = task.mayAddTasks
+    // Ignored checks have the role `remedies` (settings that fix a failure), so most tasks can skip this parsing.
     if digests[Role.remedies.rawValue] != Digest() { row.waived = Waiver.checks(of: task) }
     row.needsResponse = task.hasCondition && !task.isRead && !task.mayAddTasks
     row.echo = UInt32(truncatingIfNeeded: task.echo.bits)
     if let column = job.idColumn {
+      // An empty id has 2 bytes, its quotes.
       if let id = task.id, id.bytes.count > 2 {
         row.id = Digest(id.string ?? id.text)
         row.hasFractionalID = task.isWrite && NumberSpelling(id.bytes.dropFirst().dropLast())?.hasFraction == true
@@ -241,11 +260,13 @@ package struct JobInput: Sendable {
     isTaskFile = content == nil
     requests = requests.appending(authorized)
     if count > 1 { laterRequests = laterRequests.appending(authorized) }
+    // The last role, `remedies`, is left out because its parts are also in `other`.
     tasksDigest = digests[...Role.other.rawValue].reduce(tasksDigest) { $0.appending($1) }
       .appending(row.content).appending(row.id).appending(task.echo).appending(task.scheduling)
     return row
   }
 
+  /// Keeps in `sharedParts` only the roles in which this task agrees with the first one.
   private mutating func compareSettings(of task: TaskOutline, _ digests: [Digest]) {
     guard firstDigests.isEmpty else {
       for role in Role.settings where digests[role.rawValue] != firstDigests[role.rawValue] { sharedParts[role] = nil }
@@ -285,6 +306,7 @@ package struct JobInput: Sendable {
     }
   }
 
+  /// Makes the stored rows match the input if an earlier run mistook the first row for headings.
   mutating func reconcileHeading(with ledger: inout JobLedger) {
     let heading = formerHeading
     heading.reconcile(&ledger, with: &rows, dateOrder: dateOrder)

@@ -10,13 +10,14 @@ import Messages
 struct JobSettings: Equatable, Sendable {
   typealias Role = TaskParts.Role
 
+  /// Each role's key in the stored JSON, and its name in messages.
   private static let roles: [(role: Role, key: String, label: String?)] = [
     (.credentials, "credentials", "the credentials"), (.timeout, "timeout_s", "--timeout"),
     (.attempts, "attempts", "--attempts"), (.proxy, "proxy", "--proxy"), (.filters, "context", "the crawl's filters"),
     (.remedies, "args", nil),
   ]
 
-  /// A role is absent if it is unknown, or differs between tasks.
+  /// For each role, the digest of each setting by name. A role is absent if it is unknown, or differs between tasks.
   private var digests: [Role: [String: Digest]] = [:]
 
   init() {}
@@ -37,6 +38,7 @@ struct JobSettings: Equatable, Sendable {
     }
   }
 
+  /// Whether all tasks have the same credentials.
   var sharesCredentials: Bool { digests[.credentials] != nil }
 
   var ignoredChecks: Digest? { digests[.remedies]?[CheckSet.argument] }
@@ -47,6 +49,7 @@ struct JobSettings: Equatable, Sendable {
     return own != others
   }
 
+  /// The names of the changed settings, for messages.
   func changes(since old: JobSettings) -> [String] {
     Self.roles.filter { differs(in: $0.role, from: old) }.compactMap(\.label) + changedRemedies(since: old)
   }
@@ -61,6 +64,7 @@ struct JobSettings: Equatable, Sendable {
   /// `values`.
   func amendment(to values: [Role: JSONValue]) -> TaskAmendment {
     let new = JobSettings(values: values)
+    // The role's new value: null to remove the setting, and nil to leave it unchanged.
     func changed(_ role: Role) -> JSONValue? {
       let value = values[role]?.members?.first?.value
       return digests[role] == nil ? value : differs(in: role, from: new) ? value ?? .null : nil

@@ -6,8 +6,8 @@ import Tables
 /// Finds the input row of `crawl FILE` that a crawled page belongs to. Each row has a start URL.
 ///
 /// Rows of one site share the site's pages, and each page is requested only once. So if a page's own row was removed
-/// from the input, the page passes to another row of that site, whose path contains the page or the start URL that led
-/// to it.
+/// from the input, the page passes to another row of that site. That row's directory must contain the page, or the
+/// start URL that led to it.
 struct SiteRows {
   /// Whether a stored page stays in the output.
   enum Fate {
@@ -23,6 +23,7 @@ struct SiteRows {
   /// The same offsets, keyed by the innermost directory of the start URL.
   private var byDirectory: [Digest: Int] = [:]
   private var sites: Set<OnceKey> = []
+  /// The canonical keys of the start URLs. `.second` names the revision of the canonicalization rules.
   private var startURLs: Set<OnceKey> = []
   private let tasks: LineFile.Reader
 

@@ -18,14 +18,17 @@ struct TaskOutline {
   private(set) var once: String?
   private(set) var attempts: JSONValue?
   private(set) var timeout: JSONValue?
-  /// The digest of `id` and `meta`, which the task's result repeats.
+  /// The digest of `id` and `meta`, which are copied into the task's result.
   private(set) var echo = Digest()
   private var echoWithoutID = Digest()
   /// The digest of the fields that decide where and how the task runs.
   private(set) var scheduling = Digest()
+  /// Whether the task has a rate-limit key.
   private(set) var hasKey = false
   private(set) var hasLimit = false
+  /// The path in the `body_file` argument.
   private(set) var uploadedPath: String?
+  /// Whether the task uploads files with the `files` argument.
   private(set) var hasFiles = false
   private(set) var hasURL = false
   private(set) var hasBodyLimit = false
@@ -37,9 +40,11 @@ struct TaskOutline {
   private(set) var isRead = true
   /// Whether the task is safe to run twice; nil if only the nodes know.
   private(set) var isRepeatable: Bool?
+  /// Whether the task's result may add child tasks, as a crawl does.
   private(set) var mayAddTasks = false
   /// Whether the flow has a `wait_until` step.
   private(set) var hasTimedStep = false
+  /// Whether the flow adds a child task that has side effects.
   private var addsSideEffects = false
   private var hasWritingStep = false
 
@@ -47,7 +52,8 @@ struct TaskOutline {
   var choosesValue: Bool { traits.contains(.choosesValue) }
   var parsesBody: Bool { traits.contains(.parsesBody) }
   var hasSideEffects: Bool { isRepeatable != true || addsSideEffects }
-  /// Includes PUT and DELETE, which may run twice, but would undo later edits on the server.
+  /// Whether the task changes data on the server. Unlike `hasSideEffects`, this includes PUT and DELETE, which are safe
+  /// to retry, but would undo later edits if a rerun repeated them.
   var isWrite: Bool { hasSideEffects || !isRead || hasWritingStep }
   /// Whether the task uploads or downloads a file. Without a `timeout`, only an idle connection ends such a transfer.
   var transfersFile: Bool { uploadedPath != nil || hasFiles || choosesValue && args?["save"] != nil }
@@ -97,6 +103,7 @@ struct TaskOutline {
     switch kind {
     case .http: readRequest()
     case .flow: readFlow()
+    // Apart from these built-in types, any task type may add tasks.
     case nil: mayAddTasks = !["echo", "sleep", "fail"].contains(type.string)
     }
     guard isRepeatable == nil else { return }

@@ -9,6 +9,7 @@ import Messages
 /// Added tasks are child tasks that a result creates, such as a crawl's pages.
 struct TaskParts {
   enum Role: Int, CaseIterable {
+    /// `filters` are a crawl's URL filters, and `other` has all remaining settings.
     case request, credentials, timeout, attempts, proxy, filters, other
     /// Settings that error messages suggest as a fix, and that a rerun passes on to added tasks. Each is also in
     /// `other`.
@@ -26,6 +27,7 @@ struct TaskParts {
   private static let attemptsName = name("attempts")
 
   private let saveLocation: String?
+  /// The lowercased names of the headers whose values come from a row's cells.
   private let cellHeaders: Set<String>
   /// Caches each header name's classification, which costs more than processing the remainder of a row.
   private var headers: [Digest: (name: ArraySlice<UInt8>, isCredential: Bool)] = [:]
@@ -44,6 +46,7 @@ struct TaskParts {
     }
   }
 
+  /// Calls `visit` with the role, name and value of each part. A flow is a task with several steps.
   mutating func forEach(of task: TaskOutline, _ visit: Visitor) {
     if let timeout = task.timeout { visit(.timeout, Self.timeoutName, timeout) }
     if let attempts = task.attempts { visit(.attempts, Self.attemptsName, attempts) }
@@ -77,6 +80,7 @@ struct TaskParts {
       case .save where value.kind == .object:
         visit(.request, key.raw, .string((saveLocation ?? "") + (value["path"]?.string ?? "")))
         if let sum = value["sha256"] { visit(.request, Self.name("sha256"), sum) }
+        // If the run has its own save location, that identifies the destination, and the store's name does not matter.
         visit(saveLocation == nil ? .request : .other, Self.name("store"), value["store"] ?? .null)
       // `rows` is left out because it comes from `--rows`, which affects only the output.
       case .next where value.kind == .object:
@@ -133,6 +137,7 @@ struct TaskParts {
     if task.mayAddTasks { visit(.request, name, .bool(true)) }
   }
 
+  /// Returns the URL without its user info and its credential parameters' values, and visits those as credentials.
   private static func withoutCredentials(url: JSONValue, _ visit: Visitor) -> JSONValue {
     guard mayHaveCredentials(url.bytes), let text = url.string else { return url }
     var base = text.prefix { $0 != "?" }
@@ -156,6 +161,7 @@ struct TaskParts {
     url.withUnsafeBufferPointer { bytes in
       bytes.indices.dropFirst(2).contains { index in
         guard bytes[index] == UInt8(ascii: "=") else { return bytes[index] == UInt8(ascii: "@") }
+        // Setting bit 0x20 lowercases an ASCII character.
         let last = bytes[index - 1] | 0x20
         return bytes[index - 2] | 0x20 == UInt8(ascii: "e") && (last == UInt8(ascii: "y") || last == UInt8(ascii: "n"))
       }

@@ -66,7 +66,7 @@ package final class TaskSource: @unchecked Sendable {
 
   // MARK: Properties
 
-  /// Says which format was detected; nil for JSON that is sent unchanged.
+  /// A message that says which format was detected; nil for JSON that is sent unchanged.
   package var note: String? {
     let parts = maker.map { [buffer.stage.note, $0.note].compactMap(\.self) } ?? []
     return parts.isEmpty ? nil : parts.joined(separator: ": ").printable
@@ -74,14 +74,18 @@ package final class TaskSource: @unchecked Sendable {
 
   /// Whether `nextEncodedLines` returns gzip.
   package var isCompressed: Bool { maker == nil && buffer.isGzip }
-  /// The number of invalid lines that have become failing tasks so far, under `skipsInvalid`.
+  /// The number of invalid lines that `--skip-invalid` has turned into failing tasks so far.
   package var invalidCount: Int { maker?.invalid.count ?? 0 }
   /// The latest row's line number; nil for JSON input, where each line is one task.
   package var lineNumber: Int? { maker?.isText == false ? maker?.line : nil }
-  /// If `digestsRows` is set, the digest of each row that `nextLines` has just returned. Empty for a file of tasks.
+  /// The digest of each row that `nextLines` has just returned, if the options set `digestsRows`. Empty for a file of
+  /// tasks.
   package var rowDigests: [OnceKey] { maker?.rowDigests ?? [] }
+  /// Like `rowDigests`, but ignoring how a spreadsheet formats the cells.
   package var normalizedRows: [NormalizedRow] { maker?.normalizedRows ?? [] }
+  /// The digests that those rows had if an earlier run mistook the first row for headings.
   package var formerRows: [(content: OnceKey, normalized: NormalizedRow)] { maker?.formerRows ?? [] }
+  /// Whether an earlier run may have made that mistake.
   package var hasFormerHeading: Bool { maker?.hasFormerHeading ?? false }
   package var dateOrder: DateOrder { maker?.dateOrder ?? DateOrder() }
 
@@ -94,7 +98,7 @@ package final class TaskSource: @unchecked Sendable {
   /// - Parameter batchName: replaces the document's own name.
   /// - Returns: the body, and also the file's raw bytes if they are that body compressed with gzip.
   package func document(batchName: String? = nil) async throws(JobError) -> (body: [UInt8], gzip: [UInt8]?)? {
-    // An item is any JSON value, so a document of items would look like one item.
+    // A pool item can be any JSON value, so a document of items would look like one item.
     guard !options.order.makesItems, maker?.isText ?? !(options.allowsEmpty && InputForm.isEmpty(buffer.text)),
       try InputForm(of: buffer.name, head: maker?.head ?? buffer.text) == .document
     else { return nil }
@@ -140,6 +144,7 @@ package final class TaskSource: @unchecked Sendable {
 
   // MARK: Detecting the format
 
+  /// Makes each task's id the value of this column. A file of tasks has no columns, so it allows only `id`.
   private func assignIDs(from column: String) throws(JobError) {
     var plain = TaskMaker.Options()
     plain.format = options.order.format
@@ -151,7 +156,7 @@ package final class TaskSource: @unchecked Sendable {
     }
   }
 
-  /// The next stage, if the text begins a zip archive or a sitemap.
+  /// Returns a stage that unwraps the input if that is a zip archive or a sitemap; otherwise nil.
   private func container(in input: InputFile) async throws(JobError) -> (any InputStage)? {
     if buffer.stage === input, ZipArchive.begins(buffer.text) {
       return try await ArchiveStage(buffer, in: input, sheet: options.order.sheet, on: loop)
@@ -160,7 +165,8 @@ package final class TaskSource: @unchecked Sendable {
     return allowsSitemap && SitemapReader.begins(buffer.text) ? SitemapStage(buffer, name: name) : nil
   }
 
-  /// Nil if the maker would change nothing.
+  /// Creates the converter from rows to tasks, and decides whether the first line is a heading. Returns nil if the
+  /// input needs no conversion.
   private func chooseMaker() throws(JobError) -> TaskMaker? {
     let head = buffer.text.prefix(TableLimits.headBytes)
     let isWhole = buffer.text.count < TableLimits.headBytes

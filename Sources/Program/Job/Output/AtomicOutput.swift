@@ -40,6 +40,7 @@ final class AtomicOutput {
     writer = ResultWriter(choice, output, emit: emit)
   }
 
+  /// Keeps the existing output as a backup, at most once. Uses a hard link, or a copy if that fails.
   func keepPrevious() throws(JobError) {
     guard !isEmpty, !exchange(&hasKeptPrevious, with: true) else { return }
     let previous = PreviousOutput(of: name, in: directory)
@@ -49,6 +50,7 @@ final class AtomicOutput {
     emit(.keptPrevious(name: previous.name))
   }
 
+  /// Replaces the output with the new file.
   func publish() throws(JobError) {
     guard let writer, let replacement else { preconditionFailure("an output is published before it has begun") }
     writer.end()

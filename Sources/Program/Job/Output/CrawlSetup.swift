@@ -2,7 +2,7 @@ import Clockwork
 package import JSON
 
 /// The successful result of a crawl's helper task, which read robots.txt or a sitemap, checked a link, or requested
-/// nothing. Such a result is not a page, so `crawl` leaves it out of its output and its counts.
+/// nothing. Such a setup result is not a page, so `crawl` leaves it out of its output and its counts.
 package struct CrawlSetup {
   /// The number of such results.
   package struct Counts {
@@ -25,8 +25,10 @@ package struct CrawlSetup {
     }
   }
 
+  /// The result's `value`.
   private let value: JSONValue
 
+  /// Returns nil unless `line` is the result of a helper task.
   package init?(_ line: ArraySlice<UInt8>) {
     guard line.firstMatch(of: Self.marker) != nil, let value = (try? JSONValue.parse(line))?["value"],
       value["crawl"] != nil
@@ -36,6 +38,7 @@ package struct CrawlSetup {
 
   private static let marker = Array("\"crawl\":".utf8)
 
+  /// Whether this is the result of a seed, whose job is to read robots.txt.
   package var isSeed: Bool { value["crawl"]?.isString("robots") == true }
 
   /// Messages for the user about origins that are not crawled.

@@ -5,7 +5,7 @@ package protocol ResultObserver: AnyObject {
   /// Called before the complete set of results is passed to `add`. Some of them may have been passed before.
   func begin()
   func add(_ result: ArraySlice<UInt8>)
-  /// The result without the parts that are meant only for this observer.
+  /// Returns the result as the output should show it, without the parts that are meant only for this observer.
   func shown(_ result: ArraySlice<UInt8>) -> ArraySlice<UInt8>
 }
 

@@ -9,7 +9,8 @@ package struct OutputChoice: Equatable, Sendable {
   package var columns: [String]?
   /// Whether the results are a crawl's. The output then omits helper tasks, such as reading robots.txt (`CrawlSetup`).
   package var isCrawl = false
-  /// The results are those of `crawl FILE`, so each item gets the column `meta.site`.
+  /// Whether the results are those of `crawl FILE`, which crawls one site per input row. Each row of `--each` then gets
+  /// the column `meta.site`.
   package var hasSites = false
   /// Whether the output keeps the input's columns, which are the members of `meta`. They come first, and the rows are
   /// in input order.
@@ -33,6 +34,7 @@ package struct OutputChoice: Equatable, Sendable {
   }
 
   /// Whether rows must keep the order of the input, so that repeating a job gives the same file.
+  // `path ?? "-" != "-"` tests whether the output is a file.
   package var needsInputOrder: Bool { keepsColumns && !hasSites || split != nil && path ?? "-" != "-" }
 
   /// A spreadsheet needs a byte order mark in a file. A program that reads a pipe would treat the mark as part of the

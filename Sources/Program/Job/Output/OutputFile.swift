@@ -10,7 +10,7 @@ package final class OutputFile: @unchecked Sendable {
 
   package let isStandardOutput: Bool
   let file: File
-  /// Whether this command created the file, and must remove it because no output has begun.
+  /// Whether this command created the file and has not begun to write it. Such a file is removed at the end.
   private var isUnused: Bool
   @exclusivity(unchecked) private var pending: [UInt8] = []
   /// The first error, after which nothing more is written. The batch continues regardless.

@@ -6,13 +6,14 @@ import Loop
 /// file invalidates the mark, and the file is then treated as the user's.
 struct PreviousOutput {
   private static let infixes = ["previous"] + (2...9).map { "previous-\($0)" }
-  /// The last resort. A file with this infix is always replaced, which bounds the number of backups on a file system
-  /// without extended attributes.
+  /// The infix to use if all others are taken. A file with this infix is always replaced, which bounds the number of
+  /// backups on a file system without extended attributes.
   private static let reservedInfix = "ignareo-previous"
 
   let name: String
   let path: String
 
+  /// Chooses the backup's name: that of an earlier backup, or else the first unused one.
   init(of output: Substring, in directory: Substring) {
     let candidates = Self.infixes.map { PreviousOutput(output, directory, infix: $0) }
     self =
@@ -26,7 +27,7 @@ struct PreviousOutput {
     path = directory + name
   }
 
-  /// Allows a later run to replace the file. If this fails, that run takes another name.
+  /// Marks the file as a backup, which allows a later run to replace it. If this fails, that run chooses another name.
   func mark() { version.map(attribute.set) }
 
   private var attribute: ExtendedAttribute { ExtendedAttribute("user.ignareo.previous", of: path) }

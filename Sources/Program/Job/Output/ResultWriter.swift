@@ -3,7 +3,7 @@ package import Messages
 
 /// A message about the output for the user.
 package enum OutputEvent: Sendable {
-  /// See `OutputChoice.formatNote`.
+  /// A notice that the file's extension suggests another format.
   case formatNote(String)
   /// A finding about the results, which may come while a progress bar is shown.
   case remark(String)
@@ -30,6 +30,7 @@ package final class ResultWriter: @unchecked Sendable {
   private var pages: PageWriter?
   @exclusivity(unchecked) private var rows: ResultRows?
   @exclusivity(unchecked) private var pager: (any ResultPager)?
+  /// Detects `--extract` and `--each` selectors that match nothing.
   @exclusivity(unchecked) private var selectors = SelectorWatch()
   /// A buffer that all rows reuse.
   @exclusivity(unchecked) private var row: [UInt8] = []
@@ -58,6 +59,7 @@ package final class ResultWriter: @unchecked Sendable {
   /// Whether the writer parses the lines, which must then be valid JSON.
   package var parsesLines: Bool { rows?.isVerbatim != true }
 
+  /// Whether splitting the results gave no rows although some were expected.
   var hasMissedRows: Bool { pages?.hasMissedRows ?? false }
 
   /// The warnings about missing rows and columns, complete after `end()`.
@@ -71,6 +73,7 @@ package final class ResultWriter: @unchecked Sendable {
   }
 
   package func add(_ line: ArraySlice<UInt8>) {
+    // A crawl's helper tasks, such as reading robots.txt, are not part of the output.
     if isCrawl, let setup = CrawlSetup(line) { return report(setup.remarks) }
     count += 1
     if selectors.isWatching, let result = try? JSONValue.parse(line) { report(selectors.observe(result)) }

@@ -12,12 +12,15 @@ extension RerunPlan.Findings {
     self.init()
     respelledIDs = try RespelledIDs(ledger, input, results: results)
     orphans = try Self.orphans(in: ledger, input, results: results)
+    // If the input ignores checks (`--ignore-check`), find out which checks caused each stored failure.
     if !ledger.rows.isEmpty, input.rows.contains(where: { !$0.waived.isEmpty }) {
       let reader = LineFile.Reader(try results())
       for (number, row) in ledger.rows.enumerated() where row.resultOffset >= 0 && row.outcome != .ok {
         failedChecks[number] = (try? JSONValue.parse(reader.line(at: row.resultOffset))).flatMap(Waiver.failure)?.checks
       }
     }
+    // Look up the `--resend` ids that no input row has among the added tasks. With `--only-new` and a local directory,
+    // also find the downloads that are missing from it.
     var unmatched = input.unmatchedIDs
     let directory = input.job.saveLocation.flatMap { input.job.sendsOnlyNew && !$0.contains("://") ? $0 : nil }
     guard !ledger.rows.isEmpty, directory != nil || !unmatched.isEmpty else { return }
@@ -36,11 +39,12 @@ extension RerunPlan.Findings {
         missingFiles.insert(number)
       }
     }
-    // Results of the open round are not stored yet.
+    // An unmatched id is an error, unless it may belong to a task that the open round has added.
     guard let id = unmatched.min(), ledger.record.round == nil || !input.mayGrow else { return }
     throw .refusal("--resend: no row has the id \(id); list one id per line, as in the output or the --id-column")
   }
 
+  /// Returns the orphans by row number; nil if this job does not drop such pages.
   private static func orphans(in ledger: JobLedger, _ input: JobInput, results: () throws(JobError) -> LineFile)
     throws(JobError) -> [Int: SiteRows.Fate]?
   {
@@ -57,6 +61,7 @@ extension RerunPlan.Findings {
     let reader = LineFile.Reader(file)
     var orphans: [Int: SiteRows.Fate] = [:]
     for (number, row) in ledger.rows.enumerated() where row.flags[.added] {
+      // A page without a result has a short description stored as its request.
       let offset = row.resultOffset >= 0 ? row.resultOffset : row.requestOffset
       guard offset >= 0, let page = try? JSONValue.parse(reader.line(at: offset), depthLimit: 2 * JSONLimits.depth)
       else { continue }

@@ -35,12 +35,14 @@ enum Reassessment {
       guard isOK != (row.outcome == .ok) else { continue }
       row.outcome = isOK ? .ok : task.isWrite || row.flags[.sideEffects] ? .failedAfterSending : .failed
       let current = input.rows[position]
+      // A write that now counts as a success is not resent, unless its request has changed or `--resend` lists it.
       if isOK, task.isWrite, row.hasRequest(of: current), !current.isChosen { row.flags[.queued] = false }
       ledger.rows[number] = row
       summary.reassessed = summary.reassessed + 1
     }
   }
 
+  /// Whether the row has a stored result that the input's condition, or the lack of one, may change.
   static func isAffected(_ row: StoredRow, by input: JobInput) -> Bool {
     row.resultOffset >= 0 && row.outcome != .unknown && (input.hasConditions || row.outcome == .failedAfterSending)
   }
@@ -81,12 +83,14 @@ enum Reassessment {
       let condition = try? SuccessCondition(Argument(argument))
     else { return nil }
     let document = response["json"] ?? content.string.flatMap { try? JSONValue.parse($0) }
+    // A stored response has its secrets masked, so a condition on such a value cannot be evaluated.
     guard !condition.readsMask(in: document ?? .null) else { return nil }
     // A failed task has neither saved its file nor extracted its fields, and its body may be truncated.
     guard wasOK || task.isWrite && !task.parsesBody && task.args?["save"] == nil && document != nil else { return nil }
     return condition.failure(of: document) == nil
   }
 
+  /// The response that an error includes if `--ok-if` caused it; nil for any other result.
   private static func rejectedResponse(in result: JSONValue) -> JSONValue? {
     result["error"]?["message"]?.string?.hasPrefix(SuccessCondition.marker) == true ? result["error"]?["http"] : nil
   }

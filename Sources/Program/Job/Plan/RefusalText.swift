@@ -76,6 +76,7 @@ struct RefusalText {
 
   private static func rows(_ count: Int) -> String { count == 1 ? "1 row" : "\(count) rows" }
 
+  /// Describes the first difference between a stored row's request and an input row's.
   private func difference(_ number: Int, _ position: Int) throws(JobError) -> String {
     var parts = TaskParts(input.job)
     let task = TaskOutline(try input.task(at: position))

@@ -9,8 +9,8 @@ struct Repeatability {
     wasDeclared = record.isRepeatable
   }
 
-  /// Whether the command only adds the flag to a job that has succeeded. With any other difference, the user is
-  /// continuing that job, and may have paid for its results.
+  /// Whether the command only adds `--repeatable` to a job that has succeeded, in which case the job starts over. With
+  /// any other difference, the user is continuing that job, and may have paid for its results.
   static func isOnlyChange(_ ledger: JobLedger, _ input: JobInput) -> Bool {
     let job = input.job
     guard job.isRepeatable, !input.hasSideEffects, ledger.record.isFinished, !job.continuesFinishedJob,
@@ -22,8 +22,9 @@ struct Repeatability {
 
   /// - Parameter hasSideEffects: whether the row has side effects according to the current input.
   func update(_ stored: inout StoredRow, hasSideEffects: Bool) {
-    // A forgotten flag must not send the rows again.
+    // If the user has merely forgotten the flag in this run, rows that have succeeded must not be sent again.
     if wasDeclared, hasSideEffects, stored.outcome == .ok { stored.flags.formUnion([.sideEffects, .mayHaveActed]) }
+    // With the flag, a row no longer counts as having side effects, so its failure is safe to resend.
     guard isDeclared, !hasSideEffects, stored.flags[.sideEffects] || stored.outcome == .failedAfterSending else {
       return
     }

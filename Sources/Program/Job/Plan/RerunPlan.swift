@@ -6,9 +6,10 @@ import Tables
 /// Compares a job's stored rows with its current input, and decides what a rerun sends. It does no I/O.
 ///
 /// The ledger is the job's stored state. A row's `number` is its index in the ledger, and its `position` is its index
-/// in the input. Added tasks are child tasks that results created, and a write is a task with side effects. A respelled
-/// row differs only in formatting, such as `007` and `7`. A key is a row's idempotency key. To waive a check is to
-/// apply `--ignore-check` to a stored failure.
+/// in the input (negative if the input lacks it).
+///
+/// Added tasks are child tasks that results created, such as a crawl's pages. A write is a task with side effects. A
+/// reformatted row is one whose cells a spreadsheet has rewritten, such as from `007` to `7`.
 struct RerunPlan {
   /// Why the rerun must not send anything.
   enum Refusal: Error, Equatable {
@@ -31,8 +32,11 @@ struct RerunPlan {
 
   /// Facts that come from the stored results and the file system. Rows are identified by their numbers.
   struct Findings {
+    /// The rows whose downloaded file no longer exists.
     var missingFiles: Set<Int> = []
+    /// The added tasks whose ids `--resend` lists.
     var chosenAddedTasks: Set<Int> = []
+    /// The checks (built-in tests, such as for a login page) that caused each stored failure.
     var failedChecks: [Int: CheckSet] = [:]
     var respelledIDs = RespelledIDs()
     /// The crawled pages whose rows were removed from the input; nil if this kind of job does not drop such pages.
@@ -40,11 +44,12 @@ struct RerunPlan {
   }
 
   private let input: JobInput
+  /// The job's record from before this run.
   private let old: JobRecord
   private let findings: Findings
   private let now: Timestamp
-  /// The rows to resend. Only `safeFailures` is kept if this run continues an interrupted run with the same `--resend`,
-  /// whose rows are already queued.
+  /// The user's choice of rows to resend. If this run continues an interrupted run with the same choice, those rows are
+  /// already queued, so only `safeFailures` is kept.
   private let resend: JobDescription.Resend
   private let continuesResend: Bool
   private let hasNewCredentials: Bool
@@ -52,18 +57,23 @@ struct RerunPlan {
   private let hasNewRemedies: Bool
   /// The traits shared by all rows that may add tasks, because an added task does not know its row.
   private let parents: (areReads: Bool, waived: CheckSet)
+  /// Whether this run uses the same idempotency header as the last one, so that the rows' keys stay valid.
   private let keepsKeys: Bool
+  /// All id columns that the job has used.
   private let idColumns: [String]
+  /// The 1-based index of this run's id column in `idColumns`; 0 for none.
   private let idColumn: UInt8
   private let matching: RowMatching
 
   /// Whether the job's stored state is discarded before this run.
   static func startsOver(_ ledger: JobLedger, _ input: JobInput) -> Bool {
+    // If the user has merely forgotten `--repeatable`, starting over would repeat side effects.
     let lacksFlag = ledger.record.isRepeatable && input.hasSideEffects
     return ledger.record.isFinished && !ledger.hasSideEffects && !lacksFlag && !input.job.continuesFinishedJob
   }
 
-  /// Whether finished PUTs or DELETEs were kept only for a later `--only-new`, and the input is another job.
+  /// Whether the input is an unrelated job that may replace the stored one. That requires a stored job of successful
+  /// repeatable requests, such as PUTs, whose state was kept only in case of a later `--only-new`.
   static func replacesWrites(_ ledger: JobLedger, _ input: JobInput) -> Bool {
     guard ledger.record.isFinished, !ledger.hasSideEffects, !ledger.record.keepsResults, input.count > 0,
       input.target != ledger.record.target, ledger.rows.allSatisfy({ $0.outcome == .ok })
@@ -124,6 +134,7 @@ struct RerunPlan {
     var changed: (number: Int, position: Int, count: Int)?
     for (position, row) in input.rows.enumerated() {
       guard let number = matching[position] else { continue }
+      // Resending a row that has succeeded would add its child tasks a second time.
       if hasGrown, row.isChosen, row.mayAddTasks, rows[number].outcome == .ok {
         throw .hasAddedTasks(position: position)
       }
@@ -138,6 +149,8 @@ struct RerunPlan {
       guard count == 0 else { throw .lostFirstPage(count: count) }
     }
     guard !input.job.sendsOnlyNew, let position = matching.firstNewPosition else { return }
+    // A row that may have taken effect has vanished and another is new, so the user may have edited it. The same id
+    // column in both runs rules that out.
     let vanished = rows.indices.filter {
       !matching.isMatched($0) && rows[$0].position >= 0 && rows[$0].flags[.mayHaveActed]
         && (idColumn == 0 || rows[$0].idColumn != idColumn)
@@ -145,6 +158,8 @@ struct RerunPlan {
     if let number = vanished.first { throw .edited(number: number, position: position, count: vanished.count) }
   }
 
+  /// Whether the request has changed for a row that succeeded or may have taken effect, and `--resend` does not cover
+  /// the row.
   private func conflicts(_ stored: StoredRow, _ row: InputRow, at position: Int) -> Bool {
     let isSame = (stored.request == row.request || matching.respelled.contains(position)) && stored.hasFiles(of: row)
     return !isSame && stored.isBoundToRequest && !isExplicitlyResent(stored, as: row)
@@ -168,6 +183,7 @@ struct RerunPlan {
     }
   }
 
+  /// Whether the row is resent without an explicit request, because doing so cannot repeat a side effect.
   private func isSafelyResent(_ stored: StoredRow, _ number: Int, isRead: Bool) -> Bool {
     switch stored.outcome {
     case .pending: false
@@ -180,6 +196,7 @@ struct RerunPlan {
     }
   }
 
+  /// Whether the remote API should still know the row's idempotency key, and so would deduplicate a resend.
   private func hasLiveKey(_ stored: StoredRow) -> Bool {
     let age = Timestamp(milliseconds: Int64(stored.keyedAt) * 1_000).duration(to: now)
     return keepsKeys && stored.flags[.keyed] && age < JobDescription.idempotencyWindow
@@ -192,8 +209,10 @@ struct RerunPlan {
       && !stored.fetched.isEmpty && !row.shown.isSubset(of: available)
   }
 
-  /// Turns a failure into a success if all checks that caused it are waived, unless `--ok-if` would have to test the
-  /// response.
+  /// Applies `--ignore-check` to a stored failure. The row becomes a success if only ignored checks caused the failure.
+  ///
+  /// - Parameter needsResponse: whether `--ok-if` must test the response. None was stored, so the row then stays
+  ///   failed.
   private func waive(
     _ checks: CheckSet, for stored: inout StoredRow, _ number: Int, needsResponse: Bool = false,
     _ summary: inout RerunSummary
@@ -224,6 +243,7 @@ struct RerunPlan {
     for (position, row) in input.rows.enumerated() {
       let number = matching[position] ?? ledger.rows.count
       if number == ledger.rows.count { ledger.rows.append(StoredRow()) }
+      // An idempotency key derives from the request. Keep it across reformatting while its outcome is unknown.
       if matching.respelled.contains(position), [.inDoubt, .inProgress].contains(ledger.rows[number].key) {
         ledger.record.keepKey(ofRow: number, respelledFrom: ledger.rows[number].request, to: row.request)
       }
@@ -260,6 +280,8 @@ struct RerunPlan {
     }
   }
 
+  /// Updates a stored row before the input's rows are applied. This handles added tasks and rows that have left the
+  /// input.
   private func update(_ stored: inout StoredRow, _ number: Int, _ summary: inout RerunSummary) {
     // A `--resend` that repeats side effects applies only to the command that specified it.
     if stored.flags[.mayHaveActed], !continuesResend { stored.flags[.queued] = false }
@@ -285,6 +307,7 @@ struct RerunPlan {
     }
   }
 
+  /// Updates a stored row from its input row, and decides whether to send it again.
   private func update(
     _ stored: inout StoredRow, _ number: Int, from row: InputRow, at position: Int, _ summary: inout RerunSummary
   ) {
@@ -292,6 +315,7 @@ struct RerunPlan {
     if stored.outcome == .pending {
       stored.request = row.request
     } else if stored.echo != row.echo {
+      // The stored result has an outdated `id` or `meta`, which the output must replace.
       stored.flags[.staleEcho] = true
     }
     stored.content = row.content
@@ -306,7 +330,7 @@ struct RerunPlan {
     let isExplicit = isExplicitlyResent(stored, as: row)
     if matching.respelled.contains(position), stored.isBoundToRequest, !isExplicit {
       summary.respelled += 1
-      // An API provider may scope its idempotency keys by URL, so a respelled request is not retried automatically.
+      // An API provider may scope its idempotency keys by URL, so a reformatted request is not retried automatically.
       if stored.request != row.request {
         stored.request = row.request
         stored.flags[.keyed] = false
@@ -338,6 +362,7 @@ struct RerunPlan {
     record.template = input.template
     record.isRepeatable = job.isRepeatable
     record.resend = job.resend.repeatsEffects ? job.resend.digest : nil
+    // An unfinished job keeps its start time if `--at` is unchanged, because a time of day may mean another day by now.
     if record.isFinished || job.start?.text != record.startText {
       record.startText = job.start?.text
       record.startTime = job.start?.time.rfc3339

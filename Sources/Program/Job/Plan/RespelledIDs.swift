@@ -18,6 +18,7 @@ struct RespelledIDs {
   /// The stored writes that the input lacks. A stored row has only its id's digest, so `text` comes from its result, if
   /// it has one.
   private var vanished: [(number: Int, digest: Digest, text: String?)] = []
+  /// The input's writes whose ids the ledger lacks.
   private var appeared: [(position: Int, id: String)] = []
   private var order = DateOrder()
 
@@ -51,6 +52,8 @@ struct RespelledIDs {
     order = input.dateOrder
   }
 
+  /// Whether the row was in the last input with an id, and sending it again may repeat its effect. A `normalized.key`
+  /// of 0 means that the row's formatting is not tracked.
   private static func isProtected(_ row: StoredRow) -> Bool {
     row.position >= 0 && row.idColumn != 0
       && (row.flags[.mayHaveActed] || row.outcome == .ok && row.normalized.key != 0)
@@ -61,6 +64,7 @@ struct RespelledIDs {
   /// Returns the first match among the rows that `matching` has left unpaired.
   func match(excluding matching: RowMatching) -> Match? {
     var byForm: [Form: String] = [:]
+    // For rows whose old id is known only as a digest, common spellings of each new id are tried.
     var withoutText: Set<Digest> = []
     for (number, digest, text) in vanished where !matching.isMatched(number) {
       if text.map(Digest.init) != digest { withoutText.insert(digest) }

@@ -1,6 +1,7 @@
 import Tables
 
-/// Recognizes a job's stored rows in an input that a spreadsheet has reformatted, for example from `007` to `7`.
+/// Recognizes a job's stored rows in an input that a spreadsheet has reformatted, for example from `007` to `7`. It
+/// compares each row's `normalized` form, a digest of its cells that ignores their formatting.
 ///
 /// A `number` is the index of a stored row, and a `position` is the index of an input row. A stored row has vanished if
 /// no input row matches it exactly.
@@ -45,6 +46,7 @@ struct Respelling {
       if stored[number].position < 0 {
         older[form.ignoringTrailingZeros] = number
       } else {
+        // `readings` has the row's form under each order of day and month.
         for reading in form.readings + form.withoutSeconds.readings { vanished[reading] = number }
       }
     }
@@ -66,13 +68,14 @@ struct Respelling {
     return positions.first { input.rows[$0].normalized.longNumbers == .rounded }.map { (number, $0) }
   }
 
-  /// Whether the cells of two matched rows differ, and only in spelling.
+  /// Whether the cells of two matched rows differ, and only in formatting.
   func isRespelled(_ number: Int, _ position: Int) -> Bool {
     stored[number].content != input.rows[position].content && stored[number].normalized.key != 0
       && forms(at: position).contains(stored[number].normalized.ignoringTrailingZeros)
   }
 
-  /// A row may have been stored before its file revealed the order of day and month.
+  /// The row's normalized forms with and without the order of day and month applied. A row may have been stored before
+  /// its file revealed that order.
   private func forms(at position: Int) -> [NormalizedRow] {
     let form = input.rows[position].normalized.ignoringTrailingZeros
     return [form.resolved(by: input.dateOrder), form]

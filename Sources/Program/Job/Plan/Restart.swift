@@ -9,11 +9,14 @@ package enum Restart: Error, Sendable {
   /// The coordinator no longer has a batch that held child tasks of the job.
   case batchMissing
 
+  /// Which part of a URL has changed: only its query, or the part before it.
   enum URLChange { case query, resource }
 
+  /// Whether starting over would repeat only read-only requests.
   static func isHarmless(_ ledger: JobLedger, _ input: JobInput) -> Bool { !ledger.hasSideEffects && !input.hasWrites }
 
-  /// Whether a refusal is due to a new URL, such as one with another `?since=`, that leaves the job nothing to resume.
+  /// Whether starting over resolves the refusal. It does if the cause is a new URL, such as one with another `?since=`,
+  /// which leaves the job nothing to resume.
   static func resolves(_ refusal: RerunPlan.Refusal, _ ledger: JobLedger, _ input: JobInput, results: LineFile)
     throws(JobError) -> Bool
   {

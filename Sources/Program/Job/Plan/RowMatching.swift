@@ -1,31 +1,41 @@
 import Tables
 
-/// Pairs the rows of a job's current input with the rows in its ledger (its stored state). It matches by id, then by
-/// content, then by content with formatting ignored, and finally by request.
+/// Pairs the rows of a job's current input with the rows in its ledger (its stored state), so that a rerun knows which
+/// rows it has already sent.
+///
+/// Matching takes four passes, each over the rows that are still unpaired:
+/// 1. by id, if the job has an id column;
+/// 2. by content, which is a digest of the row's cells;
+/// 3. by content with formatting ignored, because a spreadsheet may have rewritten `007` as `7`;
+/// 4. by the request that the row produces.
 ///
 /// A `position` is the index of an input row, and a `number` is the index of a stored row.
 struct RowMatching {
-  /// The number of the matching stored row, for each position.
+  /// The number of the matching stored row for each position; -1 if there is none.
   private var numbers: [Int32]
+  /// For each stored row, whether it is paired. Child tasks that results added have no input row, so they start as
+  /// taken.
   private var isTaken: [Bool]
-  /// The number of rows that may have taken effect, and that match only by request because their cells have changed.
+  /// How many rows were paired only by request, counting just those that may have taken effect.
   private(set) var matchedByRequest = 0
-  /// The positions of rows that differ from their stored rows only in spelling.
+  /// The positions of rows that differ from their stored rows only in formatting.
   private(set) var respelled: Set<Int> = []
   /// A new row and a stored row that may be the same, but not certainly.
   private(set) var ambiguity: Respelling.Pair?
 
-  /// - Parameter idColumn: the current id column, numbered as in `StoredRow.idColumn`; 0 for none.
+  /// - Parameter idColumn: the 1-based index of the current id column among those that the job has used; 0 for none.
   init(_ ledger: JobLedger, _ input: JobInput, idColumn: UInt8) {
     let stored = ledger.rows
     let rows = input.rows
     numbers = [Int32](repeating: Int32(StoredRow.absent), count: rows.count)
     isTaken = stored.map { $0.flags[.added] }
+    // A stored row with an id from the current id column can match only by that id.
     func hasID(_ number: Int) -> Bool { idColumn != 0 && stored[number].idColumn == idColumn }
     if idColumn != 0 { match(stored: { hasID($0) ? stored[$0].id : nil }, input: { rows[$0].id }) }
     match(stored: { hasID($0) ? nil : stored[$0].content }, input: { rows[$0].content })
     if input.isTaskFile, input.settings.sharesCredentials, ledger.record.settings.sharesCredentials {
-      // A task's content includes its credentials, which may have been rotated.
+      // In a file of JSON tasks, the content includes the credentials, which may have been rotated. If all tasks share
+      // their credentials, compare only the request and the hash of the task's `id` and `meta`.
       match(
         stored: { hasID($0) ? nil : stored[$0].request.appending(Digest(bits: UInt64(stored[$0].echo))) },
         input: { rows[$0].request.appending(Digest(bits: UInt64(rows[$0].echo))) })
@@ -37,13 +47,15 @@ struct RowMatching {
     }
     matchByRequest(ledger, input, hasID: hasID)
     ambiguity = unmatched(stored).flatMap(respelling.ambiguity)
-    // If the request template has changed, formatting alone cannot explain a changed request.
+    // A changed request template also changes the requests, so no difference can then be attributed to formatting
+    // alone.
     guard input.template == ledger.record.template else { return }
     respelled = Set(
       rows.indices.filter { position in self[position].map { respelling.isRespelled($0, position) } == true })
   }
 
-  /// The unmatched stored rows and input rows; nil if no unmatched stored row has a normalized digest.
+  /// The unpaired stored rows that can be compared regardless of formatting, and the unpaired input rows. Nil if there
+  /// is no such stored row. A `normalized.key` of 0 means that the row lacks the digest for that comparison.
   private func unmatched(_ stored: [StoredRow]) -> (numbers: [Int], positions: [Int])? {
     let free = stored.indices.filter { !isTaken[$0] && stored[$0].normalized.key != 0 }
     return free.isEmpty ? nil : (free, numbers.indices.filter { numbers[$0] < 0 })
@@ -57,6 +69,7 @@ struct RowMatching {
     let rows = input.rows
     let isUnchanged = input.hasRequests(of: ledger.record)
     guard isUnchanged || input.job.sendsOnlyNew || input.job.resend.safeFailures else { return }
+    // A negative position means that the row was not in the last run's input.
     let candidates = stored.indices.filter { !isTaken[$0] && !hasID($0) && stored[$0].position >= 0 }
     guard !candidates.isEmpty else { return }
     var ambiguous: Set<Digest> = []
@@ -73,6 +86,7 @@ struct RowMatching {
     matchedByRequest = candidates.count { isTaken[$0] && stored[$0].flags[.mayHaveActed] }
   }
 
+  /// The number of the stored row that matches this input row; nil for a new row.
   subscript(position: Int) -> Int? { numbers[position] < 0 ? nil : Int(numbers[position]) }
 
   var firstNewPosition: Int? { numbers.firstIndex { $0 < 0 } }
@@ -80,14 +94,15 @@ struct RowMatching {
 
   func isMatched(_ number: Int) -> Bool { isTaken[number] }
 
-  /// Among rows that are still free and have equal keys, pairs the first with the first, and so on.
+  /// Pairs the unpaired rows that have equal digests, in order: the first with the first, and so on. A stored row whose
+  /// closure returns nil does not take part.
   private mutating func match(stored storedKey: (Int) -> Digest?, input inputKey: (Int) -> Digest) {
     var stored = isTaken.indices.compactMap { number in
       isTaken[number] ? nil : storedKey(number).map { ($0.bits, number) }
     }[...]
     guard !stored.isEmpty else { return }
     var rows = numbers.indices.compactMap { numbers[$0] < 0 ? (inputKey($0).bits, $0) : nil }[...]
-    // Most reruns only append rows, and need no sorting.
+    // This is a merge join. Most reruns only append rows, so both lists are sorted only at the first mismatch.
     var isSorted = false
     while let (old, number) = stored.first, let (new, position) = rows.first {
       if old != new, !isSorted {

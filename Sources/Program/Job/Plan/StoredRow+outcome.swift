@@ -1,7 +1,8 @@
 import Batch
 import JSON
 
-/// Derives the outcome of a job's row from its task's result.
+/// Derives the outcome of a job's row from its task's result. A harmless failure is one that cannot have taken effect.
+/// A `keyed` row was sent with an idempotency key.
 extension StoredRow {
   /// Records a result.
   ///

@@ -21,6 +21,7 @@ enum TraversalChange {
     guard old != new, withoutOptions(old) == withoutOptions(new) else { return false }
     // An omitted option must not discard a job, because the user may have forgotten to repeat it. A changed value,
     // which may be a typo, discards only a finished job.
+    // An added option always passes this test, because only the old options are compared.
     return names.allSatisfy { name in
       (old[name]?.fields ?? [:]).allSatisfy { option, value in
         new[name]?[option].map { $0 == value || ledger.record.isFinished } ?? false

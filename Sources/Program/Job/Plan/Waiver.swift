@@ -8,6 +8,7 @@ import Messages
 /// This is correct only if the task had nothing left to do: at the last page of a listing (a paginated request), or
 /// after a write that neither parses nor saves its response.
 enum Waiver {
+  /// The checks that can be waived (ignored after the fact) at the end of a listing, and after a write.
   private static let listingEnds = CheckSet(of: [.morePages, .unmetTotal, .shortPage])
   private static let writes = CheckSet(of: [.loginPage, .redirectedWrite])
   /// Identifies the check in messages stored by an older release (commit 6bb1acf2), which do not name their checks.
@@ -16,7 +17,8 @@ enum Waiver {
     (.unmetTotal, "pass --next-total none"),
   ]
 
-  /// The checks that are waived for this task, and for the pages that it adds.
+  /// The checks that this task ignores, and whose stored failures can be waived. They also apply to the pages that it
+  /// adds.
   static func checks(of task: TaskOutline) -> CheckSet {
     guard let args = task.kind == .flow ? task.args?[FlowOverrides.name] : task.args else { return [] }
     var ignored = args[CheckSet.argument].flatMap { try? CheckSet(parsing: Argument($0)) } ?? []
@@ -45,6 +47,7 @@ enum Waiver {
   static func applied(to result: JSONValue) -> JSONValue {
     guard result["status"]?.isString("ok") == false, let failure = failure(in: result) else { return result }
     var warnings = TaskWarnings(json: result["warnings"] ?? .null)
+    // The text after a semicolon is advice, which no longer applies.
     let evidence = failure.cause.prefix { $0 != ";" }
     for check in failure.checks.checks { warnings.add(.check(check), "an earlier failure is ignored: \(evidence)") }
     return result.setting("status", to: .string("ok")).setting("error", to: nil).setting("value", to: .null)

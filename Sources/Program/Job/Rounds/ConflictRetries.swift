@@ -16,7 +16,7 @@ struct ConflictRetries {
     self.maxAttempts = limit
   }
 
-  /// Queues the rows again whose key is still in progress.
+  /// Queues the rows whose idempotency key is still in progress, so that they are sent again.
   ///
   /// - Returns: how long to wait before sending them; nil if no row was queued.
   mutating func requeue(in ledger: inout JobLedger) -> Duration? {

@@ -8,6 +8,7 @@ struct IdempotencyKey {
   let text: String
 
   init(seed: String) {
+    // Set the UUID's version (4) and variant (binary 10) bits.
     let high = Digest("high " + seed).bits & ~0xf000 | 0x4000
     let low = Digest(String(seed.reversed())).bits >> 2 | 1 << 63
     let hex = String(high, radix: 16) + String(low, radix: 16)
@@ -22,7 +23,8 @@ struct IdempotencyKey {
   ///   retry after an outage of any length.
   func added(to original: JSONValue, header: String, expires: Bool) -> JSONValue {
     guard FetchKind(task: original) == .http, let args = original["args"] else { return original }
-    // Of names that differ in case, the last one counts.
+    // Remove the header first, so that it is appended last. Among header names that differ only in case, the last one
+    // wins.
     let headers = (args["headers"] ?? .null).setting(header, to: nil).setting(header, to: .string(text))
     let task = original.setting("args", to: args.setting("headers", to: headers)).setting("repeatable", to: .bool(true))
     guard expires else { return task }

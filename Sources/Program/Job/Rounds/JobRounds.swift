@@ -6,8 +6,10 @@ import Loop
 /// the next run recovers from a crash at any point.
 ///
 /// The ledger is the job's stored state, with a row for each task. A round is one batch of the job. It is open until
-/// its results are folded (merged) into the ledger. Added tasks are child tasks that results created, and origins are
-/// the ended rounds whose batches hold them. An embedded run uses an in-process coordinator.
+/// its results are folded (merged) into the ledger.
+///
+/// Added tasks are child tasks that results created. They are stored only in the batches of earlier rounds, called
+/// source rounds. An embedded run uses an in-process coordinator.
 struct JobRounds {
   /// For this long after a submission, a coordinator that does not know its idempotency key is assumed never to have
   /// received it.
@@ -46,6 +48,7 @@ struct JobRounds {
     guard let round = ledger.record.round else { return }
     try await openBackend(for: ledger.record)
     if let batch = round.batch {
+      // The checks for a missing or restored batch do not apply to an embedded run that has writes (side effects).
       guard job.coordinator != nil || !input.hasWrites else { return }
       if try await backend.exists(batch) { return try await checkStaleness(of: batch, &ledger) }
       if input.mayGrow { throw Restart.isHarmless(ledger, input) ? Restart.batchMissing : LostTasks(batch: batch) }
@@ -57,6 +60,7 @@ struct JobRounds {
     case .unused: ledger.closeRound()
     case .batch(let id): ledger.record.round?.batch = id
     case .unsupported:
+      // The coordinator cannot look up the idempotency key, so repeat the same submission, which it deduplicates.
       guard !isDryRun, input.requests == ledger.record.requests else {
         throw JobError.refusal("the last run ended while it submitted its tasks; repeat that command unchanged")
       }
@@ -85,11 +89,13 @@ struct JobRounds {
     emit(.batchStale(batch))
   }
 
-  /// A coordinator deletes an idempotency key with its batch, so an old key that it lacks proves nothing.
+  /// Whether the coordinator may have forgotten the round's idempotency key, which it deletes with the batch. The key
+  /// ends in a UUIDv7, which gives its age.
   private static func mayBeForgotten(_ round: JobRecord.Round) -> Bool {
     UUIDv7(round.key.suffix(36)).map { $0.time.duration(to: WallClock.now) > assumedKeyRetention } ?? false
   }
 
+  /// Closes a round whose batch the coordinator no longer has, using the results that the job has received from it.
   private func foldMissing(_ round: JobRecord.Round, into ledger: inout JobLedger, isDryRun: Bool) throws {
     if !isDryRun { try store.commitRecord(of: ledger) }
     let received = try ReceivedResults(at: store.received(of: ledger.record), creates: false)
@@ -121,7 +127,9 @@ struct JobRounds {
     try ReceivedResults(at: store.received(of: record), creates: job.coordinator != nil && input.hasWrites)
   }
 
-  /// - Throws: `Restart` if the next round needs added tasks that the coordinator has deleted.
+  /// Checks that the earlier batches that the next round copies from or inherits from still exist.
+  ///
+  /// - Throws: `Restart` if the coordinator has deleted one of them.
   func checkOrigins(of ledger: JobLedger) async throws {
     let origins = ledger.record.origins
     guard !origins.isEmpty, job.coordinator != nil, Restart.isHarmless(ledger, input) else { return }
@@ -134,6 +142,7 @@ struct JobRounds {
     }
   }
 
+  /// Whether every row of the open round has run before.
   private static func isRetry(_ ledger: JobLedger) -> Bool {
     !ledger.rows.contains { $0.flags[.inRound] && $0.outcome == .pending }
   }
@@ -155,8 +164,10 @@ struct JobRounds {
     return true
   }
 
+  /// Unpauses the open round's batch, with this run's rate or concurrency limit.
   func resume(_ ledger: inout JobLedger) async throws {
     guard var round = ledger.record.round, let batch = round.batch else { return }
+    // The embedded node's attempt log is not synced, so it is valid only until the next reboot.
     if round.boot != nil { round.boot = AttemptHistory.currentBoot }
     round.isDrained = false
     ledger.record.round = round
@@ -181,6 +192,7 @@ struct JobRounds {
 
   // MARK: A new round
 
+  /// Opens a round with the rows that this run must send, and submits its batch.
   func submit(_ ledger: inout JobLedger) async throws {
     let isFirst = ledger.record.roundCount == 0
     let results = try store.results()
@@ -222,6 +234,8 @@ struct JobRounds {
     return found == .unused || found == .unsupported
   }
 
+  /// Records that the batch is suspended with no task in flight. If the embedded node's attempt log cannot be synced,
+  /// clearing `boot` marks it as unreliable.
   func markDrained(_ ledger: inout JobLedger) throws(JobError) {
     if (try? LineFile(path: store.attempts(of: ledger.record)).sync()) == nil { ledger.record.round?.boot = nil }
     ledger.record.round?.isDrained = true
@@ -231,8 +245,10 @@ struct JobRounds {
   /// Merges the batch's results so far into the ledger, and closes the round if the batch has ended. If this throws,
   /// the caller must discard the ledger.
   ///
-  /// - Parameter isProvisional: true if the ledger will not be committed. The results then also go into
-  ///   `ReceivedResults`.
+  /// - Parameters:
+  ///   - storesResults: false to record only the rows' outcomes.
+  ///   - isProvisional: true if the ledger will not be committed. The results then also go into the local copy
+  ///     (`ReceivedResults`).
   func fold(into ledger: inout JobLedger, storesResults: Bool, isProvisional: Bool = false) async throws {
     guard let round = ledger.record.round, let batch = round.batch else { return }
     let state = try await backend.state(of: batch)

@@ -18,6 +18,7 @@ struct Reconciliation {
       guard let batch = round.batch, try await backend.exists(batch) else { continue }
       try await settle(round, batch, in: &ledger)
     }
+    // `trackedTasks` maps batch id and task index to a row number, for the rows that have not succeeded.
     for (batch, tasks) in ledger.trackedTasks.sorted(by: { $0.key < $1.key }) {
       try await adoptRetries(of: batch, tasks, into: &ledger)
     }
@@ -29,6 +30,7 @@ struct Reconciliation {
   private func adoptSecondRetries(into ledger: inout JobLedger) async throws {
     // Maps batch and task index to a row number, for the rows' current tasks and the tasks that those retried.
     var lineage = ledger.trackedTasks
+    // `formerBatches` held the rows' tasks before a retry. Going from newest to oldest extends the lineage backward.
     for batch in ledger.record.formerBatches.reversed() {
       let retries = try await backend.retries(of: batch)
       var tasks: [Int: Int] = [:]
@@ -66,7 +68,9 @@ struct Reconciliation {
 
   /// Merges the results of a retry batch into the ledger.
   ///
-  /// - Parameter tasks: is extended with the batch's child tasks that have failed.
+  /// - Parameters:
+  ///   - tasks: maps a task's index in the batch to its row number. The batch's failed child tasks are added to it.
+  ///   - onlyEffects: whether to merge only results that succeeded or may have taken effect.
   /// - Returns: whether the tasks have ended in this batch.
   private func adopt(_ tasks: inout [Int: Int], from batch: String, onlyEffects: Bool, into ledger: inout JobLedger)
     async throws -> Bool
@@ -92,7 +96,7 @@ struct Reconciliation {
     return true
   }
 
-  /// The tasks whose results replace those of their rows.
+  /// The tasks whose results in the retry batch replace those of their rows.
   private func settledTasks(among tasks: [Int: Int], of batch: String, onlyEffects: Bool, in ledger: JobLedger)
     async throws -> [Int: Int]
   {
@@ -104,6 +108,7 @@ struct Reconciliation {
       guard let index = result["index"]?.int, let number = tasks[index] else { return }
       var row = ledger.rows[number]
       row.record(result, at: StoredRow.absent)
+      // Use the retry's result if it succeeded, or if it is the row's first that may have taken effect.
       if row.outcome == .ok || row.isBoundToRequest && !ledger.rows[number].isBoundToRequest { settled[index] = number }
     }
     return settled
@@ -130,6 +135,7 @@ struct Reconciliation {
       try await backend.cancel(batch)
     }
     let tasks = (ledger.trackedTasks[batch] ?? [:]).filter { ledger.rows[$0.value].flags[.awaitsBatch] }
+    // These rows counted as sent only because the batch was missing. Its results show what actually happened.
     for number in tasks.values where ledger.rows[number].flags[.presumedSent] { ledger.rows[number].resetToUnsent() }
     ledger.record.missing.removeAll { $0.batch == batch }
     var round = round
@@ -138,11 +144,14 @@ struct Reconciliation {
     emit(.batchFound(batch, rows: tasks.count))
   }
 
+  /// Merges the batch's results for these tasks into the ledger.
+  ///
   /// - Parameter tasks: maps a task's index in the batch to its row number.
   private func fold(_ tasks: [Int: Int], of batch: String, as round: JobRecord.Round, into ledger: inout JobLedger)
     async throws
   {
     let state = try await backend.state(of: batch)
+    // The results may have an outdated `id` or `meta`, which the output must replace.
     for number in tasks.values { ledger.rows[number].flags[.staleEcho] = true }
     let members = (0..<state.submitted).map { tasks[$0] ?? StoredRow.absent }
     let empty = JobLedger(record: ledger.record)

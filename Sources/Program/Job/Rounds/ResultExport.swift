@@ -5,6 +5,7 @@ import Messages
 /// Writes a job's stored results to its output, adapted to the current input and columns. The input's rows come first,
 /// in order, followed by the added tasks (child tasks that results created). The ledger is the job's stored state.
 struct ResultExport {
+  /// A set of response parts, such as status, headers and body, as a task lists them in `want`.
   typealias Wants = FetchPlan.Wants
 
   private let input: JobInput
@@ -41,8 +42,10 @@ struct ResultExport {
     guard var result = try? JSONValue.parse(results.line(at: row.resultOffset), depthLimit: 2 * JSONLimits.depth) else {
       throw JobError("the stored result of row \(index + 1) is unreadable; --resend @FILE with its id sends it again")
     }
+    // The stored result may have an outdated `id` or `meta`.
     if row.flags[.staleEcho], !row.flags[.added] { result = Self.echoing(try task(at: index), in: result) }
     result = try withCells(result, of: row)
+    // A later `--ok-if` or `--ignore-check` may have changed the row's outcome. Rewrite the result to match.
     if row.outcome != .unknown {
       result = Reassessment.applied(to: result, isOK: row.outcome == .ok, wants: row.fetched)
     }
@@ -93,13 +96,14 @@ struct ResultExport {
     }
   }
 
-  /// Positions must ascend.
+  /// Reads the input's task at `position`, which must ascend from call to call.
   private mutating func task(at position: Int) throws(JobError) -> JSONValue {
     for _ in tasksRead..<position { _ = try tasks.nextLine() }
     tasksRead = position + 1
     return try tasks.nextLine().map(JSONValue.init(trusted:)) ?? .null
   }
 
+  /// Returns the result with this `index`. A result in the coordinator's usual layout is patched without parsing it.
   static func renumbered(_ result: JSONValue, _ index: Int) -> JSONValue {
     var layout = FixedLayoutReader(result.bytes)
     guard layout.skip("{\"seq\":"), layout.nonNegativeInteger() != nil, layout.skip(",\"index\":"),

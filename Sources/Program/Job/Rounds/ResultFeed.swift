@@ -16,6 +16,7 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
     /// The output index of the first task that the batch's results add.
     let firstAdded: Int
     let export: ResultExport
+    /// The job's local copy of the batch's results, if it keeps one.
     let received: ReceivedResults?
     /// Whether another client may have retried the batch's failures, whose rows then get that retry's results.
     let mayBeRetried: Bool
@@ -34,13 +35,14 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
     self.emit = emit
   }
 
-  /// Emits what the ledger has, except for the rows whose results may still change.
+  /// Emits the stored results, except for the rows whose results may still change.
   func replay(_ ledger: JobLedger, _ input: JobInput) async throws {
     var export = try ResultExport(input, results: store.results())
     var bytes = 0
     for (index, number) in ledger.outputOrder.enumerated() {
       let row = ledger.rows[number]
-      // Another client may have retried a failure, which the job finds out only when no round is open.
+      // Another client may have retried a failure on the cluster (`batch != 0`), which the job checks only when no
+      // round is open.
       let mayChange = row.isDue(first: input.job.first) || row.batch != 0 && ledger.record.round != nil
       guard row.resultOffset >= 0, !mayChange, markEmitted(index),
         let result = try export.stored(row, at: index)
@@ -71,6 +73,7 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
   func add(_ line: ArraySlice<UInt8>) {
     var result = JSONValue(trusted: line)
     guard let round, let task = result["index"]?.integer(as: Int32.self).map(Int.init), task >= 0 else { return }
+    // Indexes past the submitted rows belong to child tasks.
     let added = task - round.members.count
     let (row, index) = added < 0 ? round.members[task] : (round.addedRow, round.firstAdded + added)
     // Prefer a result that the job received earlier, because a coordinator that was restored from a backup may have

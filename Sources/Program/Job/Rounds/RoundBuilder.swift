@@ -5,9 +5,10 @@ import JSON
 
 /// Opens a job's next round (one batch of the job): chooses its rows, and builds the request for its batch.
 ///
-/// The ledger is the job's stored state, with a numbered row for each task. Added tasks are child tasks that results
-/// created. Only earlier batches (origins) hold them, so they are resent by asking the coordinator to retry copies of
-/// them.
+/// The ledger is the job's stored state, with a numbered row for each task. A row is due if this run must send it.
+///
+/// Added tasks are child tasks that results created. They are stored only in the batches of earlier rounds, called
+/// source rounds. To resend them, the job asks the coordinator to retry copies of them.
 struct RoundBuilder {
   /// Keeps the body of a retry under 1 MiB.
   private static let copiesPerRound = 100_000
@@ -17,10 +18,12 @@ struct RoundBuilder {
 
   private var job: JobDescription { input.job }
 
-  /// The input's rows go first, and then the added tasks of one earlier batch at a time.
+  /// Opens the round in the ledger, and returns its request. The input's rows go first. Later rounds take the added
+  /// tasks of one earlier batch at a time.
   ///
-  /// - Parameter canAmend: false if the coordinator runs an older release that cannot change the settings of retried
-  ///   tasks.
+  /// - Parameters:
+  ///   - key: the submission's idempotency key.
+  ///   - canAmend: false if the coordinator runs an older release that cannot change the settings of retried tasks.
   func open(in ledger: inout JobLedger, key: String, results: LineFile, canAmend: Bool) throws(JobError) -> BatchRequest
   {
     let origins = ledger.record.origins
@@ -30,6 +33,7 @@ struct RoundBuilder {
     let lacksIndexes = due.contains { ledger.rows[$0].flags[.added] && ledger.rows[$0].index < 0 }
     var request: BatchRequest
     if let last = origins.last, !canAmend || lacksIndexes {
+      // Individual tasks cannot be selected, so retry all of the last batch's failures that are safe to resend.
       try narrowToResendable(&due, in: &ledger)
       round.isCopied = true
       round.limit = last.limit
@@ -93,9 +97,12 @@ struct RoundBuilder {
     }
   }
 
+  /// The body of a retry request for these tasks of an earlier batch. It amends their settings to those of the current
+  /// input.
   private func retryBody(_ indexes: [Int], from origin: JobRecord.Round, of record: JobRecord) -> JSONValue {
     var amendment = origin.settings.amendment(to: input.sharedParts)
-    // The last batch may have inherited an older context, if it began with new rows of a crawl and all of those failed.
+    // The context holds a crawl's filters. The last batch may have inherited an older one, if it began with new rows of
+    // the crawl and all of those failed, so compare with every earlier batch.
     amendment.context = record.origins.lazy.compactMap { $0.settings.amendment(to: input.sharedParts).context }.first
     if let cache = amendment.args?[CacheArgument.name], !cache.isNull {
       amendment.setArgument(CacheArgument.name, to: CacheArgument.setting(since: record.startedAt, in: cache))
@@ -107,9 +114,12 @@ struct RoundBuilder {
     }
   }
 
+  /// Updates a stored row from its input row before it is sent. A row that may have taken effect keeps its old request
+  /// and file digests until a new result arrives, so the round holds the new ones.
   private func prepare(_ stored: inout StoredRow, _ number: Int, for round: inout JobRecord.Round) {
     let row = input.rows[Int(stored.position)]
     if !stored.hasFiles(of: row) { stored.replaceSpentKey() }
+    // Restart the idempotency key's lifetime, unless the remote API may have seen the key already.
     if !stored.flags[.keyed] || !stored.flags[.mayHaveActed] {
       stored.keyedAt = UInt32(clamping: now.milliseconds / 1_000)
     }
@@ -163,8 +173,11 @@ struct RoundBuilder {
     }
   }
 
+  /// Returns the input's tasks with their start time, contested file names, cache time and idempotency key applied.
+  ///
   /// - Parameters:
   ///   - since: when the job began or started over, in RFC 3339.
+  ///   - includes: whether to include the row at an input position.
   ///   - keySeed: returns the text that makes the idempotency key of the row at an input position unique.
   func lines(since: String, startTime: String?, names: DownloadNames, includes: (Int) -> Bool, keySeed: (Int) -> String)
     throws(JobError) -> LineFile

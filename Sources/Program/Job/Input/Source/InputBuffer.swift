@@ -13,7 +13,7 @@ final class InputBuffer {
   private(set) var bytes: [UInt8] = []
   private var decompressed: [UInt8] = []
   private var reader = GzipReader()
-  /// The bytes before this offset are decompressed.
+  /// The offset in `bytes` up to which the input has been decompressed.
   private var offset = 0
   private var hasEnded = false
   /// Caches `isGzip` before the magic number is consumed. The content of a zip archive or sitemap is never treated as

@@ -12,6 +12,7 @@ package enum InputEncoding {
   /// Shows the first word beyond ASCII in each plausible encoding, so that the user can recognize the right one.
   static func advice(for text: [UInt8]) -> String {
     guard let offset = text.firstIndex(where: { $0 >= 0x80 }) else { return "" }
+    // A word consists of non-ASCII bytes and the characters A to Z in either case.
     func isPart(_ byte: UInt8) -> Bool { byte >= 0x80 || (byte | 0x20) &- 0x61 < 26 }
     let start = text[..<offset].suffix(20).lastIndex { !isPart($0) }.map { $0 + 1 } ?? max(0, offset - 20)
     let word = Array(text[start...].prefix(24).prefix(while: isPart))
@@ -31,6 +32,7 @@ package enum InputEncoding {
   private static func isOneScript(_ word: String) -> Bool {
     let kinds = Set(
       word.unicodeScalars.map { scalar in
+        // Latin, Greek, Cyrillic, East Asian, and any other script.
         switch scalar.value {
         case ..<0x250: 0
         case 0x370..<0x400: 1

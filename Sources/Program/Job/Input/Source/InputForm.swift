@@ -7,7 +7,7 @@ package enum InputForm: Equatable {
   /// NDJSON with one task per line, which is streamed and has no size limit.
   case lines
 
-  /// The longest task and its line break, which is enough to distinguish the forms.
+  /// The size of the longest valid task plus its line break. That much of a file suffices to detect the form.
   package static let headBytes = 1 << 20 + 1
   /// The API's limit on a JSON body.
   static let documentBytes = 64 << 20

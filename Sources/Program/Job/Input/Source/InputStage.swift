@@ -2,12 +2,14 @@ import Clockwork
 import Loop
 import Tables
 
-/// A producer of input bytes: the file, or a container that is read from the previous stage.
+/// A producer of input bytes: either the file itself, or a reader of a zip archive or sitemap that wraps the previous
+/// stage.
 protocol InputStage: AnyObject {
   /// The extension of this name suggests the format of the bytes.
   var name: String { get }
+  /// Whether the text comes from a plain file, a workbook's sheet or a sitemap.
   var origin: TextOrigin { get }
-  /// Says which file or sheet of an archive is read.
+  /// A message for the user that says which file or sheet of an archive is read.
   var note: String? { get }
 
   /// The next piece; empty at the end.
@@ -42,10 +44,12 @@ final class ArchiveStage: InputStage {
 
   func next(on loop: EventLoop) async throws(JobError) -> [UInt8] {
     while !hasEnded {
+      // Yield to the event loop, so that the command can be interrupted.
       do { try await loop.sleep(for: .zero) } catch { throw .interrupted }
       let piece: [UInt8]?
       do { piece = try reader.next() } catch { throw JobError(error, in: input.name) }
       hasEnded = piece == nil
+      // `--encoding` applies to a file in an archive, but not to a workbook's sheet.
       let text = origin == .file ? try input.decode(piece ?? []) : piece ?? []
       if !text.isEmpty { return text }
     }

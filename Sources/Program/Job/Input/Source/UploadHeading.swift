@@ -46,7 +46,8 @@ enum UploadHeading {
     }
   }
 
-  /// Whether the cells have given two paths the same directory or extension.
+  /// Whether two paths, made by filling cells into `pattern`, have the same directory or extension. The fixed text of
+  /// the pattern does not count.
   private static func isPath(_ path: String, like next: String, from pattern: String) -> Bool {
     let literal = pattern.prefix { $0 != "{" }.count
     func directory(_ path: String) -> Substring? { path.dropFirst(literal).split(separator: "/").dropLast().first }

@@ -12,8 +12,10 @@ struct ColumnSample {
   /// The keys of those members, without the `value.` prefix.
   private var knownKeys: Set<String> = []
   private var longColumns: Set<String> = []
+  /// Whether any `value` is neither an object nor null, and so cannot be split into columns.
   private var hasPlainValues = false
-  /// The column of a member `a.b` also matches a member `a`, which is then only partly written.
+  /// Whether a member's name contains a dot. The column of a member `a.b` also matches a member `a`, which is then only
+  /// partly written.
   private var hasDottedMember = false
   private var hasHTTPError = false
   private var hasStart = false
@@ -56,7 +58,8 @@ struct ColumnSample {
 
   /// The members of a later result's `value` that have no column.
   ///
-  /// - Parameter isCovered: the return value of `ResultColumns.appendRow`, which saves a second pass over the result.
+  /// - Parameter isCovered: whether `ResultColumns.appendRow` found a column for every member, which saves a second
+  ///   pass over the result.
   func missing(in result: JSONValue, isCovered: Bool) -> [String] {
     guard isSpread, !isCovered || hasDottedMember, let value = result["value"] else { return [] }
     if value.kind != .object { return value.isNull ? [] : ["value"] }

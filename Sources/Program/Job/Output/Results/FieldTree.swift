@@ -60,7 +60,8 @@ struct FieldTree: Equatable {
 
   /// Stores the byte range of each field's value in its element of `cells`. The cells of missing fields stay unchanged.
   ///
-  /// - Returns: whether the tree has a step for every member of the objects below the root that it has entered.
+  /// - Returns: false if a nested object or array that the tree has entered may have a member without a column.
+  ///   Top-level members do not count.
   @discardableResult
   func collect(from result: JSONValue, into cells: inout [Range<Int>?]) -> Bool {
     collect(0..<result.bytes.count, of: result, at: 0, into: &cells)
@@ -83,12 +84,14 @@ struct FieldTree: Equatable {
       let hasColumns = child(of: node, for: member, in: bytes).map {
         collect(member.value, of: result, at: $0, into: &cells)
       }
+      // A member without a child node has no column, which is normal at the root (node 0).
       isCovered = isCovered && (hasColumns ?? (node == 0))
     }
     return isCovered
   }
 
   private func child(of node: Int, for member: MemberCursor.Member, in bytes: Span<UInt8>) -> Int? {
+    // A name with JSON escapes may match although its length differs.
     for child in nodes[node].children where nodes[child].name.count == member.name.count || member.hasEscape {
       let isNamed = names.span.extracting(nodes[child].name).withUnsafeBufferPointer { member.isNamed($0, in: bytes) }
       if isNamed { return child }

@@ -22,6 +22,7 @@ struct ResultColumns: Equatable {
     tree = FieldTree(fields)
   }
 
+  /// Returns the byte range of each field in the result, and whether all members of its nested objects have a column.
   private func cells(of result: JSONValue) -> (cells: [Range<Int>?], isCovered: Bool) {
     var cells = [Range<Int>?](repeating: nil, count: fields.count)
     let isCovered = tree.collect(from: result, into: &cells)

@@ -4,9 +4,9 @@ package import JSON
 package struct ResultField: Equatable {
   let name: String
   let path: JSONPointer
-  /// The path to try if `path` has no value. `value.content.type` may also mean the member `content.type` of the value.
-  /// And a request that failed because of its response has no value, so `value.status` and `value.url` fall back to
-  /// `error.http`.
+  /// The path to try if `path` has no value. There are two cases:
+  /// - `value.content.type` may mean a member of the value that is named `content.type`.
+  /// - A request that failed because of its response has no value, so `value.status` falls back to `error.http.status`.
   let fallback: JSONPointer?
 
   /// The standard fields that every coordinator provides, in table order. All other fields are parts of `value`.
@@ -50,6 +50,7 @@ package struct ResultField: Equatable {
     return "no http task returns '\(name)'; did you mean value.\(near)?"
   }
 
+  /// Returns an error message if `name` is not a valid subfield of the standard field `parent`.
   private static func problem(ofPart name: String, of parent: String) -> String? {
     let parts = known.filter { $0.hasPrefix(parent + ".") }
     guard !parts.isEmpty else { return "\(parent) has no subfields; did you mean \(swapped(name) ?? parent)?" }

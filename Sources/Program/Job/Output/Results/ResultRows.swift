@@ -34,7 +34,9 @@ package struct ResultRows {
   /// - Parameters:
   ///   - columns: the names of the fields, nil for all.
   ///   - hasMark: whether CSV begins with a byte order mark.
-  ///   - hasSites: `meta` has the input's columns as `SiteCells`.
+  ///   - keepsColumns: whether the output begins with the input file's columns, which each result has in `meta`.
+  ///   - hasSites: whether the results are those of `crawl FILE`, whose `meta` has those columns under special keys
+  ///     (see `SiteCells`).
   init(_ format: ResultFormat, columns: [String]?, hasMark: Bool, keepsColumns: Bool = false, hasSites: Bool = false) {
     self.hasSites = hasSites
     self.format = format
@@ -87,8 +89,10 @@ package struct ResultRows {
     return (watch?.end() ?? []) + omittedColumns
   }
 
+  /// Warnings about named columns that no result has.
   var emptyColumns: [String] { watch?.warnings ?? [] }
 
+  /// A warning about fields that got no column because the sample lacked them.
   var omittedColumns: [String] {
     guard !missing.isEmpty else { return [] }
     let names = missing.joined(separator: ", ").printable

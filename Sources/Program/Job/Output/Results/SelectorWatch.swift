@@ -52,7 +52,7 @@ package struct SelectorWatch {
 
   package var isWatching: Bool { !unmatched.isEmpty }
   package var warnings: [String] { unmatched.filter { $0.pages > 0 }.map(\.warning) }
-  /// The warnings that `observe` has not returned.
+  /// The warnings that `observe` has not returned, because too few pages were searched to reach its threshold.
   package var unreported: [String] {
     unmatched.filter { (1..<FieldWatch.warningThreshold).contains($0.pages) }.map(\.warning)
   }

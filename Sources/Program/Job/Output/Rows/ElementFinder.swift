@@ -17,6 +17,7 @@ struct ElementFinder: RowFinder {
   init(at pointer: PagePointer) { self.pointer = pointer }
 
   mutating func rows(in value: JSONValue, members fields: [String: JSONValue], of name: String) -> JSONValue? {
+    // Only the value of an `http` task has `http_version`.
     let isResponse = fields["http_version"] != nil
     let hasBody = fields["json"] != nil || fields["body"] != nil
     // For other task types, and for the fields of `extract`, the pointer applies to the value itself.
@@ -27,6 +28,7 @@ struct ElementFinder: RowFinder {
         isResponse && pointer.tokens.isEmpty ? nil : value
       }
     guard let found = document.flatMap(pointer.value) else {
+      // The last page of a paginated request may lack rows if it has no body and is not also the first page.
       if hasBody || fields["page_end"] == nil || fields["page"]?.int == 1 {
         lacking += 1
         hint = hint ?? "\(name) \(Self.removal(fields) ?? Self.hint(document, wasKept: hasBody || !isResponse))"
@@ -41,6 +43,7 @@ struct ElementFinder: RowFinder {
     return rows
   }
 
+  /// `--rows` adds no members to its rows.
   func shared(by rows: JSONValue, members: [String: JSONValue]) -> JSONValue { .null }
 
   var hasResultWithoutRows: Bool { lacking > 0 }
@@ -61,6 +64,9 @@ struct ElementFinder: RowFinder {
     return "has been removed (status \(status))"
   }
 
+  /// Describes a response without rows, and suggests its largest array for `--rows`.
+  ///
+  /// - Parameter wasKept: false if the task did not fetch the response's body.
   private static func hint(_ document: JSONValue?, wasKept: Bool) -> String {
     let arrays = (document.map(PagePointer.outline) ?? []).filter { $0.value.kind == .array }
     if let largest = arrays.max(by: { $0.value.bytes.count < $1.value.bytes.count }) {

@@ -28,17 +28,22 @@ struct ItemFinder: RowFinder {
   /// Only a crawl is checked for repeated pages, because it may find one list under several URLs. The URLs of `run` are
   /// the user's choice.
   private let isCrawl: Bool
+  /// The hashes of the item lists of earlier pages.
   private var seen: Set<UInt64> = []
   private var hasItems = false
+  /// Pages that were fetched without `--each`.
   private var unsearched = Tally()
+  /// First pages on which the selector matched nothing.
   private var empty = Tally()
   private var deadLinks = Tally()
+  /// Crawled pages that have neither items nor a link to follow.
   private var deadEnds = Tally()
   private var repeated = Tally()
 
   init(isCrawl: Bool) { self.isCrawl = isCrawl }
 
-  /// The column for a member of the page, such as its URL, next to fields with these names.
+  /// Returns the column name for a member of the page, such as `url`. It is prefixed with `page_` until it differs from
+  /// all `names`.
   static func pageColumn(_ member: String, avoiding names: [String]) -> String {
     sequence(first: member) { "page_" + $0 }.first { !names.contains($0) } ?? member
   }
@@ -56,6 +61,7 @@ struct ItemFinder: RowFinder {
     if count == 0, members["page"]?.int ?? 1 == 1 { empty.add(name) }
     guard isCrawl else { return items }
     if members["status"]?.int ?? 0 >= 400 { deadLinks.add(name) }
+    // The array says for each `follow` selector whether it matched a link.
     if count == 0, members[LinkSelectors.field]?.elements?.contains(where: { $0.bool == true }) == false {
       deadEnds.add(name)
     }
@@ -80,6 +86,7 @@ struct ItemFinder: RowFinder {
   var notes: [String] { isCrawl || !hasItems ? [] : [empty.text("had no items")].compactMap(\.self) }
 
   var warnings: [(code: String, text: String)] {
+    // Escape the URL for a regular expression within single shell quotes.
     let exactly = repeated.example.map { $0 == "'" ? "." : "\\.^$|?*+()[]{}".contains($0) ? "\\\($0)" : "\($0)" }
     let findings = [
       ("rows_mismatch", unsearched.text("ran without --each, and gave no rows; --fresh sends every request again")),

@@ -14,10 +14,12 @@ struct MissingRowDetector {
 
   /// - Parameter value: the members of the task's value.
   mutating func add(_ rows: JSONValue, at pointer: PagePointer, in document: JSONValue, value: [String: JSONValue]) {
+    // A response without `listing` was fetched without pagination, so check whether it points to further pages.
     guard let listing = value["listing"]?.string else {
       return unfetched.add(
         url: value["url"]?.string ?? "", headers: value["headers"] ?? .null, document: document, rows: pointer)
     }
+    // Mix the listing into each hash, so that equal rows of different listings do not count as repeats.
     let salt = TaskKey(listing.utf8).hash
     rows.forEachElement { row in
       // Rows without an id may legitimately be equal.

@@ -13,6 +13,7 @@ package struct PageReader {
     var meta: JSONValue?
     /// Identifies the page's listing; nil for a task without `next`.
     let listing: String?
+    /// Whether this is the last page of its listing.
     let isLast: Bool
   }
 
@@ -39,7 +40,7 @@ package struct PageReader {
       return nil
     }
     let value = members["value"] ?? .null
-    // A stored failure that a rerun has turned into a warning.
+    // Skip a stored failure that a rerun has turned into a success with a warning. It has no value.
     if value.isNull, members["warnings"] != nil { return nil }
     let fields = value.fields
     guard let rows = finder.rows(in: value, members: fields, of: Self.name(members)) else { return nil }

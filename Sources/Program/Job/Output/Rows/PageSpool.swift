@@ -1,17 +1,20 @@
 import JSON
 
-/// Buffers pages of output rows in a temporary file, and returns them grouped by listing (the pages of one paginated
-/// request). Listings are ordered by their first page.
+/// Buffers the output rows of each result (a page) in a temporary file, and reads them back grouped by listing. A
+/// listing is the series of pages of one paginated request.
 ///
-/// Memory grows only with the pages of listings that are interleaved.
+/// Pages of concurrent listings arrive interleaved: A1 B1 A2 B2 is read back as A1 A2 B1 B2. To that end, each listing
+/// gets a rank when its first page arrives, and pages are read by rank, then in order of arrival.
 struct PageSpool {
+  /// Has three lines for each page: the task's `meta`, the members to add to each row, and the array of rows.
   private let file = LineFile()
-  /// Byte ranges of the file. The rank is the sort key, so ranges with a lower rank are returned first.
+  /// The byte ranges of the file, each with the rank of its pages. Consecutive pages of one rank share a range, so
+  /// memory grows only if listings are interleaved.
   private var extents: [(rank: Int, bytes: Range<Int>)] = []
-  /// The ranks of the listings that expect more pages.
+  /// The rank of each listing whose last page has not arrived yet.
   private var ranks: [String: Int] = [:]
   private var lastRank = 0
-  /// The listing that has `lastRank`. Once it has ended, the next one can share that rank.
+  /// The listing that most recently got `lastRank`; nil for a page without a listing.
   private var lastListing: String?
 
   mutating func append(_ page: PageReader.Page) throws(JobError) {
@@ -34,6 +37,8 @@ struct PageSpool {
     }
   }
 
+  /// Returns the rank for a new listing, or for a page without one. The last rank is reused if its listing has ended,
+  /// because no later page can then belong before this one.
   private mutating func nextRank(for listing: String?) -> Int {
     if let lastListing, ranks[lastListing] != nil { lastRank += 1 }
     lastListing = listing

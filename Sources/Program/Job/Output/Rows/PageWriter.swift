@@ -26,6 +26,7 @@ final class PageWriter {
     self.choice = choice
     reader = PageReader(source, isCrawl: choice.isCrawl)
     var named = choice.columns
+    // The columns of an `--each` table are known in advance: the extracted fields, then those of the page.
     if case .items = source, named == nil, choice.format != .lines, !choice.extracted.isEmpty {
       let shared = ["url"] + (choice.hasChanges ? [PageChange.field] : [])
       named = choice.extracted + shared.map { ItemFinder.pageColumn($0, avoiding: choice.extracted) }
@@ -64,7 +65,7 @@ final class PageWriter {
     return [counts] + reader.remarks + columns.remarks(isTable: choice.format != .lines)
   }
 
-  /// No response had rows at the pointer or selector, which is probably misspelled.
+  /// Whether no response had rows at the pointer or selector, which is then probably misspelled.
   var hasMissedRows: Bool { rowCount == 0 && reader.hasResultWithoutRows }
 
   /// The remarks that count as warnings.

@@ -28,8 +28,10 @@ struct RowColumns {
   /// `--columns`: a member's name, or a path with dots.
   private let named: [(name: String, path: JSONPointer)]?
   private let keepsInput: Bool
+  /// The names of the input file's columns.
   private var input = Names()
   private var members = Names()
+  /// The named columns that no row has had so far.
   private var unseen: Set<String>
   private var exceedsLimit = false
 
@@ -39,7 +41,8 @@ struct RowColumns {
     unseen = Set(named ?? [])
   }
 
-  /// Every row must be observed before a table's heading is written, unless the columns are all named.
+  /// Learns the columns from a row. Every row must be observed before a table's heading is written, unless all columns
+  /// are named.
   mutating func observe(_ element: JSONValue, meta: JSONValue?) {
     if keepsInput { meta?.forEachMember { key, _ in _ = input.insert(key.string) } }
     guard named == nil || !unseen.isEmpty else { return }
@@ -77,7 +80,7 @@ struct RowColumns {
         SheetCell.append(cell, delimiter: delimiter, to: &bytes)
       }
     }
-    // Readers skip empty lines.
+    // Write an empty quoted cell, because CSV readers skip empty lines.
     if bytes.count == start { bytes += "\"\"".utf8 }
     bytes += [0x0d, 0x0a]
   }
@@ -95,6 +98,7 @@ struct RowColumns {
     bytes += line.bytes + [0x0a]
   }
 
+  /// Prefixes the name if an input column has it too.
   private func heading(_ name: String) -> String { input.indexes[name] == nil ? name : "result.\(name)" }
 
   private func cells(_ element: JSONValue) -> [JSONValue?] {

@@ -14,7 +14,9 @@ package enum ResultSplit: Equatable, Sendable {
 protocol RowFinder {
   /// Returns the rows as a JSON array on one line; nil if the value contains no rows.
   ///
-  /// - Parameter name: the task's name, for messages.
+  /// - Parameters:
+  ///   - members: the members of `value`, already parsed.
+  ///   - name: the task's name, for messages.
   mutating func rows(in value: JSONValue, members: [String: JSONValue], of name: String) -> JSONValue?
 
   /// Returns an object with the members to add to each of these rows, such as the page's URL, or null.
