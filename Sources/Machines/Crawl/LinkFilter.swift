@@ -182,7 +182,7 @@ package struct LinkFilter: Sendable {
     let short = CrawlStep.shortHash
     var next = step.redirected(from: url)
     var link = resolver.link(to: target)
-    var own = resolver.link(to: url)
+    let own = resolver.link(to: url)
     if step.redirects == 0 {
       next.firstKey = short(own.key)
       next.firstURL = short(own.exactKey)

@@ -76,7 +76,7 @@ struct LeaseTests {
   @Test func unresponsiveLeaseHolderIsReportedWhileAnotherNodeWaits() {
     var table = LeaseTable()
     var effects = [LeaseTable.Effect]()
-    var key = TaskKey(hash: 1)
+    let key = TaskKey(hash: 1)
     let sessions = [1, 2].map { table.open(node: $0, at: .zero, into: &effects) }
     func receive(_ reports: [LeaseReport], from node: Int, at second: Int) {
       table.receive(reports[...], from: sessions[node - 1], at: .zero + .seconds(second), into: &effects)

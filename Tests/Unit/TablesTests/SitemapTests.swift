@@ -6,7 +6,7 @@ import Testing
   private func read(_ xml: String, pieces: Int = 1 << 22) throws(TableError) -> [String] {
     var reader = SitemapReader()
     var text = [UInt8]()
-    var bytes = Array(xml.utf8)
+    let bytes = Array(xml.utf8)
     for start in stride(from: 0, to: bytes.count, by: pieces) {
       text += try reader.read(Array(bytes[start...].prefix(pieces)))
     }

@@ -33,7 +33,7 @@ package final class MarkdownArgument: Sendable {
     -> (markdown: String, isUnmatched: Bool)
   {
     var work = work
-    var pointer = FetchArgument.markdown.pointer
+    let pointer = FetchArgument.markdown.pointer
     var chosen: MainContent?
     if let selector {
       guard let items = selector.items(in: document, work: &work) else {
