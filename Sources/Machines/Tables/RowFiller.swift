@@ -150,8 +150,8 @@ final class RowFiller: Sendable {
     guard let value = try? JSONValue.parse(isWord ? text.map { $0 | 0x20 } : Array(text)) else {
       throw TableError(
         .content,
-        "column '\(placeholder.column)': \(TableError.quoted(text)) is not JSON, such as true, 12.5 or null: use |number for "
-          + "a formatted number, and no function for text")
+        "column '\(placeholder.column)': \(TableError.quoted(text)) is not JSON, such as true, 12.5 or null: "
+          + "use |number for a formatted number, and no function for text")
     }
     // An escape such as \u0024 hides a secret's placeholder from the check of the row's text.
     guard SecretPlaceholder.occurrences(in: value) == 0 else {

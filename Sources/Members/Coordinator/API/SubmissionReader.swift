@@ -132,7 +132,8 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
     return Problem(
       status: 413, code: "too_large", title: "The body is too large",
       detail:
-        "A JSON body or a file has at most \(CoordinatorLimits.maxJSONBodyBytes) bytes (64 MiB); \(receiver.tooLargeHint)"
+        "A JSON body or a file has at most \(CoordinatorLimits.maxJSONBodyBytes) bytes (64 MiB); "
+        + receiver.tooLargeHint
     )
   }
 

@@ -45,7 +45,8 @@ enum QueueProblem {
   static func tooManySegments(_ queue: QueueRecord) -> Problem {
     backpressure(
       queue, "The queue has too many unfinished segments",
-      "\(queue.chain.unfinished.count) segments still have tasks. Retry when one has finished; \(oldestSegmentHint(of: queue)). "
+      "\(queue.chain.unfinished.count) segments still have tasks. Retry when one has finished; "
+        + "\(oldestSegmentHint(of: queue)). "
         + delayedTasks,
       retryAfter: 10)
   }

@@ -201,7 +201,7 @@ extension TaskFailure {
   /// Copies the details that `FlowFailure` omits from the last request's failure, if that failure has the same code and
   /// response.
   fileprivate func withDetails(of requestFailure: TaskFailure?) -> TaskFailure {
-    guard let requestFailure, requestFailure.code == code, requestFailure.answer == answer else { return self }
+    guard let requestFailure, requestFailure.code == code, requestFailure.answer == self.answer else { return self }
     var failure = self
     failure.responseText = requestFailure.responseText
     failure.isAccessDenied = requestFailure.isAccessDenied

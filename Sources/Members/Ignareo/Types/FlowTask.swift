@@ -48,7 +48,7 @@ extension TaskFailure {
     self.init(
       Code(failure.code), "/args\(failure.message)", isRetryable: failure.isRetryable,
       mayHaveTakenEffect: failure.mayHaveTakenEffect, pointer: "/args\(failure.pointer)")
-    answer = failure.response.map { Answer(url: $0.url, status: $0.status) }
+    self.answer = failure.response.map { .init(url: $0.url, status: $0.status) }
     retryAfter = failure.retryAfter
     isForbiddenTarget = failure.isForbiddenTarget
   }

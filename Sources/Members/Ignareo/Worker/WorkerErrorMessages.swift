@@ -10,6 +10,7 @@ enum WorkerErrorMessages {
 
   static func crashLooping(_ worker: WorkerSpecification, lastCrash: String) -> String {
     "the worker '\(worker.name)' keeps crashing: each of its \(worker.processes) processes exited "
-      + "\(Limits.maxWorkerCrashes) times or more in a row without a response, most recently: \(lastCrash); \(suggestedFix)"
+      + "\(Limits.maxWorkerCrashes) times or more in a row without a response, most recently: \(lastCrash); "
+      + suggestedFix
   }
 }

@@ -35,7 +35,8 @@ private func runCerts(_ flags: ScannedFlags) throws -> ExitCode {
     let directory = try CADirectory(creatingAt: flags.operands[1])
     Terminal.write("\(directory.path)\n")
     Terminal.say(
-      "Next: `ignareo certs issue NAME...` creates a directory for each member; commands take --secure \(directory.path)."
+      "Next: `ignareo certs issue NAME...` creates a directory for each member; "
+        + "commands take --secure \(directory.path)."
     )
   case "issue":
     let names = flags.operands.dropFirst()

@@ -190,7 +190,8 @@ enum WhyCommand {
     guard let limit = task["limit"], let ahead = limit["ahead"]?.int else { return nil }
     let time = limit["eta_s"]?.double.map { ", about \(Quantity.span(seconds: $0))" } ?? ""
     return
-      "\(limit["key"]?.string ?? "its key"): \(LimitText.formatted(limit)) allowed, \(Quantity.count(ahead)) ahead\(time)"
+      "\(limit["key"]?.string ?? "its key"): \(LimitText.formatted(limit)) allowed, "
+      + "\(Quantity.count(ahead)) ahead\(time)"
   }
 
   /// Explains a `waiting_for` value of the API, and how to resolve it.

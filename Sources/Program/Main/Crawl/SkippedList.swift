@@ -49,7 +49,8 @@ struct SkippedList {
 
   mutating func add(_ result: JSONValue) {
     guard let id = result["id"], let url = id.string else { return }
-    let (value, role) = (result["value"], result["value"]?["crawl"]?.string)
+    let value = result["value"]
+    let role = value?["crawl"]?.string
     guard role != "skipped" else {
       unsent.insert(OnceKey(url.utf8))
       // A missing reason means that the URL filters changed before the task started.

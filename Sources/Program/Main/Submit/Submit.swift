@@ -54,7 +54,8 @@ final class Submit: @unchecked Sendable {
       guard error.code == ProgressFollower.stopped else { throw error }
       let secrets = plan.secrets.names.map { " --secret \($0)" }.joined()
       throw Failure(
-        "\(error)\nThe batch is paused. Fix the cause, then: ignareo resume \(batch.id)\(secrets)\(client.connectionFlags)"
+        "\(error)\nThe batch is paused. Fix the cause, then: "
+          + "ignareo resume \(batch.id)\(secrets)\(client.connectionFlags)"
       )
     }
   }

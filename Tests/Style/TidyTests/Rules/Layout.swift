@@ -24,7 +24,8 @@ enum Layout {
       Violation(
         file: $0, line: 1,
         text:
-          "the top level holds \(allowedTopLevelEntries.sorted().joined(separator: ", ")) and dot files: put it into one of them"
+          "the top level holds \(allowedTopLevelEntries.sorted().joined(separator: ", ")) and dot files: "
+          + "put it into one of them"
       )
     }
   }
