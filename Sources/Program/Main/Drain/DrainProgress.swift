@@ -6,6 +6,7 @@ import JSON
 /// no longer rise.
 struct DrainProgress {
   enum End: Equatable {
+    /// The node shut down gracefully.
     case left
     case died
     /// A new process has the node's name, and the original process was never observed leaving.
@@ -48,6 +49,7 @@ struct DrainProgress {
     if let deadSince { return elapsed - deadSince > Self.deathConfirmationDelay ? .died : nil }
     let isDraining = node["draining"]?.bool == true
     wasDraining = wasDraining || isDraining
+    // A node that no longer drains, or never started to, must be a new process, because a drain ends by leaving.
     return !isDraining && (wasDraining || elapsed > Self.startTimeout) ? .restarted : nil
   }
 }

@@ -61,8 +61,8 @@ struct FollowedBatch: Sendable {
 
   /// Waits for the batch to end, and streams its results into `sink`.
   ///
-  /// - Parameter settle: if set, it is called when the batch is stopped or the command is interrupted. The results that
-  ///   exist when it returns are still read.
+  /// - Parameter settle: stops the batch and waits for its requests in flight. If set, it is called when the batch is
+  ///   stopped or the command is interrupted. The results that exist when it returns are still read.
   func end(into sink: any ResultSink, isInOrder: Bool, settle: (@Sendable () async -> Void)? = nil)
     async throws(Failure) -> (JSONValue, BatchStatus)
   {
@@ -101,6 +101,7 @@ struct FollowedBatch: Sendable {
     var budget = FieldWatch.warningThreshold * 2
     try await client.follow("/batches/\(id)/results?follow=true&status=ok", silence: nil) { chunk in
       try? lines.feed(chunk) { line, _ in
+        // Skip a crawl's setup results, such as fetches of robots.txt.
         guard !choice.isCrawl || CrawlSetup(line) == nil, let result = try? JSONValue.parse(line) else { return }
         budget -= 1
         (columns.observe(Self.withParsedBody(result)) + selectors.observe(result)).forEach(view.alert)

@@ -67,6 +67,7 @@ final class ProgressFollower: @unchecked Sendable {
   /// - Parameter expectsWake: whether the caller will call `wake()` when the batch ends.
   /// - Returns: the batch's final status, both as JSON and parsed.
   func follow(expectsWake: Bool = false) async throws(Failure) -> (JSONValue, BatchStatus) {
+    // While following, show the client's connection messages in the view.
     let notify = exchange(&client.group.notify, with: view.alert)
     defer {
       client.group.notify = notify
@@ -98,6 +99,8 @@ final class ProgressFollower: @unchecked Sendable {
     }
   }
 
+  /// The batch's most frequent error codes and the host that is down, if any. The progress log reports new ones at
+  /// once.
   private static func topics(of batch: BatchStatus) -> [String] {
     let downHost = batch.awaited.flatMap { $0.reason == "host_down" ? $0.host : nil }
     return [batch.leadingError?.code, batch.failing?.code, downHost].compactMap(\.self)
@@ -115,6 +118,7 @@ final class ProgressFollower: @unchecked Sendable {
   /// yet.
   private func checkUnservable(_ batch: BatchStatus) async throws(Failure) {
     if client.isEmbedded {
+      // No other node can join an embedded run, so it stops once only unservable tasks remain.
       guard batch.unservable > 0, let obstacle = await MissingTypes.obstacle(to: batch, client).map(Table.printable)
       else { return }
       if batch.done + batch.unservable == batch.total { throw Failure("stopped: \(obstacle)", code: Self.stopped) }
@@ -124,6 +128,7 @@ final class ProgressFollower: @unchecked Sendable {
     if let node = batch.unreachableNodes.first, !exchange(&hasReportedUnreachable, with: true) {
       view.alert(Table.printable("the batch is waiting, and node \(node.name) is unreachable: \(node.cause)"))
     }
+    // "where" means that no node has the tags that the tasks require.
     if let detail = batch.detail, batch.waitingFor == "where", exchange(&reportedDetail, with: detail) != detail {
       view.alert("the batch is waiting: \(Table.printable(detail))")
     }

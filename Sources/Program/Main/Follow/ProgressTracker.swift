@@ -9,6 +9,7 @@ struct ProgressTracker {
 
   /// Whether the batch runs inside this process instead of on a cluster.
   private let isEmbedded: Bool
+  /// The counts of finished tasks and received bytes, and when either last changed.
   private var lastAdvance: (done: Int, bytes: Int, at: Instant)?
   /// The total bytes received, sampled once per second within `rateWindow`, the oldest first.
   private var samples: [(bytes: Int, at: Instant)] = []
@@ -34,6 +35,7 @@ struct ProgressTracker {
     return bar
   }
 
+  /// Records a sample, and returns the bytes per second. Nil until the samples span one second.
   private mutating func rate(reaching bytes: Int, at now: Instant) -> Int? {
     if samples.last.map({ now - $0.at >= .seconds(1) }) ?? true { samples.append((bytes, now)) }
     samples.removeAll { now - $0.at > Self.rateWindow }

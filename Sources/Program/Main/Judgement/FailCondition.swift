@@ -113,6 +113,7 @@ extension FailCondition {
     func wrong(_ example: String) -> ParseError {
       ParseError("'\(measure)\(comparison.rawValue)\(text)': write it as '\(measure)\(comparison.rawValue)\(example)'")
     }
+    // A decimal comma, as in `0,5%`, needs a point instead.
     if unit.first == "," { throw wrong(String(text.map { $0 == "," ? "." : $0 })) }
     let number = Double(digits)
     func example(_ otherwise: String, _ unit: String) -> String { (number == nil ? otherwise : String(digits)) + unit }

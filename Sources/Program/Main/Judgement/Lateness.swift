@@ -28,6 +28,7 @@ struct Lateness {
     guard let rate = limit?["rate_per_s"]?.double, let starts else { return }
     let span = starts.milliseconds
     let intervals = Double(max(0, starts.attempts - 1))
+    // At the requested rate, each interval between two starts takes 1/rate seconds. Any additional time is lag.
     let lag = max(0, span - 1_000 * intervals / rate)
     milliseconds = max(milliseconds ?? 0, lag)
     // If the limit has another setting, such as a concurrency, the rate is a ceiling and not a target, so it cannot be

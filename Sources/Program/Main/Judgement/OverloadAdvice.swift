@@ -13,6 +13,7 @@ struct OverloadAdvice {
   ///
   /// - Parameter errors: the response to `GET /batches/{id}/errors`.
   init?(_ batch: BatchStatus, errors: JSONValue) {
+    // `groups` has the final failures, and `failing` the failed attempts that are being retried.
     let causes = (FailureCause.all(in: errors["groups"]) + FailureCause.all(in: errors["failing"])).filter(\.isOverload)
     let count = causes.reduce(0) { $0 + $1.count }
     guard batch.limits.isEmpty, count >= Self.minResponses, count * 100 >= batch.done * Self.minPercentage,

@@ -5,6 +5,7 @@ import JSON
 enum TimeoutAdvice {
   /// - Parameter errors: the response to `GET /batches/{id}/errors`.
   static func text(errors: JSONValue?) -> String? {
+    // `groups` has the final failures, and `failing` the failed attempts that are being retried.
     let causes = FailureCause.all(in: errors?["groups"]) + FailureCause.all(in: errors?["failing"])
     // A longer attempt timeout does not help if the task's overall deadline expired or the host accepted no connection.
     let cause = causes.first {

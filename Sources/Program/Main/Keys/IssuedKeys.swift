@@ -30,6 +30,7 @@ enum IssuedKeys {
     func users(_ row: JSONValue) -> Int { row["primary_on"]?.int ?? 0 }
     let rows = (report["keys"]?.elements ?? []).sorted { users($0) > users($1) }
     let keys = rows.map { row in known.first { $0.fingerprint.text == row["fingerprint"]?.string } }
+    // The first row is the primary key. Other keys that are not known are omitted.
     guard case .some(.some) = keys.first else { return nil }
     return Keyring(keys: keys.compactMap(\.self))
   }

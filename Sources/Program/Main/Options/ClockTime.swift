@@ -11,8 +11,10 @@ enum ClockTime {
     if parts.count == 2 { parts.append("00") }
     if parts.first?.count == 1 { parts[0] = "0" + parts[0] }
     guard let time = Timestamp(rfc3339: "1970-01-01T\(parts.joined(separator: ":"))Z") else { return nil }
+    // On the epoch date, the timestamp equals the time of day.
     let (second, fraction) = time.milliseconds.quotientAndRemainder(dividingBy: 1_000)
     tzset()
+    // Try today, then tomorrow.
     for days: Int32 in 0...1 {
       var seconds = time_t(now.milliseconds / 1_000)
       var local = tm()
@@ -21,6 +23,7 @@ enum ClockTime {
       local.tm_min = Int32(second / 60 % 60)
       local.tm_sec = Int32(second % 60)
       local.tm_mday = local.tm_mday + days
+      // Let `mktime` determine whether daylight saving time applies.
       local.tm_isdst = -1
       let candidate = Timestamp(milliseconds: Int64(mktime(&local)) * 1_000 + fraction)
       if candidate >= now { return candidate }

@@ -49,6 +49,7 @@ struct CurlFlags {
       } catch { throw flags.error("curl", Table.printable(error.message)) }
     }
     if flags.has("data"), flags.has("data-binary") { throw flags.error("data", "cannot be used with --data-binary") }
+    // `implied` (the method and headers that curl derives from a body) is non-nil only if the command has a body.
     if command?.implied != nil, let name = Self.bodyNames.first(where: flags.has) {
       throw flags.error(name, "cannot be used with a --curl command that has a body; edit that one")
     }

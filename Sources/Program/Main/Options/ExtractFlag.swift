@@ -9,7 +9,8 @@ enum ExtractFlag {
   static func arguments(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     var fields: [(name: String, selector: String)] = []
     for text in flags.values("extract") {
-      // In `a[rel=next]`, the first `=` belongs to the selector.
+      // A name may end in `[]`, which requests a list. Any other `[` before the first `=`, as in `a[rel=next]`, means
+      // that the name is missing.
       guard let equalsIndex = text.firstIndex(of: "="), case let name = text[..<equalsIndex],
         !name.contains("[") || name.hasSuffix("[]")
       else {
@@ -30,6 +31,7 @@ enum ExtractFlag {
     // A selector with a `{{placeholder}}` can be validated only after an input row has filled it in, so validate a
     // dummy selector here.
     func dummySelector(for selector: String) -> String {
+      // With `--each '…::json(…)'`, the fields are JSON pointers instead of CSS selectors.
       guard flags.text("each")?.contains("::json(") == true else { return "*" }
       return selector == flags.text("each") ? "::json(/)" : "/"
     }

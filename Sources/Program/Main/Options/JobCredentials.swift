@@ -4,9 +4,9 @@ import JSON
 import Loop
 import Messages
 
-/// The literal credentials that all tasks of a job share (a job is the work of an `ignareo run` or `crawl`, which can
-/// be repeated or resumed). Identifying them lets the job keep its downloaded files and its cache when the credentials
-/// are rotated.
+/// The literal credentials that all tasks of a job share. Identifying them lets the job keep its downloaded files and
+/// its cache when the credentials are rotated. A job is the work of an `ignareo run` or `crawl`, which can be repeated
+/// or resumed.
 ///
 /// The output file or the `--resume` directory identifies a job. Without either, a changed credential is not treated as
 /// a rotation, because it may belong to another account.
@@ -27,6 +27,7 @@ struct JobCredentials {
     jobID = flags.text("resume").map(Self.id(resume:)) ?? flags.text("output").flatMap(Self.id(output:))
     hasSecrets = flags.has("secret")
     let givenProxy = overrides?["args"]?["proxy"] ?? template?["args"]?["proxy"]
+    // Replace the secrets first, so that any remaining placeholder refers to an input column.
     proxy = givenProxy.flatMap { Secrets.withDummyValues($0).text.contains("{{") ? nil : $0.string }
     // Drop values with placeholders, because a value from an input column differs between rows, and a `--secret` is
     // already identified by its name.
@@ -34,8 +35,8 @@ struct JobCredentials {
       .mapValues(\.text).filter { !$0.value.contains("{{") }
     // The idempotency header is listed like a credential, because its values change with `--fresh`.
     let idempotencyHeader = flags.text("idempotency-header")?.lowercased()
-    // Consider query parameters only if there is no other credential. Otherwise the owner IDs already stored for the
-    // job's files include the parameters' values, and must keep matching.
+    // Consider query parameters only if there is no other credential. A job with other credentials has stored hashes
+    // that identify its files and include the parameters' values, and those hashes must keep matching.
     if values.isEmpty, idempotencyHeader == nil, !hasSecrets {
       values = Self.sharedParameters(template?["args"], urls: flags.operands)
     }
@@ -91,6 +92,7 @@ struct JobCredentials {
     return String(OnceKey(names.joined(separator: "/").utf8).hash, radix: 16)
   }
 
+  /// Hashes the absolute path of the output file. Nil if the output is a stream, or if its directory does not exist.
   private static func id(output: String) -> String? {
     let start = output.lastIndex(of: "/").map(output.index(after:)) ?? output.startIndex
     guard output != "-", output != "/dev/stdout", (try? FileStatus(at: output).isRegular) != false,

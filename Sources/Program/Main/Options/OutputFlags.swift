@@ -38,6 +38,7 @@ extension OutputChoice {
     for name in names where split == nil {
       if let problem = ResultField.problem(of: name) { throw flags.error("columns", problem.printable) }
     }
+    // A field's name is the part of `NAME=SELECTOR` or `NAME[]=SELECTOR` before the punctuation.
     extracted =
       flags.isDeclared("extract") ? flags.values("extract").map { String($0.prefix { !"=[".contains($0) }) } : []
     hasMarkdown = flags.isDeclared("markdown") && ExtractFlag.wantsMarkdown(flags)

@@ -26,6 +26,7 @@ enum PagingFlags {
     }
     _ = try flags.parsed("next", NextRule.init)
     _ = try flags.parsed("next-total", NextArgument.Total.init)
+    // A rule with a slash is a JSON pointer. With `--each`, it must point into the extracted items.
     if flags.has("each"), rule.contains("/"), !rule.contains("/\(ItemSelectors.field)/") {
       throw flags.error(
         "next", "with --each, fields belong to the items; to follow a link, use `ignareo crawl --follow SELECTOR`")

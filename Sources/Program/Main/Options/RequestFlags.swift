@@ -10,9 +10,10 @@ import Messages
 /// Parses the flags that apply to every task, such as `--header` and `--timeout`, so that common jobs need no task
 /// template.
 ///
-/// A partial task is a JSON object with some of a task's fields, which is merged into each task. A flow is a task that
-/// sends a sequence of requests. The embedded node runs tasks inside this process when there is no cluster. A store is
-/// a named location that a node saves downloads to or reads uploads from.
+/// A partial task is a JSON object with some of a task's fields, which is merged into each task.
+/// A flow is a task that sends a sequence of requests.
+/// The embedded node runs tasks inside this process when there is no cluster.
+/// A store is a named location that a node saves downloads to or reads uploads from.
 struct RequestFlags: Sendable {
   static let flags =
     [
@@ -78,7 +79,8 @@ struct RequestFlags: Sendable {
   let files: ReadableFiles?
   /// The files that every task sends as its body or as part of it.
   let constantBodies: [CurlFiles.ConstantBody]
-  /// The checks that `--ignore-check` turns from errors into warnings.
+  /// The checks (built-in tests that fail a suspicious request or response) that `--ignore-check` turns from errors
+  /// into warnings.
   let ignoredChecks: CheckSet
 
   init(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) {
@@ -87,6 +89,7 @@ struct RequestFlags: Sendable {
     if timeout == .zero { throw flags.error("timeout", "must be more than 0") }
     ignoredChecks = try Self.ignoredChecks(flags)
     let headers = try Self.headers(flags)
+    // The preflight checks run in this command, so the tasks need not list them.
     let ignored = ignoredChecks.subtracting(Check.preflight)
     let curl = try CurlFlags(
       flags, contentType: headers.first { $0.name.lowercased() == "content-type" }?.values.last,
@@ -124,6 +127,7 @@ struct RequestFlags: Sendable {
       if !ignored.isEmpty { args.member(CheckSet.argument, ignored.json) }
       args.member(SuccessCondition.argument, ifPresent: condition)
       args.member("auth", ifPresent: oauth)
+      // The cookies from `--login` fill in this placeholder when a task runs.
       if flags.isDeclared("login"), flags.has("login") { args.member("cookies", LoginFlag.placeholder) }
       curl.request.arguments.forEachMember { args.member($0.string, $1) }
       args.member("headers", ifPresent: CurlRequest.object(Self.grouped(headers + curl.request.headers)))
@@ -160,6 +164,8 @@ struct RequestFlags: Sendable {
     }
   }
 
+  /// Combines the task defaults from `--rows` and `--repeatable` with the method and headers that a request body
+  /// implies.
   private static func defaults(_ flags: ScannedFlags, _ request: CurlRequest) -> JSONValue? {
     var task = PagingFlags.defaults(flags)
     if flags.has("repeatable") { task = (task ?? .null).setting("repeatable", to: .bool(true)) }
@@ -171,6 +177,7 @@ struct RequestFlags: Sendable {
     guard flags.has("ok-if") else { return nil }
     let list = JSONValue.writing { $0.array { list in for text in flags.values("ok-if") { list.string(text) } } }
     do { _ = try SuccessCondition(Argument(list, at: "/ok_if")) } catch {
+      // Drop the message's first word, which is the argument's JSON pointer.
       throw flags.error("ok-if", String(error.message.drop { $0 != " " }.dropFirst()))
     }
     return list
@@ -197,6 +204,7 @@ struct RequestFlags: Sendable {
     }
   }
 
+  /// Merges the values of headers that have the same name, ignoring case.
   private static func grouped(_ headers: [(name: String, values: [String])]) -> [(name: String, values: [String])] {
     headers.reduce(into: []) { groups, header in
       if let index = groups.firstIndex(where: { $0.name.lowercased() == header.name.lowercased() }) {

@@ -44,10 +44,12 @@ struct SavePattern: Sendable {
       path = pattern
       return
     }
+    // A bare `s3://bucket` or an existing directory needs no trailing slash.
     let isBucket = pattern.hasPrefix("s3://") && !pattern.dropFirst(5).contains("/")
     if isBucket || !pattern.hasSuffix("/") && (try? FileStatus(at: pattern).isDirectory) == true {
       pattern += "/"
     }
+    // Split the pattern into the store's location and the path, at the last slash before any placeholder.
     let literal = pattern[..<(pattern.firstRange(of: "{{")?.lowerBound ?? pattern.endIndex)]
     let end = literal.lastIndex(of: "/").map(pattern.index(after:)) ?? pattern.startIndex
     store = flags.text("store") ?? "local"

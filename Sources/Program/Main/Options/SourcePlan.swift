@@ -50,7 +50,7 @@ struct SourcePlan: Sendable {
 
   /// - Parameters:
   ///   - file: the operand, if there is one.
-  /// - curl: the task template built from `--curl`.
+  ///   - curl: the task template built from `--curl`.
   ///   - makesItems: whether rows become pool items instead of tasks. The `pool` command has only the `fileFlags`.
   init(_ flags: ScannedFlags, file: String?, curl: JSONValue? = nil, makesItems: Bool = false) throws(UsageError) {
     var order = TaskMaker.Options()
@@ -59,6 +59,7 @@ struct SourcePlan: Sendable {
     order.hasNoHeadings = flags.has("no-headings")
     order.makesItems = makesItems
     order.template = makesItems ? nil : try Self.template(flags, curl: curl)
+    // Without a file, `--url`, `--task` or `--curl` can define a single task, but `--template` needs rows.
     guard file != nil || order.template != nil && !flags.has("template") else {
       throw UsageError(origin: "FILE", reason: "is missing")
     }
@@ -99,6 +100,7 @@ struct SourcePlan: Sendable {
     }
     conversionOptions.skipsInvalid = flags.has("skip-invalid")
     conversionOptions.defaults = request.defaults
+    // With `--format tasks`, each `--arg` is a default for the tasks' arguments.
     for (key, text) in conversionOptions.format == .tasks ? try flags.pairs("arg") : [] {
       let arguments = (conversionOptions.defaults?["args"] ?? .null).setting(key, to: Self.httpArgument(key, text))
       conversionOptions.defaults = (conversionOptions.defaults ?? .null).setting("args", to: arguments)
@@ -205,6 +207,7 @@ struct SourcePlan: Sendable {
     name == "http_version" ? .string(text) : argument(text)
   }
 
+  /// Parses the value of `--template`, which is either JSON or the path of a JSON file.
   private static func value(_ text: String, _ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     let isJSON = text.contains("{") || text.contains("\n")
     let bytes = isJSON ? Array(text.utf8) : try contents(of: text, flags)

@@ -67,6 +67,7 @@ struct DeadLetterPlan: Sendable {
 
   private func confirmRetry(_ client: ClusterClient) async throws(Failure) {
     let preview = try await client.fetchJSON(request("GET", "retryable\(query)", client))
+    // `in_doubt` counts the dead letters whose retry may be missing from the journal, such as after a restore.
     let duplicateWarning = preview["in_doubt"]?.int.flatMap { count in
       count == 0
         ? nil

@@ -106,6 +106,7 @@ enum QueueAction: Sendable {
     let limits = try LimitText.values(flags.values("limit"), flags)
     guard limits.count <= 1 else { throw flags.error("limit", "create takes one limit, which applies to each host") }
     if let limit = limits.first, !limit.isNull {
+      // The rate-limit key "@host" applies the limit to each host separately.
       defaults = defaults.setting("key", to: defaults["key"] ?? .string("@host")).setting("limit", to: limit)
     }
     if let priority = try flags.integer("priority", in: TaskLimits.priorityRange) {
@@ -151,6 +152,8 @@ enum QueueAction: Sendable {
   }
 
   private func change(_ path: String, _ body: JSONValue, _ client: ClusterClient) async throws(Failure) -> JSONValue {
+    // A queue is in doubt if its data was restored from a backup, so that tasks may have run without a record. Resuming
+    // it without `--resend` abandons those tasks, so fetch its state first to warn the user.
     let before = body["paused"]?.bool == false && body["resend"] == nil ? try await client.fetchJSON(path) : nil
     let queue = try await client.fetchJSON(client.request(path, method: "PATCH", json: body))
     if before?["in_doubt"] != nil { Terminal.say(PauseCommand.abandonedNote(of: "queue", retrying: "BATCH")) }

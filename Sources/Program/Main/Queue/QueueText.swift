@@ -89,5 +89,6 @@ enum QueueText {
   }
 
   private static func state(of queue: JSONValue) -> String { queue["paused"]?.bool == true ? "paused" : "open" }
+  /// Whether the queue keeps its results until they are acknowledged.
   private static func hold(of queue: JSONValue) -> String { queue["hold"]?.bool == true ? "yes" : "no" }
 }

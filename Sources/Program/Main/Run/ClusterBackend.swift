@@ -11,8 +11,9 @@ import Role
 /// Runs the batches of a job (`ignareo run` or `crawl`) through the coordinator's HTTP API, either on a remote cluster
 /// or on one embedded in this process.
 ///
-/// A job is "remembered" if it has a state directory, from which a later run can resume it. With `--events`
-/// (`emitsResults`), another program reads the results from standard output.
+/// A job is "remembered" if it has a state directory, from which a later run can resume it.
+/// With `--events` (`emitsResults`), another program reads the results from standard output.
+/// A batch is "in doubt" if its coordinator was restored from a backup, and cannot know which tasks were sent.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class ClusterBackend: JobBackend, @unchecked Sendable {
@@ -21,7 +22,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   private static let defaultTimeout = Duration.seconds(60)
   /// Extra time for a result to reach the journal after its request has ended.
   private static let drainMargin = Duration.seconds(5)
-  /// How long a stopping job waits for requests in flight that a later run could still complete.
+  /// How long a stopping job waits for requests in flight that are safe to repeat, such as reads.
   private static let readDrainTimeout = Duration.seconds(2)
   /// With `--events`, a job with more tasks than this journals to disk, because the reading program may be slow.
   private static let maxUnreadResults = 16
@@ -67,6 +68,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
 
   private var drainTimeout: Duration { (tasks.longestTimeout ?? Self.defaultTimeout) + Self.drainMargin }
 
+  /// Whether this is the backend that an earlier run used. `coordinator` is nil for an embedded run.
   func isAt(_ coordinator: String?) -> Bool {
     CoordinatorGroup.overlap(coordinator, plan.node == nil ? client.group.text : nil)
   }
@@ -77,6 +79,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
 
   func open(journal: String?) async throws {
     guard cluster == nil, var node = plan.node else { return }
+    // Results may fill half of the memory budget. A job with more tasks, or an unknown number, journals to disk.
     let inMemory = plan.job.emitsResults ? Self.maxUnreadResults : node.cluster.memory / 2 / Self.resultBytes
     if journal == nil, tasks.mayGrow || tasks.count > inMemory {
       do { scratchDirectory = try ScratchDirectory.create() } catch { throw Failure("cannot \(error)") }
@@ -145,6 +148,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       } else if let note = submit.request.startNote {
         view.inform(note)
       }
+      // Links identify the earlier tasks that the new ones retry.
       let linked: LineFile?
       do { linked = try await RetryLookup(client: client).body(lines, request.links) } catch {
         throw BatchRejection(unsent: error)
@@ -163,6 +167,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
         return try await upload.send(linked ?? lines, from: inputName, checksFirstTask: request.isFirstRound)
       } catch { throw upload.hasSent ? error : BatchRejection(unsent: error) }
     case .copies(let batch, let body):
+      // `listed` selects the tasks that the body lists. `new` skips those that another batch has already retried.
       retry = client.request(
         "/batches/\(batch)/retry?listed=true&new=\(cluster == nil)&inherit=\(request.inherits ?? batch)",
         method: "POST",
@@ -229,8 +234,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     // A remote batch that was not paused kept running between commands, so this is not a resumption.
     if cluster != nil || batch.isPaused { resumptions[id] = Resumption(time: MonotonicClock.now, results: batch.done) }
     let change = JSONValue.object {
-      // A batch is in doubt when a restored coordinator cannot know which tasks were sent. Resuming it abandons those
-      // writes and releases held webhooks, so that decision is left to an operator.
+      // Resuming a batch that is in doubt abandons the writes that may have been sent and releases held webhooks, so on
+      // a cluster that decision is left to an operator.
       if !batch.isInDoubt || cluster != nil { $0.member("paused", false) }
       $0.member("stop_after", plan.stopAfter(isRetry: isRetry))
       if !plan.submit.secrets.isEmpty { $0.member("secrets", plan.submit.secrets.json) }
@@ -364,6 +369,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   private func pause(_ id: String, waits: Bool) async -> Bool {
     var running: Int?
     do throws(Failure) {
+      // A timed flow is a sequence of requests that has a `wait_until` step.
       if tasks.hasTimedFlows {
         view.inform("cancelling the batch, because a pause would not stop the flows that wait for their time")
         try await client.sendIgnoringResponse("/batches/\(id)", method: "DELETE")
@@ -372,6 +378,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       }
     } catch { if error.code != "batch_ended" { view.alert("\(error)") } }
     guard waits, tasks.hasSideEffects else {
+      // Wait briefly for the requests in flight if a later run or the reading program can use their results.
       let areWanted = plan.resumeDirectory != nil || plan.job.emitsResults && view.failure == nil
       if areWanted { await cluster?.settle(within: Self.readDrainTimeout) }
       return running == 0

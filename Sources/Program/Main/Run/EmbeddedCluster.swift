@@ -9,6 +9,7 @@ import Role
 ///
 /// Guarded by: the command's loop, except for `heartbeat`, which only the node's loop accesses.
 final class EmbeddedCluster: @unchecked Sendable {
+  /// The port numbers only identify the two endpoints of an in-process connection.
   static let coordinatorPort: UInt16 = 1
   private static let nodePort: UInt16 = 2
 
@@ -21,7 +22,7 @@ final class EmbeddedCluster: @unchecked Sendable {
 
   /// - Parameters:
   ///   - journal: a directory; nil keeps the journal in memory.
-  /// - logLevel: the node's log level.
+  ///   - logLevel: the node's log level.
   init(
     _ configuration: NodeConfiguration, journal: String?,
     access: EmbeddedCoordinator.Access = .inProcess(port: EmbeddedCluster.coordinatorPort),

@@ -25,6 +25,7 @@ struct FailureStreak {
     guard isWatching, !status.isString("cancelled") else { return nil }
     guard !status.isString("ok") else {
       count = 0
+      // Without a limit, the warning applies only if the job has had no success.
       isWatching = limit != nil
       return nil
     }

@@ -47,6 +47,7 @@ final class FailureWatch: @unchecked Sendable {
   func begin(_ batch: String, stop: @escaping @Sendable (String) -> Void) {
     guard streak.isWatching else { return }
     let reader = ResultReader(client, batch, after: earlierResults[batch] ?? 0) { [self] line in
+      // Skip a crawl's setup results, such as fetches of robots.txt.
       guard !isCrawl || CrawlSetup(line) == nil else { return }
       switch streak.observe(JSONValue(trusted: line)) {
       case .stop(let reason): stop(reason)

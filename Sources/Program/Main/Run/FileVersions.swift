@@ -3,10 +3,11 @@ import Ignareo
 import Loop
 
 /// Computes the version (content hash) of each file that a job uploads from a node embedded in this process, so that a
-/// rerun can detect changed files. Hashing runs off the event loop. A store is a named location for files.
+/// rerun can detect changed files. Hashing runs off the event loop.
 struct FileVersions {
   private static let maxCachedFiles = 1_024
 
+  /// The sets of files that tasks may upload, keyed by name.
   private let stores: [String: ReadableStore]
   private let loop: EventLoop
   private lazy var thread = try? BackgroundThread("file-versions")

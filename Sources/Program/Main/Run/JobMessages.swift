@@ -5,8 +5,9 @@ import Messages
 /// Builds the messages and warnings that `ignareo run` shows for a job's events.
 ///
 /// A job turns each input row into a task and stores the results, so that a rerun sends only the rows that still need
-/// it. A listing is a paginated request. A result has the status `unknown` if its request may or may not have been
-/// executed.
+/// it. A "kept" row keeps its stored result and is not sent.
+/// A listing is a paginated request.
+/// A result has the status `unknown` if its request may or may not have been executed.
 struct JobMessages: Sendable {
   typealias Warning = (code: String, text: String)
 
@@ -54,6 +55,7 @@ struct JobMessages: Sendable {
     case .resuming(let startedAt): return ["resuming the job that started at \(startedAt)"]
     case .startingOver(.urlChanged): return ["the URL has changed, and the job only reads, so it starts over"]
     case .startingOver(.batchMissing): return ["its batch no longer exists, and the job only reads, so it starts over"]
+    // The first value is the number of rows with an unknown outcome.
     case .batchMissing(0, let rerun):
       return [
         "the last run's batch no longer exists, so the job starts over for \(rows(rerun)) without a stored result"
@@ -148,6 +150,7 @@ struct JobMessages: Sendable {
   /// Warns that stored results were reused, because a user who repeats an export or a latency measurement expects fresh
   /// ones. Returns nil for a run that fixes earlier failures, since that run only continues the job.
   private func staleness(_ summary: RerunSummary) -> String? {
+    // `waived` and `reassessed` count the rows whose status `--ignore-check` and `--ok-if` have changed.
     guard let age = summary.age, summary.kept > 0, summary.resent + summary.waived + summary.reassessed == 0 else {
       return nil
     }
@@ -171,6 +174,7 @@ struct JobMessages: Sendable {
 
   private var withoutResend: String { job.resend.isEmpty ? "" : " (without --retry-failed and --resend)" }
 
+  /// The informational notes about a rerun, and a warning if it keeps the results of changed requests.
   private func notes(_ summary: RerunSummary) -> [Notice] {
     guard summary.changed > 0 else { return details(summary).map(Notice.info) }
     let flag = job.emitsResults ? "the job" : "--only-new"

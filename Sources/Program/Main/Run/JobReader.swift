@@ -47,10 +47,12 @@ struct JobReader {
       tasks.dateOrder = source.dateOrder
       tasks.hasFormerHeading = source.hasFormerHeading
     }
+    // A newline flushes the last line if it is unterminated.
     try add(lines: [0x0a])
     try finish()
     try await preflight.checkCoordinator()
     if cache != nil { try await preflight.checkSupport(of: "--cache", since: MessageVersion.cache) }
+    // Downloads that may get the same file name on different nodes are marked, if the cluster supports that.
     tasks.marksSharedNames = try await preflight.check(tasks.downloadNames, hasEarlierRows: job.sendsOnlyNew)
     if let files = submit.request.files { try await digestUploads(in: files, on: loop) }
   }
@@ -81,6 +83,8 @@ struct JobReader {
     if Task.isCancelled { throw Failure("interrupted; nothing was sent", status: .interrupted) }
     var lines: [(text: ArraySlice<UInt8>, number: Int)] = []
     try? splitter.feed(piece) { lines.append(($0, $1)) }
+    // The digests let a rerun recognize each row: by its exact cells, by its cells without spreadsheet formatting, and
+    // as an earlier run saw it if that run mistook the first row for headings.
     var contents = (source?.rowDigests ?? []).makeIterator()
     var normalized = (source?.normalizedRows ?? []).makeIterator()
     var former = (source?.formerRows ?? []).makeIterator()

@@ -96,6 +96,7 @@ struct JobRun: Sendable {
     for doubt in plan.submit.conditions.warnings { view.show(.doubt(code: "inverted_condition", doubt)) }
   }
 
+  /// Handles one job event. `plan.coverage` tracks the pages that a crawl missed, and `plan.audit` checks links.
   private func show(_ event: JobEvent) {
     switch event {
     case .result(let result):
@@ -180,6 +181,7 @@ struct JobRun: Sendable {
     case .done(let all):
       let totals = all.omitting(omitted)
       var warnings = results.writer?.warnings ?? shownWarnings
+      // Report the warnings that appeared only when the output file was written.
       for entry in warnings.entries where !shownWarnings.entries.contains(where: { $0.code == entry.code }) {
         events?.show(.warning(code: entry.code, entry.example))
       }
@@ -188,6 +190,7 @@ struct JobRun: Sendable {
       warnings.add(findings.warnings)
       let last = try await conclude(
         totals: all, warnings, findings.links, outputIndexes: runner.outputIndexes)
+      // If this run sent nothing, no batch summary has shown the warnings of the stored results.
       for entry in results.warnings.entries where last == nil {
         let text = "\(Quantity.counted(entry.count, "stored result")): \(entry.example)"
         view.show(.warning(code: entry.code, Table.printable(text)))
@@ -204,6 +207,7 @@ struct JobRun: Sendable {
   /// Reports the findings that need all results: crawl coverage, cache changes and broken links.
   private func review(isComplete: Bool) throws(Failure) -> (warnings: WarningCounts, links: LinkSummary?) {
     let last = backend.ended?.status
+    // The results are incomplete if the last batch did not finish normally or has cancelled tasks.
     let isComplete = isComplete && last.map { $0.state == "done" && $0.cancelled == 0 } != false
     var warnings = WarningCounts()
     var notices = try plan.coverage?.end(isComplete: isComplete, skipped: last?.skipped ?? []) ?? []
@@ -261,7 +265,8 @@ struct JobRun: Sendable {
     let isSingleBatch = plan.coverage == nil || (totals?.results ?? status.total) == status.total
     let omitted = isSingleBatch ? setups : CrawlSetup.Counts(of: document)
     var shown = CrawlSetup.subtracting(omitted, from: document)
-    // The JSON summary has the whole job's totals, so that it looks the same whether or not the job was resumed.
+    // The JSON summary has the whole job's totals, so that it looks the same whether or not the job was resumed. A run
+    // that resends earlier rows reports only its own batch.
     if plan.submit.wantsJSON, !plan.job.resend.needsEarlierRun, let counted, status.cancelled == 0 {
       shown = Self.document(shown, with: counted)
     }

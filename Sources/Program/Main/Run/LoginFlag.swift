@@ -11,7 +11,8 @@ import Messages
 import Tables
 
 /// Implements `--login FLOW`: runs a login flow (one task with a sequence of HTTP steps) before the job, and passes the
-/// resulting cookies to the job's batches as secrets (named values that replace `{{$secret.NAME}}` when a task runs).
+/// resulting cookies to the job's batches as secrets. A secret is a named value that replaces `{{$secret.NAME}}` when a
+/// task runs.
 ///
 /// The tasks contain only the placeholder, so a new login does not change the job's stored state.
 struct LoginFlag: Sendable {
@@ -32,8 +33,8 @@ struct LoginFlag: Sendable {
   /// Whether the user has disabled the check that detects a lost login during the job.
   private let ignoresLoginPageCheck: Bool
   private let secrets: Secrets
-  /// The text of `--template`. An id that appears in it, even in a header, is not treated as a secret, because jobs
-  /// from earlier releases rely on that.
+  /// The text of `--template`. A cookie value that appears in it and does not look like a credential is not made a
+  /// secret, because jobs from earlier releases rely on that.
   private let template: ArraySlice<UInt8>
 
   /// Nil without the flag.
@@ -61,6 +62,7 @@ struct LoginFlag: Sendable {
   }
 
   private static func flow(in text: [UInt8]) throws(Failure) -> JSONValue {
+    // Skip a UTF-8 byte order mark.
     let text = text.dropFirst(text.starts(with: [0xef, 0xbb, 0xbf]) ? 3 : 0)
     let example = #"it must have one task, such as {"task":"flow","args":{"steps":[…]}}"#
     let document: JSONValue
@@ -83,6 +85,7 @@ struct LoginFlag: Sendable {
   /// address or `User-Agent`, so the login's requests must look like the job's.
   private static func applying(_ flags: JSONValue?, to flow: JSONValue, isCrawl: Bool) -> JSONValue {
     let arguments = flags?["args"]
+    // Omit headers that refer to an input column, because the login has no row.
     var headers = (arguments?["headers"]?.members ?? []).filter {
       !Secrets.withDummyValues($0.value).text.contains("{{")
     }.map { (name: $0.key.string, value: $0.value) }
@@ -100,6 +103,7 @@ struct LoginFlag: Sendable {
     return TaskLayers(defaults: defaults, overrides: overrides).applied(to: flow)
   }
 
+  /// Whether the flow verifies the login itself, with an `assert` or `ok_if`.
   private var hasOwnCheck: Bool { [#""assert""#, #""ok_if""#].contains(where: task.text.contains) }
 
   /// The job's secrets with a dummy value for the cookies, so that the tasks can be validated before the login.
@@ -168,6 +172,7 @@ struct LoginFlag: Sendable {
       guard try !tasks.hasURL(containing: Array(cookie.value)) else { continue }
       let isCredential = LoginCookies.isCredential(name: cookie.name, value: cookie.value)
       guard isCredential || template.firstMatch(of: Array(cookie.value)) == nil else { continue }
+      // Derive the secret's name from the cookie's identity, so that it is the same for every login.
       let key = OnceKey(Array(cookie.name) + [0] + cookie.domain + cookie.path)
       values["\(Self.secretName)_\(String(key.hash >> 32, radix: 16))"] = String(decoding: cookie.value, as: UTF8.self)
     }

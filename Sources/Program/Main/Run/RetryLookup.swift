@@ -9,6 +9,7 @@ struct RetryLookup: Sendable {
   let client: ClusterClient
 
   func retries(of id: String) async throws(Failure) -> [RetryBatch] {
+    // For an older coordinator, fall back to the ids of the retry batches, without links.
     if let linked = try await linkedRetries(of: id) { return linked }
     do {
       let ids = try await client.fetchJSON("/batches/\(id)")["retried_as"]?.elements?.compactMap(\.string) ?? []
@@ -22,6 +23,7 @@ struct RetryLookup: Sendable {
   /// Returns nil if the coordinator runs an older release, which neither records nor accepts links.
   private func linkedRetries(of id: String) async throws(Failure) -> [RetryBatch]? {
     var retries = [RetryBatch]()
+    // The query string for the next page; nil after the last page.
     var query = String?.some("")
     while let current = query {
       let page: JSONValue

@@ -72,15 +72,18 @@ struct RunPlan: Sendable {
     // With `--each`, the columns name fields of the extracted items and not of the result, even a column called
     // `value`.
     if flags.has("each") { job.columns = nil }
+    // Remember any `--fail-if` condition that needs a batch's statistics, and cannot be evaluated on stored results.
     job.batchCondition = submit.conditions.all.first { !ResultStatistics.covers($0.measure) }?.text
     job.splitsResponses = flags.has("rows")
     job.templates = [submit.source.conversionOptions.template?.value, submit.request.overrides].compactMap { $0 }
     for task in job.templates {
       task["args"]?["headers"]?.forEachMember { name, value in
+        // Record the headers that are filled in from a row's cells.
         if value.text.contains("{{") { job.cellHeaders.insert(name.string.lowercased()) }
       }
     }
     job.start = submit.request.startAt.map { (flags.text("at") ?? "", $0) }
+    // The job keeps its state next to its output, unless that is a stream, such as a pipe.
     if let path = writesResults ? submit.output.path : flags.text("report"), path != "-",
       (try? FileStatus(at: path).isRegular) != false
     {

@@ -61,12 +61,14 @@ final class DryRun: @unchecked Sendable {
       }
       try lines.feed(piece) { line, number in check(line, at: "line \(source.lineNumber ?? number)") }
     }
+    // A newline flushes the last line if it is unterminated.
     try lines.feed([0x0a]) { line, number in check(line, at: "line \(number)") }
   }
 
   private func check(document body: [UInt8]) throws(Failure) {
     try submission.preflight?.check(body[...])
     guard let value = try? JSONValue.parse(body) else { return }
+    // A document with a template has no task list. The coordinator builds the tasks from the pools listed in `take`.
     if value["template"] != nil {
       Terminal.say("its tasks are built from pool items: \(value["take"]?.text ?? "[]")")
       count = 1

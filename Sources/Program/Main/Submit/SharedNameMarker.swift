@@ -6,6 +6,7 @@ import Job
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class SharedNameMarker: @unchecked Sendable {
+  /// Warns about shared names, and determines whether the cluster supports the marks.
   private let preflight: Preflight
   private var names = DownloadNames()
 

@@ -84,6 +84,7 @@ final class Submit: @unchecked Sendable {
       Terminal.say(next)
     }
     if let failure = output?.failure { throw Failure(failure) }
+    // `take` lists the pools (named collections of values) from which the batch builds its tasks.
     if batch.total == 0, let pools = response["take"]?.elements?.compactMap(\.string), let first = pools.first {
       Terminal.say(
         "no task was created: \(pools.joined(separator: " or ")) is closed and has no item left. "

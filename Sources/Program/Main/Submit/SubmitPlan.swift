@@ -11,12 +11,16 @@ struct SubmitPlan: Sendable {
   var source: SourcePlan
   let request: RequestFlags
   var secrets: Secrets
+  /// The number of consecutive 401, 402 or 403 responses from one host that pauses the batch.
   let stopAfter: Int?
   let name: String?
   let idempotencyKey: String?
   let detach: Bool
+  /// Whether the batch accepts more tasks after its submission.
   let isOpen: Bool
+  /// The pool (a named collection of values) that receives the values of successful tasks.
   let resultsTo: String?
+  /// The rate and concurrency limit as API JSON; nil for none.
   var limit: JSONValue?
   var output: OutputChoice
   let conditions: FailConditions
@@ -54,7 +58,7 @@ struct SubmitPlan: Sendable {
   private var sentStopAfter: Int? { stopAfter ?? (secrets.isEmpty ? nil : 0) }
 
   /// - Parameters:
-  /// - isEmbedded: whether the tasks run in this process.
+  ///   - isEmbedded: whether the tasks run in this process.
   ///   - isJob: true for `run`, which writes results even without `--output`.
   init(_ flags: ScannedFlags, isEmbedded: Bool = false, isJob: Bool = false, defaultLimit: String? = nil)
     throws(UsageError)

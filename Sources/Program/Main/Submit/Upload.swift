@@ -7,7 +7,8 @@ import Net
 import Tables
 
 /// Uploads tasks, or items for a pool (a named collection of values), to a coordinator. A JSON document is sent at
-/// once, and NDJSON lines are streamed as they are read.
+/// once, and NDJSON lines are streamed as they are read. The submission's `preflight` checks can refuse the input
+/// before it is sent.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class Upload: @unchecked Sendable {
@@ -18,9 +19,11 @@ final class Upload: @unchecked Sendable {
   private let client: ClusterClient
   private let submission: Submission
   private let view: any NoticeView
+  /// Whether the input is a stream, such as a pipe, instead of a regular file.
   private var isStream = false
+  /// An error in reading the input, which takes precedence over the failure of the request that it cancels.
   private var inputFailure: Failure?
-  /// Whether a request was attempted.
+  /// Whether a request may have reached a coordinator.
   private(set) var hasSent = false
 
   init(_ client: ClusterClient, _ submission: Submission, view: any NoticeView = NoticePrinter()) {
@@ -33,6 +36,7 @@ final class Upload: @unchecked Sendable {
     isStream = input.isStream
     let source = try await submission.open(input, on: client.loop)
     let preflight = submission.preflight
+    // With `--save`, mark the downloads that may get the same file name on different nodes.
     let marker = submission.order.overrides?["args"]?["save"] == nil ? nil : preflight.map(SharedNameMarker.init)
     let document: (body: [UInt8], gzip: [UInt8]?)?
     do { document = try await source.document(batchName: submission.name) } catch { throw Failure(error) }
@@ -44,6 +48,7 @@ final class Upload: @unchecked Sendable {
     let pieces = ReplayableBody { () async throws(Failure) in
       var piece: [UInt8]?
       do throws(JobError) { piece = try await source.nextEncodedLines() } catch { throw Failure(error) }
+      // Compressed input is sent without inspection.
       guard let lines = piece, !source.isCompressed else { return piece }
       piece = try await marker?.marking(lines: lines)
       try await preflight?.check(lines: piece ?? lines)
@@ -91,9 +96,11 @@ final class Upload: @unchecked Sendable {
       let hadSent = exchange(&hasSent, with: true)
       do throws(Failure) {
         let response = try await failover.run(rewind: rewind, attempt)
-        // A generated key can only have been used by an earlier try of this command, so the batch counts as new.
+        // Status 202 means that this request created the batch. A generated idempotency key can only have been used by
+        // an earlier try of this command, so the batch then counts as new too.
         return (try client.json(response), response.status == 202 || submission.idempotencyKey == nil)
       } catch {
+        // If no connection was made, this try sent nothing.
         if error.status == .unreachable, !failover.hasConnected { hasSent = hadSent }
         if let advice = CoordinatorFeatures(client).upgradeAdvice(for: error) { throw Failure(advice) }
         if error.status == .unreachable, failover.mayHaveArrived, submission.idempotencyKey == nil {
@@ -111,6 +118,7 @@ final class Upload: @unchecked Sendable {
     }
   }
 
+  /// Sends the request once, while a second task feeds its body.
   private func sendOnce(
     _ pieces: ReplayableBody, _ call: CoordinatorCall
   ) async throws(Failure) -> CoordinatorCall.Outcome {
@@ -143,6 +151,8 @@ final class Upload: @unchecked Sendable {
     }
     try submission.checkFlags(against: task)
     if let warning = TaskCheck.warning(of: task.bytes) { view.show(.doubt(code: "body_in_get", warning)) }
+    // The pattern matches a new batch with a `limit`. The rate-limit key "invalid" is not the user's: it marks the
+    // stand-in task for an invalid input line.
     if case .batches(_, _, .some, _, _, _) = submission.target, task["key"]?.isString("invalid") == false {
       view.inform("the tasks have keys of their own: --limit applies per key, not per host")
     }

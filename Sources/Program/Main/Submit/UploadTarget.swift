@@ -36,6 +36,7 @@ enum UploadTarget: Equatable {
     case .batches(let isOpen, let pool, let limit, let stopAfter, let inherit, let hasLinks):
       [
         isOpen ? "open=true" : nil, pool.map { "results_to=\(PercentEncoding.encoded($0))" },
+        // The rate-limit key "@host" applies the limit to each host separately.
         limit.map { "key=%40host&limit=\(PercentEncoding.encoded($0.text))" }, stopAfter.map { "stop_after=\($0)" },
         inherit.map { "inherit=\($0)" }, hasLinks ? "retries=true" : nil,
       ].compactMap(\.self)

@@ -3,6 +3,7 @@ import JSON
 /// The counts of `GET /batches/{id}/summary`, ready to be shown:
 /// `{"by":"value.status","counts":{"200":12},"errors":{"timeout":{"count":3,"example":{a result}}}}`.
 struct SummaryCounts {
+  /// The errors or warnings that have the same code.
   struct Kind {
     let code: String
     let count: Int
@@ -41,6 +42,7 @@ struct SummaryCounts {
       worthRetrying += entry["worth_retrying"]?.int ?? count
       notRepeatable += entry["not_repeatable"]?.int ?? 0
     }
+    // Most frequent first, then by code.
     errors.sort { ($1.count, $0.code) < ($0.count, $1.code) }
   }
 

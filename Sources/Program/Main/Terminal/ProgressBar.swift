@@ -78,6 +78,7 @@ struct ProgressBar: Equatable {
     guard total > 0 else { return waitingFor == nil ? 1 : 0 }
     let tasks = Double(done) / Double(total)
     guard let download, let size = download.total, size > 0 else { return tasks }
+    // Count progress by bytes if that is further along, but stay below 100% until the tasks are done.
     return max(tasks, min(0.99, Double(download.bytes) / Double(size)))
   }
 

@@ -7,6 +7,7 @@ enum Quantity {
   /// Formats tasks per second, with one decimal below 100 and none above.
   static func rate(_ perSecond: Double) -> String {
     guard perSecond.isFinite, perSecond >= 0, perSecond < 1e15 else { return "-" }
+    // 99.95 and above would round to 100.0.
     return (perSecond < 99.95 ? decimal(perSecond) : count(Int(perSecond.rounded()))) + "/s"
   }
 
@@ -48,7 +49,8 @@ enum Quantity {
     }
   }
 
-  /// Formats an age in a single unit, such as `5 min` or `3 d`.
+  /// Formats an age in a single unit, such as `5 min` or `3 d`. It uses minutes up to 90 minutes, hours up to 48 hours,
+  /// and days up to a year.
   static func age(seconds: Double) -> String {
     switch seconds {
     case ..<60: "\(Int(max(0, seconds))) s"

@@ -11,10 +11,11 @@ struct ResultTable: ResultPager {
   private let width: Int
   private var rows: [[String]] = []
   private var layout: Table.Layout?
+  /// Whether any result on the first page has an id. If none has, the default columns omit the ID column.
   private var hasIDs = false
 
   /// - Parameters:
-  /// - names: the fields to show, or nil for the default columns.
+  ///   - names: the fields to show, or nil for the default columns.
   ///   - width: the terminal's width in columns.
   init(names: [String]?, width: Int) {
     self.names = names

@@ -29,12 +29,14 @@ final class Screen: @unchecked Sendable {
 
   /// - Parameter lines: must fit the terminal's width, and must not contain control characters.
   func draw(_ lines: [String]) {
+    // Move to the top left, erase the rest of each line, and then erase everything below.
     Terminal.draw("\u{1b}[H" + lines.map { $0 + "\u{1b}[K" }.joined(separator: "\r\n") + "\u{1b}[J")
   }
 
   func close() {
     keys?.cancel()
     keys = nil
+    // Show the cursor and leave the alternate screen buffer.
     Terminal.draw("\u{1b}[?25h\u{1b}[?1049l")
     if var originalSettings { tcsetattr(STDIN_FILENO, TCSANOW, &originalSettings) }
   }

@@ -78,6 +78,7 @@ extension Table {
       layout.widths.values.reduce(0, +) + Self.gap * max(0, layout.widths.count - 1) - width
     }
     while excess() > 0, let index = nextColumnToDrop(in: layout) { layout.widths[index] = nil }
+    // Truncate the widest columns first.
     let cuttable = layout.widths.filter { columns[$0.key].overflow == .truncate }.sorted {
       ($1.value, $0.key) < ($0.value, $1.key)
     }

@@ -15,6 +15,7 @@ struct ClusterSnapshot {
   private var nodes: [Int: [Int]] = [:]
   private var usage: [Int: NodeUsage] = [:]
   private var names: [Int: String] = [:]
+  /// The throughput history in tasks per second, oldest first.
   private(set) var rates: [Double] = []
   private var framesSinceRate = 0
 
@@ -49,6 +50,7 @@ struct ClusterSnapshot {
     value["rows"]?.forEachElement { row in if let id = row["id"]?.string { rows[id] = row } }
   }
 
+  /// - Parameter cell: `[slot, state, load, lag]`.
   private mutating func applyNode(_ cell: [Int]) {
     if cell.count == 4 { nodes[cell[0]] = Array(cell.dropFirst()) }
   }

@@ -10,7 +10,7 @@ struct TopPage {
   var staleWarning: String?
 
   /// - Parameters:
-  /// - width: the available width in columns.
+  ///   - width: the available width in columns.
   ///   - height: the available lines. If the page is too long, the last batches are dropped first.
   func lines(width: Int = .max, height: Int = .max) -> [String] {
     let head = verdict(width: width, height: height) + [""] + totals + nodeLines(width: width, height: height) + [""]
@@ -20,7 +20,7 @@ struct TopPage {
     return shown.prefix(height).map { TextWidth.truncate(Table.printable($0), to: width) }
   }
 
-  // MARK: The verdict
+  // MARK: Health
 
   /// The health line and the list of problems. At two lines each, the problems take up to about a third of the
   /// terminal.
@@ -47,6 +47,7 @@ struct TopPage {
     let message = problem["message"]?.string ?? kindAndFields(of: problem)
     let end = problem["ends_in_s"]?.double.map { ", about \(Quantity.span(seconds: $0)) left" } ?? ""
     let batch = problem["name"]?.string ?? problem["batch"]?.string
+    // Name the batch only if the message does not.
     let suffix = end + (batch.flatMap { message.contains(" \($0) ") ? nil : "  (batch \($0))" } ?? "")
     let line = "  " + message + suffix
     guard TextWidth.of(line) > width, let stop = message.firstRange(of: ". ") else { return [line] }
@@ -63,7 +64,7 @@ struct TopPage {
     return (["\(tasks): \(problem["kind"]?.string ?? "?")"] + fields).joined(separator: ", ")
   }
 
-  // MARK: Sums
+  // MARK: Totals
 
   private var totals: [String] {
     let tasks = snapshot["tasks"]

@@ -33,7 +33,9 @@ final class LocalCluster: @unchecked Sendable {
   private var nodes: [MemberProcess] = []
   private var signals = StopSignals()
   private var mustStop = false
+  /// Set by a second signal, which kills the members without waiting for them to drain.
   private var mustStopAtOnce = false
+  /// The suspended `waitForChange` call, if any.
   private var waiter: UnsafeContinuation<Void, Never>?
   private var hasChanged = false
 
@@ -144,7 +146,7 @@ final class LocalCluster: @unchecked Sendable {
     }
   }
 
-  // MARK: Life
+  // MARK: Monitoring and stopping
 
   /// Monitors the children, and returns when a stop is requested.
   ///

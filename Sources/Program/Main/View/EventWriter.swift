@@ -11,6 +11,7 @@ import Pagination
 /// read (see `reference/output.md`).
 ///
 /// Writes block until the reader catches up. This provides backpressure, and unread results stay in the journal.
+///
 /// Guarded by: the loop's thread, on which the command runs.
 final class EventWriter: JobView, @unchecked Sendable {
   let drawsProgress = false
@@ -28,6 +29,7 @@ final class EventWriter: JobView, @unchecked Sendable {
   private var reportedCodes: Set<String> = []
   /// Whether every result so far was a 401, 402 or 403 error. Nil before the first result.
   private var isAllDenied: Bool?
+  /// Detects that the reader has closed standard output.
   private var watch: Watch?
 
   /// - Parameter onClose: called when the reader has closed standard output or a write has failed. It may be called
@@ -87,6 +89,7 @@ final class EventWriter: JobView, @unchecked Sendable {
     let known = resultWarnings.entries.count
     resultWarnings.add(ofResult: line)
     for entry in resultWarnings.entries[known...] { show(.warning(code: entry.code, entry.example)) }
+    // A crawl's setup result, such as a fetch of robots.txt, is not emitted. Only its warnings are.
     if isCrawl, let setup = CrawlSetup(line) {
       for text in setup.remarks { warn("robots_unreachable", text) }
       return
