@@ -61,6 +61,7 @@ struct Command: Sendable {
     if let command = all.first(where: { $0.name == name }) { return command }
     let meant = synonyms[name] ?? name
     let nearest = all.map { (distance: FlagScanner.editDistance($0.name, meant), name: $0.name) }.min { $0 < $1 }
+    // Suggest a command only if it is at most two edits away, or half the length of a longer name.
     guard let nearest, nearest.distance <= max(2, name.count / 2) else {
       throw UsageError("no command '\(Table.printable(name))'; `ignareo help` lists them")
     }

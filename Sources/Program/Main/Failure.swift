@@ -17,6 +17,8 @@ struct Failure: Error, Equatable, CustomStringConvertible {
 
   init(_ error: FileError, _ action: String) { self.init("\(action): \(error.systemMessage)") }
 
+  /// Converts the error of a job (`ignareo run` or `crawl`). A `.refusal` means that the command conflicts with its
+  /// input or with the job's saved state, so it counts as a usage error.
   init(_ error: JobError) {
     self.init(
       error.description, status: error.kind == .failure ? .failed : error.kind == .refusal ? .usage : .interrupted)

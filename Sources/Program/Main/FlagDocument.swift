@@ -29,6 +29,7 @@ struct FlagDocument {
         continue
       }
       let name = key.string.replacing("_", with: "-")
+      // A repeatable flag may also be named in the plural, such as `headers` for `--header`.
       let plural = declared.first { $0.name + "s" == name && Self.isRepeatable($0) }
       guard let flag = declared.first(where: { $0.name == name }) ?? plural, flag.name != Self.flag.name else {
         throw scanner.unknownFlagError("--" + name)
@@ -46,6 +47,8 @@ struct FlagDocument {
     return flags
   }
 
+  /// Converts one member of the document to command-line arguments. In the cases below, `operand` is the placeholder
+  /// that the help page shows for the flag's value, such as `FILE` or `K=V`.
   private static func arguments(for value: JSONValue, of flag: Flag, named name: String) throws(UsageError) -> [String]
   {
     let texts: [String]
@@ -56,6 +59,7 @@ struct FlagDocument {
     case (_, .string), (_, .number): texts = [text(value)]
     case (.value(let operand), .object) where operand.hasPrefix("JSON"): texts = [value.text]
     case (.list, .array), (.repeated, .array): texts = (value.elements ?? []).map(text)
+    // An object becomes one `key=value` or `key: value` argument for each member, as the placeholder prescribes.
     case (.repeated(let operand), .object) where operand.contains("=") || operand.contains(": "):
       let separator = operand.contains("=") ? "=" : ": "
       texts = (value.members ?? []).filter { !$0.value.isNull }.map { $0.key.string + separator + text($0.value) }

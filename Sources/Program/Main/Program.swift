@@ -5,6 +5,7 @@ import Loop
 /// The entry point of `ignareo`. The first argument selects a command; the commands are defined in `Commands/`.
 @main enum Program {
   static func main() {
+    // This first access opens `/dev/null` on any closed standard stream, so that no socket gets its descriptor.
     _ = ProcessSetup.closedStandardStreams
     ProcessSetup.resetInheritedSignals()
     exit(run(Array(CommandLine.arguments.dropFirst())).rawValue)
@@ -44,6 +45,7 @@ import Loop
     }
   }
 
+  /// Parses the command's arguments, together with the flags in the `--flags-from` file if there is one.
   private static func scan(_ arguments: [String], for command: Command) throws(UsageError) -> ScannedFlags {
     let flags: ScannedFlags
     do { flags = try FlagScanner(command.flags).scan(arguments) } catch {

@@ -16,12 +16,14 @@ struct BackupContents {
   /// The number of omitted directories, and the start of their list, which has one name per line.
   private var omitted = (count: 0, lines: [UInt8]())
 
+  /// Consumes the next chunk of the archive, and returns the file names and file data found in it.
   mutating func read(_ piece: [UInt8]) throws(BackupReader.Failure) -> [BackupReader.Event] {
     let events = try reader.read(piece[...])
     for event in events {
       switch event {
       case .member(let name):
         memberName = name
+        // Each batch has one `tasks.log`, and each pool has one `items.log`.
         if name.hasSuffix("/tasks.log") { totals.batches += 1 }
         if name.hasSuffix("/items.log") { totals.pools += 1 }
         poolScanner = name.hasSuffix("/items.log") ? RecordScanner() : nil
@@ -41,6 +43,7 @@ struct BackupContents {
       if case .pool(let json)? = JournalRecord(payload) {
         holdsDeadLetters = PoolManifest(json)?.holdsDeadLetters == true
       }
+      // Stop after the first record.
       return false
     }
     if needsMore == false { poolScanner = nil }

@@ -22,6 +22,7 @@ final class RestoredDirectory {
   init(_ path: String) throws(Failure) {
     self.path = path
     do {
+      // `createWithParents` returns the directories that it created. Splitting the paths ignores extra slashes.
       let innermost = try Directory.createWithParents(path).last
       wasCreated = innermost?.split(separator: "/") == path.split(separator: "/")
     } catch { throw Failure(error, "cannot create \(path)") }
@@ -55,6 +56,7 @@ final class RestoredDirectory {
   func commit() throws(Failure) {
     try closeMember()
     guard !format.isEmpty else { throw Failure("the backup has no file `format`") }
+    // The marker file makes a coordinator start with the restored batches paused.
     if !Directory.exists(BackupFormat.markerName, in: directory) { try create(BackupFormat.markerName) }
     try closeMember()
     do { try directory.file.syncFileSystem() } catch { throw Failure(error, "cannot sync \(path)") }
@@ -74,6 +76,7 @@ final class RestoredDirectory {
   }
 
   private func create(_ name: String) throws(Failure) {
+    // Create the file's parent directories first.
     for end in name.indices where name[end] == "/" { _ = try? Directory.create(String(name[..<end]), in: directory) }
     do { member = try File("\(path)/\(name)", [.writeOnly, .createNew]) } catch {
       throw Failure(error, "cannot create \(path)/\(name)")
@@ -81,6 +84,7 @@ final class RestoredDirectory {
   }
 
   private func write(_ bytes: ArraySlice<UInt8>) throws(Failure) {
+    // With no file open, the bytes belong to `format`, and are buffered.
     guard let member else { return format += bytes.prefix(Self.maxFormatBytes - format.count) }
     do { try member.write(bytes) } catch { throw Failure(error, "cannot write \(member.name)") }
   }

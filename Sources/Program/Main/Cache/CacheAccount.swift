@@ -45,6 +45,7 @@ struct CacheAccount: Sendable {
     // Unmap the previous credentials. They may belong to a different account, which must not get this account's
     // responses.
     if let earlier = files[id], earlier != credentialsHash { try files.remove(earlier) }
+    // Each pair is a key and its value. The first pair is skipped if the job has no ID.
     for case (let name?, let hash) in [(jobHash, id), (id, credentialsHash), (credentialsHash, id)] {
       try files.set(name, to: hash)
     }

@@ -103,6 +103,7 @@ struct CacheFlags: Sendable {
       throw flags.error(
         "cache", "cannot be used with --login on a cluster, where each login has its own entries; omit --coordinator")
     }
+    // Only validates `path`, by parsing the path of a dummy file inside it.
     do { _ = try SavePath(path + "/file", url: "", owner: "") } catch { throw flags.error("cache", error.reason) }
     return store
   }
@@ -135,6 +136,7 @@ struct CacheFlags: Sendable {
     }
     // Tasks of type `fail` are allowed offline, because they represent invalid input rows.
     guard isOffline, task["task"]?.isString("fail") != true else { return }
+    // Offline, only HTTP GET requests are allowed. The method defaults to GET.
     guard !isRequest || task["args"]?["method"]?.string?.uppercased() ?? "GET" != "GET" else { return }
     throw Failure(
       "--offline reads only stored responses, and row \(row) is not a GET; nothing was sent", status: .usage)

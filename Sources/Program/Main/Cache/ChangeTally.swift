@@ -16,6 +16,7 @@ final class ChangeTally: ResultObserver, @unchecked Sendable {
   /// The number of pages that were missing in the cached response and are still missing.
   private var stillMissing = 0
 
+  /// Resets the counts. Called before the job's complete results are passed to `add`.
   func begin() {
     counts = [:]
     samePages = 0
@@ -57,6 +58,7 @@ final class ChangeTally: ResultObserver, @unchecked Sendable {
   /// Returns text such as "95 of 100 pages" if `count` is at least 90% of the total and exceeds
   /// `maxPagesWithoutWarning`; otherwise nil.
   private static func nearlyAll(_ count: Int, against others: Int) -> String? {
+    // `count >= 9 * others` is the same as `count / (count + others) >= 0.9`.
     guard count > maxPagesWithoutWarning, count >= 9 * others else { return nil }
     return "\(Quantity.count(count)) of \(Quantity.counted(count + others, "page"))"
   }

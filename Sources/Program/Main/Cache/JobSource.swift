@@ -25,6 +25,7 @@ struct JobSource: Sendable {
     self.files = files
     valuesHash = Digest.identifier("values", secrets.json.text, given.proxy ?? "")
     jobHash = given.jobID.map { Digest.identifier("job", $0) }
+    // A job with neither secrets nor a proxy has the empty ID, which is never stored.
     let known = secrets.isEmpty && given.proxy == nil ? "" : files[valuesHash]
     // No ID is inherited if another job has since taken over that ID, which removes the previous values' mapping.
     let earlier = jobHash.flatMap { files[$0] }
@@ -34,6 +35,7 @@ struct JobSource: Sendable {
     source = CacheSource(id: id, includesProxy: given.proxy != nil)
   }
 
+  /// Whether the secrets or the proxy have changed since the job's last run, and inherited its source ID.
   var isRotated: Bool { replaced != nil }
 
   /// Writes the two mappings to the cache directory.

@@ -14,6 +14,8 @@ enum MissingTypes {
       let hint = NearestName.of(type, among: known).map { "; did you mean \($0)?" } ?? "."
       return "unknown task type '\(type)'\(hint) Available: \(known.joined(separator: ", ")); --worker adds others"
     }
+    // The reason `where` means that no node meets the tasks' placement constraints: their tags, or their store (a named
+    // file directory).
     guard batch.waitingFor == "where" else { return nil }
     return batch.detail == nil
       ? "the tasks' `where` needs tags that this run lacks; remove it, or pass --tag K=V"

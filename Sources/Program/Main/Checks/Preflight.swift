@@ -8,6 +8,8 @@ import Messages
 /// Runs the safety checks that can reject a job before its batch is submitted. If the user has disabled a check with
 /// `--ignore-check`, a failure of that check becomes a warning, which this class prints and collects.
 ///
+/// A store is a named directory in which a node saves downloads.
+///
 /// Guarded by: the loop's thread, on which the command runs.
 final class Preflight: @unchecked Sendable {
   /// Substrings for a quick filter. JSON text that contains none of them cannot fail a check, and is not parsed.
@@ -59,6 +61,7 @@ final class Preflight: @unchecked Sendable {
     for task in value["tasks"]?.elements ?? [value] where FetchKind(task: task) == .http {
       guard let args = task["args"] else { continue }
       skipsActionLinks = skipsActionLinks || CrawlCredentials.forbidActions(in: args)
+      // A task's own arguments can also list checks to ignore.
       let ignored = args[CheckSet.argument].flatMap { try? CheckSet(parsing: Argument($0)) } ?? []
       for collision in collisions.add(args) {
         try report(collision.failure, isGuess: collision.isGuess, ignoring: ignored)
@@ -104,6 +107,7 @@ final class Preflight: @unchecked Sendable {
       self.warn("same_path", "nodes with local stores may each save a different file as \(path); \(fix)")
     }
     if let path = names.conflictingPath { warn(of: path, "give each row a path of its own") }
+    // Distinct paths are needed if downloads share a path, or could share one with the rows of an earlier run.
     guard names.sharedPath != nil || hasEarlierRows && !names.stores.isEmpty else { return false }
     guard let fix = try await coordinator.obstacleToSharedNames(in: names.stores) else { return true }
     if let path = names.sharedPath { warn(of: path, "to prevent that, \(fix)") }
@@ -122,6 +126,7 @@ final class Preflight: @unchecked Sendable {
     for check in failure.checks.checks { warn(check.rawValue, failure.cause) }
   }
 
+  /// Prints and records a warning, at most once for each `code`.
   func warn(_ code: String, _ text: String) {
     guard !warnings.entries.contains(where: { $0.code == code }) else { return }
     Terminal.say(Table.printable("warning: \(text)"))

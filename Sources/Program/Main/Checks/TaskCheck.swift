@@ -18,6 +18,7 @@ enum TaskCheck {
       _ = try type.prepare(value["args"].map(Secrets.withDummyValues) ?? .object { _ in })
       return nil
     } catch {
+      // A message that starts with `/` begins with a JSON pointer into the arguments.
       return error.message.hasPrefix("/") ? "/args\(error.message)" : "/args: \(error.message)"
     }
   }

@@ -25,7 +25,7 @@ struct BatchStatus {
   var running = 0
   var queued = 0
   var retried = 0
-  /// The count of hedges: duplicate attempts that are started for slow tasks.
+  /// The number of hedges: duplicate attempts that are started for slow tasks.
   var hedged = 0
   /// After a coordinator restart, these counts start again from zero. Only the batch's summary has the complete counts.
   var warnings = WarningCounts()
@@ -39,6 +39,7 @@ struct BatchStatus {
   var secondsLeft: Double?
   var createdAt: String?
   var finishedAt: String?
+  /// What the queued tasks are waiting for: a reason from the API such as `capacity`, or a phrase for the user.
   var waitingFor: String?
   /// Details of why the tasks are waiting, if an operator needs to act.
   var detail: String?
@@ -59,6 +60,7 @@ struct BatchStatus {
   var unservable = 0
   /// The error that prevents the coordinator from writing results to its journal.
   var journalError: (isDiskFull: Bool, message: String)?
+  /// Set while the coordinator's storage limit (`--keep`) keeps it from dispatching tasks.
   var fullStorage: FullStorage?
   /// The priority and the limits, if they were changed after submission.
   var priority: Int?
@@ -104,6 +106,7 @@ struct BatchStatus {
     added = count("added")
     warnings = WarningCounts(in: json)
     skipped = (value["skipped"]?.members ?? []).map { ($0.key.string, $0.value.int ?? 0) }
+    // Sort by descending count, then by ascending reason.
     skipped.sort { ($1.count, $0.reason) < ($0.count, $1.reason) }
     isPaused = value["paused"]?.bool ?? false
     isInDoubt = value["in_doubt"]?.string != nil
@@ -147,6 +150,7 @@ struct BatchStatus {
 
   /// Whether the batch has ended. A cancelled batch ends only when none of its tasks is running or queued.
   var hasEnded: Bool { state != "running" && running == 0 && queued == 0 }
+  /// Whether `total` may still rise, because results are adding tasks.
   var isGrowing: Bool { added > 0 && !hasEnded }
   var done: Int { ok + notOK }
   /// The number of tasks that ended without success.

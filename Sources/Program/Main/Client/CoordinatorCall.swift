@@ -50,6 +50,7 @@ struct CoordinatorCall: Sendable {
     guard let error = await stream.run(request, client.http), !stream.isStopped else {
       return .success(Response(status: stream.status, headers: stream.headers, body: stream.errorBody))
     }
+    // Before a 2xx response begins, a failure can still be retried. After that, the body has been cut off.
     guard (200..<300).contains(stream.status) else { return .failure(probe.failure ?? error) }
     client.group.recordActive(url)
     client.group.recordInterruption(url)

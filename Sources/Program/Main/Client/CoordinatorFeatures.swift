@@ -58,6 +58,7 @@ final class CoordinatorFeatures: @unchecked Sendable {
     guard let version = try await messageVersion(), let nodesResponse else { return "let this client read /nodes" }
     guard version >= MessageVersion.sharedNames else { return "upgrade the coordinator" }
     let outdated = nodesResponse["nodes"]?.elements?.first { node in
+      // A node that reports no version is assumed to be up to date.
       node[MessageVersion.name]?.int ?? .max < MessageVersion.sharedNames
         && node["stores"]?.elements?.contains { $0.string.map(stores.contains) == true } == true
     }

@@ -38,6 +38,7 @@ final class CoordinatorGroup: @unchecked Sendable {
     return !Set(first.split(separator: ",")).isDisjoint(with: second.split(separator: ","))
   }
 
+  /// Records that `url` served a request, which ends any outage.
   func recordActive(_ url: CoordinatorURL) {
     preferred = url
     hasResponded = true

@@ -19,6 +19,7 @@ struct CoordinatorURL: Hashable, Sendable, CustomStringConvertible {
     let host = address.prefix { $0 != "/" }
     path = String(address[host.endIndex...])
     guard text.hasPrefix(scheme), userInfo?.contains("/") != true,
+      // The path may contain only printable ASCII, without spaces, `?`, `#` or `\`.
       path.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f && !"?#\\".utf8.contains($0) }),
       let authority = Authority(host.lowercased(), defaultPort: isHTTPS ? 443 : 80)
     else { return nil }
@@ -71,6 +72,7 @@ struct CoordinatorURL: Hashable, Sendable, CustomStringConvertible {
 
   /// Whether a request to this coordinator may follow a redirect to `target`, which the user has not listed.
   func mayRedirect(to target: Self, _ access: ClusterAccess) -> Bool {
+    // Follow a redirect to plain HTTP only if it is not a downgrade and would not expose a token.
     guard target.isHTTPS else { return !isHTTPS && access.token == nil }
     let isUpgrade = !isHTTPS && authority.host == target.authority.host
     // The system's CAs sign certificates for unrelated hosts too, so only the cluster's own CA proves that the target

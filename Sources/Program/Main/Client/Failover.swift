@@ -13,7 +13,9 @@ import Net
 struct Failover {
   typealias Response = CoordinatorCall.Response
 
-  /// Error codes which mean that another coordinator, or a later attempt, can serve the request.
+  /// Error codes which mean that another coordinator, or a later attempt, can serve the request. `deposed` comes from a
+  /// coordinator that another has replaced, and `twin_active` from one that runs on a copy of a live coordinator's
+  /// data.
   private static let transientCodes: Set = [
     "starting", "draining", "standby", "deposed", "twin_active", "journal_failing",
   ]
@@ -24,6 +26,7 @@ struct Failover {
   private var request: HTTPClientRequest
   /// The coordinators that remain to be tried in the current round (one pass over all coordinators).
   private var round: FailoverRound
+  /// Remembers the coordinator whose response was lost, and so decides where the request may be resent.
   private var resends = ResendGuard()
   /// For each coordinator tried in this round, the reason why it did not serve the request.
   private var causes: [String] = []
@@ -59,6 +62,7 @@ struct Failover {
           hasConnected = true
           if try isFinal(response, from: url) { return response }
         case .failure(let error):
+          // `isRefused` means that the TCP connection was refused, so the request cannot have arrived.
           hasConnected = hasConnected || !error.isRefused
           if !error.isRefused { resends.recordLostResponse(from: url, journal: client.group.journalIDs[url]) }
           if error.code == .timeout || error.code == .closed {
@@ -96,6 +100,7 @@ struct Failover {
       case .failure(let error):
         try record(error, at: url)
         return false
+      // These statuses come from a proxy that cannot reach the coordinator.
       case .success(let response) where (502...504).contains(response.status):
         isWorthWaiting = true
         causes.append("\(url) responds with \(response.status)")
@@ -122,13 +127,14 @@ struct Failover {
       return true
     }
     let refusal = Self.refusal(response, from: url)
+    // An in-process coordinator has no standby, so only these two errors are worth a retry.
     if client.isEmbedded, !["starting", "key_in_use"].contains(refusal.code) { throw refusal.forEmbeddedRun }
     let isProxy = (502...504).contains(response.status) && refusal.code == nil
     // An earlier attempt of this request holds the idempotency key until the coordinator commits or discards that
     // attempt.
     let isOwnKey = refusal.code == "key_in_use" && mayHaveArrived
-    // `twin_active` means that this coordinator runs on a copy of a live coordinator's data. If it is the only URL, do
-    // not wait, because the command would take effect on the copy as soon as the live coordinator stops.
+    // If the only URL is a coordinator that runs on a copy of live data, do not wait, because the command would take
+    // effect on the copy as soon as the live coordinator stops.
     let isTrialCopy = refusal.code == "twin_active" && client.group.listed.count == 1
     guard isProxy || isOwnKey || Self.transientCodes.contains(refusal.code ?? "") && !isTrialCopy else {
       if refusal.status != .unreachable { client.group.recordActive(url) }
@@ -158,6 +164,7 @@ struct Failover {
     }
   }
 
+  /// Records why a coordinator could not be reached. Throws if the error is one that no retry can fix.
   private mutating func record(_ error: HTTPClientError, at url: CoordinatorURL) throws(Failure) {
     switch error.code {
     case .badURL, .badRequest, .tooLarge, .headTooLarge, .tooManyRedirects, .forbidden: throw Failure(error.message)
@@ -172,6 +179,7 @@ struct Failover {
     causes.append("the coordinator at \(url) cannot be reached: \(error.message)")
   }
 
+  /// The error for a round in which no coordinator served the request.
   private var unavailable: Failure {
     guard !client.isEmbedded else { return .stalled }
     let start = "Start a cluster with `ignareo up`, or set its address: --coordinator URL or IGNAREO_COORDINATOR."
@@ -190,6 +198,7 @@ struct Failover {
     return Failure((causes + [cause]).joined(separator: "\n"), status: .unreachable)
   }
 
+  /// Converts an error response to a `Failure`.
   private static func refusal(_ response: Response, from url: CoordinatorURL) -> Failure {
     let status = response.status
     guard let problem = try? JSONValue.parse(response.body), problem.kind == .object else {

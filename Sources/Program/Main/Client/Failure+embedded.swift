@@ -11,6 +11,7 @@ extension Failure {
   var forEmbeddedRun: Failure {
     switch code {
     case "no_space": .fullDisk
+    // Drop the end of the coordinator's message, from "Running batches" on.
     case "journal_failing": Failure(String(text.split(separator: " Running batches")[0]), code: Self.diskFull)
     case "full": Failure("the job does not fit in memory; pass --output FILE, or raise --memory", code: code)
     default: self

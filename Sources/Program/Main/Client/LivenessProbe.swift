@@ -16,6 +16,7 @@ final class LivenessProbe: @unchecked Sendable {
   private var onFailure: (() -> Void)?
   private var timer: LoopTimer?
   private var transfer: HTTPTransfer?
+  /// The error of the health check that failed; nil as long as none has.
   private(set) var failure: HTTPClientError?
 
   /// Starts polling, unless there is no other coordinator to fail over to.

@@ -50,6 +50,7 @@ final class ResultReader: @unchecked Sendable {
     // The retry deadline applies only while results exist but cannot be read. It is reset otherwise, because a running
     // batch may produce no results for any length of time.
     var backoff: RetryBackoff?
+    // Whether the latest status check showed that the batch has ended.
     var hadEnded = false
     while true {
       let start = after
@@ -58,6 +59,7 @@ final class ResultReader: @unchecked Sendable {
         guard error.status == .unreachable, !Task.isCancelled else { throw error }
         failure = error
       }
+      // When following, stop only after a clean read of an ended batch has returned nothing new.
       if failure == nil, !follow || hadEnded && after == start { return }
       if after > start || failure?.code == ClusterClient.idleTimeoutCode { backoff = nil }
       if follow, failure == nil || after == start {
@@ -67,6 +69,7 @@ final class ResultReader: @unchecked Sendable {
         hadEnded = batch.hasEnded
         if !hadEnded { backoff = nil }
         if hadEnded, failure == nil {
+          // With a status filter, the cursor may never reach `batch.done`, so read once more instead.
           if statuses.isEmpty, after >= batch.done { return }
           continue
         }
@@ -78,6 +81,7 @@ final class ResultReader: @unchecked Sendable {
 
   /// Extracts the task index from a result line.
   static func index(of line: ArraySlice<UInt8>) -> Int? {
+    // Fast path: avoid parsing JSON if the line starts with the usual `{"seq":N,"index":N`.
     var layout = FixedLayoutReader(line)
     if line.last == UInt8(ascii: "}"), layout.skip("{\"seq\":"), layout.nonNegativeInteger() != nil,
       layout.skip(",\"index\":")
@@ -87,6 +91,7 @@ final class ResultReader: @unchecked Sendable {
     return (try? JSONValue.parse(line))?["index"]?.int
   }
 
+  /// Returns the cursor value of a result line, or nil if the line is not a result.
   private func seq(of line: ArraySlice<UInt8>) -> Int? {
     if isInOrder { return Self.index(of: line).map { $0 + 1 } }
     var layout = FixedLayoutReader(line)

@@ -60,6 +60,7 @@ enum BatchesCommand {
         [
           batch.id, batch.name ?? "-", batch.shownState, Quantity.count(batch.total) + (batch.isGrowing ? "+" : ""),
           Quantity.count(batch.ok), Quantity.count(batch.notOK), Quantity.count(batch.running + batch.queued),
+          // A batch ID is a UUIDv7, which contains its creation time.
           UUIDv7(batch.id).map { Quantity.age(seconds: Double(now.milliseconds - $0.time.milliseconds) / 1e3) } ?? "-",
           batch.createdAt ?? "-",
         ] + (hasOwners ? [batch.owner ?? "-"] : []))

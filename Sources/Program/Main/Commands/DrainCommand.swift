@@ -31,6 +31,9 @@ extension Command {
 }
 
 /// Starts the drain of a node and, for `--wait`, polls the node's state until the drain ends.
+///
+/// A task is lost if the node leaves without reporting its result. A direct task is one that was submitted to the node
+/// itself instead of through a coordinator.
 enum DrainCommand {
   /// The interval is short because a node that restarts immediately is listed as `left` for only a second.
   private static let pollInterval = Duration.milliseconds(250)

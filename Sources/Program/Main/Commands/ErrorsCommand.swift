@@ -43,6 +43,7 @@ enum ErrorsCommand {
   static func text(_ response: JSONValue, nodes: JSONValue? = nil, showsExamples: Bool = true, width: Int = .max)
     -> String
   {
+    // `groups` has the causes of tasks that failed for good, and `failing` those of attempts that are being retried.
     let final = FailureCause.all(in: response["groups"])
     let failing = FailureCause.all(in: response["failing"])
     var sections: [String] = []

@@ -48,6 +48,7 @@ private func runKeys(_ flags: ScannedFlags) throws -> ExitCode {
     let after = try await client.fetchJSON(request)
     Terminal.write(plan.wantsJSON ? after.line : KeysCommand.table(after))
     if let remark = KeysCommand.remark(change, before, after) { Terminal.say("ignareo keys: \(remark)") }
+    // Also update the key files in the CA directory.
     if isSecured, after["ok"]?.bool == true {
       var known = held.keys
       if case .install(let key) = change { known.append(key) }
@@ -89,6 +90,7 @@ enum KeysCommand {
     var members = Table([.left("MEMBER"), .left("STATE"), .left("OUTCOME"), .left("PRIMARY"), .left("ALSO HOLDS")])
     response["members"]?.forEachElement { member in
       func text(_ key: String) -> String { member[key]?.string ?? "-" }
+      // A member's first key is its primary key, which it encrypts with.
       let others = (member["keys"]?.elements ?? []).dropFirst().compactMap(\.string).joined(separator: " ")
       let outcome = text("outcome") == "not_asked" ? "not asked" : text("outcome")
       let detail = member["detail"]?.string.map { ": \($0)" } ?? ""

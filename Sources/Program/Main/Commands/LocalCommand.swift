@@ -37,6 +37,7 @@ extension Command {
         $0.member("token", token.text)
       }
       Terminal.write(ready.bytes + [0x0a])
+      // Wait until the parent program closes standard input.
       try await BlockingCall.run("parent", on: loop) { while getchar() != EOF {} }
       await cluster.close()
       return .success

@@ -20,6 +20,7 @@ extension Command {
       let wantsJSON = flags.has("json")
       let resends = !isPaused && flags.has("resend")
       return try ClusterClient.run(flags) { client in
+        // Fetch the status first, to learn whether the batch is in doubt before it is resumed.
         let before = isPaused || resends ? nil : try await client.fetchJSON("/batches/\(id)")
         let response = try await client.setPaused(isPaused, id, secrets: secrets, resends: resends)
         if before?["in_doubt"]?.string != nil {

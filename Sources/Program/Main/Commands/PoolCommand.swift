@@ -82,6 +82,7 @@ struct PoolPlan: Sendable {
 
   /// Checks that the name of a pool or queue is safe in a URL path. The coordinator does the remaining validation.
   static func check(_ name: String, of kind: String) throws(UsageError) {
+    // ASCII letters (`| 0x20` converts to lowercase), digits, `_` and `-`.
     guard name.utf8.allSatisfy({ ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || $0 == 0x5f || $0 == 0x2d }) else {
       throw UsageError(
         origin: "NAME", reason: "'\(Table.printable(name))' is not a valid \(kind) name; use letters, digits, _ and -")

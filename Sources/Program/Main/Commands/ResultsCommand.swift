@@ -67,6 +67,7 @@ struct ResultsPlan {
     dataDirectory = flags.text("data")
     statuses = flags.values("status")
     choice = try OutputChoice(flags)
+    // Some outputs need input order, but `--after` counts in completion order and takes precedence.
     isInOrder = flags.has("in-order") || choice.needsInputOrder && !flags.has("after")
     conditions = try FailConditions(flags)
     mayBeTable = !flags.has("json") && choice.path == nil && choice.format == .lines && choice.split == nil
@@ -110,6 +111,7 @@ struct ResultsPlan {
     } catch {
       writer.end()
       let (cause, status) = Task.isCancelled ? ("interrupted", .interrupted) : ("\(error)", error.status)
+      // Suggest `--after` only if some results were printed, in completion order.
       guard [.unreachable, .interrupted].contains(status), reader.after > after, !isInOrder else {
         throw Failure(cause, status: status)
       }
@@ -120,6 +122,7 @@ struct ResultsPlan {
     return try await end(client, writer, output)
   }
 
+  /// Completes the output, and derives the exit code from the batch's status.
   private func end(
     _ client: ClusterClient, _ writer: ResultWriter, _ output: OutputFile
   ) async throws(Failure) -> ExitCode {

@@ -42,6 +42,7 @@ extension Command {
 /// The parsed arguments of `ignareo retry`, and the code that runs the command.
 struct RetryPlan: Sendable {
   private let id: BatchID
+  /// The filter and the new batch's name as query parameters, each preceded by `&`.
   private let query: String
   private let filter: RetryFilter
   private let secrets: Secrets
@@ -77,6 +78,7 @@ struct RetryPlan: Sendable {
     // Set if an earlier batch has already retried these tasks.
     var earlier: JSONValue?
     do throws(Failure) {
+      // `new=true` selects only the tasks that have not been retried yet.
       var request = client.request("/batches/\(id)/retry?new=\(!includesRetried)\(query)", method: "POST")
       request.headers["Idempotency-Key"] = ClusterClient.newIdempotencyKey()
       SecretFlag.attach(secrets, to: &request)
@@ -95,6 +97,8 @@ struct RetryPlan: Sendable {
         "these tasks were already retried as batch \(batch.id): nothing was sent now. "
           + "`ignareo retry \(batch.id)\(isCancelled ? " --status cancelled" : "")` runs what "
           + "\(isCancelled ? "was left" : "failed") there, and --again all of them")
+    // `results_to` names a pool (a stored list of task inputs) that receives a batch's results. Warn if the original
+    // batch has one and the retry batch does not.
     } else if response["results_to"] == nil,
       let pool = try? await client.fetchJSON("/batches/\(id)")["results_to"]?.string
     {
@@ -182,6 +186,7 @@ struct RetryPlan: Sendable {
       // The retry batch may have been deleted.
       guard let batch = try? await client.fetchJSON("/batches/\(retry)") else { continue }
       func strings(_ name: String) -> [String] { batch[name]?.elements?.compactMap(\.string) ?? [] }
+      // An empty filter matches everything, so it overlaps with any other.
       func areDisjoint(_ wanted: Set<String>, _ theirs: [String]) -> Bool {
         !wanted.isEmpty && !theirs.isEmpty && wanted.isDisjoint(with: theirs)
       }

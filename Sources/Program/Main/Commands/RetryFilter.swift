@@ -17,6 +17,7 @@ struct RetryFilter: Sendable {
     try Self.check(flags, "status", allowed)
     try Self.check(flags, "code", ErrorCode.allCases.map(\.rawValue))
     codes = Set(flags.values("code"))
+    // A task that misses its deadline may end as `cancelled`, so `--code deadline` includes that status.
     let usual = codes.contains(ErrorCode.deadline.rawValue) ? ["error", "cancelled"] : ["error"]
     statuses = Set(flags.has("status") ? flags.values("status") : usual)
     hosts = Set(flags.values("host").map { $0.lowercased() })

@@ -45,6 +45,7 @@ extension RunPlan {
   /// is nil, and otherwise on a node and a coordinator inside this process.
   func perform(_ flags: ScannedFlags) throws -> ExitCode {
     let input = try submit.source.input()
+    // With `showsResponses`, the results go only to a calling program, so there is no output file.
     let hasOutput = writesResults && !submit.source.isDryRun && !job.showsResponses
     let output = hasOutput ? try OutputFile(submit.output.path ?? "-", distinctFrom: input) : nil
     // Handle SIGHUP only if it is not already ignored, as it is under `nohup`.
@@ -59,6 +60,7 @@ extension RunPlan {
         if node == nil { job.coordinator = client.group.text }
         let cluster = node == nil && !submit.source.isDryRun ? client : nil
         let preflight = Preflight(submit, idempotencyHeader: job.idempotencyHeader, cluster)
+        // Check that the coordinator supports the most recently introduced feature that the job uses.
         if let (name, version) = newestFeature { try await preflight.checkSupport(of: name, since: version) }
         // Until the login has run, use placeholder values for its secrets so that the tasks can be checked.
         if let login { plan.submit.secrets = try login.placeholderSecrets() }

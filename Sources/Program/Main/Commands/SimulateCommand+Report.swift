@@ -104,6 +104,9 @@ extension BatchReport: PrintableReport {
   }
 }
 
+/// Reports on the failover simulation. `arrivals` counts the requests that reached the target host. `deposed`, `twins`
+/// and `stale` count the coordinators that were replaced, that detected another one on a copy of their data, and that
+/// found their data outdated.
 extension FailoverReport: PrintableReport {
   func write(into writer: inout JSONWriter) {
     writer.member("seed", seed)
@@ -117,6 +120,9 @@ extension FailoverReport: PrintableReport {
   }
 }
 
+/// Reports on the membership (gossip) simulation. An afflicted member is one that was paused, crashed or partitioned.
+/// In a name such as `of_healthy_at_afflicted`, "of" is the member that was falsely declared dead, and "at" is the
+/// observer.
 extension Report: PrintableReport {
   /// `Benchmarks/suite/gossip_scale.py` depends on these field names.
   func write(into writer: inout JSONWriter) {
@@ -143,6 +149,7 @@ extension Report: PrintableReport {
   }
 }
 
+/// How long the other members took to notice an event.
 extension MembershipStatistics.Spread {
   fileprivate func write(to writer: inout JSONWriter) {
     writer.object {

@@ -35,6 +35,10 @@ extension SimulateCommand {
 }
 
 /// Formats the measurements of the scaling benchmark as JSON or text.
+///
+/// `offered` is the nodes' combined capacity in tasks per second. `scheduling`, `reports` and `writing` are the CPU
+/// times for scheduling, for handling load reports and for encoding journal records. `lag` is how long events waited
+/// for the coordinator, and `probe` is the latency of a one-task batch.
 extension ScalingStatistics {
   private var ratePerSecond: Double { Double(tasks) / measured.inSeconds }
   private func microsecondsPerTask(_ time: Duration) -> Double { time.inSeconds * 1e6 / Double(max(1, tasks)) }

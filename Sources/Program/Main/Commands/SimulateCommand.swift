@@ -120,6 +120,7 @@ enum SimulateCommand {
       throw flags.error(
         "scenario", "'\(Table.printable(name))' is not one of \(Scenario.names.joined(separator: ", "))")
     }
+    // Remember the gossip settings, to detect below whether `--lifeguard` has changed them.
     let profile = scenario.profile
     if let part = flags.text("lifeguard") {
       guard scenario.use(lifeguard: part) else {

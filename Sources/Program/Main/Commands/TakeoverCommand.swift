@@ -3,8 +3,11 @@ import JSON
 
 /// `ignareo takeover`: forces a coordinator to become active although its data may be out of date.
 ///
-/// In the help text, a pool is a stored list of items that tasks consume, a batch is "in doubt" if its tasks may have
-/// run since the data was copied, and a twin is another coordinator with a copy of the same data.
+/// Terms in the help text:
+/// - A pool is a stored list of items that tasks consume.
+/// - A batch is "in doubt" if its tasks may have run since the data was copied.
+/// - A twin is another coordinator with a copy of the same data.
+/// - To claim the nodes is to make them reject earlier coordinators (fencing).
 extension Command {
   private static let reuseItems = Flag(
     "reuse-items", .boolean, "let new batches take from its pools, whose items may have been used",

@@ -38,6 +38,7 @@ private func runUp(_ flags: ScannedFlags) throws -> ExitCode {
   plan.httpPort = try flags.integer("http-port", in: 0...65_535) ?? plan.httpPort
   plan.data = flags.text("data") ?? plan.data
   plan.drainTimeout = try flags.seconds("drain-timeout") ?? plan.drainTimeout
+  // The flags that every child process gets.
   plan.shared = [
     "--log-level", level.rawValue, "--log-format", format.rawValue,
     "--drain-timeout", "\(plan.drainTimeout.inSeconds)",

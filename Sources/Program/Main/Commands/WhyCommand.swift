@@ -20,9 +20,12 @@ extension Command {
       if wantsJSON {
         Terminal.write(response.line)
       } else {
+        // A full journal (`fullStorage`) is the real reason why tasks wait for capacity, but only the batch's status
+        // reports it.
         let isQueuedTask = index != nil && response["waiting_for"]?.string == "capacity"
         let storage = BatchStatus(isQueuedTask ? try await client.fetchJSON("/batches/\(id)") : response)?.fullStorage
         var text = index == nil ? WhyCommand.batch(response) : WhyCommand.task(response, showsReason: storage == nil)
+        // `last_in_line` is the index of a task at the end of the longest queue for a limit.
         if index == nil, let last = response["last_in_line"]?.int {
           // The task may have finished since the first request, in which case it has no queue position to report.
           let task = try await client.fetchJSON("/batches/\(id)/tasks/\(last)")
@@ -53,7 +56,8 @@ extension Command {
 /// line.
 ///
 /// A task's key (usually its host) groups the tasks that share a rate or concurrency limit. A lease grants a node the
-/// use of that limit for a bounded time.
+/// use of that limit for a bounded time. A response has `silent_lease` if the holder of such a lease has stopped
+/// responding.
 enum WhyCommand {
   /// Finds the index of the task whose user-defined ID is `task`. Each request searches only part of the batch, so this
   /// pages through it.
@@ -79,6 +83,7 @@ enum WhyCommand {
       return ["It waits for nothing: \(ended) have ended\(failed)."]
     }
     var lines = ["\(Quantity.count(batch.running)) running, \(Quantity.count(batch.queued)) queued."]
+    // The caller explains a full journal itself.
     guard batch.fullStorage == nil || batch.isPaused else { return lines }
     if batch.isPaused {
       lines.append(batch.stopReason.map { "It is paused: \($0)." } ?? sentence("paused", response))

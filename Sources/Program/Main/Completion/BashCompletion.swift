@@ -23,6 +23,8 @@ enum BashCompletion {
     }
   }
 
+  /// The start of the script, up to its `case` on the command name. Each case sets `flags`, and sets `places` to the
+  /// completions for each operand position.
   private static func head(_ names: String) -> String {
     """
     # Completes the words of ignareo. In ~/.bashrc: source <(ignareo completion bash)
@@ -39,6 +41,7 @@ enum BashCompletion {
     """
   }
 
+  /// The end of the script. It finds the flag or operand position under the cursor, and offers its completions.
   private static let tail = #"""
         *) return ;;
       esac

@@ -10,22 +10,25 @@ import Job
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class CrawlCoverage: ResultObserver, @unchecked Sendable {
-  /// The members of a result's value that only this command reads, each with the bytes of its JSON key for a fast
+  /// The members of a result's value that only this command reads. `sign` is the member's JSON key as bytes, for a fast
   /// search.
   private static let internalFields = [LinkReport.field, LinkEvidence.field, OmittedLinks.field].map {
     (name: $0, sign: Array("\"\($0)\":".utf8))
   }
 
+  /// The list for `--skipped`; nil without that flag.
   private var skipped: SkippedList?
   /// Whether the flags limit the crawl to its start URLs, so that finding a single page is expected.
   private let isLimitedToStartURLs: Bool
+  /// Detects `--follow` selectors that match no link.
   private var follow: FollowWatch
   /// The number of results that are not redirects, capped at two.
   private var pageCount = 0
   private var hasFailure = false
   private var hasBegun = false
-  /// Nil unless the sites come from a file.
+  /// Detects rows without a result, and sites with only one page. Nil unless the sites come from a file.
   private var sites: SiteWatch?
+  /// Detects pages that are missing from the cache. Nil unless the crawl is `--offline` and has a page limit.
   private var replay: ReplayWatch?
   /// The number of setup results, which the counts shown to the user omit.
   private(set) var setups = CrawlSetup.Counts()
@@ -39,6 +42,7 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
     replay = try ReplayWatch(flags)
   }
 
+  /// Resets the state. Called before the crawl's complete results are passed to `add`.
   func begin() {
     pageCount = 0
     hasFailure = false
@@ -53,12 +57,14 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
   func add(_ line: ArraySlice<UInt8>) {
     let setup = CrawlSetup(line)
     if let setup { setups.add(setup) }
+    // Parse the result only if something still needs it.
     guard skipped != nil || sites != nil || replay != nil || pageCount < 2 || follow.isWatching,
       let result = try? JSONValue.parse(line)
     else { return }
     follow.observe(result)
     skipped?.add(result)
     replay?.observe(result, isPage: setup == nil)
+    // A seed is a task that the user submitted, one for each site.
     if setup?.isSeed == true { sites?.observe(seed: result) }
     guard setup == nil else { return }
     let isRedirect = result["value"]?["location"]?.isNull == false
@@ -81,7 +87,7 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
   /// Writes the `--skipped` file, and returns the notices to show to the user.
   ///
   /// - Parameters:
-  /// - isComplete: whether every task has a result.
+  ///   - isComplete: whether every task has a result.
   ///   - counts: the number of URLs that the last batch skipped, by reason.
   func end(isComplete: Bool, skipped counts: [(reason: String, count: Int)]) throws(Failure) -> [Notice] {
     guard hasBegun else { return [] }

@@ -54,6 +54,7 @@ enum CrawlFlags {
   static func forRun(_ flags: ScannedFlags, from start: CrawlStart) throws(UsageError) -> ScannedFlags {
     let arguments = try self.arguments(flags, start)
     var run = flags
+    // Let the code of `run` read the flags that `crawl` lacks as unset.
     run.declareAbsent(RunPlan.flags)
     switch start {
     case .urls(let urls, _):
@@ -67,12 +68,14 @@ enum CrawlFlags {
       run.set("template", [task(arguments, url: nil).text])
       // Never stop early by default, because some sites denying access does not mean that the others will.
       if !run.has("stop-after") { run.set("stop-after", ["0"]) }
+      // With automatic limits, cap the wait for a site that is down.
       if !run.has("outage-timeout"), run.text("limit")?.contains("auto") != false {
         run.set("outage-timeout", ["\(CrawlLimits.longestWaitForSite.components.seconds)"])
       }
     }
     try ReportFile.check("skipped", in: flags)
     try LinkCheckFlags.check(flags)
+    // These flags are already part of the template.
     for name in ["arg", "url", "max-pages"] { run.set(name, []) }
     if !run.has("summary-by"), !run.has("detach") { run.set("summary-by", ["value.status"]) }
     if !run.has("columns"), !run.has("each"), try OutputChoice(run).format != .lines {
@@ -121,6 +124,7 @@ enum CrawlFlags {
         crawl.member("depth", ifPresent: depth)
         crawl.member("max_pages", ifPresent: maxPages)
         crawl.member("max_pages_per_site", ifPresent: maxPagesPerSite)
+        // `--check-links` implies `--check-external`, unless `--internal-only` is set.
         let checksExternal = flags.has("check-links") ? !flags.has("internal-only") : flags.has("check-external")
         for name in ["sitemap", "check-external", "check-links", "ignore-robots", "follow-actions"]
         where name == "check-external" ? checksExternal : flags.has(name) {
@@ -159,6 +163,7 @@ enum CrawlFlags {
     for name in ["within", "exclude", "include", "follow"] where flags.has(name) {
       guard case let pointer = name == "follow" ? "/args/follow/" : "/args/crawl/\(name)/", problem.hasPrefix(pointer)
       else { continue }
+      // The remainder starts with the index of the invalid value among the flag's values.
       let remainder = problem.trimmingPrefix(pointer)
       let text = flags.values(name)[Int(remainder.prefix(while: \.isNumber)) ?? 0]
       throw flags.error(name, "'\(Table.printable(text))'\(remainder.drop(while: \.isNumber))")
@@ -173,6 +178,7 @@ enum CrawlFlags {
   /// results could miss some fields.
   private static func columns(_ flags: ScannedFlags, _ arguments: JSONValue, hasSites: Bool) -> [String] {
     let extracted = flags.values("extract") + (arguments["extract"]?.members ?? []).map(\.key.string)
+    // A field's name ends at the first `=` or `[` of its `--extract` value.
     let fields = extracted.map { String($0.prefix { $0 != "=" && $0 != "[" }) }
     // A saved page's text is in its file, and would make the table hard to open.
     let hasMarkdown = ExtractFlag.wantsMarkdown(flags) || MarkdownArgument.isRequested(in: arguments)

@@ -56,6 +56,7 @@ enum CrawlStart {
     }
     let texts = urls.map(\.withoutCredentials.text)
     guard let user = urls.lazy.compactMap(\.userInfo).first else { return .urls(texts, credentials: nil) }
+    // A URL without credentials is accepted, but different credentials are not.
     guard urls.allSatisfy({ $0.hasSameOrigin(as: urls[0]) && $0.userInfo ?? user == user }) else {
       throw UsageError(origin: "URL", reason: "with a password, all start URLs must have the same origin and user")
     }

@@ -35,6 +35,7 @@ struct FollowWatch {
   }
 
   mutating func observe(_ result: JSONValue) {
+    // `matches` has one Boolean for each selector: whether it matched a link on this page.
     guard isWatching, let matches = result["value"]?[LinkSelectors.field]?.elements, matches.count == selectors.count
     else { return }
     searchedPages += 1

@@ -35,6 +35,7 @@ final class LinkAudit: ResultObserver, @unchecked Sendable {
     judge = emptyJudge
   }
 
+  /// Resets the state. Called before the crawl's complete results are passed to `add`.
   func begin() {
     judge = emptyJudge
     pageCount = 0
@@ -48,7 +49,9 @@ final class LinkAudit: ResultObserver, @unchecked Sendable {
     guard let result = try? JSONValue.parse(line, depthLimit: 2 * JSONLimits.depth) else { return }
     let value = result["value"]
     let evidence = value?[LinkEvidence.field]
+    // The crawl's first task reads robots.txt, and its result has evidence whenever links are checked.
     if value?["crawl"]?.isString("robots") == true, evidence == nil { lacksEvidence = true }
+    // This first pass reads only what is needed to judge links that point to this URL, such as its element IDs.
     judge.add(result, LinkEvidence(json: evidence ?? .null, reading: .target))
     // Prefer the final URL to the task's ID (the requested URL). They differ if the site redirected the request to test
     // for cookie support.
@@ -61,6 +64,7 @@ final class LinkAudit: ResultObserver, @unchecked Sendable {
     do { try spool.append(entry.bytes) } catch { failure = failure ?? error }
   }
 
+  /// Returns the result as it should appear in the output. This observer does not modify results.
   func shown(_ result: ArraySlice<UInt8>) -> ArraySlice<UInt8> { result }
 
   /// Classifies all spooled links, and writes the `--report` file if one was requested.

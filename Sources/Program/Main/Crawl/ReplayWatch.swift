@@ -47,6 +47,7 @@ struct ReplayWatch {
   func warning(skipped counts: [(reason: String, count: Int)]) -> Notice? {
     guard pageCount < maxPages ?? .max else { return nil }
     let reasons = Set(counts.filter { $0.count > 0 }.map(\.reason))
+    // Count the sites that have omitted links and yet stayed below their page limit.
     let sites = sitesWithOmissions.count { sitePageCounts[$0] ?? 0 < maxPagesPerSite ?? 0 }
     let shortfall: String
     if reasons.contains(SkipReason.maxPages.rawValue) {

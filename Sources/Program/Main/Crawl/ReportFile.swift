@@ -12,6 +12,7 @@ struct ReportFile {
   /// Validates the flag's path before any file is opened.
   static func check(_ flag: String, in flags: ScannedFlags) throws(UsageError) {
     guard let path = flags.text(flag) else { return }
+    // `refusal` says why the file type is unsupported. Its advice, after the semicolon, is replaced.
     if let refusal = ResultFormat.refusal(ofFileName: path) {
       throw flags.error(flag, "'\(Table.printable(path))': \(refusal.prefix { $0 != ";" }); use .csv or .ndjson")
     }

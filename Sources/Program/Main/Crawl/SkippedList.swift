@@ -9,7 +9,10 @@ import Messages
 /// A task skips some of the links that it finds, and offers the others to the batch as new tasks. Its node cannot know
 /// whether another page leads to a skipped URL, or whether the batch accepts an offered one. So each result reports all
 /// its URLs in groups (offered, or by skip reason), and the list consists of the reported URLs that still have no
-/// result at the end. URLs are compared by `OnceKey`, a 64-bit hash.
+/// result at the end.
+///
+/// URLs are compared by `OnceKey`, a 64-bit hash. `key(.second)` hashes a URL after normalizing it by revision 2 of the
+/// crawler's deduplication rules.
 struct SkippedList {
   /// The maximum size of `reported`. Further URLs are not deduplicated, so they are listed each time that they are
   /// found.
@@ -61,6 +64,7 @@ struct SkippedList {
       if let key = CrawlURL(url)?.key(.second) { requestedKeys.insert(key) }
     }
     if role == "robots", value?[LinkReport.field] == nil { lacksReports = true }
+    // A page or sitemap is the referrer of the URLs that it reports. Other tasks pass on their own referrer.
     let referrer = role == nil || role == "sitemap" ? id : result["meta"]?["referrer"]
     value?[LinkReport.field]?.forEachMember { group, urls in
       urls.forEachElement { if isNew($0) { append($0, group.string, referrer) } }
@@ -74,6 +78,7 @@ struct SkippedList {
   ///   - hasReachedLimit: whether the batch skipped URLs because of `max_pages`.
   /// - Returns: the number of URLs listed.
   func write(isComplete: Bool, hasReachedLimit: Bool) throws(Failure) -> Int {
+    // An offered URL that is no duplicate and has no result was rejected by a page limit, overall or per site.
     let limit = hasSiteQuota && !hasReachedLimit ? SiteQuota.skipReason : SkipReason.maxPages.rawValue
     if let failure { throw Failure(failure) }
     return try file.write { add throws(Failure) in
@@ -93,7 +98,10 @@ struct SkippedList {
   ///   duplicate.
   private func reason(of url: String, in group: String, ifOffered limit: String?) -> String? {
     guard !requested.contains(OnceKey(url.utf8)) else { return nil }
+    // `included` is like `offered`, for URLs that `--include` exempts from deduplication. Any other group is a skip
+    // reason.
     guard group == LinkReport.offered || group == LinkReport.included else { return group }
+    // `add` has already spooled an unsent URL with its real reason.
     guard !unsent.contains(OnceKey(url.utf8)) else { return nil }
     if group == LinkReport.offered, let key = CrawlURL(url)?.key(.second), requestedKeys.contains(key) {
       return "duplicate"

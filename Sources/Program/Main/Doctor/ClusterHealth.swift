@@ -112,6 +112,7 @@ enum ClusterHealth {
     let reported = Set((nodes["nodes"]?.elements ?? []).filter { $0["problem"] != nil }.map { $0["name"]?.string })
     let others = (response["problems"]?.elements ?? []).compactMap { problem -> Diagnosis? in
       func text(_ name: String) -> String { problem[name]?.string ?? "?" }
+      // Certificates have their own check, and so do the problems of nodes that `GET /nodes` reports.
       guard text("kind") != "certificate", text("kind") != "node" || !reported.contains(text("subject")) else {
         return nil
       }
