@@ -34,11 +34,11 @@ final class LeaseChannel: @unchecked Sendable {
   /// The delay between a response and the next poll while `evadesProbes` returns true.
   private static let evasivePause = ClaimRequest.probeTimeout + .seconds(1)
 
-  /// Returns whether to delay polls, because a successor may have been elected.
+  /// Returns whether to delay polls, because another coordinator may have been elected as this one's successor.
   ///
-  /// A successor asks nodes to probe whether this coordinator is still active, which a node concludes if a poll arrives
-  /// within the probe's timeout. Polling later keeps the successor from mistaking this coordinator for a second active
-  /// one. The delayed polls still renew the node's leases.
+  /// A successor asks each node whether this coordinator is still active. The node replies yes if a poll arrives within
+  /// `ClaimRequest.probeTimeout`. Polling less often keeps the successor from concluding that two coordinators are
+  /// active, and still renews the node's leases.
   var evadesProbes: () -> Bool = { false }
 
   private let client: HTTPClient
@@ -48,11 +48,13 @@ final class LeaseChannel: @unchecked Sendable {
   /// The session ID, or 0 while the channel is closed. It is random, because it must differ from the sessions of
   /// earlier processes.
   private var session = 0
+  /// Numbers the orders and reports, and keeps each order until the node has acknowledged it.
   private var stream = LeaseStream<LeaseOrder>()
   /// The latest timestamp received from the node. Each poll echoes it, which renews the node's leases.
   private var nodeTimestamp = 0
   /// Changes to the priority and rate limits of batches, by batch ID, until the node has confirmed them.
   private var overrides: [String: BatchOverride] = [:]
+  /// The polls in flight, by poll number.
   private var polls: [Int: HTTPTransfer] = [:]
   private var lastResponse: Instant?
   private var lastPollNumber = 0
@@ -111,6 +113,7 @@ final class LeaseChannel: @unchecked Sendable {
 
   private func poll() {
     let hasDataToSend = stream.hasUnsentItems || !overrides.isEmpty || failures > 0
+    // One poll stays pending at the node. A second one is allowed only to deliver data, or to retry after a failure.
     guard polls.count < (hasDataToSend ? 2 : 1) else { return }
     guard var request = makeRequest() else { return }
     var message = LeaseMessage(session: session)
@@ -139,6 +142,7 @@ final class LeaseChannel: @unchecked Sendable {
         if case .failure(let error) = result {
           fail(error.message, isRefused: error.isRefused)
         } else if status == 200, let response = LeaseMessage(body) {
+          // The node has confirmed the overrides that were sent. Keep those that have changed since.
           for override in sent where overrides[override.batch] == override { overrides[override.batch] = nil }
           handle(response)
         } else {

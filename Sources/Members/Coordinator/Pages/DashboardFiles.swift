@@ -10,6 +10,7 @@ enum DashboardFiles {
   ///   - caller: the authenticated user, whose role determines which buttons the page shows; nil on an unauthenticated
   ///     cluster.
   static func page(at path: String = "/", for caller: Caller? = nil) -> [UInt8] {
+    // One "../" for each slash after the leading one.
     let root = String(repeating: "../", count: path.utf8.dropFirst().count { $0 == UInt8(ascii: "/") })
     let account = caller.map { #" data-caller="\#(HTMLText.escaped($0.name))" data-role="\#($0.role.rawValue)""# }
     return (files["index.html"] ?? [])
@@ -27,8 +28,8 @@ enum DashboardFiles {
 
   /// Builds a report on a batch as a single HTML file that opens without a server.
   ///
-  /// - Parameter data:
-  ///   `{"at":TIME,"batch":…,"errors":…,"activity":…,"examples":{"INDEX":TASK}}`, containing unmodified API responses. Only `batch` is required. `examples` holds the first tasks that `errors`
+  /// - Parameter data: unmodified API responses, as
+  ///   `{"at":TIME,"batch":…,"errors":…,"activity":…,"examples":{"INDEX":TASK}}`. Only `batch` is required. `examples` holds the first tasks that `errors`
   ///   lists.
   static func report(_ data: [UInt8]) -> [UInt8] {
     var page = Array(reportHead.utf8)
@@ -77,6 +78,7 @@ enum DashboardFiles {
     "css": "text/css; charset=utf-8", "js": "text/javascript; charset=utf-8", "svg": "image/svg+xml",
   ]
 
+  /// The embedded files by name. The C function `page_file` returns them by index, and a nil name after the last one.
   private static let files: [String: [UInt8]] = {
     var files: [String: [UInt8]] = [:]
     var index = 0

@@ -31,6 +31,7 @@ final class PoolFeeder: @unchecked Sendable {
   /// How many times the assigned items were returned to their pools. A round discards the items that it has read if
   /// this count changed in the meantime.
   private var returnCount = 0
+  /// Whether the batch must be closed to new tasks. If closing fails, a later round retries it.
   private var shouldClose = false
   /// The outcomes of tasks that failed without side effects, and when their items return to the pools. The return is
   /// delayed, because the outage that failed one task would probably fail the next one too.
@@ -107,8 +108,10 @@ final class PoolFeeder: @unchecked Sendable {
   /// Called when tasks are durable. They have consecutive indexes starting at `first`, and hold the given items.
   func made(_ tasks: [[ItemUse]], first: Int) { pools.feed(.tasksCommitted(batch.id, first: first, tasks)) }
 
+  /// Called when the batch has ended. Unregisters this feeder.
   func end() { pools.ended(self) }
 
+  /// Called when the batch stops accepting tasks.
   private func stop() {
     endBackoff()
     if batch.intake?.state == .closed { shouldClose = true }
@@ -174,11 +177,13 @@ final class PoolFeeder: @unchecked Sendable {
     let sourceIndex = found.count
     guard let source = sources[sourceIndex] else { return read(part, found + [[:]], then) }
     let numbers = Set(part.map { Int($0[sourceIndex].item) }).sorted()
+    // A single task must be read in full, however large its items are.
     let limit = part.count == 1 ? Int.max : CoordinatorLimits.pooledBytes
     source.journal.read(numbers, upTo: limit) { [self] read in
       // A failed read does not lose the items. They stay assigned until the next round.
       guard case .success(let (items, isCut)) = read else { return then(part, nil) }
       if isCut {
+        // The items exceed the byte limit, so start again with far fewer tasks.
         maxTasksPerRound = max(1, part.count / 16)
         return self.read(Array(part.prefix(maxTasksPerRound)), [], then)
       }
@@ -186,6 +191,7 @@ final class PoolFeeder: @unchecked Sendable {
     }
   }
 
+  /// Builds tasks from the items that were read, and submits them to the batch's intake.
   private func make(
     _ part: [[ItemUse]], _ template: TaskTemplate, _ found: [[Int: ArraySlice<UInt8>]],
     _ done: @escaping (Bool) -> Void
@@ -195,6 +201,7 @@ final class PoolFeeder: @unchecked Sendable {
       builder.add(uses, zip(uses, found).map { use, items in items[Int(use.item)] }, sources)
       if builder.bytes >= CoordinatorLimits.taskBytesPerTurn { break }
     }
+    // Let the round size grow back after large items have reduced it.
     maxTasksPerRound = min(CoordinatorLimits.pooledTasksAtOnce, maxTasksPerRound * 2)
     let made = Array(part.prefix(builder.offer.count))
     assignedItems.removeFirst(made.count)
@@ -207,6 +214,7 @@ final class PoolFeeder: @unchecked Sendable {
     }
   }
 
+  /// Takes back the items of tasks that the intake did not store, so that a later round can retry them.
   private func handleRejection(_ tasks: [[ItemUse]]) {
     assignedItems = tasks + assignedItems
     guard batch.intake?.state == .open else { return returnAssignedItems() }
@@ -242,6 +250,7 @@ private struct TaskOfferBuilder {
     }
   }
 
+  /// - Parameter refusal: if set, the task is never run, and fails with this error.
   private mutating func append(_ spec: TaskSpec, refusal: TaskEnd.Detail? = nil) {
     offer.append(spec, refusal: refusal)
     bytes += spec.bytes.count + CoordinatorLimits.bufferedTaskOverheadBytes

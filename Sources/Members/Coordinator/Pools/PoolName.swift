@@ -10,8 +10,10 @@ enum PoolName {
     guard let first = name.utf8.first, isLetter(first), name.utf8.count <= CoordinatorLimits.maxPoolNameBytes else {
       return false
     }
+    // `$0 &- 0x30 < 10` matches the ASCII digits.
     return name.utf8.allSatisfy { isLetter($0) || $0 &- 0x30 < 10 || $0 == UInt8(ascii: "-") }
   }
 
+  /// Whether the byte is an ASCII letter of either case, or an underscore.
   private static func isLetter(_ byte: UInt8) -> Bool { (byte | 0x20) &- 0x61 < 26 || byte == UInt8(ascii: "_") }
 }

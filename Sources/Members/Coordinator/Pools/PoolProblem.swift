@@ -27,6 +27,7 @@ extension Problem {
         + "would create tasks forever. Also take from a pool whose items are used once.", pointer: "/take")
   }
 
+  /// A batch that will take from the pool is being submitted, so the pool cannot be made reusable yet.
   static let poolIsClaimed = Problem(
     status: 409, code: "pool_in_use", title: "A batch that takes from the pool is being submitted",
     detail: "It determines whether the items may be reusable. Nothing was stored; retry shortly.", retryAfter: 1)

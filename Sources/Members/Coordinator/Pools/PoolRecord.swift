@@ -9,6 +9,7 @@ final class PoolRecord {
   /// The manifest from the pool's creation. Its `use` may be outdated, because the mode can be decided later.
   private let manifest: PoolManifest
   let journal: PoolJournal
+  /// Adds items to the pool, and closes it.
   let intake: PoolIntake
   /// The number of batches that are being submitted and will take from this pool or feed it.
   var claims = 0
@@ -21,8 +22,8 @@ final class PoolRecord {
   var wasFed = false
   /// Whether any batch has ever used this pool as a source of items.
   var wasTaken = false
-  /// When the pool was first found to be closed, empty and unused, measured in milliseconds of total coordinator run
-  /// time.
+  /// When the pool was first found to be closed, empty and unused. The unit is milliseconds of cumulative uptime (the
+  /// total time that coordinators have run on this journal).
   var usedUpSince: Int64?
   /// A description of the corruption in the pool's logs for the user, or nil if there is none.
   let corruption: String?

@@ -12,6 +12,7 @@ extension PoolRegistry {
   ///   - isWhole: whether every batch was readable.
   func restore(_ pools: [JournalOpening.RecoveredPool], taken: Set<UUIDv7>, _ batches: [BatchRecovery], isWhole: Bool) {
     let restored = RestoredPools(pools.map(\.recovery), takenBy: batches, allBatchesAreReadable: isWhole)
+    // A withheld pool hands out no items, because an unreadable batch may already have used them.
     for id in restored.withheld {
       log.error("pool_withheld", ["pool": id.text, "why": "a batch that may take from it is unreadable"])
       registry.withheldPools.append(id)
@@ -25,8 +26,10 @@ extension PoolRegistry {
     let corruption = recovery.corruptionReports.isEmpty ? nil : recovery.corruptionReports.joined(separator: "; ")
     if let corruption { log.error("pool_damaged", ["pool": manifest.name, "what": corruption]) }
     let pool = PoolRecord(manifest, journal.restorePool(manifest.id, recovery), corruption: corruption, journal.writer)
+    // `resultsThrough` has an entry for each batch that has delivered results to the pool.
     pool.wasFed = !recovery.resultsThrough.isEmpty
     pool.wasTaken = taken.contains(manifest.id)
+    // Restore the idempotency keys of the requests that added items.
     keys[manifest.name] = AdditionKeys(recovery.additions)
     register(pool, recovery.pool())
   }

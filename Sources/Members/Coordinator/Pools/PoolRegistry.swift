@@ -69,6 +69,7 @@ final class PoolRegistry: @unchecked Sendable {
   /// Whether the pool has single-use items left, or may still get some.
   func hasUnusedItems(_ pool: PoolRecord) -> Bool { !pool.isLent && !state(of: pool).isExhausted }
 
+  /// The batches that take items from the pool.
   func batches(of pool: PoolRecord) -> [UUIDv7] { machine.batches(of: pool.id) }
 
   /// The bytes that a pool occupies in the journal. This includes the batches built from its single-use items, which
@@ -119,6 +120,8 @@ final class PoolRegistry: @unchecked Sendable {
     guard let use else { return nil }
     guard let pool = byName[name] else { return nil }
     guard pool.use == .undecided else { return pool.use == use ? nil : .reuseMismatch(pool) }
+    // The mode is still undecided. Lending is refused if it could leave a batch with only reusable pools, because that
+    // batch would create tasks forever.
     guard case .lent = use else { return nil }
     if pool.claims > 0 { return .poolIsClaimed }
     let endless = machine.batches(of: pool.id).first { id in
@@ -130,7 +133,9 @@ final class PoolRegistry: @unchecked Sendable {
   /// Called when added items have become durable.
   private func added(_ count: Int, to id: UUIDv7, _ origin: ItemOrigin?) {
     guard let pool = byID[id] else { return }
+    // `.call` means that a client's request added the items. Remember its idempotency key.
     if case .call(let addition)? = origin { keys[pool.name, default: AdditionKeys([])].bind(addition) }
+    // The first addition can decide the pool's mode, so pass that on to the machine.
     if state(of: pool).use != pool.use { feed(.use(pool.id, pool.use)) }
     feed(.itemsAdded(pool.id, count))
   }
@@ -157,8 +162,9 @@ final class PoolRegistry: @unchecked Sendable {
     }
     var pools: [PoolRecord] = []
     for name in names {
-      // Replace a used-up pool only if a batch has already taken from it. The first batch to take from a pool that its
-      // producer left empty must see that empty pool, and end with nothing to do.
+      // A used-up pool (closed, empty and unused) is replaced with a fresh one only if a batch has already taken from
+      // it. If a producing batch left the pool empty, the first batch that takes from it must see the empty pool, and
+      // end with nothing to do.
       if byName[name]?.wasTaken == true { renewIfUsedUp(name) }
       pools.append(try open(name))
     }
@@ -204,6 +210,7 @@ final class PoolRegistry: @unchecked Sendable {
   /// The names of the batch's pools that currently have no item for it.
   func emptyPoolNames(of batch: UUIDv7) -> [String] { machine.emptyPools(of: batch).map { byID[$0]?.name ?? "?" } }
 
+  /// Called when the feeder's batch has ended.
   func ended(_ feeder: PoolFeeder) {
     feeders[feeder.id] = nil
     feed(.batchEnded(feeder.id))
@@ -211,6 +218,7 @@ final class PoolRegistry: @unchecked Sendable {
 
   // MARK: The machine
 
+  /// Passes an input to the machine, and performs the resulting effects.
   func feed(_ input: PoolMachine.Input) {
     loop.assertCurrent()
     inputs.append(input)
@@ -234,6 +242,7 @@ final class PoolRegistry: @unchecked Sendable {
   private func perform(_ effect: PoolMachine.Effect) {
     switch effect {
     case .createTasks(let batch, let tasks): feeders[batch]?.add(tasks)
+    // A settlement records how a task's use of an item ended.
     case .settled(let pool, let settlements): journal.writer.feed(.itemsSettled(pool, settlements))
     case .exhausted(let batch, _): feeders[batch]?.close()
     case .ignored: break

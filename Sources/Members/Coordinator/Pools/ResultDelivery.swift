@@ -47,6 +47,7 @@ final class ResultDelivery: @unchecked Sendable {
   }
 
   private static func values(of lines: [ResultLine]) -> [ArraySlice<UInt8>] {
+    // `dropLast` removes the line's newline.
     lines.compactMap { line in JSONValue(trusted: line.bytes.dropLast())["value"].map { Array($0.bytes)[...] } }
   }
 

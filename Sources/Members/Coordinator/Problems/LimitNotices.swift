@@ -15,6 +15,7 @@ struct LimitNotices {
   private let dispatcher: Dispatcher
   private let registry: BatchRegistry
   private let keeper: ResultKeeper
+  /// Maps the scheduler's numeric keys to their names.
   private let keyNames: KeyNames
   /// The position at which the next refresh continues scanning the keys.
   private var nextKey = 0

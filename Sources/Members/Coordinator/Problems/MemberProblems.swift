@@ -62,6 +62,8 @@ struct MemberProblems {
     return found
   }
 
+  /// Returns a problem if another coordinator is dead and no standby is alive. A coordinator that never had a peer gets
+  /// no warning.
   private static func missingStandby(in report: NodesReport) -> ClusterProblem? {
     let others = report.members.filter { $0.meta.role == .coordinator && !$0.isSelf }
     guard !others.contains(where: { $0.isAliveOrSuspect && $0.meta.isStandby }),
@@ -96,6 +98,7 @@ struct MemberProblems {
         $0.member("certificate", expiry.kind.rawValue)
         $0.member("expires_at", expiry.time.rfc3339)
       }
+      // Negated, so that the certificate that expires first ranks highest.
       problem.weight = -Int(expiry.time.milliseconds)
       return problem
     }

@@ -6,12 +6,13 @@ import Messages
 /// A paused batch, or the paused segments of one queue, as an entry in the cluster's problem list. A queue is a chain
 /// of batches, called segments.
 ///
-/// A batch is paused by a user, by the coordinator, or by a doubt: another coordinator may already have run its tasks,
-/// so an operator must decide how to proceed.
+/// A batch can be paused by a user or by the coordinator. It is also paused while it has a pending doubt, which means
+/// that another coordinator may already have run its tasks, and an operator must decide how to proceed.
 ///
 /// Guarded by: the loop's thread.
 struct Pause {
   private let label: BatchLabel
+  /// The number of waiting tasks.
   private var tasks = 0
   /// The batch that best explains the pause: preferably one with a pending doubt, and otherwise one that the
   /// coordinator paused.
@@ -41,6 +42,7 @@ struct Pause {
     }
   }
 
+  /// Why this or an earlier coordinator paused the batch. Nil if a user paused it.
   private static func reason(of batch: BatchRecord) -> String? { batch.shownStopReason ?? batch.restoredStopReason }
 
   private func problem(_ secrets: SecretStore) -> ClusterProblem {
@@ -74,6 +76,7 @@ struct Pause {
   /// Removes the quoted server response from `reason`. A server that rejects a credential may echo it, and it cannot be
   /// redacted without the task that contains it.
   private static func withoutResponse(_ reason: String) -> String {
+    // The reason has the form `…: 'RESPONSE'; expected …`.
     guard let start = reason.firstRange(of: ": '"), let end = reason.ranges(of: "'; expected").last else {
       return reason
     }

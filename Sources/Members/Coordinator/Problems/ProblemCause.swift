@@ -3,14 +3,17 @@
 enum ProblemCause: Int, CaseIterable {
   /// The journal cannot be written, or a certificate has expired.
   case journal, expiredCertificate
+  /// An ejected node gets no tasks, because it cannot connect to targets that its peers can reach. An impaired node has
+  /// an error.
   case deadNode, unreachableNode, ejectedNode, impairedNode
   /// Tasks are blocked or failing. `taskType` and `tags` mean that no node has the required type or tags. `errors` and
   /// `retries` mean that tasks or attempts fail at a high rate.
   case queueFull, taskType, tags, errors, retries, hostDown
+  /// A suspect node may be dead, a slow node's event loop lags, and a degraded node has a warning.
   case suspectNode, slowNode, degradedNode
-  /// `deadLetters` means that a queue is dropping its stored failed tasks, or soon will. `silence` means that tasks are
-  /// running but none ends. `unknown` and `failed` mean that recent batches have tasks with an unknown outcome or an
-  /// error.
+  /// - `deadLetters`: a queue is dropping its stored failed tasks, or soon will.
+  /// - `silence`: tasks are running, but none ends.
+  /// - `unknown`, `failed`: recent batches have tasks with an unknown outcome, or with an error.
   case storage, noStandby, deadLetters, paused, dns, silence, unknown, expiringCertificate, failed
   /// A rate or concurrency limit holds tasks back.
   case limit

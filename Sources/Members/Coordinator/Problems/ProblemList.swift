@@ -11,7 +11,9 @@ struct ProblemList {
   }
 
   private struct History {
+    /// When the problem was first seen.
     let since: Instant
+    /// The same moment as `since`, on the wall clock.
     let time: Timestamp
     var isLogged = false
   }

@@ -98,6 +98,7 @@ final class ProblemWatch {
     return writer.bytes
   }
 
+  /// The problems for one frame of the dashboard's event stream.
   var summary: DashboardFrame.Problems {
     let (entries, omitted) = list.worst(Self.maxStreamed)
     var writer = JSONWriter()

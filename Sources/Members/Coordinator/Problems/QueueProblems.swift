@@ -35,14 +35,17 @@ struct QueueProblems {
       if let shortage = shortage(of: queue, at: now) ?? (isStorageFull ? .storage : nil) {
         found.append(queueFullProblem(queue, subject, shortage))
       }
+      // `usage` names the queue that would lose dead letters first, and how full the limit is.
       let share = usage?.queue == queue.membership.queue ? usage?.share : nil
       if let loss = deadLetterProblem(of: queue, subject, share: share ?? 0, at: now) { found.append(loss) }
     }
     return found
   }
 
+  /// Returns why the queue rejects new tasks, or nil if it has no reason of its own to do so.
   private func shortage(of queue: QueueRecord, at now: Instant) -> Shortage? {
     if queue.exceedsShare {
+      // `isPinned` means that the unfinished segments alone exceed the limit, so acknowledging results cannot help.
       return queue.chain.isPinned(unfinishedBytes: queue.unfinishedBytes) ? .unfinished : .unacknowledged
     }
     if queue.lacksSegment { return .segments }

@@ -15,6 +15,7 @@ struct TaskProblems {
 
     mutating func add(_ count: Int, of batch: BatchLabel) {
       tasks += count
+      // On a tie, the newer batch (the greater ID) wins.
       if count > 0, worst.map({ (count, batch.id) > ($0.tasks, $0.batch.id) }) ?? true { worst = (batch, count) }
     }
   }
@@ -38,6 +39,8 @@ struct TaskProblems {
     let totals = loads.reduce(into: TaskCounts()) { $0.add($1.load.counts) }
     let unfinished = totals.waiting + totals.running
     let failures = failures(unfinished: unfinished, at: now)
+    // List the failed tasks of recent batches only when the cluster is idle, and no `errors` problem covers them
+    // already.
     let isOver = unfinished == 0 && !failures.contains { $0.cause == .errors }
     let found = [
       unmetConstraintProblems(), failures, outcomes(of: loads, includesErrors: isOver, at: now),
@@ -73,6 +76,7 @@ struct TaskProblems {
 
   // MARK: Failures
 
+  /// Reports tasks that fail, and attempts that are retried, at a high rate.
   private func failures(unfinished: Int, at now: Instant) -> [ClusterProblem] {
     let errors = keeper.tally.frequentFailures(at: now)
     let retries = unfinished > 0 ? keeper.tally.frequentRetries(at: now) : []
@@ -119,7 +123,7 @@ struct TaskProblems {
     var failed = Outcomes()
     for (batch, counts) in running + keeper.tally.recentlyFailed(at: now) {
       // A segment (one of the batches that make up a queue) still counts failures that were retried or discarded, so
-      // cap its counts at the number of remaining dead letters.
+      // cap its counts at the number of remaining dead letters. Any other batch counts in full until it is deleted.
       let maxCount =
         batch.queue != nil
         ? registry.queues?.deadLetterCount(of: batch.id) ?? 0 : registry.contains(batch.id) ? .max : 0
@@ -142,6 +146,7 @@ struct TaskProblems {
 
   // MARK: Waits
 
+  /// Reports the batch's tasks that wait for DNS lookups, or for a host that is down.
   private func waits(of batch: BatchRecord) -> [ClusterProblem] {
     let id = batch.id
     let progress = dispatcher.progress(of: batch)

@@ -40,6 +40,7 @@ final class QueueKeys {
   func reserve(_ key: ScopedKey) { reserved.insert(key) }
   func release(_ key: ScopedKey) { reserved.remove(key) }
 
+  /// Records that the addition is stored in the segment, so that a repeated request is recognized.
   func bind(_ addition: BatchManifest.Addition, to segment: BatchRecord) {
     release(addition.scopedKey)
     keys[segment.manifest.queue?.kind ?? .ordinary].bind(addition, to: segment.id)
@@ -69,6 +70,7 @@ final class QueueKeys {
   private func readNext() {
     guard let id = unread.last else { return finishReading(nil) }
     let next = { [self] (isRead: Bool) in
+      // A segment that was deleted in the meantime is skipped.
       guard isRead || !registry.contains(id) else { return finishReading(.unreadable) }
       unread.removeLast()
       readNext()

@@ -92,6 +92,7 @@ enum QueueProblem {
         + "The cursor \(oldest) starts at the oldest result that is kept, which may have been read before.",
       instance: "/queues/\(queue.name)")
     problem.extensions = [("cursor", oldest)]
+    // The error above is for an invalid cursor. An expired one gets its own text, and a cursor that skips the gap.
     guard case .expired(let resume) = error else { return problem }
     problem.title = "A segment after the cursor was deleted"
     let fix = queue.chain.holdsResults ? "let only one consumer acknowledge" : "a queue with hold keeps them"

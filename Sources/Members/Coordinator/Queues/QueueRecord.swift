@@ -12,8 +12,9 @@ protocol QueueConsumer: AnyObject {
 }
 
 /// One queue on the coordinator. A queue is a chain of batches (segments), with at most one open segment of each kind:
-/// ordinary and delayed. A rotation replaces an open segment with a new one, and hands the queue's configuration over
-/// to it. Failed tasks are copied to separate logs as dead letters.
+/// ordinary and delayed. A rotation replaces an open segment with a new one. Its last step is the handover, which
+/// copies the queue's configuration to the new segment. Failed tasks are copied to separate logs as dead letters.
+/// Dropping a queue deletes it.
 ///
 /// This class drives the `QueueChain` state machine: it reports the segments' progress to the chain, and rotates and
 /// deletes segments as the chain decides.
@@ -28,7 +29,7 @@ final class QueueRecord: BatchFollower {
   private(set) var chain: QueueChain
   var backpressure = QueueBackpressure()
   private(set) var isDropped = false
-  /// False once the coordinator is about to close its connections.
+  /// Whether consumers may wait for results. False once the coordinator is about to close its connections.
   private(set) var allowsWaits = true
   private let factory: SegmentFactory
   private let dispatcher: Dispatcher
@@ -90,6 +91,7 @@ final class QueueRecord: BatchFollower {
   var settings: QueueSettings {
     (openSegments.first { $0.manifest.queue?.kind == .ordinary } ?? current)?.change.queue ?? QueueSettings()
   }
+  /// The default task fields, as JSON.
   var defaults: [UInt8]? { settings.defaults(over: current?.manifest.defaults) }
   var unfinishedBytes: Int {
     chain.unfinished.reduce(0) { $0 + (chain[$1].flatMap { registry[$0.id] }?.journal.account.footprint.stored ?? 0) }
@@ -190,6 +192,7 @@ final class QueueRecord: BatchFollower {
 
   // MARK: Rotation
 
+  /// A snapshot of the open segments, which decides where new tasks go and whether a rotation is due.
   private var rotationState: QueueRotation {
     let heads = PerKind { kind in
       openSegment(kind).map { segment in
@@ -205,14 +208,17 @@ final class QueueRecord: BatchFollower {
   /// Calls `body` with the segment that accepts the next tasks of this kind, after a rotation if one is due.
   func withOpenSegment(_ kind: SegmentKind, _ body: @escaping (Result<BatchRecord, Problem>) -> Void) {
     guard !isDropped else { return body(.failure(QueueProblem.missing(name))) }
+    // `step` is nil if a rotation must finish first.
     let step = isRotating || !isHandedOver ? nil : rotationState.step(for: kind)
     if step == .refuse { return body(.failure(QueueProblem.tooManySegments(self))) }
     if case .add(let kind) = step, let segment = openSegment(kind) { return body(.success(segment)) }
+    // Wait for the rotation, and then try again.
     rotationWaiters.wait { [self] failure in failure.map { body(.failure($0)) } ?? withOpenSegment(kind, body) }
     if case .create(let kind) = step { rotate(kind) } else { resumeRotation() }
   }
 
   func rotateIfDue() {
+    // Pinned here means that the unfinished segments alone exceed the size limit for unacknowledged results.
     let isPinned = chain.holdsResults && chain.isPinned(unfinishedBytes: unfinishedBytes)
     if let kind = rotationState.due(isPinned: isPinned) { rotate(kind) }
   }
@@ -226,6 +232,7 @@ final class QueueRecord: BatchFollower {
     var next = membership
     next.number = last.number + 1
     next.kind = kind
+    // The new segment takes its configuration from `source`.
     let source = openSegment(kind) ?? openSegments.last
     next.source = source?.manifest.queue?.number
     registry.find(source?.id ?? last.id) { [self, next] segment in
@@ -272,12 +279,14 @@ final class QueueRecord: BatchFollower {
       isHandedOver = failure == nil
       if failure == nil { closeOlderSegments() } else { finishRotation(failure) }
     }
+    // No copy is needed if the segment that supplies the configuration is already closed.
     guard !isHandedOver, let newest, let membership = newest.manifest.queue,
       let source = chain[membership.source ?? membership.number - 1].flatMap({ registry[$0.id] }), source.isOpen
     else { return next(nil) }
     factory.copyConfiguration(from: source, to: newest, next)
   }
 
+  /// Closes, one at a time, each open segment that has a successor of its kind. Then ends the rotation.
   private func closeOlderSegments() {
     guard let intake = openSegments.last(where: { !isNewestOfItsKind($0.id) })?.intake else {
       return finishRotation(nil)
@@ -341,6 +350,8 @@ final class QueueRecord: BatchFollower {
   /// Calls `body` when no rotation is in progress.
   func whenSettled(_ body: @escaping (Problem?) -> Void) {
     guard isRotating else { return body(nil) }
+    // A failure while the rotation is still running is this waiter's timeout. Other failures end the rotation, so check
+    // again.
     rotationWaiters.wait { [self] failure in isRotating && failure != nil ? body(failure) : whenSettled(body) }
   }
 }

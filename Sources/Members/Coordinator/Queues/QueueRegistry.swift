@@ -23,6 +23,7 @@ final class QueueRegistry {
   /// Includes the queues that are being removed.
   private var queuesByID: [UUIDv7: QueueRecord] = [:]
   private var queuesByName: [String: QueueRecord] = [:]
+  /// Each segment's queue and its number in the chain, by batch ID.
   private var segments: [UUIDv7: (queue: QueueRecord, number: Int)] = [:]
   /// The requests that wait for a queue's first segment to be created, by queue name.
   private var creations: [String: WaitList] = [:]
@@ -67,6 +68,7 @@ final class QueueRegistry {
 
   /// Creates a queue. If another request is already creating it, only waits for that request.
   ///
+  /// - Parameter holds: whether the queue keeps results until a consumer acknowledges them.
   /// - Precondition: no queue has the name.
   func create(
     _ name: String, holds: Bool, options: String, _ configuration: SegmentFactory.Configuration,
@@ -87,6 +89,7 @@ final class QueueRegistry {
       switch created {
       case .failure(let problem): creation.resumeAll(problem)
       case .success(let segment):
+        // A queue's ID is the ID of its first segment, for which `segmentAdded` has already been called.
         queuesByName[name] = queuesByID[segment.id]
         queuesByName[name]?.start()
         creation.resumeAll(nil)

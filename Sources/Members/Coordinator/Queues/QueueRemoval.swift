@@ -49,6 +49,7 @@ final class QueueRemoval {
   func proceed() {
     guard deletionsInProgress == 0 else { return }
     let segments = queue.chain.segments
+    // The newest segment is deleted only when no other one remains.
     let candidates = segments.count == 1 ? segments[...] : segments.dropLast()
     let finished = Array(candidates.lazy.filter { $0.end != nil }.prefix(CoordinatorLimits.maxDeletionsPerTurn))
     deletionsInProgress = finished.count

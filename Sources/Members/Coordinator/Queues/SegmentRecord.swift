@@ -21,6 +21,7 @@ struct SegmentRecord: Sendable {
 struct SegmentSummary: Sendable {
   let counts: TaskCounts
   let isCancelled: Bool
+  /// The number of results.
   let results: Int
 
   init(_ progress: BatchProgress, results: Int) {

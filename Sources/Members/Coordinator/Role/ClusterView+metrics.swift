@@ -52,6 +52,7 @@ extension ClusterView {
     metrics.gauge("ignareo_journal_failing", "1 while the journal cannot be written.", engine.failure == nil ? 0 : 1)
     metrics.gauge("ignareo_unready", "Why new batches are rejected: 1 for each reason that applies.") {
       $0.sample(membership.nameConflict == nil ? 0 : 1, ["reason": "name_taken"])
+      // The associated values here and below are placeholders, because only `code` and `name` are used.
       for failure in [JournalFailure.full, .failing("")] {
         $0.sample(engine.failure?.code == failure.code ? 1 : 0, ["reason": failure.code])
       }

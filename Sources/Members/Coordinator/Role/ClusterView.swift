@@ -55,6 +55,7 @@ final class ClusterView: @unchecked Sendable {
             diagnoses[member.name, default: NodeDiagnosis()].gossipFailure = text
           }
           guard member.meta.role == .node else { continue }
+          // The number of tasks lost with this node, and whether that number is final.
           diagnoses[member.name, default: NodeDiagnosis()].losses = (
             known.lostTasks[member.name], !unsettled.contains(member.name)
           )
@@ -63,6 +64,7 @@ final class ClusterView: @unchecked Sendable {
       })
     keys = KeysEndpoint(membership: membership)
     startedAt = service.loop.now
+    // Nil means that no live node is known.
     service.nodes.expectedNodes = { [weak watch] in
       let nodes = watch?.liveNames ?? []
       return nodes.isEmpty ? nil : nodes

@@ -71,6 +71,7 @@ package enum CoordinatorRole {
     let view = ClusterView(service: service, membership: membership)
     service.serve(
       view.surroundings, term: try await beginTerm(opening, membership.name, lifecycle),
+      // `raiseEpoch` durably stores an updated term. With an in-memory journal, it succeeds immediately.
       raiseEpoch: opening?.termFile.raiseEpoch(on: lifecycle.loop) ?? { $1(nil) })
     return RoleLifecycle.Running(
       membership: membership, http: http, drain: { await service.drain() },

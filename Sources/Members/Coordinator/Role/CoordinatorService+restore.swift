@@ -37,7 +37,8 @@ extension CoordinatorService {
         "clock_set",
         ["by_s": "\(change / 1_000)", "effect": "none for batches created since the machine booted"])
     }
-    // Restore the `Retry-After` pauses and rate limit intervals that have not elapsed yet.
+    // Restore the `Retry-After` pauses and the rate limit intervals that have not elapsed yet. Each `key` is a rate
+    // limit key, such as a host.
     for (key, remaining) in contents.pauses { dispatcher.feed(.keyPaused(key, left: remaining)) }
     for (key, remaining, interval) in contents.paces {
       dispatcher.feed(.keyPaced(key, left: remaining, interval: interval))
@@ -59,10 +60,12 @@ extension CoordinatorService {
   private func restorePools(_ contents: JournalOpening.Contents) {
     for pool in contents.pools {
       guard let id = pool.recovery.manifest?.id else { continue }
+      // `adopt` registers an existing log and its length with the engine.
       for (kind, bytes) in pool.bytes {
         journal.engine.adopt(LogID(id, kind), bytes: bytes)
       }
     }
+    // Only batches with a `poolJoin` take items from pools.
     let running = contents.batches.compactMap { batch in
       if case .running(let recovery) = batch.state, recovery.manifest?.poolJoin != nil { recovery } else { nil }
     }

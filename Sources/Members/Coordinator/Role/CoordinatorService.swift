@@ -48,6 +48,7 @@ final class CoordinatorService: @unchecked Sendable {
   private let memory: Int
   private let directory: JournalDirectory?
   private let serverLimits: HTTPServerLimits
+  /// Whether the coordinator runs inside another command's process, with a single node.
   private let isEmbedded: Bool
   private var server: HTTPServer?
   private var drainTimer: LoopTimer?
@@ -178,6 +179,9 @@ final class CoordinatorService: @unchecked Sendable {
   ///   - raiseEpoch: durably stores an updated term.
   func serve(_ surroundings: CoordinatorAPI.Environment, term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
     fencing.onChanged = { [weak self] in self?.standingChanged() }
+    // If this journal turns out to be a stale copy, another coordinator may already have sent these batches' webhooks,
+    // used these pools' items, or retried these queue segments' failed tasks. The newest ID of each kind covers the
+    // older ones.
     fencing.inheritedData = DataDoubt(
       lastBatch: callbacks.newestBatch, lastPool: pools.all.filter { pools.hasUnusedItems($0) }.map(\.id).max(),
       lastSegment: queues.lastSegmentWithDeadLetters)
@@ -192,12 +196,16 @@ final class CoordinatorService: @unchecked Sendable {
     callbacks.mayCall = fencing.sendsWebhooks
     guard fencing.isFenced else { return }
     for batch in Array(registry.all) { batch.notifyFollowers() }
+    // Deposed means that another coordinator has certainly taken over.
     guard fencing.standing.isDeposed else { return }
     pools.drain()
     dispatcher.depose()
     onDeposed()
   }
 
+  /// Schedules the next deletion of expired batches, queue segments and pools.
+  ///
+  /// - Parameter hasMore: whether the last run left some to delete, in which case the next run follows sooner.
   private func scheduleRetention(hasMore: Bool = false) {
     let pause = hasMore ? CoordinatorLimits.retentionStep : registry.retentionPolicy.interval
     retentionTimer = loop.schedule(after: pause) { [weak self] in

@@ -23,6 +23,7 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
 
   package let address: SocketAddress
   private let service: CoordinatorService
+  /// The open journal directory. Nil for an in-memory journal.
   private let opening: JournalOpening?
   private var node: (name: String, load: MemberLoad)?
 
@@ -57,6 +58,7 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
         status: { Array("{}".utf8) }, metrics: { _ in }, nodes: respondNotFound,
         node: { exchange, _ in respondNotFound(exchange) },
         keys: respondNotFound, taskTypes: { [weak self] in $0.respond(json: self?.taskTypes ?? []) }),
+      // There is no other coordinator to lock out, so the term (the record of journal ownership) is never stored.
       term: .transient(identity: Self.name, now: WallClock.now, token: .random(in: 0 ... .max)), raiseEpoch: { $1(nil) }
     )
   }

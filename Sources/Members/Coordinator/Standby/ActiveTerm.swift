@@ -36,6 +36,7 @@ final class ActiveTerm: @unchecked Sendable {
     watchdog = loop.schedule(after: DatabaseLimits.renewalInterval) { [weak self] in
       guard let self else { return }
       let reachesNode = loop.now - (view?.nodesSilentSince ?? loop.now) < DatabaseLimits.lease
+      // Offer the lease only if no node is reachable and the database is still writable.
       if reachesNode || writer.failure != nil { offerAcceptedSince = nil } else { offerLease() }
       let health = StepDownPolicy.Health(
         leaseEnd: writer.leaseEnd, isObstructed: writer.obstacle != nil,
@@ -89,6 +90,7 @@ final class ActiveTerm: @unchecked Sendable {
     self.view = view
     let copy = TermFile(directory: cache.path).raiseEpoch(on: loop)
     copy(term) { _ in }
+    // The closure stores an updated term: first in the database, and then in the cache.
     service?.serve(view.surroundings, term: term) { [writer] term, then in
       writer.commit([.term(term)]) { result in
         if case .success = result { copy(term) { _ in then(nil) } }

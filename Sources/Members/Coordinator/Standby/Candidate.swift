@@ -31,6 +31,7 @@ final class Candidate: @unchecked Sendable {
   private(set) var active: String?
   /// The journal's row in the database (its lease and latest commit), as last read.
   private(set) var head: JournalHead?
+  /// Returns whether this standby can reach any node over HTTP.
   var reachesNode: () -> Bool = { false }
   private let database: JournalDatabase
   private let follower: JournalFollower
@@ -52,6 +53,7 @@ final class Candidate: @unchecked Sendable {
     self.loop = loop
   }
 
+  /// Runs one poll: reads the lease, replays new commits, and claims the lease if it is free.
   func step() async throws -> Progress {
     do { return try await followOrClaim() } catch let error as PostgresError where error.isLockTimeout {
       try await checkForObstacle()
@@ -85,6 +87,7 @@ final class Candidate: @unchecked Sendable {
     let claimed = try await database.claim(token: token, address: address, keyID: keyID)
     recordHead(claimed)
     guard claimed.token == token else { return .waiting }
+    // Each election uses a new token.
     defer { token = FencedWriter.makeToken() }
     return .elected(Mandate(head: claimed, token: token, mayBeCopy: !policy.hasFencedPredecessor(claimed)))
   }

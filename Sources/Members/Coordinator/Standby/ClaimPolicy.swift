@@ -28,6 +28,7 @@ struct ClaimPolicy {
   /// Whether the election has certainly fenced the previous owner. That requires having seen the owner write to this
   /// database, which could otherwise be a copy that the owner does not use.
   func hasFencedPredecessor(_ head: JournalHead) -> Bool {
+    // A journal without commits has no previous owner. Otherwise the witnessed owner must have made the latest commit.
     head.seq == 0 || witnessedOwner != nil && witnessedOwner == head.author(of: head.seq)
   }
 
@@ -42,6 +43,7 @@ struct ClaimPolicy {
     // A claim whose response was lost may have succeeded.
     if head.token == token { return true }
     if head.offer == .accepted, !acceptsOffer { return false }
+    // A lease that has no owner is free at once. An expired one is free only after `renewalDeadline`.
     return !head.isLeased && (head.token == nil || renewalDeadline.map { now >= $0 } ?? true)
   }
 }

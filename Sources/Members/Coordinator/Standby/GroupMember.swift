@@ -84,6 +84,7 @@ final class GroupMember: @unchecked Sendable {
     api.groupMetrics = GroupMetrics(journal: options.name, hosts: database.hosts)
     membership.updateMeta { $0.isStandby = true }
     let electionTask = loop.spawn { [self] in await runElectionLoop(candidate, membership, at: http) }
+    // Poll until the role is known. `sleep` throws if the task is cancelled.
     while !hasInitialRole, (try? await loop.sleep(for: .milliseconds(5))) != nil {}
     // A graceful shutdown does not wait for batches to end, because the next active coordinator continues them.
     let handOver: @Sendable () async -> Void = {

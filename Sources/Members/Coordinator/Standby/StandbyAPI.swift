@@ -23,6 +23,7 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
   var groupMetrics = GroupMetrics()
   private lazy var description = CoordinatorDescription.json()
 
+  /// The access role that a client needs for this request.
   func role(for request: HTTPRequestHead) -> AccessRole? {
     guard let route = CoordinatorRoute(request.pathSegments) else { return .read }
     return route.template.role(isSafe: request.isSafe)
@@ -52,6 +53,7 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
     guard !exchange.request.headers.contains(ForwardedRequest.header) else { return redirect(exchange, to: nil) }
     // Redirect a client that authenticated with a certificate rather than a token, because a certificate cannot be
     // forwarded.
+    // `hasNoRoute` means that this standby cannot connect to the active coordinator, although the client may.
     guard let active = active(), let forwarder, !forwarder.hasNoRoute, exchange.caller?.hasToken != false else {
       return redirect(exchange, to: active())
     }

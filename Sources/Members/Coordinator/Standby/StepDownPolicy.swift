@@ -4,6 +4,7 @@ import Clockwork
 /// journal), because it is too unhealthy to serve clients and only blocks a standby from taking over.
 struct StepDownPolicy {
   struct Health {
+    /// When the lease expires unless it is renewed.
     var leaseEnd: Instant
     /// Whether the database responds but lets no coordinator commit.
     var isObstructed = false

@@ -21,8 +21,10 @@ struct Succession {
   ) async throws {
     var head = mandate.head
     var hasLostCommits = head.hasUnhandledLoss
+    // `inventory` lists the cache's files. `scans` holds the running batches that the standby has parsed in advance.
     let inventory = try await Self.catchUp(to: head, follower, on: loop)
     let scans = await follower.takeScans(on: loop)
+    // A cache that this process has built from scratch needs no verification, and rebuilding it again would not help.
     let verdict = follower.hasRebuilt ? .matches : try await inventory.verify(with: database, at: head)
     var recovered = verdict == .matches ? try await Self.recover(opening, inventory, scans, head, on: loop) : nil
     if recovered?.contents.hasCorruption == true, !follower.hasRebuilt { recovered = nil }

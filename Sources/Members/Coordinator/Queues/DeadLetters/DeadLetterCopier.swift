@@ -14,11 +14,12 @@ import Net
 final class DeadLetterCopier: @unchecked Sendable {
   /// The state of a segment whose last update failed.
   private struct FailedUpdate {
-    /// Since when the failure has delayed the segment's release, in milliseconds of the coordinators' cumulative
-    /// running time. Nil while the queue still needs the segment anyway.
+    /// Since when the failure has delayed the segment's release, in milliseconds of cumulative uptime (the total time
+    /// that coordinators have run on this journal). Nil while the queue still needs the segment anyway.
     let delaysReleaseSince: Int64?
     /// Whether the segment may be released even though its failed tasks were not copied.
     let isFinal: Bool
+    /// Whether the next background attempt must wait for `sweep`.
     var awaitsSweep = true
   }
 
@@ -33,7 +34,9 @@ final class DeadLetterCopier: @unchecked Sendable {
   private var failedUpdates: [UUIDv7: FailedUpdate] = [:]
   /// The batches that have retried dead letters which are not settled yet, by segment ID and then by batch ID.
   private var batchRetries: [UUIDv7: [UUIDv7: RetryRecord]] = [:]
+  /// The segments that wait for a background update, in order.
   private var backlog = FIFO<UUIDv7>()
+  /// The segments in `backlog`, as a set.
   private var scheduled: Set<UUIDv7> = []
   private var isClosed = false
 
@@ -119,6 +122,7 @@ final class DeadLetterCopier: @unchecked Sendable {
   }
 
   private func beginScheduled() {
+    // A fenced coordinator (one that another may have replaced) starts no background updates.
     while updates.count < CoordinatorLimits.segmentsCopiedAtOnce, !isClosed, !fencing.isFenced,
       let segment = backlog.popFirst()
     {
@@ -169,6 +173,7 @@ final class DeadLetterCopier: @unchecked Sendable {
     }
     guard !retries.isEmpty, let log = store[segment] else { return done(nil) }
     let retriedTasks = RetriedFailures(takenBy: Array(retries.values))
+    // Select the pending dead letters that those batches have retried, and dismiss them.
     store.walk(log, .pending) { retriedTasks.contains($0) ? () : nil }
       .start(visit: { piece, next in log.settle(piece.map(\.item), as: .dismissed) { next(nil) } }, done: done)
   }

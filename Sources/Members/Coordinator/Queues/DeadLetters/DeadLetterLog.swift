@@ -49,7 +49,9 @@ final class DeadLetterLog {
 
   /// Appends the failures among the segment's results up to sequence number `seq`.
   ///
-  /// - Parameter then: called with nil once the items are durable, or with an error if none was stored.
+  /// - Parameters:
+  ///   - time: the total time that coordinators have run on this journal, in milliseconds.
+  ///   - then: called with nil once the items are durable, or with an error if none was stored.
   func append(_ items: [ArraySlice<UInt8>], through seq: Int, at time: Int64, _ then: @escaping (Problem?) -> Void) {
     let offer = ItemOffer(items, .once, from: .results(of: name.segment, through: seq, workedAt: time))
     PoolIntake(id: id, name: name.text, writer: writer).add(offer) { [self, count = items.count] problem in
@@ -71,6 +73,7 @@ final class DeadLetterLog {
       unpin()
       then()
     }
+    // The barrier completes the request once all earlier writes to this pool are durable.
     writer.feed(.barrier(id, request))
   }
 
@@ -79,6 +82,7 @@ final class DeadLetterLog {
     journal.read(items, upTo: bytes) { read in
       then(
         read.map { found, isCut in
+          // If the read stopped at the byte limit, the items after the last one found are unread, not corrupt.
           let last = isCut ? found.keys.max() ?? .max : .max
           return items.prefix { $0 <= last }.map { ($0, found[$0]) }
         })

@@ -25,6 +25,7 @@ final class DeadLetters {
   private let keys: QueueKeys
   private let registry: BatchRegistry
   private let loop: EventLoop
+  /// The number of retry steps (adding tasks, or settling their items) that are not durable yet.
   private var unsettledRetries = 0
   /// Whether startup found pending items. The idempotency keys must then be loaded, because they may show that some
   /// items were retried.
@@ -57,8 +58,8 @@ final class DeadLetters {
       + chain.segments.reduce(0) { $0 + copier.uncopied(in: $1) }
   }
 
-  /// The segments that have pending dead letters, oldest first, including deleted segments. `lastExaminedSeq` is the
-  /// sequence number of the last result to consider.
+  /// The segments that have pending dead letters, oldest first, including deleted segments. `through` is the sequence
+  /// number of the last result to consider.
   func segments(in chain: QueueChain) -> [(id: UUIDv7, through: Int)] {
     var through: [UUIDv7: Int] = [:]
     for log in store.logs(of: queue) where log.index.pending > 0 {
@@ -86,6 +87,7 @@ final class DeadLetters {
   /// Takes exclusive access for a retry or a discard of these segments' dead letters. The caller must call `unlock`
   /// afterwards. Throws if another retry or discard is in progress.
   func lock(_ segments: [UUIDv7], owner: String?) throws(Problem) {
+    // A retry batch that is not in the registry yet is still being submitted.
     let drafts = segments.lazy.flatMap { [registry] in registry.retries.retries(of: $0, for: owner) }.filter {
       [registry] in !registry.contains($0.id)
     }
@@ -152,6 +154,7 @@ final class DeadLetters {
         indexes.formUnion(piece.lazy.map(\.value))
         next(nil)
       } done: { [self] problem in
+        // The indexes are unreliable if a retry started, or the log changed, while it was being read.
         let isOutdated = isLocked || log.index.retried != count || log.isRemoved
         then((problem ?? (isOutdated ? QueueProblem.retryInProgress : nil)).map { .failure($0) } ?? .success(indexes))
       }

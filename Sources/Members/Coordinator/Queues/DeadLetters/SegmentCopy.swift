@@ -44,6 +44,7 @@ final class SegmentCopy: @unchecked Sendable {
     }
   }
 
+  /// Reads the tasks of the next few failures, and appends each task with its result to the log.
   private func readTasks() {
     let lines = failures.prefix(RetriedTasks.tasksPerRead(of: segment))
     failures = failures.dropFirst(lines.count)
@@ -52,9 +53,11 @@ final class SegmentCopy: @unchecked Sendable {
       guard case .success(let tasks) = read else { return done(.unreadable) }
       BackgroundThread.offloadIfLarge(lines.reduce(tasks.byteCount) { $0 + $1.bytes.count }, on: loop) {
         zip(indexes, lines).map { index, line in
+          // A refused task was invalid, so only a stub is stored for it, which is not copied.
           DeadLetter.item(task: tasks[index].flatMap { $0.isRefused ? nil : $0.bytes }, result: line)
         }
       } then: { [self] items in
+        // The log is then complete up to just before the next failure that remains to be copied.
         append(items, through: failures.first.map { $0.seq - 1 } ?? seq)
       }
     }

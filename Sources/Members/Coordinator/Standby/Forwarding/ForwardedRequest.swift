@@ -25,6 +25,7 @@ final class ForwardedRequest {
   private let exchange: HTTPExchange
   /// Builds the error response from a cause. Used only if the tasks were certainly not added.
   private let refusal: (String) -> Problem
+  /// The length of the request body; nil if it is not known in advance.
   private let length: Int?
   private let upload: HTTPUpload
   /// The outgoing request. Nil once it has ended.

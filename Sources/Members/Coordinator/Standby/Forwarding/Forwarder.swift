@@ -103,6 +103,7 @@ final class Forwarder: @unchecked Sendable {
     client.start(request) { _ in
     } onEnd: { [self] result in
       var failure: String?
+      // Only a request that certainly never reached the server counts as a failure.
       if case .failure(let error) = result, error.isKnownUnprocessed { failure = error.message }
       finishProbe(of: active, since: start, failure: failure)
     }
