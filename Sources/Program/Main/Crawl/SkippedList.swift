@@ -59,6 +59,7 @@ struct SkippedList {
       // A missing reason means that the URL filters changed before the task started.
       return append(id, value?["reason"]?.string ?? SkipReason.excluded.rawValue, result["meta"]?["referrer"])
     }
+    // `role` is nil for a page. For a helper task it says what the task did, such as `robots` or `sitemap`.
     if role == nil {
       requested.insert(OnceKey(url.utf8))
       if let key = CrawlURL(url)?.key(.second) { requestedKeys.insert(key) }
