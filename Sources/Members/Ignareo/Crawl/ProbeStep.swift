@@ -17,6 +17,7 @@ struct ProbeStep: PageStep {
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
     output.value = Self.value
+    // A 404 or 410 proves the removal. Any other response must be compared with the baseline.
     if !CachedResponse.isMissing(status: page.response.status) {
       try page.leaveLoop()
       guard let reader = page.baseline, let baseline = try reader.version(), try Self.hasReplaced(baseline, page)
@@ -27,9 +28,11 @@ struct ProbeStep: PageStep {
         return output.warnings.append((.otherSource, Self.otherSourceWarning(about: page)))
       }
     }
+    // Pass this page's own URL through the crawl's link filter, with no limit on work, to get its ordinary task.
     var filter = position.filter(for: page, steps: .max)
     filter.reevaluate()
-    // The task is exempt from the crawl's page quota, so that it does not displace a page that exists.
+    // The task is copied without the crawl's page quota, so that it does not displace a page that exists. `once` is its
+    // deduplication key.
     output.children = filter.children.tasks.map { ChildTask($0.source, once: $0.once) }
   }
 
@@ -44,6 +47,7 @@ struct ProbeStep: PageStep {
     case .error: return false
     case .content:
       let before = page.other(HTTPClientResponse(baseline.response, to: page.request, body: Array(baseline.body)))
+      // A file that has turned into HTML counts as replaced. Two pages are compared by their headings.
       guard before.response.head.isPage else { return response.head.isHTML }
       guard !baseline.body.isEmpty, before.response.body != response.body else { return false }
       return try before.document(for: nil).headings != page.document(for: nil).headings

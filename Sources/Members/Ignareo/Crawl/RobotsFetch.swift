@@ -36,18 +36,22 @@ struct RobotsFetch: Sendable {
     do { request.target = try URLRules.client.target(Argument(.string(site.name + "/robots.txt"), at: "/url")) } catch {
       throw TaskFailure(error)
     }
+    // Only the site of a start URL may receive the crawl's credentials.
     if !site.isStart { request.removeCredentials() }
     request.headers.remove("accept-encoding")
+    // Accept each status that shows whether the file exists, which is any below 500 except 429.
     request.expected = .definite
+    // A redirect to another origin drops nearly all headers, not only those that look like credentials.
     request.hasStrictScope = true
     request.maxBodyBytes = CrawlLimits.robotsBytes
     request.followsRedirects = true
     request.maxRedirects = CrawlLimits.robotsRedirects
+    // A public site must not redirect the request to a private address.
     request.staysPublic = true
     request.timeout = request.timeout ?? Self.timeout
     let addresses = AddressLog()
-    // If the site responds with a login page instead of the file, that does not mean that the crawl's login has
-    // expired.
+    // A `Visit` holds the request's cookies. It accepts a login page in place of the file, because such a response does
+    // not mean that the crawl's login has expired.
     let visit = request.login.take().map { Visit(cookies: CookieJar($0), acceptsLoginPage: true) }
     let cache = try await CachedFetch(request, context)
     let fetcher = Fetcher(context: context, visit: visit, addressLog: addresses, cache: cache)
@@ -95,6 +99,7 @@ struct RobotsFetch: Sendable {
     bytesLeft -= file.rules.byteCount
   }
 
+  /// Adds crawl tasks for the site's sitemaps to `filter`, which collects the tasks that the crawl will add.
   func addSitemaps(of site: CrawlSite, to filter: inout LinkFilter) {
     filter.start(sitemaps: file?.sitemaps ?? [], of: site.name, isPublic: isPublic)
   }

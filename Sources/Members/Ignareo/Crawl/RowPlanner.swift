@@ -17,6 +17,8 @@ struct RowPlanner {
     self.context = context
   }
 
+  /// Returns the plan for one row, with the robots.txt rules of the row's sites.
+  ///
   /// - Parameter shared: the plan that all rows of the batch share.
   func plan(for row: RowSite, from shared: CrawlPlan) async throws -> CrawlPlan {
     var sites = row.sites
@@ -46,6 +48,7 @@ struct RowPlanner {
       case .granted: return try await fetchRobots(of: site, into: cache)
       case .inFlight(let flight):
         let end = try await context.poll { flight.end }
+        // If the other task was cancelled, the loop tries again.
         if case .completed(let outcome) = end { return try outcome.get() }
       }
     }
@@ -58,6 +61,7 @@ struct RowPlanner {
     defer { cache.release(site.name, with: outcome) }
     do {
       let fetch = try await RobotsFetch(of: site, like: request, options, context)
+      // If the request was redirected to the same site under another origin, such as with `www`, cache it there too.
       if let alias = fetch.movedTo.flatMap(site.alias) { cache.insert(fetch, for: alias.name) }
       outcome = .success(fetch)
       return fetch

@@ -5,6 +5,7 @@ internal import Net
 
 /// A page-processing step that turns a sitemap's entries, or its redirect, into crawl tasks.
 struct SitemapStep: PageStep {
+  /// The sitemap's URL, and the crawl that it belongs to.
   let position: CrawlPosition
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
@@ -27,9 +28,11 @@ struct SitemapStep: PageStep {
     do { sitemap = try Sitemap(page.response.body) } catch {
       throw TaskFailure(.assertion, "\(position.url.text) is not a valid sitemap: \(error.message)")
     }
+    // The filter turns the URLs that the crawl may follow into tasks. `steps` bounds its pattern-matching work.
     var filter = position.filter(for: page, steps: CrawlLimits.stepsPerPage)
     filter.list(sitemap)
     output.add(filter.children)
+    // A broken-link check records the sitemap's in-scope entries as its links.
     if position.crawl.options.checksLinks, !sitemap.isIndex {
       let base = BaseURL(page: position.url.text, baseHref: nil)
       let pages = sitemap.locations.filter {

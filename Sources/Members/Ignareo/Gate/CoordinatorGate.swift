@@ -12,6 +12,7 @@ internal import Net
 /// Guarded by: the event loop of the `TaskPool`.
 final class CoordinatorGate {
   private struct Change {
+    /// Orders overrides by the coordinator's epoch, which grows with each takeover, and then by revision.
     let version: (epoch: Int, revision: Int)
     let policy: ShardPolicy
     let receivedAt: Instant
@@ -36,8 +37,10 @@ final class CoordinatorGate {
     session = LeaseSession(gate, on: loop)
   }
 
+  /// Returns the limits and priority for a shard that has just arrived.
   func policy(for parameters: ShardParameters) -> ShardPolicy {
     lastContactAt = loop.now
+    // A coordinator whose protocol predates leases enforces the limits itself.
     guard parameters.version >= MessageVersion.leases else { return ShardPolicy(gate: gate, enforcesLimits: false) }
     return parameters.batch.flatMap { changes[$0]?.policy } ?? ShardPolicy(gate: gate, enforcesLimits: true)
   }
@@ -66,6 +69,7 @@ final class CoordinatorGate {
   /// Checks whether the coordinator is still running.
   func probe(_ then: @escaping (_ isActive: Bool) -> Void) { session.probe(then) }
 
+  /// Makes the gate give back each lease once it is unused, because the node is shutting down.
   func drain() { gate.update { $0.drain(at: $1, into: &$2) } }
 
   /// Drops expired overrides, and ends the lease session of a coordinator that has been silent for too long.
@@ -76,6 +80,7 @@ final class CoordinatorGate {
     guard loop.now - lastContactAt > Self.retention, !hasShards() else { return true }
     session.abandon()
     lastContactAt = loop.now
+    // The object is needed as long as the gate has state for any rate-limit key.
     return gate.read { $0.keyCount > 0 }
   }
 }

@@ -8,7 +8,8 @@ extension Fetcher {
   /// whole host is down. The outcome is reported only to the gate.
   @inline(never)
   func checkHealth(after failed: FetchRequest) async {
-    // The check carries the failed request's credentials, so it must go to the same origin.
+    // `pass` is the attempt's connection to the gate, and has a URL only if the gate asked for a check. The check
+    // carries the failed request's credentials, so it must go to the same origin.
     guard let pass = context.run.shared.pass, let url = pass.healthCheckURL.take(),
       let origin = ParsedURL(failed.url), ParsedURL(url)?.hasSameOrigin(as: origin) == true
     else { return }

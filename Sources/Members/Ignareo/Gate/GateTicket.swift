@@ -17,9 +17,11 @@ final class GateTicket: @unchecked Sendable {
   private(set) var terms: Claim.Terms
   private let gate: SharedGate
   private var claim: Claim?
+  /// Called when the gate grants the step that this ticket waits for.
   private var resume: (() -> Void)?
   /// Whether the ticket has had to wait for a start, as opposed to admission.
   private var isStarting = false
+  /// When the gate granted a start that the ticket had waited for. Nil once `start` has seen the grant.
   private var startGrantedAt: Instant?
   /// Multiplies the time for which a granted start stays valid. It doubles whenever a grant expires unused, so that an
   /// event loop that always lags still makes progress.
@@ -62,8 +64,10 @@ final class GateTicket: @unchecked Sendable {
   /// should ask again.
   func start(orRetry retry: @escaping () -> Void) -> Bool {
     let validity = HostGate.startValidity(terms.limit)
+    // Only a rate limit, or an adaptive (`isAuto`) limit on a request, can delay a start.
     guard let claim, validity != nil || terms.limit.isAuto && claim.scope == .request else { return true }
     if let grantedAt = startGrantedAt.take() {
+      // Use the earlier grant unless it has expired. Expiry keeps a stalled loop from sending a burst of requests.
       guard let validity, MonotonicClock.now - grantedAt > validity * validityFactor else { return true }
       validityFactor *= 2
     }
@@ -78,6 +82,7 @@ final class GateTicket: @unchecked Sendable {
     return isGranted
   }
 
+  /// Called on `loop` when the gate has granted the step that this ticket waited for.
   func granted(at moment: Instant) {
     if isStarting { startGrantedAt = moment }
     resume.take()?()

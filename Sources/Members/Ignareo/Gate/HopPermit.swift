@@ -27,6 +27,8 @@ final class HopPermit: RequestPermit {
     ticket?.admit(.request, orResume: resume) ?? true
   }
 
+  /// Returns whether the request may be sent now, which both the task's and the hop's rate limit must allow. If not,
+  /// `resume` is called once they do.
   func clearToSend(orResume resume: @escaping () -> Void) -> Bool {
     guard !isFinished else { return false }
     let retry = { [self] in if clearToSend(orResume: resume) { resume() } }
@@ -47,6 +49,8 @@ final class HopPermit: RequestPermit {
     pass.finish(ticket, observation(outcome, isRateLimit: isRateLimit), wasSent: wasSent)
   }
 
+  /// Converts the outcome for the gate. Any rate-limit response, such as a 403 that reports one, becomes a 429. An
+  /// adaptive (`isAuto`) limit also gets the quota headers, and a URL with which it can later check the host's health.
   private func observation(_ outcome: HopOutcome, isRateLimit: Bool) -> HostOutcome {
     switch outcome {
     case .response(let status, let headers, let latency) where ticket?.terms.limit.isAuto == true:

@@ -20,7 +20,9 @@ final class LeaseSession {
   private let loop: EventLoop
   /// The session ID, or 0 while there is no session.
   private var id = 0
+  /// Numbers the reports and orders, and retains each report until the coordinator acknowledges it.
   private var stream = LeaseStream<LeaseReport>()
+  /// The poll that is being held, and the timer that ends it.
   private var poll: (exchange: HTTPExchange, timer: LoopTimer)?
   /// When this node last responded to a poll. Nil if the coordinator has closed its connection since then.
   private var respondedAt: Instant?
@@ -39,6 +41,7 @@ final class LeaseSession {
 
   /// Handles a poll. If the poll continues a session that this node does not know, the response has session ID 0.
   func handlePoll(_ message: LeaseMessage, _ exchange: HTTPExchange) {
+    // A new session has no timestamp to echo yet. An unknown session with a timestamp is one that this node has lost.
     guard message.session != 0, message.session == id || message.nodeTimestamp == 0 else {
       return exchange.respond(json: LeaseMessage(session: 0).bytes)
     }
@@ -47,12 +50,14 @@ final class LeaseSession {
     endPoll()
     gate.update { gate, now, effects in
       for order in orders { gate.obey(order, at: now, into: &effects) }
+      // The coordinator echoes this node's latest timestamp, which renews all leases from that time.
       if message.nodeTimestamp > 0 {
         gate.renew(from: .zero + .milliseconds(message.nodeTimestamp), at: now, into: &effects)
       }
     }
     collectReports()
     if let probe = pendingProbe, message.nodeTimestamp >= probe.stamp { endProbe(isActive: true) }
+    // Hold the poll only if neither side is waiting for a response.
     guard pendingProbe == nil, stream.isEmpty, message.overrides.isEmpty,
       message.orders.count < Self.immediateAckThreshold
     else {
@@ -69,6 +74,7 @@ final class LeaseSession {
       return
     }
     let stamp = Self.currentTimestamp
+    // Responding delivers the new timestamp. A live coordinator polls again within the timeout after a response.
     endPoll()
     guard let respondedAt, case let end = respondedAt + ClaimRequest.probeTimeout, end > loop.now else {
       return then(false)

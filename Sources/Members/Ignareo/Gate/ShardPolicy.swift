@@ -7,7 +7,7 @@ internal import Messages
 /// key, which is either a host or a custom string.
 final class ShardPolicy: Sendable {
   let gate: SharedGate
-  /// False for an older coordinator, which paces tasks itself and grants no leases.
+  /// False for an older coordinator, which enforces the limits itself.
   let enforcesLimits: Bool
   private let priority: Int8?
   private let customLimits: [TaskKey: TaskLimit]

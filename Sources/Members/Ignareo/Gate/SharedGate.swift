@@ -28,6 +28,7 @@ final class SharedGate: @unchecked Sendable {
   private struct DeferredWork {
     var isGranted = false
     var resumed: [GateTicket] = []
+    /// Whether `reports` was empty before this call added to it, so that `onReports` must be called.
     var hasFirstReport = false
     var wakeup: Instant?
   }
@@ -46,6 +47,7 @@ final class SharedGate: @unchecked Sendable {
     let shared = SharedGate(on: loop)
     shared.state.withLock { $0.gate = HostGate(leasesExpire: false) }
     shared.onReports = { [weak shared] in
+      // Grant each lease request, with no slots in use on other nodes and no earlier starts to make up for.
       for case .want(let key, _) in shared?.takeReports() ?? [] {
         shared?.update { $0.obey(.grant(key, elsewhere: SlotUsage(), debt: []), at: $1, into: &$2) }
       }
@@ -94,6 +96,10 @@ final class SharedGate: @unchecked Sendable {
 
   func takeReports() -> [LeaseReport] { state.withLock { exchange(&$0.reports, with: []) } }
 
+  /// Runs `body` under the lock, and then performs the effects that the state machine produced.
+  ///
+  /// - Parameter body: returns the claim and its ticket if it has requested a step for them.
+  /// - Returns: whether that step was granted immediately.
   @discardableResult
   private func perform(_ body: (inout State, Instant) -> (claim: Claim, ticket: GateTicket)?) -> Bool {
     var work = DeferredWork()

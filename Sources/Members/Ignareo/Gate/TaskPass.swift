@@ -40,7 +40,9 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   /// Whether the current request is for a page of a paginated listing, which may advance a cursor on the server.
   private var isListingPage = false
   private var policy: ShardPolicy
+  /// The task's own ticket. Nil if the task has no key or has left the gate.
   private var ticket: GateTicket?
+  /// The tickets of the task's unfinished requests.
   @exclusivity(unchecked) private var hops = TicketSet()
   private var hasStarted = false
   private var hasLeft = false
@@ -86,6 +88,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     return index < 0 ? nil : Self.reasons[index]
   }
 
+  /// Records why the attempt is waiting. Does nothing once the attempt has begun.
   func noteHold(_ reason: HoldReason) {
     if holdReason != nil { holdReasonIndex.store(Self.reasons.firstIndex(of: reason) ?? 0, ordering: .relaxed) }
   }
@@ -117,16 +120,19 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     ticket?.terms.limit.ratePerSecond == nil ? nil : ticket?.delegate(to: loop)
   }
 
+  /// The task's limits and gate, in a form that other event loops can use.
   var context: GateContext { GateContext(task: task, policy: policy) }
 
   /// The remaining time of a `Retry-After` pause on the task's key.
   var remainingPause: Duration? { task.isKeyed && obeysRetryAfter ? context.remainingPause : nil }
 
+  /// Applies the batch's new limits and priority to the task and its unfinished requests.
   func change(to policy: ShardPolicy) {
     self.policy = policy
     onChange?(context)
     ticket?.change(to: terms)
     for hop in hops.all { hop.change(to: terms(at: hop.key)) }
+    // A task that is running without a ticket must count toward its new limit.
     guard ticket == nil, holdReason == nil, !hasLeft, isLimited, let key = task.key else { return }
     ticket = GateTicket(key, terms, at: policy.gate, on: loop)
     hasStarted = true
@@ -138,11 +144,12 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     ticket.take()?.leave()
   }
 
+  /// The limit, priority and queue position with which the task waits at the gate.
   private var terms: Claim.Terms {
     Claim.Terms(limit: policy.limit(of: task), priority: policy.priority(of: task), order: order)
   }
 
-  // MARK: Its requests
+  // MARK: The task's requests
 
   private func terms(at host: TaskKey) -> Claim.Terms {
     Claim.Terms(
@@ -150,6 +157,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
       order: order, timeoutSeconds: timeoutSeconds)
   }
 
+  /// Remembers a GET request as a potential health check.
   @inline(__always) func willFetch(_ request: borrowing FetchRequest) {
     guard hasRepeatableRequests, !policy.ignores(task) else { return }
     healthCheckCandidate =
@@ -166,6 +174,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     return healthCheckCandidate
   }
 
+  /// Returns the object that takes one hop through the gate, or nil if no limit or pause can apply to the task.
   func permit(host: String, port: UInt16) -> (any RequestPermit)? {
     if policy.ignores(task) { return nil }
     let key = (task.hasCustomKey ? task.key : nil) ?? TaskKey(host: host)
@@ -185,6 +194,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     }
   }
 
+  /// Releases a hop's ticket and reports its outcome. If the hop failed in an outage, this also sets `healthCheckURL`.
   func finish(_ hop: GateTicket?, _ outcome: HostOutcome, wasSent: Bool) {
     hasSent = hasSent || wasSent
     if let hop { hops.remove(hop) }
@@ -192,6 +202,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     isExcused = hop?.leave(outcome, url: identity) ?? false
     guard isExcused, let hop, let healthCheckCandidate else { return }
     let check = policy.gate.read { $0.healthCheck(hop.key, after: identity, at: MonotonicClock.now) }
+    // Use only a URL that this batch requested with the same headers, because others may belong to another account.
     healthCheckURL = check?.group == group && check?.headers == healthCheckCandidate.headers ? check?.url : nil
   }
 }

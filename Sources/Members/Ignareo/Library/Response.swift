@@ -27,6 +27,7 @@ public struct Response: Sendable {
   /// The bytes of the body, after any decompression.
   public let body: [UInt8]
   private let fields: HTTPHeaders
+  /// Whether the request followed a redirect. If so, an earlier request in the chain may have had a side effect.
   let wasRedirected: Bool
 
   init(_ response: HTTPClientResponse) {

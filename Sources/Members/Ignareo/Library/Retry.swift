@@ -71,6 +71,7 @@ public struct Retry: Sendable {
   /// Returns whether the policy allows a retry after this error. The caller checks the number of tries.
   func allowsRetry(after error: any Error) -> Bool {
     if error is CancellationError { return false }
+    // An error that is not a `TaskFailure` is assumed to have possibly taken effect.
     if !repeatable, (error as? TaskFailure)?.mayHaveTakenEffect ?? true { return false }
     return isTransient(error)
   }

@@ -27,6 +27,7 @@ extension Session {
     runner.loop.assertCurrent()
     let stored = try cookies.map { try $0.stored() }
     for cookie in stored { jar.set(cookie) }
+    // The jar has silently ignored any cookie that browsers would reject, so report the first such cookie.
     for (cookie, stored) in zip(cookies, stored) where stored.isUnexpired(at: WallClock.now) {
       if let reason = stored.validationError { throw cookie.validationFailure("it would never be sent: \(reason)") }
     }

@@ -141,6 +141,7 @@ public final class Session: @unchecked Sendable {
       // Releases the body from the node's memory budget, because user code decides how long to keep a response.
       clientResponse.reservation = nil
       let response = Response(clientResponse)
+      // After a redirect, an earlier request in the chain may have been executed, whatever the final status is.
       if RetryAdvice.mayHaveExecuted(status: response.status) || response.wasRedirected { recordSideEffect(of: method) }
       return response
     } catch {

@@ -49,6 +49,7 @@ extension TaskContext {
     return try await withTaskCancellationHandler {
       try await loop.spawn {
         defer { runner.close() }
+        // `adopt` starts the child under the root, and `end` waits for the child's result.
         let child = SpawnedTask(of: root, operation)
         root.adopt(child)
         return try await child.end()

@@ -4,7 +4,7 @@ internal import Net
 
 /// Creates a `TaskFailure` from other errors, and prepares a failure for being reported in a task's result.
 extension TaskFailure {
-  /// Returns a `lost` failure for a host that did respond, but with an unusable response.
+  /// Returns a failure with the code `lost` for a host that did respond, but with an unusable response.
   static func badResponse(_ message: String, isRetryable: Bool = true) -> TaskFailure {
     var failure = TaskFailure(.lost, message, isRetryable: isRetryable)
     failure.hadResponse = true
@@ -70,6 +70,7 @@ extension TaskFailure {
     guard let code else { return nil }
     self.init(code, error.message, mayHaveTakenEffect: !error.isKnownUnprocessed)
     answer = error.response.map { Answer(url: $0.url, status: $0.status) }
+    // The node's SSRF rules blocked the destination, and would block a retry too.
     guard error.code == .forbidden else { return }
     isForbiddenTarget = true
     isRetryable = false

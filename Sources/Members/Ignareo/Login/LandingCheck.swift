@@ -23,6 +23,7 @@ final class LandingCheck {
 
   init(after request: FetchRequest) { lastRequest = request }
 
+  /// Requests the page, and sets `renewedCookies` if it opens. Retries if there is no response, or after a 429 or 5xx.
   func run(on landing: ParsedURL, cookies: CookieJar, _ context: TaskContext) async throws {
     let names =
       Query((landing.query ?? "").utf8).items.map { $0.name.lowercased() }

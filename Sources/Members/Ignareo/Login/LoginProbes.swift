@@ -31,6 +31,7 @@ final class LoginProbes: Sendable {
     let isGuest: Bool
   }
 
+  /// A finished probe: when it began, and its outcome, which is nil if it got no usable response.
   typealias Result = (start: Instant, outcome: ProbeOutcome?)
 
   enum Claim: Equatable {
@@ -58,6 +59,7 @@ final class LoginProbes: Sendable {
   ///   acceptable.
   func claim(_ key: Key, since suspectedAt: Instant?) -> Claim {
     entries.withLock { entries in
+      // With a time, reuse any probe that began since then. Without one, reuse any probe that got a usable response.
       if let (start, outcome) = entries[key]?.latest, suspectedAt.map({ start >= $0 }) ?? (outcome != nil) {
         return .shared(outcome)
       }

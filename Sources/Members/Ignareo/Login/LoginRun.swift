@@ -28,7 +28,7 @@ package final class LoginRun: @unchecked Sendable {
   /// Runs the flow and returns the cookies of the logged-in session.
   ///
   /// - Parameters:
-  ///   - account: see `LoginCookies.account`.
+  ///   - account: identifies the user, so that the saved files of different users stay separate.
   ///   - checksLanding: whether to request the page on which the login ends a second time. A job that may treat a 404
   ///     as a success needs that page to detect an expired login.
   ///   - node: the configuration of the embedded node, if any. Its rules on allowed target addresses apply to the
@@ -58,8 +58,10 @@ package final class LoginRun: @unchecked Sendable {
     }
     guard case .ended(let ending) = record.state else { preconditionFailure("a task has ended twice") }
     if case .error(let failure) = ending.outcome { throw failure }
+    // The trail records what the login encountered, such as its forms and the page on which it ended.
     guard case .ok = ending.outcome, let session, let trail = session.trail else { throw CancellationError() }
     let mask = secrets.mask
+    /// Returns the URLs as text, omitting any that contains a secret.
     func texts(_ urls: [ParsedURL?]) -> [String] {
       urls.compactMap { $0?.withoutCredentials.text }.filter { !mask.matches($0) }
     }

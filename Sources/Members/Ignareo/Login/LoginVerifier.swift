@@ -12,6 +12,7 @@ internal import Net
 /// It sends probes, which are requests for pages that opened earlier with this login, such as the landing page on which
 /// the login ended. It compares the responses with the login's cookies (as a member) and without them (as a guest).
 struct LoginVerifier {
+  /// The state of the login. It is `lost` if the session has expired, and `alive` if it is still valid.
   enum Verdict {
     case lost, alive, unknown
     /// A page that might have settled the question gave no usable response.
@@ -38,6 +39,7 @@ struct LoginVerifier {
   /// Other pages that the crawl has recently read on this node.
   let openedPages: OpenedPages?
   let context: TaskContext
+  /// The remaining middleware, through which probes are sent.
   let next: any FetchLayer
   /// When the suspicious response arrived. Probes that began earlier cannot show whether the login is still valid.
   let suspectedAt: Instant
@@ -47,6 +49,9 @@ struct LoginVerifier {
     !Redactor.hasMask(url) && CrawlURL(url).map { !ActionLink.matches($0) } == true
   }
 
+  /// Probes pages until one of them shows the state of the login.
+  ///
+  /// - Parameter request: the request that got the suspicious response.
   func verdict(on denial: LoginDenial, to request: HTTPClientRequest) async throws -> Verdict {
     let isNotFound = denial.kind == .missing
     let pages = pages(for: request, isNotFound: isNotFound)
@@ -54,7 +59,8 @@ struct LoginVerifier {
     var verdict = Verdict.unknown
     for page in pages {
       // A proof is an extra guest request that shows that the page needs the login. Without a proof, a valid login is
-      // reported as `unknown`. After a 404, the only benefit of a proof is to avoid further probes.
+      // reported as `unknown`. After a 404, a proof only avoids further probes, so it is skipped if none could follow.
+      // An `ordinary` denial, such as a 403 that fails the task anyway, needs no proof either.
       let needsProof = isNotFound ? page != pages.last || openedPages != nil : denial.kind != .ordinary
       switch try await check(of: page, like: request, isNotFound: isNotFound, needsProof: needsProof) {
       case .alive: return .alive
@@ -68,6 +74,7 @@ struct LoginVerifier {
       switch try await check(of: Page(url: url), like: request, isNotFound: true, needsProof: true) {
       case .alive: return .alive
       case .lost:
+        // One page alone is only `doubtful`, unless it is known to need the login. A second page confirms the loss.
         verdict = [.doubtful, .lost].contains(verdict) || openedPages?.hasMembersOnlyPage == true ? .lost : .doubtful
       case .unavailable, .unknown, .doubtful: break
       }
@@ -94,6 +101,7 @@ struct LoginVerifier {
       openedPages?.recordMembersOnly(page.url)
       return .alive
     }
+    // A `conventional` denial is a 401 or a redirect to a login page.
     if member.denial == .conventional { return .lost }
     guard member.isDenied, member.status != 404 || page.opensAgain else { return .unknown }
     // The first page of a listing may always have redirected, as from `?page=1` to the bare path.
@@ -104,6 +112,8 @@ struct LoginVerifier {
       ? .lost : .unknown
   }
 
+  /// Returns the pages to probe first: the landing page, and then `earlierPage`. After a 404, the landing page is
+  /// included only if it is known to open repeatedly.
   private func pages(for request: HTTPClientRequest, isNotFound: Bool) -> [Page] {
     var pages = earlierPage.map { [Page(url: $0)] } ?? []
     if let url = login.landingURL, url != earlierPage, login.landingOpensAgain || !isNotFound {
@@ -158,6 +168,8 @@ struct LoginVerifier {
 }
 
 extension LoginDenial {
+  /// Returns nil if the response does not suggest that the login is lost.
+  ///
   /// - Parameter originalRequest: the task's own request, from which `sent` differs at most in its URL and method.
   init?(_ sent: HTTPClientRequest, like originalRequest: FetchRequest, _ response: HTTPClientResponse) {
     var request = originalRequest

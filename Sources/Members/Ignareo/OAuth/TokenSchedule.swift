@@ -39,10 +39,13 @@ struct TokenSchedule {
     let since = blockedSince ?? now
     blockedSince = since
     let deadline = since + (hasResponded ? Self.outageTimeout.known : Self.outageTimeout.unknown)
+    // Wait for the next request, unless the failure is permanent or the request would come after the deadline.
     return failure.isRetryable && nextRequestAt <= deadline ? .wait(nextRequestAt - now) : .fail(failure)
   }
 
+  /// Records a failed token request, and schedules the next request.
   mutating func failed(_ cause: TaskFailure, at now: Instant) {
+    // Restart the backoff unless this failure continues an outage.
     if failure?.isRetryable != true || now > nextRequestAt + Self.outageGap {
       failures = 0
       blockedSince = nil
@@ -68,11 +71,13 @@ struct TokenSchedule {
     guard seconds > 0 else {
       zeroLifetimes += 1
       let renewAt = now + Self.zeroLifetimeBackoff.basePause(afterFailures: zeroLifetimes)
+      // After the first such token, ask again soon. If the next has no lifetime either, assume that it never expires.
       guard zeroLifetimes == 1 else { return (renewAt, now + Duration(secondsClamped: Self.unlimitedSeconds)) }
       nextRequestAt = renewAt
       return nil
     }
     zeroLifetimes = 0
+    // Renew one minute before the expiry, but not before three quarters of the lifetime have passed.
     let early = max(seconds * 0.75, seconds - 60)
     return (sentAt + Duration(secondsClamped: early), sentAt + Duration(secondsClamped: seconds))
   }

@@ -26,6 +26,8 @@ final class TokenSource: Sendable {
     var discardedAt: Instant?
     var renewal: Renewal?
     var schedule = TokenSchedule()
+    /// Whether the endpoint takes the client credentials in the body rather than in a header. Nil until it issues a
+    /// token.
     var sendsCredentialsInBody: Bool?
   }
 
@@ -54,6 +56,7 @@ final class TokenSource: Sendable {
   /// toward the attempt's timeout.
   func token(like apiRequest: HTTPClientRequest, _ context: TaskContext) async throws -> BearerToken {
     if let token = current(renewingLike: apiRequest, on: context.runner) { return token }
+    // Pause the attempt's timeout during the wait.
     context.run.shared.noteHeld(true)
     defer { context.run.shared.noteHeld(false) }
     while true {
@@ -61,6 +64,7 @@ final class TokenSource: Sendable {
       case .use(let token): return token
       case .join(let renewal): if let token = await renewal.value { return token }
       case .wait(let pause):
+        // Record the reason for the wait, which the node reports for a task that has not begun.
         context.run.shared.pass?.noteHold(.backoff)
         try await context.sleep(pause)
       case .fail(let failure): throw failure
@@ -96,12 +100,14 @@ final class TokenSource: Sendable {
   /// - Returns: whether a rejected request is worth sending again with the next token.
   func record(_ used: BearerToken, isRefused: Bool) -> Bool {
     state.withLock { state in
+      // Tokens are identified by `issuedAt`. If this token is no longer current, a rejected request can use the next.
       guard state.token?.issuedAt == used.issuedAt else { return isRefused }
       guard isRefused else {
         state.isOnProbation = false
         return false
       }
       guard MonotonicClock.now < state.expiresAt else { return true }
+      // The API has also rejected the replacement, so yet another token is unlikely to help.
       if state.isOnProbation, MonotonicClock.now - used.issuedAt < Self.probation { return false }
       state.token = nil
       state.isOnProbation = true

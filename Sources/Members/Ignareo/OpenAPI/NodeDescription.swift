@@ -36,6 +36,7 @@ enum NodeDescription {
     }
   }
 
+  /// A schema rule that requires a task with a `limit` to have a rate-limit `key`.
   private static let limitNeedsKey: StaticString = #"""
     {"if":{"required":["limit"],"properties":{"limit":{"type":"object"}}},
     "then":{"required":["key"],"properties":{"key":{"type":"string"}}}}

@@ -23,6 +23,7 @@ struct GateContext: Sendable {
     return left > .zero ? left : nil
   }
 
+  /// Pauses the task's rate-limit key, if the task was submitted with one.
   func pauseKey(for length: Duration) { if task.isKeyed, let key = task.key { pause(key, for: length) } }
 
   func pause(_ key: TaskKey, for length: Duration) {

@@ -10,6 +10,7 @@ internal import Loop
 ///
 /// Guarded by: the thread of its loop.
 final class HoldWatch {
+  /// The number of sampling intervals into which `threshold` is divided.
   private static let samples = 5
 
   private let ticket: GateTicket

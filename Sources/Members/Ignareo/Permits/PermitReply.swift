@@ -15,6 +15,9 @@ enum PermitReply: Equatable, Sendable {
   case taskEnded
   case refused(String)
 
+  /// Returns the reply as a line of JSON.
+  ///
+  /// - Parameter permit: the number that the process chose for its request.
   func line(for permit: Int) -> [UInt8] {
     var writer = JSONWriter()
     writer.object {

@@ -13,6 +13,7 @@ package final class PermitServer {
     package let description: String
   }
 
+  /// The owner of all permits. It has no task, and its own rate limiter.
   private let owner: PermitTable.Owner
   private var table: PermitTable?
   private var lines = LineSplitter(limit: Limits.permitLineBytes)

@@ -65,6 +65,7 @@ final class PermitTable {
       guard let owner = owner(task) else { return reply(number, .taskEnded) }
       guard let request else { return reply(number, .batch(owner.batch)) }
       if let known = permits[number] {
+        // A process asks again for a granted permit if it could not send its request before the grant expired.
         if !known.isWaiting { start(number) }
       } else {
         admit(number, request, for: owner)
@@ -94,6 +95,7 @@ final class PermitTable {
     for number in numbers { finish(number, .abandoned) }
   }
 
+  /// Requests a concurrency slot at the gate. Once the permit has one, `start` follows.
   private func admit(_ number: Int, _ request: PermitRequest, for owner: Owner) {
     guard owner.context.policy.enforcesLimits else {
       return reply(number, .refused("the coordinator is too old to limit a worker's requests; upgrade it"))
@@ -117,6 +119,7 @@ final class PermitTable {
     permit.watch = HoldWatch(permit.ticket, threshold: noticeDelay) { [weak self] in self?.reply(number, .held($0)) }
   }
 
+  /// Grants the permit as soon as the rate limit allows its request to start.
   private func start(_ number: Int) {
     guard let permit = permits[number] else { return }
     guard permit.ticket.start(orRetry: { [weak self] in self?.start(number) }) else { return wait(number, permit) }

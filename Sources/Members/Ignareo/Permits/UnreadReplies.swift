@@ -10,6 +10,7 @@ struct UnreadReplies {
   /// - Returns: whether more replies are unread than a process with the maximum number of permits could be waiting for.
   mutating func overflows(isCongested: Bool) -> Bool {
     count = isCongested ? count + 1 : 0
+    // A permit can get two replies: a notice that it is delayed, and then the grant.
     return count > 2 * Limits.maxPermits
   }
 }

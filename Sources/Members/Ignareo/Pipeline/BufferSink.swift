@@ -38,6 +38,8 @@ struct BufferSink: ReplaySink {
     return destination
   }
 
+  /// Returns how the HTTP client treats the body. `truncated` and `prefixOnly` both keep only its start, the first up
+  /// to the request's size limit and the second up to a small fixed size.
   func use(of head: HTTPClientResponse.Head) -> HTTPClientRequest.BodyUse {
     switch reading {
     case .everything: .kept
@@ -54,6 +56,7 @@ struct BufferSink: ReplaySink {
   /// Accepts a response from the cache. This sink has nothing to do, because the body is already in memory.
   func replay(_ response: HTTPClientResponse, isWhole: Bool) -> Bool { true }
 
+  /// How the body must be treated for the result value alone, regardless of the steps.
   var wantedUse: HTTPClientRequest.BodyUse { wants.hasContent ? .kept : wants.contains(.bytes) ? .counted : .dropped }
 }
 
@@ -64,16 +67,19 @@ extension HTTPClientResponse.Head {
     let type = value.prefix { $0 > 0x20 && $0 != UInt8(ascii: ";") && $0 != UInt8(ascii: ",") }
     guard !type.isEmpty else { return nil }
     let text = String(decoding: type, as: UTF8.self)
+    // Call the slow `lowercased()` only if there is an uppercase ASCII character or a non-ASCII byte.
     return type.contains { $0 &- 0x41 < 26 || $0 >= 0x80 } ? text.lowercased() : text
   }
 
-  /// Whether the body may be markup. Some servers send HTML as plain text, or without a content type.
+  /// Whether the body may be markup. Some servers send HTML as plain text, or without a content type. Any response
+  /// without a 2xx status also counts.
   fileprivate var mayBeMarkup: Bool { status / 100 != 2 || mediaType?.hasPrefix("text/") != false && fitsPage }
 
   fileprivate var mayBeLoginForm: Bool {
     isPage && headers["content-length"].flatMap { Int($0) } ?? 0 <= PasswordField.maxSearchedBytes
   }
 
+  /// Whether `Content-Length` is missing or within the size limit for a page.
   private var fitsPage: Bool { headers["content-length"].flatMap { Int($0) } ?? 0 <= CrawlLimits.pageBytes }
 
   /// Whether this is a successful response whose body may have links: either HTML, or a body without a content type

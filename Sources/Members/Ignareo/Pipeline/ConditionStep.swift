@@ -17,6 +17,7 @@ struct ConditionStep: PageStep {
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
     let response = page.response
+    // A status that marks the end of a listing, or an acceptable removal of the page, is exempt from the condition.
     if case .pages(let paginator) = follower, paginator.isPastEnd(status: response.status) { return }
     if page.request.acceptsRemoval, CachedResponse.isMissing(status: response.status) { return }
     let json = try page.json()

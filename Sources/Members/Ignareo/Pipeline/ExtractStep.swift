@@ -12,6 +12,7 @@ struct ExtractStep: PageStep {
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
     if extraction.hasItems, page.response.head.isPage { try page.refuseTruncated(losing: "items") }
+    // The page's parsed trees. An XML page may have an HTML tree as well.
     var trees = try xmlTrees(of: page, &output) ?? PageTrees(html: page.document(for: extraction.fields))
     let resolve = extraction.hasURLs ? try page.resolver(for: trees.primary) : { reference, _ in reference }
     let size = try page.text()?.count ?? page.response.body.count
@@ -24,6 +25,7 @@ struct ExtractStep: PageStep {
       let fix = "which gives other items, so it is empty; select the element around it, as in description::markdown"
       output.warnings.append((.notExtracted, "\(problem), \(fix)"))
     }
+    // Hash the extracted items, unless there are none.
     guard extraction.hasItems, let items = fields[ItemSelectors.field], items.bytes.count > "[]".utf8.count else {
       return
     }

@@ -9,6 +9,9 @@ internal import Net
 
 /// Builds the `TaskFailure` for a failed HTTP request. The message names the cause, the request and, if known, a fix.
 enum FetchFailure {
+  /// Converts an error of the HTTP client. Returns `CancellationError` if the request was cancelled for a reason other
+  /// than the timeout.
+  ///
   /// - Parameter hasTimedOut: whether the attempt's timeout has expired, which cancels its transfers.
   static func of(_ error: HTTPClientError, _ request: FetchRequest, hasTimedOut: Bool) -> any Error {
     if var failure = TaskFailure(error) {
@@ -26,6 +29,7 @@ enum FetchFailure {
     return failure
   }
 
+  /// Returns the failure for a response with a status that the request does not expect.
   static func unexpected(_ response: HTTPClientResponse, _ request: FetchRequest) -> TaskFailure {
     let requested = URLTarget.forDisplay(request.url)
     let final = URLTarget.forDisplay(response.url)
@@ -60,6 +64,7 @@ enum FetchFailure {
     }
   }
 
+  /// Returns advice about credentials to append to the message for a 401 or 403, or an empty string.
   private static func hint(_ response: HTTPClientResponse, _ request: FetchRequest) -> String {
     guard response.status == 401 || response.status == 403 else { return "" }
     if request.authorization != nil || !request.headers.isEmpty, let source = ParsedURL(request.url),

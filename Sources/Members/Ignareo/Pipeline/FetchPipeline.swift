@@ -16,9 +16,11 @@ final class FetchPipeline {
   @exclusivity(unchecked) var fetcher: Fetcher
   /// Determines the name of a saved file.
   var placement = StoreSink.Placement()
+  /// What the response is fetched for, as far as the response cache needs to know.
   var cachePurpose = CachedFetch.Purpose.content
   /// Whether the steps read pages without searching them for links. If so, `extract` may stop parsing early.
   var ignoresLinks = false
+  /// Which bodies the steps need in memory.
   private var reading = BufferSink.Reading.nothing
   @exclusivity(unchecked) private var steps: [any PageStep] = []
 
@@ -28,6 +30,7 @@ final class FetchPipeline {
     if let condition = plan.condition {
       steps.append(ConditionStep(condition: condition, follower: plan.follower))
     }
+    // The response to a write may report an error in its JSON body despite a successful status.
     if isWrite, plan.save == nil { reading = .errors }
     // The Markdown step must run before `extract`, which might parse only the start of the page.
     if let markdown = plan.markdown {
@@ -109,6 +112,7 @@ final class FetchPipeline {
       return try await finish(fetcher.response(to: plan.request, into: buffer), store: nil)
     }
     do { return try await download(save) } catch is S3Upload.KeyWasTaken
+      // Another writer created the S3 object during the upload. Start over once if the task is safe to repeat.
       where context.run.shared.saysRepeatable ?? plan.isRepeatable
     {
       return try await download(save)
@@ -130,6 +134,7 @@ final class FetchPipeline {
   /// The steps' output, and the result value without the members that describe the saved file.
   private typealias Processed = (output: PageOutput, value: JSONValue)
 
+  /// Runs the steps, publishes the downloaded file, updates the cache, and builds the result value.
   private func finish(_ response: HTTPClientResponse, store: StoreSink?) async throws -> Fetched {
     // The cache delivers pages faster than they are parsed, so they must be queued to keep their order.
     let isInOrder = fetcher.cache != nil && !steps.isEmpty
@@ -149,11 +154,13 @@ final class FetchPipeline {
       baseline: fetcher.cache?.baselineReader)
   }
 
+  /// Returns the function that runs all steps on a page and builds its value. It may run off the event loop.
   @inline(never)
   private func makeProcessor(for response: HTTPClientResponse) -> @Sendable (Page) throws -> Processed {
     var steps = isWrite ? steps + [ErrorInBody()] : steps
     var wants = plan.wants
     if let cache = fetcher.cache {
+      // This step compares the response with the cached version, to detect a change.
       if let step = cache.step(comparing: response, by: steps, buffer) { steps.append(step) }
       if cache.acceptsRemoval, CachedResponse.isMissing(status: response.status) { wants.subtract(.content) }
     }

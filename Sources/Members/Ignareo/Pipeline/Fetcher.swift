@@ -43,6 +43,7 @@ struct Fetcher {
     outgoing.configure(for: request)
     outgoing.cookies = CookieJar()
     outgoing.addressLog = addressLog
+    // `pass` is the attempt's connection to the node's rate limiter. An expected 429 or 503 must not cause a pause.
     context.run.shared.pass?.obeysRetryAfter = !request.expected.contains(429) && !request.expected.contains(503)
     context.run.shared.pass?.willFetch(request)
     if request.method == "POST" { checkRedirects(of: request, in: &outgoing) }
@@ -79,6 +80,7 @@ struct Fetcher {
   @inline(never)
   private func layers(for request: FetchRequest) -> any FetchLayer {
     var layer: any FetchLayer = Transport(context: context)
+    // `otherSite` is set if the request checks a link that leads outside the crawl.
     if let (origin, crawl) = visit?.otherSite {
       layer = OtherSiteLayer(origin: origin, crawl: crawl, context: context, next: layer)
     }
@@ -94,6 +96,7 @@ struct Fetcher {
       layer = LocaleLayer(cookies: crawlCookies, context: context, next: layer)
     }
     if let cookies = visit?.cookies ?? request.login.map(CookieJar.init) {
+      // `refill` names the start URLs to request again if this node lacks their cookies.
       layer = CookieLayer(cookies: cookies, refill: visit?.refill, context: context, next: layer)
     }
     if let page = visit?.referrer { layer = ReferrerLayer(page: page, masks: context.run.shared.masks, next: layer) }
@@ -147,6 +150,7 @@ extension HTTPClientRequest {
 }
 
 extension URLRules {
+  /// Validates and normalizes URLs with the HTTP client's own parsers.
   static let client = URLRules(
     target: { text throws(URLParseError) in
       let url = try WebURL(text)

@@ -25,7 +25,9 @@ final class Page: @unchecked Sendable {
   /// Reads the response that was cached for this request before the job began. Nil without a cache. Its calls block, so
   /// use it only off the event loop.
   let baseline: Baseline?
+  /// Whether parsing the HTML also collects its links, which requires parsing the whole page.
   private let collectsLinks: Bool
+  /// Whether `process` is currently running its work on the event loop.
   private var isOnLoop = false
   private var cachedText: [UInt8]??
   private var cachedJSONText: [UInt8]??
@@ -59,12 +61,14 @@ final class Page: @unchecked Sendable {
   func process<Output: Sendable>(
     _ context: TaskContext, isInOrder: Bool, _ work: @escaping @Sendable (Page) throws -> Output
   ) async throws -> Output {
+    // A large page needs a permit for its links, which is held until the work is done.
     let slot = collectsLinks && response.body.count > Limits.largePageBytes ? try await Self.slotForLinks(context) : nil
     defer { withExtendedLifetime(slot) {} }
     if Self.isSmall(response), !isInOrder {
       try await context.yieldIfTurnIsSpent()
       isOnLoop = true
       defer { isOnLoop = false }
+      // `compute` charges the work to the CPU time budget of this event loop iteration.
       do { return try context.runner.computing.compute { Result { try work(self) } }.get() } catch is TooSlow {}
     }
     return try await context.offLoop { [self] in
@@ -77,6 +81,7 @@ final class Page: @unchecked Sendable {
   /// Waits for permission to extract the links of a large page. The tasks for those links may need ten times the page's
   /// memory, so pages that arrive together stay unparsed until the coordinator has caught up with the results.
   private static func slotForLinks(_ context: TaskContext) async throws -> FairSemaphore.Permit {
+    // Pause the attempt's timeout during the wait.
     context.run.shared.noteHeld(true)
     defer { context.run.shared.noteHeld(false) }
     let slot = try await context.runner.linkSlots.acquire(1)
@@ -189,11 +194,13 @@ final class Page: @unchecked Sendable {
   }
 
   private func decode(_ text: BodyText) throws -> [UInt8]? {
+    // Building a charset's decoding table takes too long for the event loop.
     if text.needsTable { try leaveLoop() }
     return text.decode(response.body)
   }
 
   private func parse(_ text: [UInt8]) -> Result<JSONValue, TaskFailure> {
+    // The result value wraps the JSON in one more level.
     do { return .success(try JSONValue.parse(text, depthLimit: Limits.maxValueDepth - 1)) } catch {
       if error.code == .tooDeep { return .failure(.tooDeep("the response body from \(request.host)")) }
       let kind = ResponseSummary(status: response.status, contentType: response.headers["content-type"])

@@ -45,12 +45,14 @@ struct PageOutput: Sendable {
   var skipped: [(key: OnceKey, reason: String)] = []
   /// Whether the page forbids following any of its links.
   var isNofollow = false
+  /// Whether `children` must wait until the batch's earlier tasks have ended.
   var isBreadthFirst = false
   /// Whether `children` alone use up a site's page quota.
   private(set) var exhaustsQuota = false
   var warnings: [(code: TaskWarnings.Code, message: String)] = []
   /// The decoded body, from which a flow (a multi-request task) sets its variables.
   var text: [UInt8]?
+  /// Like `text`, but decoded by the charset rules of JSON.
   var jsonText: [UInt8]?
 
   var fieldsWithMarkdown: JSONValue {
@@ -74,6 +76,7 @@ struct PageOutput: Sendable {
     }
   }
 
+  /// Merges the tasks, skipped links, warnings and reports that a crawl's link filter produced for this page.
   mutating func add(_ found: CrawlChildren) {
     children = children.isEmpty ? found.tasks : children + found.tasks
     isBreadthFirst = isBreadthFirst || found.mustWait

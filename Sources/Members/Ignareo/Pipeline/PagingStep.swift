@@ -9,7 +9,9 @@ struct PagingStep: PageStep {
   let paginator: Paginator
   /// Identifies the listing, the sequence of pages to which this page belongs.
   let listing: UInt64
+  /// The cookies that the pages of the listing share, if any.
   let jar: SharedCookieJar?
+  /// Whether the task's result value includes the parsed body, which must then be valid JSON.
   let wantsJSON: Bool
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
@@ -18,10 +20,12 @@ struct PagingStep: PageStep {
     var listed = PageResponse(
       status: response.status, url: response.url, headers: response.headers, body: response.body,
       document: try extracted ?? document(of: page))
+    // As in a browser, non-ASCII text in the next URL's query is encoded in the page's own charset.
     if extracted?.bytes.contains(where: { $0 >= 0x80 }) == true, let charset = try QueryCharset(of: page) {
       listed.encodingQuery = { charset.encodingQuery(of: $0) }
     }
     listed.hasCookies = jar?.hasReceived == true
+    // The closure reports whether a text contains a secret.
     let outcome = paginator.outcome(of: listed, listing: listing) { text in
       page.masks.contains { $0.matches(text) }
     }

@@ -15,6 +15,8 @@ enum ResponseValue {
     return value(page.response, wants, json: json, fields: fields) { value in
       guard let text else { return value.member("body_base64", Base64.encode(page.response.body)) }
       value.key("body")
+      // `string(validating:)` writes nothing and returns nil for invalid UTF-8, which is then written with
+      // replacements.
       if value.string(validating: text) == nil { value.string(String(decoding: text, as: UTF8.self)) }
     }
   }
@@ -25,6 +27,7 @@ enum ResponseValue {
     -> JSONValue?
   {
     guard !wants.contains(.json) else { return nil }
+    // The kinds of characters that the writer found in the body. Nil if the body is not valid UTF-8.
     var repertoire: JSONWriter.Repertoire?
     let value = value(response, wants, json: nil, fields: fields) {
       $0.key("body")
@@ -32,6 +35,7 @@ enum ResponseValue {
     }
     guard wants.showsBody else { return value }
     let type = response.headers.firstValue("content-type")
+    // The value is correct only if the body needs no charset conversion and has no byte order mark.
     guard let repertoire, case .plain(from: 0) = BodyText.of(response.body, type: type, validated: repertoire) else {
       return nil
     }
