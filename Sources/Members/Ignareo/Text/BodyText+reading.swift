@@ -28,7 +28,7 @@ extension BodyText {
 }
 
 extension CharsetReader {
-  /// The decoded text, or nil if the input turned out to be binary.
+  /// The decoded text, or nil if the input is binary: it contains a NUL, or more than a third of it is invalid.
   fileprivate var result: [UInt8]? {
     // Bytes that are invalid in the declared charset but valid as UTF-8 are almost certainly mislabeled UTF-8.
     if replacementCount > 0, (try? UTF8Span(validating: bytes.span)) != nil { return bytes }

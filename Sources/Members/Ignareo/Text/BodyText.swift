@@ -46,7 +46,9 @@ enum BodyText {
     let named = type.flatMap { CharsetName.value(of: "charset", in: $0) }.flatMap { Charset(label: $0) }
     if named == nil || named == .utf8 || kind == .json {
       if let repertoire = validated ?? JSONWriter.Repertoire(of: body.span) {
-        // An all-ASCII page is the same in every charset, except one that uses escape sequences (ISO-2022-JP).
+        // The body is valid UTF-8. It is read as such, unless the header names no charset and the document itself
+        // declares another. An all-ASCII page needs no search, because it is the same in every charset except
+        // ISO-2022-JP, which uses escape sequences.
         guard named == nil, repertoire != .ascii || hasEscape(body), kind.mayNameCharset else { return .plain(from: 0) }
         let inDocument = PageCharset.find(in: body, .first) ?? .utf8
         return inDocument == .utf8 ? .plain(from: 0) : .coded(inDocument, from: 0)
@@ -108,6 +110,7 @@ enum BodyText {
   /// Detects UTF-16 and UTF-32 in JSON, and returns the charset and the length of any byte order mark. JSON begins with
   /// ASCII characters, so the pattern of zero bytes shows the encoding (RFC 4627, section 3).
   private static func wideJSONEncoding(_ body: [UInt8]) -> (charset: Charset, length: Int)? {
+    // Pad with nonzero bytes, because the body may be shorter than four bytes.
     let head = Array(body.prefix(4)) + [1, 1]
     return switch (head[0], head[1], head[2], head[3]) {
     case (0xff, 0xfe, 0, 0): (.utf32(isBigEndian: false), 4)
@@ -134,6 +137,7 @@ enum BodyText {
     return isMostlyUTF8(body) ? .utf8 : .windows1252
   }
 
+  /// Whether the first bytes contain a control character other than whitespace or ESC.
   private static func hasControls(_ body: [UInt8]) -> Bool {
     body.prefix(sampleBytes).contains { $0 < 0x20 && !(0x09...0x0d).contains($0) && $0 != 0x1b }
   }

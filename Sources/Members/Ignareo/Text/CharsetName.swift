@@ -31,6 +31,7 @@ enum CharsetName {
     let nameBytes = name.utf8Start
     for offset in 0..<count {
       let byte = text[index + offset]
+      // Setting bit 0x20 converts an uppercase ASCII letter to lowercase.
       guard byte == nameBytes[offset] || ((0x41...0x5a).contains(byte) && byte | 0x20 == nameBytes[offset]) else {
         return false
       }

@@ -50,6 +50,7 @@ struct PageCharset {
       }
       let next = byte(at: position + 1)
       if next == UInt8(ascii: "!"), begins(with: "<!--") {
+        // Skip only `<!`, because `<!-->` is a complete comment.
         position += 2
         skip(past: "-->")
       } else if begins(with: "<meta"),
@@ -58,6 +59,7 @@ struct PageCharset {
         position += 6
         if let charset = charsetOfMeta() { return charset }
       } else if Self.isLetter(next) || (next == UInt8(ascii: "/") && Self.isLetter(byte(at: position + 2))) {
+        // Skip any other tag with its attributes, whose values may contain `<` or `>`.
         while position < end, !Self.isWhitespace(bytes[position]), bytes[position] != UInt8(ascii: ">") {
           position += 1
         }
@@ -137,5 +139,6 @@ struct PageCharset {
 
   private static func isWhitespace(_ byte: UInt8) -> Bool { CharsetName.isWhitespace(byte) }
   private static func isLetter(_ byte: UInt8) -> Bool { (0x61...0x7a).contains(byte | 0x20) }
+  /// Whether the byte is `=`, `/` or `>`.
   private static func endsName(_ byte: UInt8) -> Bool { byte == 0x3d || byte == 0x2f || byte == 0x3e }
 }

@@ -20,6 +20,7 @@ struct QueryCharset: Sendable {
   /// Whether a link's URL depends on its page's charset.
   static func matters(to href: String) -> Bool { query(of: href) != nil }
 
+  /// Converts bytes in the page's charset to UTF-8.
   var decoder: CharsetDecoder { { [charset] in BodyText.coded(charset, from: 0).decode($0) ?? $0 } }
 
   func encodingQueries(of links: [PageLinks.Link]) -> [PageLinks.Link] {
@@ -36,12 +37,14 @@ struct QueryCharset: Sendable {
 
   private static func encodingQuery(of href: String, _ writer: CharsetWriter) -> String {
     guard let query = query(of: href) else { return href }
+    // As in browsers, a character that the charset lacks becomes `&#N;`, percent-encoded.
     let escaped = writer.bytes(of: query) { "%26%23\($0.value)%3B" }.map(escaped).joined()
     return String(href.unicodeScalars[..<query.startIndex]) + escaped + String(href.unicodeScalars[query.endIndex...])
   }
 
   /// Returns the query of `href`, or nil if there is no query or the query is all ASCII.
   private static func query(of href: String) -> Substring? {
+    // A fast path: the two lengths are equal only for ASCII text.
     guard href.utf8.count != href.utf16.count else { return nil }
     let query = href.utf8.prefix { $0 != UInt8(ascii: "#") }.drop { $0 != UInt8(ascii: "?") }
     return query.contains { $0 >= 0x80 } ? Substring(query) : nil

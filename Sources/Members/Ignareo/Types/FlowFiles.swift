@@ -3,12 +3,12 @@ internal import Fetch
 internal import JSON
 internal import Messages
 
-/// Computes an identity for each file that one attempt of a flow saves. (A flow is a task that sends a scripted series
-/// of HTTP requests, called steps.) A download may replace only a file with its own identity, so a rerun replaces its
-/// earlier files, but one request never replaces the file of another.
+/// Computes an identity (a hash) for each file that one attempt of a flow saves. A flow is a task that sends a scripted
+/// series of HTTP requests, called steps. A download may replace only a file with its own identity, so a rerun replaces
+/// its earlier files, but one request never replaces the file of another.
 ///
-/// A step's headers and body are not part of the identity, because they may contain a token that changes with each
-/// login.
+/// A step's headers and body are normally not part of the identity, because they may contain a token that changes with
+/// each login. They count only to distinguish different requests that save to one explicit path.
 ///
 /// Guarded by: the attempt's loop.
 final class FlowFiles {
@@ -16,8 +16,8 @@ final class FlowFiles {
 
   /// A hash of the flow's variables and steps.
   private let flowHash: String
-  /// The number of files saved so far under a name derived from the URL, keyed by a hash of the destination, step and
-  /// URL.
+  /// The number of files saved so far under a name derived from the URL. The key is a hash of the destination, step and
+  /// URL. (`OnceKey` serves only as a compact hash in this file.)
   private var occurrences: [OnceKey: Int] = [:]
   /// Maps the hash of each explicit path to the hash of the first request that was saved there.
   private var firstRequests: [OnceKey: OnceKey] = [:]

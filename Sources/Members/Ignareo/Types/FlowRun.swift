@@ -8,9 +8,9 @@ internal import Messages
 /// Runs one attempt of a flow (a task that sends a scripted series of HTTP requests, called steps) by performing the
 /// effects of the pure `FlowMachine`.
 ///
-/// A round is one iteration of a concurrent `for_each` loop, and has its own machine and `FlowRun`. The start time is a
-/// time set by `start_at` or `wait_until`, before which the next request must not be sent. The attempt's timeout starts
-/// at `shared.begin()`.
+/// A round is one iteration of a concurrent `for_each` loop, and has its own machine and `FlowRun`.
+///
+/// The start time comes from `start_at` or `wait_until`. The next request must not be sent before that time.
 struct FlowRun {
   private static let backoff = Backoff(first: Limits.initialBackoff, longest: Limits.maxBackoff)
 
@@ -34,8 +34,10 @@ struct FlowRun {
     self.context = context
   }
 
+  /// The state of the whole attempt, which all rounds share. Its `begin()` starts the attempt's timeout.
   private var shared: TaskRun.Shared { context.run.shared }
 
+  /// Runs the flow, and returns its result.
   mutating func value() async throws -> JSONValue {
     switch try await runToCompletion() {
     case .success(let value):
@@ -67,6 +69,8 @@ struct FlowRun {
     }
   }
 
+  /// Adds a task to the batch. An `again` step adds the flow's own task with changes, and `once` is a deduplication
+  /// key. The input `woke` reports success to the machine.
   private func add(_ child: FlowChild) -> FlowMachine.Input {
     let task = session.task(of: child, context)
     let source: ChildTask.Source = child.isAgain ? .parentPatch(task) : .task(task)
@@ -103,13 +107,17 @@ struct FlowRun {
           return .failed(FlowFailure(failure, of: request))
         }
         shared.remarks.stepRetries += 1
+        // A failed request with an unsafe method may have had a side effect, even if its retry succeeds.
         shared.hasActed = shared.hasActed || failure.mayHaveTakenEffect && !HTTPMethod.isSafe(request.verb.uppercased())
         try await context.sleep(delay)
       }
     }
   }
 
+  /// Returns the delay before a failed request is retried within this attempt, or nil if the request must not be
+  /// retried.
   private func retryDelay(after failure: TaskFailure, of request: FlowRequest) -> Duration? {
+    // The submitter's declaration of whether the task is safe to repeat overrides the HTTP method.
     let isRepeatable = shared.saysRepeatable ?? HTTPMethod.isIdempotent(request.verb.uppercased())
     guard hasProgress, !request.isPoll, failure.isRetryable, isRepeatable || !failure.mayHaveTakenEffect,
       shared.remarks.stepRetries < shared.attemptsLeft, context.cancellation == nil

@@ -29,10 +29,11 @@ final class FlowSession {
   let cookies: CookieJar
   /// The history of responses that shows whether a login succeeded. Nil unless this is the `--login` flow.
   private(set) var trail: LoginTrail?
-  /// Checks that the page on which the login ended can be requested again. Nil until the `--login` flow has sent a
-  /// request.
+  /// Checks that the landing page (the page on which the login ended) can be requested again. Nil until the `--login`
+  /// flow has sent a request.
   private(set) var landingCheck: LandingCheck?
-  /// Assigns identities to saved files. Nil until the flow saves a response.
+  /// Computes the identity of each saved file: a hash that decides which existing file a download may replace. Nil
+  /// until the flow saves a response.
   private var files: FlowFiles?
   /// Whether this flow has added another flow to its batch. The added flow inherits `save`, and may save the file
   /// instead.
@@ -48,8 +49,10 @@ final class FlowSession {
     trail = isLogin ? LoginTrail() : nil
   }
 
-  /// - Parameter file: set to the identity of the saved file, if the response is saved. Pass the same value to repeat
-  ///   the request.
+  /// Sends one request of the flow.
+  ///
+  /// - Parameter file: set to the identity of the saved file (see `files`), if the response is saved. Pass the same
+  ///   value to repeat the request.
   func send(_ request: FlowRequest, file: inout String?, _ context: TaskContext) async throws -> FlowResponse {
     let pipeline = try pipeline(for: request, &file, context)
     loginRedirect = nil
@@ -88,6 +91,8 @@ final class FlowSession {
 
   /// Call this when the flow has succeeded. Reports a final redirect to a login page, or an expected file that was not
   /// saved.
+  ///
+  /// - Parameter mayHaveActed: whether one of the flow's requests may have had a side effect.
   func checkOutcome(mayHaveActed: Bool, _ context: TaskContext) throws(TaskFailure) {
     if let loginRedirect, loginRedirect.isRefusal {
       try loginRedirect.report(isSaved: false, mayHaveActed: mayHaveActed, to: context.run.shared)

@@ -7,6 +7,7 @@ internal import Messages
 /// decides each step, and `FlowRun` performs it.
 enum FlowTask {
   enum Purpose: Equatable {
+    /// An ordinary task.
     case task
     /// The flow that `--login` runs. If `checksLanding` is true, the page on which the login ends is requested again,
     /// to check that the page can later be used to detect a lost login.
@@ -55,6 +56,7 @@ extension TaskFailure {
 }
 
 extension FlowFailure {
+  /// Rewrites the JSON Pointer in an argument error, so that it points to the step that made the request.
   init(_ failure: TaskFailure, of request: FlowRequest) {
     self.init(failure)
     guard failure.code == .badArguments, let pointer = failure.pointer else { return }

@@ -40,6 +40,7 @@ enum HTTPTask {
         return try await self.pipeline(for: target, context).value()
       }
       task.observesStartTime = true
+      // A page of a crawl has a deduplication key, so that links to the page do not add it again.
       if case .links(.step(let step, let url), _, _) = plan.follower { task.onceKey = step.onceKey(at: url) }
       // No total timeout suits files of every size, so rely on the request's idle timeout to end a stalled transfer.
       if transfersFile { task.timeout = Limits.maxTimeout }
@@ -59,14 +60,18 @@ enum HTTPTask {
     private func follow(_ context: TaskContext) async throws -> JSONValue {
       // Adding tasks requires a batch. Check this before any request is sent.
       _ = try context.additions()
+      // Every task of a crawl after the seed is a `step`. `CrawlVisit` is nil if the step is skipped.
       guard case .links(.step, _, _) = plan.follower else { return try await beginTraversal(context) }
       return try await CrawlVisit(self, context)?.value() ?? .object { $0.member("crawl", "skipped") }
     }
 
+    /// Runs the seed of a crawl, or one page of a listing.
     @inline(never)
     private func beginTraversal(_ context: TaskContext) async throws -> JSONValue {
       switch plan.follower {
       case .links(.seed(var seed), _, let hasCredentials):
+        // By default, links that may log out or change data are followed only if the task has no credentials or
+        // secrets.
         seed.options.followsActions =
           seed.options.followsActions ?? (!hasCredentials && context.run.shared.masks.isEmpty)
         seed.options.hasLogin = plan.request.login != nil
@@ -78,6 +83,8 @@ enum HTTPTask {
     }
   }
 
+  /// Whether the task saves a response body to a file. A crawl saves only its start URLs and pages, not the links that
+  /// it merely checks.
   private static func isDownload(_ plan: FetchPlan) -> Bool {
     guard plan.save != nil else { return false }
     return switch plan.follower {

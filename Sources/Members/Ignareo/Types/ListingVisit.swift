@@ -22,6 +22,8 @@ struct ListingVisit {
 
   private func fetch(_ listing: UInt64, with jar: SharedCookieJar?) async throws -> JSONValue {
     let pipeline = FetchPipeline(plan, context)
+    // `countedFirstPage` is the URL of the first page if pages are numbered, in which case that page is safe to request
+    // again.
     pipeline.fetcher.visit = Visit(
       cookies: jar ?? CookieJar(), refill: jar.flatMap(refill), referrer: paginator.referrer,
       traversal: .listing(firstPage: isRepeatableRead ? paginator.countedFirstPage : nil))
@@ -34,12 +36,13 @@ struct ListingVisit {
     }
   }
 
+  /// Whether the request is a plain GET that the submitter has not declared unsafe to repeat.
   private var isRepeatableRead: Bool {
     plan.request.method == "GET" && plan.request.body == nil && context.run.shared.saysRepeatable != false
   }
 
-  /// Describes how a node whose jar lacks the listing's cookies gets them, by requesting the first page. Nil if that is
-  /// unnecessary or unsafe.
+  /// Describes how a node whose jar lacks the listing's cookies gets them, by requesting the first page. A node lacks
+  /// them if the earlier pages ran on other nodes. Nil if that request is unnecessary or unsafe.
   private func refill(of jar: SharedCookieJar) -> CookieLayer.Refill? {
     guard isRepeatableRead else { return nil }
     guard paginator.argument.pageNumber > 1 else { return CookieLayer.Refill(jar: jar, ownURL: paginator.request.url) }

@@ -7,6 +7,7 @@ internal import Loop
 /// A file is opened for each block and closed again, so that uploads do not hold file descriptors that connections
 /// need.
 struct BodyReader: Sendable {
+  /// The metadata by which a change to a file is detected.
   private struct Version: Equatable {
     let inode: UInt
     let size: Int
@@ -20,7 +21,9 @@ struct BodyReader: Sendable {
     }
   }
 
+  /// The node's stores, which are the named locations that files may be uploaded from.
   private let stores: Stores
+  /// Each segment with its byte range in the body. Only files have a version.
   private var parts: [(range: Range<Int>, segment: FileBody.Segment, version: Version?)] = []
 
   init(_ segments: [FileBody.Segment], in stores: Stores) throws(TaskFailure) {

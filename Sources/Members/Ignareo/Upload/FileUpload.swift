@@ -35,13 +35,15 @@ final class FileUpload: UploadSource {
     -> FileUpload
   {
     guard let thread else { throw TaskFailure(.rejected, "cannot start a thread for uploads; raise ulimit -u") }
+    // A random multipart boundary, which always has 32 hexadecimal digits.
     let boundary = String(UInt128.random(in: 1 << 124 ... .max), radix: 16)
     let segments = body.segments(boundary: boundary, headers: &request.headers)
     let loop = context.runner.loop
     let stores = context.runner.stores
     let upload = FileUpload(try await thread.perform(on: loop) { try BodyReader(segments, in: stores) }, thread, loop)
     request.body = .upload(HTTPUpload(source: upload))
-    // An explicit timeout replaces the idle timeout, because the server may need that long to process the file.
+    // Without an explicit timeout, the idle timeout ends a stalled upload. An explicit timeout replaces the idle
+    // timeout, because the server may need that long to process the file.
     let isUnlimited = request.timeout == nil && context.run.timeout == Limits.maxTimeout
     request.idleTimeout = isUnlimited ? StoreLimits.idleTimeout : nil
     return upload

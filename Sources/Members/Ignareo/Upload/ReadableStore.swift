@@ -50,6 +50,7 @@ package struct ReadableStore: Sendable {
     guard !path.isEmpty, !path.utf8.contains(0), path.utf8.count < PATH_MAX else {
       throw Unreadable(cause: "the path is empty or invalid")
     }
+    // This error applies if no grant covers the path.
     var failure = Unreadable(cause: "the command does not name it")
     for grant in grants {
       do {
@@ -73,6 +74,8 @@ package struct ReadableStore: Sendable {
       return try open(path[...], below: root)
     case .pattern(let prefix, let suffix):
       guard path.starts(with: prefix.utf8), path.reversed().starts(with: suffix.utf8.reversed()) else { return nil }
+      // A pattern comes from a path with a placeholder, which is filled from a cell of the input. The cell alone must
+      // not make the path absolute.
       guard !prefix.isEmpty || path.first != slash else {
         throw Unreadable(cause: "a cell's path must be relative; to allow any file, write a / before the placeholder")
       }

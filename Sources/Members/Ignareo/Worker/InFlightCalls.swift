@@ -6,6 +6,7 @@ struct InFlightCalls {
   private var calls: [Int: (call: WorkerCall, lineEnd: Int)] = [:]
 
   var count: Int { calls.count }
+  /// Any one of the calls, or nil if there are none.
   var arbitrary: WorkerCall? { calls.first?.value.call }
   /// Whether any call has been cancelled or has timed out.
   var hasStopped: Bool { calls.values.contains(where: \.call.isStopped) }

@@ -4,9 +4,9 @@ internal import Messages
 /// Rate-limited calls (task attempts for a worker process) that have left the worker's queue to wait until the gate,
 /// the node's rate limiter, lets them start.
 ///
-/// Calls are grouped into lanes by key (a host or a custom string) and limit. Only one call per lane, the leader, asks
-/// the gate, and only when a process is free. If more calls were granted a start, they would pile up waiting for busy
-/// processes.
+/// Calls are grouped into lanes by rate-limit key (a host or a custom string) and limit. Only one call per lane, the
+/// leader, asks the gate for permission with its ticket, and only when a process is free. If more calls were granted a
+/// start, they would pile up waiting for busy processes.
 struct PacedCalls {
   private struct Lane: Hashable {
     let key: TaskKey

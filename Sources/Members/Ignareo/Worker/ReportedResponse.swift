@@ -27,5 +27,6 @@ struct ReportedResponse: Sendable {
     self.headers = headers
   }
 
+  /// Returns whether and when the response says that the request may be retried.
   func advice(at now: Timestamp) -> RetryAdvice { RetryAdvice(status: status, headers: headers, now: now) }
 }

@@ -12,6 +12,7 @@ extension WorkerBackend {
   /// Submits the call and waits for its outcome. Can be called from any event loop. Cancelling the Swift task stops the
   /// call.
   func outcome(of call: WorkerCall, isolation: isolated (any Actor)? = #isolation) async -> WorkerOutcome {
+    // A memory barrier that makes the backend's writes to the call visible to the thread sanitizer.
     defer { call.acquire() }
     return await withTaskCancellationHandler {
       // Capturing `isolation` gives the closure its caller's isolation, which saves two executor enqueues.

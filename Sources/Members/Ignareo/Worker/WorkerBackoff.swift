@@ -23,6 +23,7 @@ struct WorkerBackoff {
   /// - Returns: the delay before the restart.
   mutating func noteCrash(_ generator: inout SplitMix64) -> Duration {
     consecutiveCrashes += 1
+    // The exponent is capped to avoid overflow.
     return generator.jitter(upTo: min(longest, first * (1 << min(consecutiveCrashes - 1, 30))))
   }
 }

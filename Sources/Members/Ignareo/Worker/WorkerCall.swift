@@ -8,12 +8,13 @@ enum WorkerOutcome: Sendable {
   case failed(TaskFailure)
   /// The attempt was cancelled or timed out. `message` describes the state that the attempt was in.
   case stopped(mayHaveTakenEffect: Bool, message: String)
-  /// No process received the call, because a `Retry-After` has paused all tasks with the same key (usually the host).
+  /// No process received the call, because a `Retry-After` has paused all tasks with the same rate-limit key (usually
+  /// the host).
   case paused
 }
 
 /// One attempt of a task in a worker pool, including the continuation of the Swift task that awaits the outcome. The
-/// gate, mentioned below, is the node's rate and concurrency limiter.
+/// gate is the node's rate and concurrency limiter.
 ///
 /// Guarded by: the thread of the pool's loop until the call finishes, and the awaiting Swift task afterward.
 final class WorkerCall: @unchecked Sendable {
@@ -78,10 +79,12 @@ final class WorkerCall: @unchecked Sendable {
     }
   }
 
+  /// Whether the call was cancelled or timed out after it was sent to a process, and has not finished yet.
   var isStopped: Bool {
     if case .held(_, _, true) = state { true } else { false }
   }
 
+  /// Marks the call as queued at the given index.
   func wait(_ continuation: Continuation, at index: Int) { state = .waiting(continuation, index: index) }
 
   /// Marks the call as queued again, after its process exited without reading it.
@@ -93,6 +96,7 @@ final class WorkerCall: @unchecked Sendable {
 
   func park(at index: Int?) { if let continuation { state = .parked(continuation, index: index) } }
 
+  /// Marks the call as sent to `process` under the given ID.
   func hold(by process: WorkerProcess, id: Int) {
     guard let continuation else { preconditionFailure("a call was given away in the state \(state)") }
     state = .held(continuation, by: process, isStopped: false)

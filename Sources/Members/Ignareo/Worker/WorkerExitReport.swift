@@ -3,6 +3,7 @@ internal import Loop
 /// Describes how a worker process exited, in the error messages of the affected tasks.
 struct WorkerExitReport {
   let worker: String
+  /// The position of the process in its pool, starting at 1.
   let number: Int
   let pid: Int32
   let end: ProcessTermination

@@ -27,6 +27,8 @@ enum WorkerMessage {
   init(_ line: ArraySlice<UInt8>, isTruncated: Bool = false, now: @autoclosure () -> Timestamp) {
     let whole: JSONValue
     do throws(JSONError) { whole = try JSONValue.parse(line) } catch {
+      // If the line has an ID, fail that task now. A truncated line is ignored instead, because the process's exit
+      // explains the failure, unless the line is nested too deeply.
       guard error.code == .tooDeep || !isTruncated, let id = Self.id(inUnreadable: line) else {
         self = .invalid("it is not JSON: \(error)")
         return
@@ -35,6 +37,7 @@ enum WorkerMessage {
         id: id, .failure(error.code == .tooDeep ? .tooDeep("the worker's response") : Self.notJSON(error)))
       return
     }
+    // `add` lists the tasks that the response adds to the batch.
     var (id, value, error, add): (JSONValue?, JSONValue?, JSONValue?, JSONValue?)
     whole.forEachMember { key, member in
       switch key {
@@ -64,6 +67,7 @@ enum WorkerMessage {
     self = .response(id: number, result)
   }
 
+  /// Parses a `log` or `running` message. Returns nil for any other line.
   private static func progress(of id: Int, _ line: JSONValue) -> WorkerMessage? {
     if let text = line["log"]?.string {
       let isTruncated = text.utf8.count > Limits.workerLogLineBytes

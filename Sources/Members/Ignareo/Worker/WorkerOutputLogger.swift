@@ -7,6 +7,7 @@ internal import Loop
 /// Guarded by: the thread of the worker pool's loop.
 final class WorkerOutputLogger: @unchecked Sendable {
   private let worker: String
+  /// The position of the process in its pool, starting at 1.
   private let number: Int
   private let loop: EventLoop
   private let log: Log

@@ -6,8 +6,10 @@ internal import Synchronization
 /// The processes of one worker (a task type that an external command runs), and the queue of calls (task attempts) that
 /// wait for a free process.
 ///
-/// The pool runs on one event loop. Tasks on any loop can submit calls, and are resumed on their own loop. The gate is
-/// the node's rate and concurrency limiter, which applies limits per key (usually a host).
+/// The pool runs on one event loop. Tasks on any loop can submit calls, and are resumed on their own loop.
+///
+/// The gate is the node's rate and concurrency limiter, which applies limits per rate-limit key (usually a host). Only
+/// a call with a rate limit has a ticket, which is its request to the gate for permission to start.
 ///
 /// Guarded by: the thread of its loop. Entry points either run on that thread or hop to it.
 final class WorkerPool: WorkerBackend, @unchecked Sendable {
@@ -25,7 +27,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   private var queue = WorkerQueue()
   /// Calls that have left `queue` to wait for their rate limit.
   private var paced = PacedCalls()
-  /// Retries dispatch after a delay, when no free process has read its earlier input yet.
+  /// Retries dispatch after a delay, when every free process still has unread input.
   private var readTimer: LoopTimer?
   private var lastID = 0
   /// Describes the most recent crash, for the error message of calls that fail because every process keeps crashing.
@@ -77,8 +79,9 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     (running.load(ordering: .relaxed), restarts.load(ordering: .relaxed))
   }
 
-  /// Terminates the leftover descendants of a process, which `mark` identifies even if they are in another session. If
-  /// the background thread could not be started, the descendants survive until the node exits.
+  /// Terminates the leftover descendants of a process. `mark` is an environment variable that they have inherited,
+  /// which identifies them even in another session. If the background thread could not be started, the descendants
+  /// survive until the node exits.
   func endStrays(of mark: ProcessMark) {
     strayCleanupThread?.run { [gracePeriod = specification.limits.killGracePeriod] in
       StrayProcesses.terminate(with: mark, gracePeriod: gracePeriod)
@@ -107,14 +110,17 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     }
   }
 
+  /// Finishes a stopped call that was never sent to a process.
   private func drop(_ call: WorkerCall) {
     endPacing(of: call)
     call.finish(.stopped(mayHaveTakenEffect: false, message: WorkerErrorMessages.stillQueued(specification)))
+    // The next call with the same rate limit may be able to start now.
     if call.ticket != nil { loop.execute { [self] in dispatchQueuedCalls() } }
   }
 
-  /// Whether the call's rate limit lets it start now. If not, the call is parked, and queued again once it may start.
-  /// If a `Retry-After` has paused the call's key, the call finishes as `.paused`, and its task waits and resubmits.
+  /// Whether the call's rate limit lets it start now. If not, the call is parked in `paced`, and queued again once it
+  /// may start. If a `Retry-After` has paused the call's rate-limit key, the call finishes as `.paused`, and its task
+  /// waits and resubmits.
   private func mayStart(_ call: WorkerCall) -> Bool {
     guard call.gateContext?.remainingPause == nil else {
       endPacing(of: call)
@@ -122,6 +128,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
       return false
     }
     guard let ticket = call.ticket else { return true }
+    // Of the calls with the same limit, only one at a time asks the gate.
     guard paced.leads(call, ticket) else { return false }
     let isGranted = ticket.start { [weak self, weak call] in
       guard let self, let call else { return }
@@ -136,6 +143,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     if case .parked(let continuation, _) = call.state { call.wait(continuation, at: queue.prepend(call)) }
   }
 
+  /// Removes the call from `paced`, and requeues the next call that has the same rate limit.
   private func endPacing(of call: WorkerCall) { if let next = paced.remove(call) { unpark(next) } }
 
   var isIdle: Bool { callCount == 0 && paced.isEmpty }
@@ -176,6 +184,8 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
       let share = (callCount + processes.count - 1) / processes.count
       free.removeAll { $0.inFlightCount >= share }
     }
+    // A rate-limited call needs a process that keeps up with its input. A blocked process would later start its calls
+    // in one burst, and exceed the rate.
     guard call.ticket != nil, !free.isEmpty else { return free.min { $0.inFlightCount < $1.inFlightCount } }
     if let process = free.sorted(by: { $0.inFlightCount < $1.inFlightCount }).first(where: { $0.isReading() }) {
       return process
@@ -202,6 +212,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     startOnDemand()
     while let next = queue.peek(), let process = process(for: next) {
       guard let call = queue.popFirst(), mayStart(call) else { continue }
+      // The claim fails if the task has been handed back to the coordinator in the meantime.
       guard call.claim.start() else {
         stop(call)
         continue
@@ -282,6 +293,8 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     noteClosed()
   }
 
+  /// Removes the retired processes that have exited, which lets others be retired. Finishes the shutdown if no process
+  /// remains.
   func noteClosed() {
     retired.removeAll(where: \.isClosed)
     for process in processes where process.cancels.hasOverdue { retire(process) }

@@ -29,6 +29,7 @@ final class WorkerPools: Sendable {
   /// Assigns the pools to event loops round-robin, starting with the last loop, because the first loop also serves the
   /// API.
   init(_ specifications: [WorkerSpecification], python: PythonRuntime? = nil, on loops: [EventLoop], log: Log) {
+    // All pools share one rate limiter for the tasks that did not come from a coordinator.
     let gate = loops.last.map(GateContext.standalone)
     self.python = python.map { PythonPrograms($0, on: loops[loops.count - 1], log: log, ownGate: gate) }
     pools = specifications.enumerated().map { number, specification in

@@ -23,6 +23,7 @@ extension WorkerProcess {
     for call in calls.read { call.finish(outcomeOfLostCall(call, report, previousState)) }
     requeueUnread(calls.unread, report, previousState)
     // A killed process could not clean up its children, such as browsers, which would accumulate with each timeout.
+    // `mark` is the inherited environment variable that identifies them.
     if previousState.cause != nil || end.wasSignaled { pool.endStrays(of: mark) }
     restartOrClose(after: previousState, report, lost: calls.read.count)
     pool.dispatchQueuedCalls()
@@ -39,6 +40,7 @@ extension WorkerProcess {
   /// Requeues calls that the process never read, for another process or the restarted one. A call fails after too many
   /// requeues.
   private func requeueUnread(_ calls: [WorkerCall], _ report: WorkerExitReport, _ previousState: State) {
+    // Reversed, because each call goes to the front of the queue.
     for call in calls.reversed() {
       if call.isStopped {
         call.finish(.stopped(mayHaveTakenEffect: false, message: report.stoppedMessage(wasRead: false)))

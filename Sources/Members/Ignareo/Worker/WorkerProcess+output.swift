@@ -52,6 +52,7 @@ extension WorkerProcess {
     }
     child?.resumeOutput()
     guard mayStop else { return }
+    // Terminate only if a stopped call still has no response.
     if inFlight.hasStopped { terminate(.stop) } else { pool.dispatchQueuedCalls() }
   }
 
@@ -70,6 +71,7 @@ extension WorkerProcess {
       call.diagnostics = diagnostics
       abandon(call)
     case .response(let id, let result):
+      // An abandoned call was finished while the process still ran it, so its late response only frees the slot.
       guard !cancels.remove(id) else { return slotFreed() }
       guard let call = inFlight.take(id) else {
         return ignore(line, because: "this process has no task with the id \(id), or has already responded to it")
@@ -100,6 +102,7 @@ extension WorkerProcess {
     }
   }
 
+  /// Returns the task and the limits that a permit request is charged to, or nil if the task is not in flight.
   private func permitOwner(_ task: Int?) -> PermitTable.Owner? {
     guard let task else { return PermitTable.Owner(context: pool.contextWithoutTask(in: self)) }
     return inFlight[task].map {

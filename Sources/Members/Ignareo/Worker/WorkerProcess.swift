@@ -41,6 +41,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   var state = State.new
   /// The calls that have been sent to the process and have no response yet.
   var inFlight = InFlightCalls()
+  /// The calls for which a cancel message has been sent, and that the process has not responded to.
   var cancels = PendingCancels()
   private(set) lazy var permits = PermitTable(on: pool.loop) { [weak self] in self?.reply($1, to: $0) }
   private var unreadReplies = UnreadReplies()
@@ -50,6 +51,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   /// Whether the pool has replaced this process. A retired process is terminated once its remaining calls have
   /// finished.
   var isRetired = false
+  /// Splits the process's standard output into lines.
   var lines: LineSplitter
   /// The number of long output lines that are being parsed off the event loop.
   var linesBeingParsed = 0
@@ -219,6 +221,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     let timer = pool.loop.schedule(after: specification.limits.cancelGracePeriod) { [weak self] in
       guard let self else { return }
       if let call = inFlight[id] { abandon(call) }
+      // The grace period has expired. If other calls are running, let them finish before the process is terminated.
       if inFlight.count > 0 { pool.retire(self) } else { terminate(.stop) }
     }
     cancels.add(id, timer: timer)
@@ -234,6 +237,8 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     slotFreed()
   }
 
+  /// Call this when a call has ended. Dispatches queued calls, and terminates the process if only tasks that cannot be
+  /// stopped remain in it.
   func slotFreed() {
     if inFlight.count == 0, isRetired || cancels.hasOverdue { terminate(.stop) }
     pool.dispatchQueuedCalls()

@@ -54,6 +54,7 @@ final class WorkerResourceMonitor: @unchecked Sendable {
       return "used \(used.memoryBytes >> 20) MiB of memory, over the --worker-memory limit of \(limit >> 20) MiB,"
     }
     guard let limit = bounds.cpuTime else { return nil }
+    // Reset the baseline if the process is new or idle, or has responded since the last check.
     guard let known = baselines[pid], known.responseCount == process.responseCount, process.inFlightCount > 0 else {
       baselines[pid] = (process.responseCount, used.cpuTime)
       return nil

@@ -22,8 +22,9 @@ enum WorkerTask {
     return try await run(arguments, in: pool, context)
   }
 
-  /// Runs one attempt in `pool`. The attempt's `pass` is its handle on the node's rate limiter. While a `Retry-After`
-  /// pauses the task's key (usually its host), the attempt sleeps, and then submits a new call.
+  /// Runs one attempt in `pool`. The attempt's `pass` is its handle on the node's rate limiter, and `noteHold` records
+  /// why the attempt is waiting. While a `Retry-After` pauses the task's rate-limit key (usually its host), the attempt
+  /// sleeps, and then submits a new call.
   static func run(
     _ arguments: JSONValue, of program: PythonProgram? = nil, in pool: some WorkerBackend, _ context: TaskContext
   ) async throws -> JSONValue {
@@ -55,8 +56,12 @@ enum WorkerTask {
     }
   }
 
+  /// Creates the call, which represents the attempt in the pool, and connects the call to the attempt's timeout and
+  /// rate limits.
   private static func call(_ arguments: JSONValue, of attempt: TaskRun.Shared, at poolLoop: EventLoop) -> WorkerCall {
     let loop = attempt.runner.loop
+    // The timeout starts when a process gets the call, and excludes the time that its requests wait for the rate
+    // limiter.
     let call = WorkerCall(arguments) { loop.execute { attempt.begin() } }
     call.onPermitWait = { isWaiting in loop.execute { attempt.noteHeld(isWaiting) } }
     if let (line, index) = attempt.origin, let batch = line.batchID { call.origin = (batch, index) }
@@ -64,6 +69,7 @@ enum WorkerTask {
     call.gateContext = attempt.pass?.context
     call.ticket = attempt.pass?.delegateStart(to: poolLoop)
     attempt.pass?.onChange = { changed in poolLoop.execute { call.change(to: changed) } }
+    // The shared claim decides the race between starting the call and handing the task back to the coordinator.
     attempt.startClaim = call.claim
     return call
   }

@@ -6,13 +6,14 @@ internal import Loop
 final class AWSCredentialCache: Sendable {
   private struct State {
     var latest: Result<SignatureV4.Credentials, StoreSetupError>
+    /// When to refresh credentials that are still valid.
     var refreshAt = Instant.distantFuture
     var refreshedAt: Instant?
     /// Set during a refresh, which holds the semaphore's only permit. Uploads wait on the semaphore, because that wait
     /// can be cancelled.
     var refresh: (semaphore: FairSemaphore, share: FairSemaphore.Permit?)?
 
-    /// The latest credentials, unless they have expired.
+    /// The latest credentials, unless they have expired. Credentials without an expiry are always valid.
     var valid: SignatureV4.Credentials? {
       (try? latest.get()).flatMap { $0.timeLeft ?? .seconds(1) > .zero ? $0 : nil }
     }
@@ -52,6 +53,8 @@ final class AWSCredentialCache: Sendable {
     return try state.withLock { $0.latest }.get()
   }
 
+  /// Starts a refresh unless one is running, and returns a semaphore that can be acquired once the refresh has
+  /// finished.
   private func refresh(_ state: inout State) -> FairSemaphore {
     if let refresh = state.refresh { return refresh.semaphore }
     let semaphore = FairSemaphore(1)
@@ -96,6 +99,7 @@ extension SignatureV4.Credentials {
   /// parsed, the credentials are refreshed only when S3 rejects them.
   init?(fields: (String) -> String?) {
     guard let key = fields("AccessKeyId"), let secret = fields("SecretAccessKey"), !key.isEmpty, !secret.isEmpty,
+      // The key and the token go into HTTP headers, so they must be printable ASCII without spaces.
       case let token = fields("SessionToken") ?? "", (key + token).utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
     else { return nil }
     let expiry = fields("Expiration").flatMap { Timestamp(rfc3339: $0) }

@@ -2,6 +2,8 @@ internal import Net
 
 /// The base URL of an S3 bucket or of AWS STS, resolved by the same rules as in the AWS SDKs.
 struct AWSEndpoint: Sendable {
+  /// The domains of the AWS partitions other than the commercial one, by region prefix. Dual-stack endpoints serve both
+  /// IPv4 and IPv6.
   private static let partitions: [(prefix: String, domain: String, dualStack: String)] = [
     ("cn-", "amazonaws.com.cn", "api.amazonwebservices.com.cn"),
     ("eusc-", "amazonaws.eu", "api.amazonwebservices.eu"), ("us-iso-", "c2s.ic.gov", "api.aws.ic.gov"),
@@ -24,6 +26,8 @@ struct AWSEndpoint: Sendable {
     let style = settings["s3.addressing_style"]
     // A wildcard certificate does not cover a bucket name with dots.
     let labels = endpoint.scheme == "http" ? name.split(separator: ".") : [name[...]]
+    // Put the bucket in the host name (virtual-hosted style) if that is configured, or by default for AWS's own
+    // endpoints. In all other cases, the bucket goes in the path.
     if style == "virtual" || style != "path" && custom == nil, labels.allSatisfy(isLabel), !endpoint.isIPAddress {
       endpoint.host = "\(name).\(endpoint.host)"
     } else {
@@ -68,6 +72,7 @@ struct AWSEndpoint: Sendable {
     guard let url = try? WebURL(text), !url.text.contains(where: "@?#".contains) else {
       throw StoreSetupError("AWS_ENDPOINT_URL, or endpoint_url in ~/.aws, must be a URL such as https://host:port")
     }
+    // The parts are the scheme with its colon, the host, and the path segments.
     let parts = url.text.split(separator: "/")
     return AWSEndpoint(
       scheme: String(parts[0].dropLast()), host: String(parts[1]), path: parts.dropFirst(2).map { "/" + $0 }.joined())

@@ -25,6 +25,7 @@ struct AWSProfile {
           settings["\(parent.key).\(key)"] = value
         } else {
           settings[key] = value
+          // A setting without a value starts a nested block. Its key is truncated, because every nested key repeats it.
           parent = value.isEmpty ? (String(key.prefix(64)), indent) : nil
         }
       }

@@ -6,6 +6,7 @@ struct AWSSettings: Sendable {
   enum CredentialSource: Sendable {
     case keys(SignatureV4.Credentials)
     case webIdentity(WebIdentity)
+    /// The profile's `credential_process` command, split into the program and its arguments.
     case process(words: [String])
   }
 

@@ -35,6 +35,7 @@ final class CredentialProcess: ChildProcessDelegate {
     }
     let end = await withUnsafeContinuation { waiter = $0 }
     timer.cancel()
+    // The status is `unknown` if other code reaped the child first. The output alone then decides.
     guard killReason == nil, end == .exited(status: 0) || end == .unknown else {
       throw failure(killReason ?? end.description)
     }

@@ -53,6 +53,7 @@ struct WebIdentity: Sendable {
     var request = HTTPClientRequest(
       url, method: "POST", headers: ["Content-Type": "application/x-www-form-urlencoded"],
       body: .bytes(FormBody.bytes(form)))
+    // Exempts the request from the SSRF rules, because the operator configured this URL.
     request.isClusterInternal = true
     request.followsRedirects = false
     request.caBundle = caBundle

@@ -44,7 +44,8 @@ final class DirectoryStore: Store {
     let hasher = FileHasher(found.file, size: content.bytes)
     while true {
       try Task.checkCancellation()
-      // A read error yields an empty hash, which never matches, so the file is written again.
+      // A step returns nil until the hash is complete. A read error yields an empty hash, which never matches, so the
+      // file is written again.
       guard let sha256 = await writer.run(on: loop, { do { return try hasher.step() } catch { return "" } }) else {
         continue
       }
@@ -105,8 +106,11 @@ final class DirectoryStore: Store {
       self.loop = loop
     }
 
+    /// Reopens the partial file of an earlier attempt and hashes its content. Returns the offset at which the download
+    /// resumes, or nil if the download must start over.
     func recover(isRetry: Bool) async throws -> (version: RemoteVersion, offset: Int)? {
-      // An earlier attempt may have run in another process that shares the directory.
+      // A retry always checks the disk, because the earlier attempt may have run in another process that shares the
+      // directory.
       guard isRetry || staged.mayHavePartial, let partial = try await onWriter({ try $0.recover() }) else { return nil }
       while staged.size < partial.offset {
         try Task.checkCancellation()

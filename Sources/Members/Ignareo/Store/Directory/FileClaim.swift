@@ -1,8 +1,9 @@
 internal import CLinux
 internal import Loop
 
-/// An extended attribute that records which download has adopted an existing file that has no owner. (The owner
-/// identifies the request that saved a file. A file loses its owner when it is copied, for example.)
+/// An extended attribute that records which download has adopted an existing file that has no owner. The owner is
+/// another attribute, which identifies the request that saved the file. A file loses its owner when it is copied, for
+/// example.
 ///
 /// Several downloads with identical content may report the same file as their result. The file is then marked as
 /// shared, and none of them may replace it.

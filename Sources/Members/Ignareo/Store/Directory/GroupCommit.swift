@@ -46,6 +46,7 @@ final class GroupCommit: Sendable {
       Result {
         let complete = try entry.staged.finish(entry.tail)
         files.add(complete.file)
+        // `tag` records in an extended attribute which request saved the file, and returns false if it cannot.
         return (complete, try Publisher.tag(complete))
       }
     }
@@ -74,6 +75,7 @@ final class GroupCommit: Sendable {
       if wasMoved { staged.didPublish() } else { staged.close(keepingPartial: false) }
       return SavedFile(path: path, bytes: written.complete.size, sha256: written.complete.sha256)
     } catch let error as FileError {
+      // The error message names the preferred path.
       let path = staged.target.path.candidates[0]
       switch error.code {
       case ENOTDIR, ELOOP: throw TaskFailure.badSavePath("'\(path)' leads through a file or a symbolic link")

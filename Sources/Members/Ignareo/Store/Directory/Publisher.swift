@@ -4,9 +4,11 @@ internal import Fetch
 internal import Loop
 internal import Net
 
-/// Renames the finished, synced downloads of one group commit from the staging directory to their final paths. A
-/// download may replace only a file that it owns, which means that the same request saved the file earlier. All calls
-/// block.
+/// Renames a group of finished, synced downloads from the staging directory to their final paths. All calls block.
+///
+/// A download's path is either explicit or derived from its URL. A derived path has fallback names with a hash suffix,
+/// in case the plain name is taken. A download may replace only a file that it owns, which means that the same request
+/// saved the file earlier.
 ///
 /// The owner is stored in an extended attribute of the file. On file systems without extended attributes, an empty
 /// marker file records the owner instead. The marker's name is a hash of the owner, the path and the content, so the
@@ -27,6 +29,7 @@ struct Publisher {
   private static let markerDirectory = "\(SavePath.reservedPrefix)-owners"
 
   private let root: Directory
+  /// The most recently opened directory, which the next file is likely to share.
   private var lastDirectory: (path: [String], directory: Directory)?
   /// The directories that have new entries and must be synced.
   private var changedDirectories = SyncGroup()
@@ -48,6 +51,7 @@ struct Publisher {
 
   /// Moves the file to the first usable name of its target, unless a file with identical content is already there.
   ///
+  /// - Parameter isTagged: the result of `tag`. If false, marker files record the owner.
   /// - Returns: the path in the store, and whether the staged file was moved there.
   mutating func publish(_ complete: StagedFile.Complete, isTagged: Bool) throws -> (path: String, wasMoved: Bool) {
     let path = complete.target.path
@@ -58,7 +62,8 @@ struct Publisher {
     if let fallbackIndex = names.indices.dropFirst().last(where: { Directory.exists(names[$0], in: directory) }) {
       names.insert(names.remove(at: fallbackIndex), at: 0)
     }
-    // Skip a name that other downloads of the job also derive, unless a file with that name already exists here.
+    // Skip a name that other downloads of the job also derive, because one of them may use it on another node. The name
+    // is still tried if such a file already exists here.
     if let shared = complete.target.sharedName, !Directory.exists(shared, in: directory) {
       names.removeAll { $0 == shared }
     }
@@ -85,6 +90,8 @@ struct Publisher {
     let directory = existingDirectory(of: target)
     for name in target.path.knownNames.reversed() {
       guard let directory, let (file, size) = Self.regularFile(name, in: directory) else { continue }
+      // A file without an owner attribute belongs to the download if it is a copy of a cached version, or if a marker
+      // file says so.
       let isOwn =
         Self.owner(of: file).map(target.owner.owns)
         ?? (Self.isCopy(file, size: size, of: target)
@@ -97,7 +104,7 @@ struct Publisher {
   }
 
   /// Returns the download's earlier file and its path in the store, if the file has the given size. A file without an
-  /// owner (a copied file, for example) also qualifies, and is claimed for the download.
+  /// owner (a copied file, for example) also qualifies, and a `FileClaim` records that this download has adopted it.
   func file(at target: SaveTarget, size: Int) -> (file: File, path: String)? {
     guard let directory = existingDirectory(of: target) else { return nil }
     for name in target.path.knownNames.reversed() {
@@ -146,6 +153,7 @@ struct Publisher {
       // URL with the same content owns through a marker.
       return .own(markers: [])
     }
+    // A file of another size cannot be identical, so its hash is needed only to look for marker files.
     guard size == complete.size || !isTagged, let sha256 = Self.sha256(of: file, size: size) else { return .foreign }
     let markers = isTagged ? [] : markers(of: name, complete.target, sha256: sha256)
     guard markers.isEmpty else { return .own(markers: markers) }
@@ -154,8 +162,8 @@ struct Publisher {
     return .identical
   }
 
-  /// Whether the file matches a version in this download's response cache entry, and no other download has claimed the
-  /// file.
+  /// Whether the file has the content of a response that is cached for this download, and no other download has adopted
+  /// the file.
   private static func isCopy(_ file: File, size: Int, of target: SaveTarget) -> Bool {
     let hashes = target.cachedContents.filter { $0.bytes == size }.map(\.sha256)
     return !hashes.isEmpty && FileClaim(on: file).isAvailable(to: target.owner)

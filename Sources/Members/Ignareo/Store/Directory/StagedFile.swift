@@ -68,6 +68,7 @@ final class StagedFile: @unchecked Sendable {
 
   // MARK: Writing
 
+  /// Makes the next write start the file from the beginning, as the given version of the remote file.
   func begin(_ version: RemoteVersion) { newVersion = version }
 
   func append(_ block: [UInt8]) throws(FileError) {
@@ -86,6 +87,7 @@ final class StagedFile: @unchecked Sendable {
     let sha256: String
   }
 
+  /// Writes the last bytes, and verifies the expected checksum if there is one.
   func finish(_ tail: [UInt8]) throws -> Complete {
     let file = try write(tail, isLast: true)
     let sha256 = digest.finish()
@@ -98,8 +100,10 @@ final class StagedFile: @unchecked Sendable {
   /// Call this after the file has been moved out of the staging directory.
   func didPublish() { opened = nil }
 
+  /// Closes and deletes the file. With `keepingPartial`, a file that can be resumed is not deleted.
   func close(keepingPartial: Bool) {
     guard let file = opened.take(), !(keepingPartial && hasResumeRecord) else { return }
+    // Keep the file open, and therefore locked, until it has been deleted.
     withExtendedLifetime(file) {
       removeResumeRecord()
       try? Directory.removeFile(file.name)
@@ -115,6 +119,7 @@ final class StagedFile: @unchecked Sendable {
     return opened
   }
 
+  /// Creates or empties the file, and writes a resume record if the download is worth resuming.
   private func restart(_ version: RemoteVersion, isResumable: Bool) throws(FileError) {
     let isResumable = isResumable && version.validator != nil && version.length ?? .max >= StoreLimits.minResumableBytes
     if opened == nil, isResumable, let file = try area.lockPartial(key) {

@@ -95,6 +95,7 @@ final class StagingArea: Sendable {
     try? Directory.removeEmpty(path)
   }
 
+  /// Deletes one file, unless it is recent and resumable. Throws if the file is locked, which means that it is in use.
   private func sweep(_ name: String, key: String) throws(FileError) {
     let file = try File(name, [.readWrite, .nonBlocking, .noFollow])
     let age = time(nil) - Int(try file.status().modified.components.seconds)

@@ -17,7 +17,8 @@ final class KeyRegistry: Sendable {
   /// Reserves a derived key for `target`. Call this before looking the key up in S3, or the lookup may miss another
   /// upload's write.
   ///
-  /// - Returns: false if an upload of another URL has already claimed the key.
+  /// - Returns: false if an upload of another URL has already claimed the key. Always true for an explicit path, which
+  ///   needs no claim.
   func claim(_ key: String, for target: SaveTarget) -> Bool {
     guard target.path.isDerived, target.path.candidates.contains(key) else { return true }
     return claims.withLock { claims in

@@ -31,13 +31,15 @@ final class MultipartUpload: @unchecked Sendable {
   }
 
   /// Chooses the object key. If the name is derived from the URL, returns the first candidate that is available or
-  /// holds this download's earlier object. An explicit path is refused only if it holds another download's object of a
-  /// different length.
+  /// holds this download's earlier object. An explicit path that holds another download's object is refused only if the
+  /// lengths differ, because the content may still turn out to be identical.
   private static func chooseKey(for target: SaveTarget, length: Int?, _ client: S3Client) async throws -> String {
     for path in try await S3KeyState.candidates(for: target, client) {
+      // The claim keeps this process's other uploads from choosing the same key.
       let isClaimed = client.store.keys.claim(path, for: target)
       switch try await S3KeyState.lookUp(at: path, for: target, client) {
       case .own: return path
+      // `hidden` means that S3 refused the lookup, which is how AWS may report a missing key.
       case .free, .hidden: if isClaimed { return path }
       case .foreign(let occupant): if !target.path.isDerived, length == nil || occupant.length == length { return path }
       }
@@ -55,6 +57,7 @@ final class MultipartUpload: @unchecked Sendable {
       let query = "partNumber=\(parts.count + 1)&\(query)"
       let response = try await client.send(part.request(key: key, query: query))
       parts.append((response.headers["etag"] ?? "", part.md5))
+      // Keep the part's memory reserved until S3 has accepted the part.
       withExtendedLifetime(part) {}
     }
   }
@@ -68,6 +71,7 @@ final class MultipartUpload: @unchecked Sendable {
       "<Part><PartNumber>\($0 + 1)</PartNumber><ETag>\(S3Document.escaped($1.etag))</ETag></Part>"
     }
     let body = Array("<CompleteMultipartUpload>\(list.joined())</CompleteMultipartUpload>".utf8)
+    // The ETag of a multipart object is the MD5 of its parts' MD5s, followed by the number of parts.
     let etag = Digest.md5(parts.flatMap { $0.md5 ?? [] }).map { "\(Digest.hex($0))-\(parts.count)" }
     let commit = S3Commit(
       request: S3Store.Request(method: "POST", key: key, query: query, body: body), sha256: sha256, etag: etag,

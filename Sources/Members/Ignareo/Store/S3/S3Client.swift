@@ -43,12 +43,15 @@ struct S3Client: Sendable {
         let document = S3Document(response.body)
         let code = document.errorCode
         if response.status / 100 == 2, code == nil, element.map({ document[$0] != nil }) ?? true { return response }
+        // If the response shows that the bucket is in another region, switch to that region and retry.
         let actual = response.headers["x-amz-bucket-region"] ?? document["Region"] ?? region
         if tries < StoreLimits.maxS3Tries, store.adopt(region: actual, insteadOf: region) { continue }
         failure = self.failure(status: response.status, code: code ?? "", request)
+        // A transient error on a write is retried even if the caller tolerates its status.
         if tolerated.contains(response.status), !request.isWrite || !failure.isRetryable { return response }
-        // Reload the credentials once after an error that needs an operator, such as rejected credentials. A 400 for
-        // HEAD counts too, because it may mean an expired token and has no body with an error code.
+        // Reload the credentials once after an error that needs an operator (`pausesBatch`), such as rejected
+        // credentials. A 400 for HEAD counts too, because it may mean an expired token and has no body with an error
+        // code.
         if failure.pausesBatch || request.method == "HEAD" && response.status == 400,
           !exchange(&hasReloaded, with: true)
         {

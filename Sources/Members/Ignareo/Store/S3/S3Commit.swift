@@ -36,17 +36,21 @@ struct S3Commit {
   /// - Parameter onAlreadyStored: called if the write is skipped because the object already has this content.
   func run(onAlreadyStored: () async -> Void = {}) async throws -> Outcome {
     let keys = client.store.keys
-    // Many URLs may derive the same key. Only the upload that has claimed the key in this process, or the owner of the
-    // existing object, needs to wait for exclusive access.
+    // Many URLs may derive the same key. If another upload in this process has reserved the key, give up without
+    // waiting for the lock, unless this download owns the existing object. Only an owned object has an `etag`.
     if !keys.claim(request.key, for: target), !isMultipart, try await lookUp().etag == nil { return .taken }
     return try await keys.exclusively(request.key) { try await write(onAlreadyStored) }
   }
 
+  /// Writes the object. If the server refuses a conditional header although the object has not changed, tries again
+  /// with weaker conditions.
   private func write(_ onAlreadyStored: () async -> Void) async throws -> Outcome {
     var conditions = client.store.conditions(for: request.method)
     var key = try await lookUp()
     var isUploadGone = false
     for _ in 0..<Self.maxTries {
+      // `hidden` means that S3 refused the HEAD, so an object may exist. Without `If-None-Match`, a write could replace
+      // that object, so repeat the lookup and fail if it is refused again.
       if key == .hidden, !conditions.protectsNewKeys { key = try await lookUp(mayBeHidden: false) }
       if isSatisfied(by: key, ignoringMetadata: isUploadGone) {
         await onAlreadyStored()
@@ -67,6 +71,7 @@ struct S3Commit {
       // An earlier try may have completed the upload, even though its response was lost.
       isUploadGone = isMultipart && status == 404
       guard key == earlier else { continue }
+      // Both the HEAD and the write were rejected, so the conditional headers are probably not the cause.
       if key == .hidden, status == 400, code != "NotImplemented" {
         throw client.failure(status: status, code: code ?? "", request)
       }
@@ -79,9 +84,12 @@ struct S3Commit {
   private func isSatisfied(by key: S3KeyState, ignoringMetadata: Bool) -> Bool {
     switch key {
     case .free, .hidden: false
+    // Another owner's identical object is reused, except by a PUT with a name derived from the URL, which can try a
+    // fallback name instead.
     case .foreign(let occupant): (isMultipart || !target.path.isDerived) && occupant.has(sha256: sha256, etag: etag)
-    // The metadata includes the owner. An object that was saved without credentials and is adopted by an account must
-    // be rewritten with the new owner, or the next account would adopt it as well.
+    // The metadata must match too, because it names the owner. When a download with credentials takes over an object
+    // that was saved without any, it must record itself as the owner, or a download with other credentials could take
+    // the object as well.
     case .own(let occupant):
       occupant.has(sha256: sha256, etag: etag)
         && (ignoringMetadata || metadata.allSatisfy { occupant.headers[$0.key] == $0.value })

@@ -32,8 +32,9 @@ enum S3KeyState: Equatable {
       headers[S3KeyState.sha256Header] == sha256 || etag.filter { $0 != "\"" } == expected
     }
 
-    /// Whether the object has the given content. An object from a multipart upload has no SHA-256 metadata. Such an
-    /// object matches if it has the same length and was written after the content was first seen.
+    /// Whether the object has the content of a cached response. An object from a multipart upload has no SHA-256
+    /// metadata. Such an object matches if it has the same length and was written after the content was first
+    /// downloaded.
     func has(_ content: FileContent) -> Bool {
       if let sha256 = headers[S3KeyState.sha256Header] { return sha256 == content.sha256 }
       guard length == content.bytes, let firstSeen = content.firstSeen,

@@ -36,6 +36,7 @@ final class S3Store: Store {
 
   init(_ location: String) throws(StoreSetupError) {
     let segments = Self.segments(location.dropFirst("s3://".count))
+    // Each label of the bucket name allows the same characters as a region, because both become part of a host name.
     guard let bucket = segments.first, bucket.split(separator: ".").allSatisfy({ AWSSettings.isRegion(String($0)) }),
       !segments.contains("."), !segments.contains("..")
     else { throw StoreSetupError("\(location) is not of the form s3://bucket/prefix") }
@@ -90,6 +91,7 @@ final class S3Store: Store {
       request.method, path: path, query: request.query, headers: request.headers.merging(["host": host]) { $1 },
       payloadHash: payloadHash, at: WallClock.now)
     for (name, value) in headers { result.headers.add(name, value) }
+    // Exempts the request from the SSRF rules, because the operator configured this endpoint.
     result.isClusterInternal = true
     result.followsRedirects = false
     result.caBundle = settings.caBundle

@@ -22,8 +22,10 @@ final class S3Upload: Destination, @unchecked Sendable {
   private let client: S3Client
   /// The version of the remote file that the next write starts. Non-nil from `begin` until the first write.
   private var newVersion: RemoteVersion?
+  /// The size in bytes that the server has announced, if any.
   private var length: Int?
   private var metadata: [String: String] = [:]
+  /// The number of bytes received so far.
   private var size = 0
   private var digest = Digest()
   private var buffer: [UInt8] = []
@@ -36,7 +38,8 @@ final class S3Upload: Destination, @unchecked Sendable {
     self.client = client
   }
 
-  /// All parts but the last have the same size, as Cloudflare R2 requires.
+  /// All parts but the last have the same size, as Cloudflare R2 requires. The size grows with the file, so that the
+  /// file fits in S3's maximum number of parts.
   private var partBytes: Int { max(StoreLimits.minPartBytes, (length ?? 0) / StoreLimits.maxParts + 1) }
 
   /// Never resumes, because a new attempt cannot continue the SHA-256 of the parts that are already in S3.
@@ -62,8 +65,10 @@ final class S3Upload: Destination, @unchecked Sendable {
     }
   }
 
+  /// Uploads the last bytes (`tail`), and makes the object visible.
   func publish(_ tail: [UInt8]) async throws -> SavedFile {
     try await restartIfNeeded()
+    // A file that arrives in one piece is already in memory, so it skips the memory reservation.
     if size == 0, tail.count <= partBytes {
       buffer = tail
       size = tail.count
@@ -75,6 +80,7 @@ final class S3Upload: Destination, @unchecked Sendable {
     try target.verify(sha256: sha256)
     try await multipart?.add(last)
     let path = if let multipart { try await multipart.complete(sha256: sha256) } else { try await put(last, sha256) }
+    // Release the object keys that this upload has reserved against other uploads in this process.
     client.store.keys.releaseClaims(of: target)
     return SavedFile(path: path, bytes: size, sha256: sha256)
   }
@@ -103,6 +109,7 @@ final class S3Upload: Destination, @unchecked Sendable {
   private static func contentHeaders(of version: RemoteVersion) -> [String: String] {
     var headers: [String: String] = [:]
     let type = version.contentType?.split { $0 == " " || $0 == "\t" }.joined(separator: " ") ?? ""
+    // Use the full media type if it is short, printable ASCII. If not, try the type without its parameters.
     headers["content-type"] = [type, String(type.prefix { $0 != ";" && $0 != " " })].first { text in
       text.contains("/") && text.utf8.count <= 255 && text.utf8.allSatisfy { $0 >= 0x20 && $0 < 0x7f }
     }
@@ -112,6 +119,7 @@ final class S3Upload: Destination, @unchecked Sendable {
     return headers
   }
 
+  /// Empties the buffer into a part, which is hashed off the event loop.
   private func takePart() async -> S3Part {
     let bytes = exchange(&buffer, with: [])
     let share = reservation.take()
@@ -126,6 +134,8 @@ final class S3Upload: Destination, @unchecked Sendable {
     try await multipart?.add(await takePart())
   }
 
+  /// Uploads the file with a single PUT, to the first candidate key that does not belong to another download.
+  ///
   /// - Returns: the key of the object.
   private func put(_ part: S3Part, _ sha256: String) async throws -> String {
     defer { withExtendedLifetime(part) {} }

@@ -22,6 +22,7 @@ struct SignatureV4 {
   func sign(
     _ method: String, path: String, query: String, headers: [String: String], payloadHash: String, at now: Timestamp
   ) -> [(key: String, value: String)] {
+    // The format is `20130524T000000Z`.
     let time = String(now.rfc3339.prefix(19).filter { $0 != "-" && $0 != ":" }) + "Z"
     var headers = headers
     headers["x-amz-date"] = time

@@ -28,10 +28,12 @@ struct WriteConditions: Sendable, Equatable {
     if !isReplacing {
       protectsNewKeys = protectsNewKeys && !isUnsupported
     } else if isUnsupported || status == 412 {
+      // Try the ETag without quotes next, unless a 501 says that the header is not implemented at all.
       match = match == .quoted && status != 501 ? .unquoted : .unsupported
     }
   }
 
+  /// Keeps only the support that both values have.
   mutating func restrict(to other: WriteConditions) {
     protectsNewKeys = protectsNewKeys && other.protectsNewKeys
     match = min(match, other.match)
