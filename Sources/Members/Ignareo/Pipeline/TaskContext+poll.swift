@@ -16,6 +16,7 @@ extension TaskContext {
       if let value = value() { return value }
       run.shared.noteHeld(true)
       defer { run.shared.noteHeld(false) }
+      // Records why the task is waiting, for the progress reports to its coordinator.
       run.shared.pass?.noteHold(.backoff)
       try await sleep(pause)
       pause = min(pause * 2, Self.longestPollPause)

@@ -26,7 +26,8 @@ final class Visit: Sendable {
   /// result includes.
   let readsCookies: Bool
   let traversal: Traversal?
-  /// Set if the request checks a link to another site.
+  /// Set if the request checks a link to another site. It holds that site's URL origin and the settings of the crawl
+  /// that found the link.
   let otherSite: (origin: String, crawl: CrawlPlan)?
 
   init(

@@ -76,12 +76,13 @@ final class Attempt: @unchecked Sendable {
   let record: TaskRecord
   let typeName: String
   let prepared: PreparedTask
+  /// The number of this attempt, starting at 1.
   let number: Int
   let timeout: Duration
   /// The task's repeatability (idempotency) as its submitter declared it, or nil if the submitter did not.
   let declaredRepeatable: Bool?
   let attemptsLeft: Int
-  /// Takes the attempt through the node's rate and concurrency limits. Nil for a task that no coordinator sent.
+  /// The attempt's ticket for the node's rate and concurrency limits. Nil for a task that no coordinator sent.
   let pass: TaskPass?
   /// The index of the pool's runner that runs this attempt.
   let runnerIndex: Int
@@ -136,6 +137,7 @@ final class Attempt: @unchecked Sendable {
       case .waiting, .starting, .skipped, .abandoned, .finished: nil
       }
     return begin.map { begin in
+      // An attempt with a `start_at` time begins early to prepare. That preparation is not run time.
       let begin = min(now, max(begin, remarks.notBefore))
       return AttemptSpan(begin: begin, end: now, held: heldSince.map { begin - $0 } ?? .zero, remarks: remarks)
     }
@@ -165,9 +167,11 @@ struct AttemptRemarks: Sendable {
   var notBefore = Instant.zero
   /// The longest delay past a scheduled time, over the task's `start_at` and all of its `wait_until` steps.
   private(set) var lateMilliseconds: Double?
+  /// The number of times that steps of a flow (a multi-step task) were retried within this attempt.
   var stepRetries = 0
   /// The tasks that this attempt adds to its batch. Set only if the attempt succeeded.
   var additions: TaskAdditions?
+  /// The details that a worker process reported, if such a process ran the task.
   var worker: WorkerReport?
   var warnings: TaskWarnings?
 

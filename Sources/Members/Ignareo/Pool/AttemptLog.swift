@@ -54,6 +54,7 @@ package final class AttemptLog: Sendable {
     case .error(let failure):
       let mayRunAgain = failure.isRetryable || failure.isAccessDenied || failure.pausesBatch
       if mayRunAgain, !failure.mayHaveTakenEffect { return append { $0.member("no_effect", index) } }
+      // A failure is logged as a result only if the task is unsafe to repeat and the connection was not lost.
       guard failure.code != .lost, !(attempt.declaredRepeatable ?? attempt.prepared.isRepeatable) else { return }
       let error = JSONValue.writing { failure.write(into: &$0) }
       result("error", "error", error.setting("may_have_executed", to: .bool(failure.mayHaveTakenEffect)))

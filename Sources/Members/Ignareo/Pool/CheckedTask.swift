@@ -24,6 +24,7 @@ package final class CheckedTask: Sendable {
   package let deadline: Duration?
   /// How long after its registration the task may begin.
   package let delay: Duration
+  /// The maximum number of attempts.
   package let attempts: Int
   package let isRepeatable: Bool
   /// The task's repeatability (idempotency) as its submitter declared it, or nil if the task type decides.
@@ -59,6 +60,7 @@ package final class CheckedTask: Sendable {
     var prepared: PreparedTask
     if let arguments = fields.args, Secrets.areUsed(in: arguments.bytes) {
       guard let secrets else { throw Self.noSecrets }
+      // A flow's arguments are a template with placeholders of its own.
       prepared = try secrets.prepare(arguments, isTemplate: typeName == FlowTask.type.name) {
         filled throws(TaskFailure) in try Self.prepare(type, filled, compiler)
       }
@@ -72,11 +74,13 @@ package final class CheckedTask: Sendable {
     key = fields.key
     meta = fields.meta?.detached
     var host = prepared.authority.map { TaskKey(authority: $0) }
+    // The key `@host` means "limit by the task's host". If preparation found no host, read it from the arguments.
     if host == nil, fields.key == "@host" || typeName == FlowTask.type.name {
       host = FetchKind.host(type: typeName, args: fields.args).map { TaskKey(writtenHost: $0) ?? TaskKey($0.utf8) }
     }
     policy = TaskPolicy(key: fields.key, host: host, limit: fields.limit, priority: Int8(fields.priority ?? 0))
     timeout = fields.timeoutSeconds.map(Duration.init(secondsClamped:)) ?? prepared.timeout ?? type.timeout
+    // A task with a `start_at` time begins slightly early, so that it can open its connection in advance.
     let untilStart = fields.startAt.map { WallClock.now.duration(to: $0) - StartTime.leadTime }
     deadline = fields.deadlineSeconds.map(Duration.init(secondsClamped:))
     delay = max(fields.delaySeconds.map(Duration.init(secondsClamped:)) ?? .zero, untilStart ?? .zero)

@@ -2,8 +2,8 @@ internal import Clockwork
 internal import Loop
 internal import Synchronization
 
-/// A queue of the tags of a group of concurrent Swift tasks, in the order in which the tasks end. A single consumer
-/// takes the tags one at a time.
+/// A queue that reports which of a group of child tasks have ended, in the order in which they end. Each task is
+/// identified by a tag, an integer that the consumer chooses. A single consumer takes the tags one at a time.
 ///
 /// One object observes the whole group, so each task needs only two words of storage for it.
 ///

@@ -8,9 +8,9 @@ internal import Net
 /// Runs task attempts on one event loop. An attempt stays on that loop from start to end. The runner reports progress
 /// to the node's `TaskPool`, and delivers all reports of one loop iteration together.
 ///
-/// Before an attempt begins, it may wait for the gate (which enforces rate and concurrency limits, and which the
-/// attempt accesses through its `pass`). The attempt may then be held, which means that it waits for a connection or a
-/// worker process. Neither wait counts toward the attempt's timeout.
+/// Before an attempt begins, it may wait for the gate, which enforces the node's rate and concurrency limits. The
+/// attempt's `pass` is its ticket for the gate. The attempt may then be held, which means that it waits for a
+/// connection or a worker process. Neither wait counts toward the attempt's timeout.
 ///
 /// Guarded by: the loop's thread. Each entry point asserts that it runs there, or hops there.
 package final class LoopRunner: @unchecked Sendable {
@@ -19,7 +19,9 @@ package final class LoopRunner: @unchecked Sendable {
   let log: Log
   private let http: HTTPClientConfiguration
   let workers: WorkerPools
+  /// The directories and S3 buckets for downloads and uploads.
   let stores: Stores
+  /// The node's OAuth 2 access tokens.
   let tokens: TokenCache
   let breakers: CircuitBreakers
   private let attemptLog: AttemptLog?
@@ -39,7 +41,8 @@ package final class LoopRunner: @unchecked Sendable {
   @exclusivity(unchecked) private var waiting = StartLines<AttemptRun>()
   private var startingCount = 0
   @exclusivity(unchecked) private var reports: [AttemptReport] = []
-  /// Attempts that may still be held, in the order in which they started to wait.
+  /// Attempts that may still be held, in the order in which they started to wait, each with the callback for its
+  /// reports.
   @exclusivity(unchecked) private var heldAttempts = FIFO<(Attempt, @Sendable ([AttemptReport]) -> Void)>()
   private var holdTimer: LoopTimer?
   private var openClient: HTTPClient?
@@ -64,7 +67,7 @@ package final class LoopRunner: @unchecked Sendable {
     self.cleanupTimeout = cleanupTimeout
   }
 
-  /// Whether the node's `ResultWindow` is full, which means that coordinators have yet to acknowledge too many results.
+  /// Whether coordinators have yet to acknowledge so many results that the node applies backpressure.
   var isCongested: Bool { http.isCongested?() == true }
 
   /// The loop's HTTP client, created on first use. All tasks on the loop share its connections.
@@ -110,8 +113,8 @@ package final class LoopRunner: @unchecked Sendable {
     return false
   }
 
-  /// Records that this loop has started a shard's attempt or queued it at the gate. Notifies the pool once that is true
-  /// of all attempts of the shard that were sent to loops.
+  /// Records that this loop has picked up a shard's attempt, by starting it or queuing it at the gate. Notifies the
+  /// pool once the loops have picked up all attempts that they received from that shard.
   private func notePickedUp(_ attempt: Attempt, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) {
     guard attempt.pass != nil, !attempt.isPickedUp else { return }
     attempt.isPickedUp = true
@@ -183,6 +186,7 @@ package final class LoopRunner: @unchecked Sendable {
     guard case .starting(let run) = attempt.phase else { return false }
     defer { notePickedUp(attempt, reportTo: delivery) }
     guard attempt.prepared.waitsForSlot else {
+      // The gate can still defer the start. The attempt is then launched again later.
       if let pass = attempt.pass, pass.isLimited,
         !pass.start(orRetry: { [self] in launch(AttemptRun(attempt, self, delivery)) })
       {
@@ -206,6 +210,7 @@ package final class LoopRunner: @unchecked Sendable {
       scheduleHoldCheck(after: Limits.heldReportDelay)
     }
     run.shared.whenBegun = { [self] in
+      // An HTTP task logs its start only here, when its request is about to be sent.
       if let attemptLog, FetchKind(type: attempt.typeName) != nil { attemptLog.recordStart(of: attempt) }
       switch attempt.phase {
       case .held(let run): begin(attempt, run, reportTo: delivery)
@@ -307,6 +312,7 @@ package final class LoopRunner: @unchecked Sendable {
   /// continues.
   func handBack(_ attempt: Attempt, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) {
     switch attempt.phase {
+    // Another loop has already started the attempt, so it is too late to withdraw it.
     case .held(let run) where run.shared.startClaim?.withdraw() == false: break
     case .waiting, .starting, .held: stop(attempt, .requested, reportTo: delivery)
     case .running, .skipped, .cleaningUp, .abandoned, .finished: break
@@ -320,6 +326,7 @@ package final class LoopRunner: @unchecked Sendable {
       attemptLog.recordEnd(of: attempt, outcome, span)
     }
     attempt.pass?.leave()
+    // A failure during an outage of the target host is excused, so it does not use up one of the task's attempts.
     let outcome = attempt.pass?.isExcused == true ? outcome.excused : outcome
     let span = attempt.spanUntilNow
     switch attempt.phase {
@@ -370,6 +377,7 @@ package final class LoopRunner: @unchecked Sendable {
     return await backgroundThread.run(on: loop) { Self.outcome(of: value) }
   }
 
+  /// Redacts the attempt's secrets in the outcome, and warns if that changed the data.
   @inline(never)
   private func masked(_ outcome: TaskOutcome, of attempt: TaskRun.Shared, isLarge: Bool) async -> TaskOutcome {
     let work: @Sendable () -> (TaskOutcome, Bool) = { [masks = attempt.masks, ignoresURL = attempt.hasSecretInURL] in
@@ -386,6 +394,8 @@ package final class LoopRunner: @unchecked Sendable {
 
   /// Fails the task if its value is too large or too deeply nested. The receiver could not parse such a value, and
   /// would reject the whole line of the result stream that contains it.
+  ///
+  /// - Parameter isShallow: whether the task type guarantees the depth limit, so that the value need not be scanned.
   private static func outcome(of value: JSONValue, isShallow: Bool = false) -> TaskOutcome {
     if value.bytes.count > Limits.maxValueBytes { return .error(.tooLarge(valueBytes: value.bytes.count)) }
     if !isShallow, value.isNested(deeperThan: Limits.maxValueDepth) { return .error(.tooDeep("the task's value")) }

@@ -7,6 +7,7 @@ package struct NodeLoad: Sendable {
   package var capacity: Int
   package var running: Int
   package var queued: Int
+  /// The number of tasks that have succeeded since the node started.
   package var done: Int
   package var failed: Int
   package var ratePerSecond: Double

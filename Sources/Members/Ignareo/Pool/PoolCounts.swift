@@ -57,5 +57,6 @@ struct PoolCounts {
     }
   }
 
+  /// Counts a shard's task that could not start on this node.
   mutating func noteUnfit(_ failure: TaskFailure) { unfit[failure.code, default: 0] += 1 }
 }

@@ -17,7 +17,8 @@ struct ShardSecrets: Sendable {
   }
 
   /// Prepares a task with the secrets substituted for its placeholders. The secrets are masked in the task's result,
-  /// and in any error from the preparation.
+  /// and in any error from the preparation. `isTemplate` is true for the arguments of a flow (a multi-step task), which
+  /// have placeholders of their own.
   func prepare(
     _ arguments: JSONValue, isTemplate: Bool, with prepare: (JSONValue) throws(TaskFailure) -> PreparedTask
   ) throws(TaskFailure) -> PreparedTask {

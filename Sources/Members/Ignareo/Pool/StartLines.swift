@@ -3,8 +3,8 @@ internal import Loop
 internal import Messages
 internal import Synchronization
 
-/// Identifies a line (a FIFO queue) of tasks that wait to start, and holds the data that those tasks share. Each shard
-/// has one line, and the tasks that clients register directly with this node share another.
+/// Identifies a group of tasks that wait to start in FIFO order, and holds the data that those tasks share. Each shard
+/// is one group, and the tasks that clients register directly with this node form another.
 final class StartLine: Sendable {
   /// The name of the coordinator that sent the shard. Nil for directly registered tasks.
   let sender: String?
@@ -18,6 +18,7 @@ final class StartLine: Sendable {
   /// The number of attempts that were sent to event loops, and that the loops have not yet started or queued for a rate
   /// or concurrency limit.
   private let inTransit = Atomic<Int>(0)
+  /// Whether `watchStarts()` has requested a report that is still outstanding.
   private let isWatched = Atomic<Bool>(false)
 
   init(
@@ -34,6 +35,7 @@ final class StartLine: Sendable {
   /// Whether the event loops have picked up all attempts that were sent to them.
   var isPickedUp: Bool { inTransit.load(ordering: .acquiring) == 0 }
 
+  /// Records that the pool has sent an attempt to an event loop.
   func noteHandedOut() { inTransit.add(1, ordering: .relaxed) }
 
   /// Records that a loop has picked up an attempt, and returns whether that was the last attempt in transit.
@@ -48,13 +50,15 @@ final class StartLine: Sendable {
   }
 }
 
-/// A fair queue of tasks that wait to start, with one line for each shard.
+/// A fair queue of tasks that wait to start. It contains one FIFO queue for each group, such as a shard.
 ///
-/// Senders (coordinators) are served round-robin, so that no coordinator has to wait until another's queue is empty.
-/// Within one sender, a new line gets priority once, for a few tasks, and then moves to the back of the old lines. As a
-/// result, the shard of a small batch does not wait for that of a large batch, and the results of a large shard arrive
-/// together instead of trickling in. This is the scheduling of FQ-CoDel (RFC 8290, section 4.2), with tasks instead of
-/// bytes. Unlike in FQ-CoDel, old lines get every second turn, so that new lines cannot starve them.
+/// Senders (coordinators) are served round-robin, so that no coordinator has to wait until another's tasks have all
+/// started. Within one sender, a new queue gets priority once, for a few tasks, and then moves to the back of the old
+/// queues. As a result, the shard of a small batch does not wait for that of a large batch, and the results of a large
+/// shard arrive together instead of trickling in.
+///
+/// This is the scheduling of FQ-CoDel (RFC 8290, section 4.2), with tasks instead of bytes. Unlike in FQ-CoDel, old
+/// queues get every second turn, so that new queues cannot starve them.
 struct StartLines<Element> {
   private final class Line {
     let id: StartLine
@@ -67,11 +71,11 @@ struct StartLines<Element> {
     let name: String?
     var newLines = FIFO<Line>()
     var oldLines = FIFO<Line>()
-    /// The line that is being served.
+    /// The queue that is being served.
     var currentLine: Line?
     /// How many more elements `currentLine` may dequeue in this turn.
     var remainingInTurn = 0
-    /// Whether the most recently selected line came from `newLines`.
+    /// Whether the most recently selected queue came from `newLines`.
     var wasNew = false
 
     init(_ name: String?) { self.name = name }
@@ -83,7 +87,7 @@ struct StartLines<Element> {
   private var senders = FIFO<Sender>()
   private var byName: [String?: Sender] = [:]
   private var lines: [ObjectIdentifier: Line] = [:]
-  /// The line of the most recently appended element, cached because the next element usually joins the same line.
+  /// The queue of the most recently appended element, cached because the next element usually joins the same queue.
   private var latestLine: Line?
   /// How many more elements the first sender may dequeue in this turn. Zero between turns.
   private var remainingInTurn = 0
@@ -134,6 +138,7 @@ struct StartLines<Element> {
 
   private mutating func line(of sender: Sender) -> Line {
     if let line = sender.currentLine { return line }
+    // Alternate between new and old queues while there are both.
     sender.wasNew = sender.oldLines.isEmpty || !sender.wasNew && !sender.newLines.isEmpty
     guard let line = sender.wasNew ? sender.newLines.popFirst() : sender.oldLines.popFirst() else {
       preconditionFailure("a sender without a line waits")
@@ -143,6 +148,7 @@ struct StartLines<Element> {
     return line
   }
 
+  /// Counts one element toward the sender's turn, and moves on to the next sender when that turn is over.
   private mutating func passTurn(_ sender: Sender) {
     remainingInTurn = remainingInTurn == 0 ? Limits.startsPerCoordinator - 1 : remainingInTurn - 1
     guard remainingInTurn == 0 || sender.isEmpty else { return }

@@ -119,8 +119,8 @@ package final class TaskPool: @unchecked Sendable {
     guard registry[.queued].first != nil else { return }
     var taken = slotsInUse.reduce(0, +)
     var outboxes: [[Attempt]] = runners.map { _ in [] }
-    // The last shard that was found not to be congested. No results are written during this call, so the check need not
-    // be repeated for each task of that shard.
+    // The last shard that was found not to be congested (its coordinator keeps up with reading the results). No results
+    // are written during this call, so the check need not be repeated for each task of that shard.
     var uncongestedShard: ShardRun?
     while taken < capacity, let record = nextQueued() {
       if case .shard(let shard, _) = record.owner, shard !== uncongestedShard {
@@ -147,8 +147,10 @@ package final class TaskPool: @unchecked Sendable {
     let leastLoaded = slotsInUse.indices.min { slotsInUse[$0] < slotsInUse[$1] }!
     guard let task = record.draft?.policy, let host = task.host else { return leastLoaded }
     let home = Int(host.hash >> 33) % runners.count
+    // The host's own loop may be up to a quarter busier than the least loaded loop, plus a constant allowance.
     if slotsInUse[home] <= slotsInUse[leastLoaded] * 5 / 4 + Limits.maxLoopImbalance { return home }
     guard case .shard(let shard, _) = record.owner else { return leastLoaded }
+    // One loop can handle a host with a low rate or concurrency limit, however many of its tasks wait.
     let limit = shard.policy.limit(of: task)
     let isLight =
       limit.ratePerSecond ?? .infinity <= Limits.oneLoopRate || limit.concurrency ?? .max <= Limits.oneLoopConcurrency
@@ -172,6 +174,7 @@ package final class TaskPool: @unchecked Sendable {
     record.attemptsBegun += 1
     record.type.attempts += 1
     slotsInUse[loopIndex] += 1
+    // A pass is the attempt's ticket for the node's rate and concurrency limits. Only a shard's tasks have one.
     var pass: TaskPass?
     if case .shard(let shard, let index) = record.owner {
       shard.startLine.noteHandedOut()
@@ -265,6 +268,7 @@ package final class TaskPool: @unchecked Sendable {
   private func note(_ span: AttemptSpan, of record: TaskRecord) {
     record.type.note(run: span.duration)
     record.remarks = span.remarks
+    // The retry of a step in a flow (a multi-step task) uses up an attempt too.
     record.attemptsBegun += span.remarks.stepRetries
     guard record.firstStart == nil else { return }
     record.firstStart = span.begin
@@ -272,6 +276,7 @@ package final class TaskPool: @unchecked Sendable {
     record.type.note(queued: span.begin - record.acceptedAt)
   }
 
+  /// Only directly registered tasks are retried here. A shard's task is retried by its coordinator.
   private func mayRetry(_ record: TaskRecord, _ failure: TaskFailure) -> Bool {
     guard case .node = record.owner, let draft = record.draft else { return false }
     return failure.isRetryable && record.attemptsBegun < draft.attempts
@@ -281,6 +286,7 @@ package final class TaskPool: @unchecked Sendable {
   private func backOff(_ record: TaskRecord, _ failure: TaskFailure) {
     record.lastFailure = failure
     let backoffDelay = Self.backoff.pause(afterFailures: record.attemptsBegun, using: &generator)
+    // Obey `Retry-After`, and add a little jitter so that tasks do not all retry at once.
     let pause = failure.retryAfter.map { $0 + backoffDelay / 10 } ?? backoffDelay
     wait(record, for: pause)
   }
@@ -313,6 +319,7 @@ package final class TaskPool: @unchecked Sendable {
     case .shard(let shard, let index):
       registry.remove(record)
       record.state = .ended(result)
+      // Only a task that is handed back to its coordinator without having started is reported as not begun.
       let hasBegun = record.firstStart != nil || !record.isHandedBack
       shard.ended(
         index, result, startedAt: record.firstStart, held: record.held, hasBegun: hasBegun, remarks: record.remarks)

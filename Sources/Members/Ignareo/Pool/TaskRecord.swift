@@ -33,12 +33,15 @@ package final class TaskRecord: @unchecked Sendable {
   package let id: UUIDv7
   /// The task's position in registration order. IDs cannot provide that order within one millisecond.
   let serial: Int
+  /// The metrics of the task's type.
   let type: TaskTypeCounts
+  /// The task's `id`, which the submitter chose.
   let name: String?
   let meta: JSONValue?
   /// The size that the task counts toward the pool's byte budget until it ends.
   let bytes: Int
   let owner: Owner
+  /// The time of registration on the wall clock. `acceptedAt` is the same moment on the monotonic clock.
   let createdAt: Timestamp
   let acceptedAt: Instant
 
@@ -85,7 +88,7 @@ package final class TaskRecord: @unchecked Sendable {
     attemptsBegun = attemptsBefore
   }
 
-  /// The start queue that all directly registered tasks share.
+  /// The group in which all directly registered tasks queue to start.
   private static let ownLine = StartLine(sender: nil)
 
   var startLine: StartLine {
@@ -110,6 +113,7 @@ package final class TaskRecord: @unchecked Sendable {
 /// The outcome and timing of a finished task, as reported to its submitter.
 package struct TaskEnding: Sendable {
   package let outcome: TaskOutcome
+  /// When the task ended, on the monotonic clock. `finishedAt` is the same moment on the wall clock.
   package let endedAt: Instant
   package let finishedAt: Timestamp
   /// The time from registration to the first start, or to the end if the task never started.

@@ -50,10 +50,12 @@ class TaskRun: PooledJob, @unchecked Sendable {
 
     /// The number of active waits that do not count toward the timeout, such as responses that wait for memory.
     private var activeWaitCount = 0
+    /// When `activeWaitCount` last changed.
     private var heldSince = Instant.zero
+    /// The total duration of such waits up to `heldSince`.
     private var heldBefore = Duration.zero
 
-    /// Records the start (true) or the end (false) of a wait that does not count toward the timeout.
+    /// Pauses the timeout (true) or resumes it (false). Calls can be nested, and must be balanced.
     func noteHeld(_ isHeld: Bool) {
       let now = MonotonicClock.now
       if activeWaitCount > 0 { heldBefore += now - heldSince }
@@ -80,7 +82,8 @@ class TaskRun: PooledJob, @unchecked Sendable {
       remarks.warnings = warnings
     }
 
-    /// Identifies the task's shard and its index in the batch, for logging.
+    /// The group (the shard) that the task belongs to, and the task's index in its batch. Nil for a task that no
+    /// coordinator sent.
     var origin: (line: StartLine, index: UInt32)?
     /// Nil unless the task belongs to a batch to which running tasks can add more tasks.
     var batch: ShardBatch?
@@ -237,6 +240,8 @@ class TaskRun: PooledJob, @unchecked Sendable {
 }
 
 extension TaskRun.Shared: TransferObserver {
+  /// Pauses the timeout while a request waits in one of the HTTP client's queues, and records the reason for progress
+  /// reports.
   func transferWaitDidChange(from old: RequestWait?, to new: RequestWait?) {
     if (old == nil) != (new == nil) { noteHeld(new != nil) }
     switch new {
@@ -247,8 +252,9 @@ extension TaskRun.Shared: TransferObserver {
     }
   }
 
-  /// Begins the attempt when its first request leaves the HTTP client's queues. If the gate has paused the task's key
-  /// by then, the request is withdrawn, so that it does not occupy a connection slot that other keys need.
+  /// Begins the attempt when its first request leaves the HTTP client's queues. If a `Retry-After` pause applies to the
+  /// task's rate-limit key by then, the request is withdrawn, so that it does not occupy a connection slot that other
+  /// keys need.
   func transferMayStart() -> Bool {
     guard whenBegun != nil else { return true }
     if let pass, pass.remainingPause != nil {

@@ -29,8 +29,8 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
   /// The rate limiter for tasks that no coordinator sent.
   private let ownGate: GateContext?
   private var entries: [PythonProgram: Entry] = [:]
-  /// On a local cluster, the hash of the most recently received code. Its processes keep running while idle, because
-  /// they hold the code's global variables.
+  /// If the node serves only the client program that started it, the hash of the most recently received code. That
+  /// code's processes keep running while idle, because they hold its global variables.
   private var latestCode: String?
   /// Pools that are shutting down. A pool is removed once its processes have exited.
   private var closing: [ObjectIdentifier: WorkerPool] = [:]
@@ -62,9 +62,11 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
     guard !isClosed, let program = call.program else {
       return continuation.resume(returning: .failed(TaskFailure(.rejected, "the node is shutting down")))
     }
+    // There is no pool if the maximum number of programs is running and all of them are busy.
     pool(for: program, firstCall: call)?.submit(call, continuation) ?? waiting.append((call, continuation))
   }
 
+  /// Cancels a call. A call without a pool is only marked, and ends when it is submitted again.
   func stop(_ call: WorkerCall) { call.program.flatMap { entries[$0] }?.pool.stop(call) ?? call.markStopped() }
 
   private func pool(for program: PythonProgram, firstCall: WorkerCall) -> WorkerPool? {
@@ -97,6 +99,7 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
     return pool
   }
 
+  /// Quotes an argument for the shell.
   private static func quoted(_ word: String) -> String {
     "'" + word.unicodeScalars.map { $0 == "'" ? #"'\''"# : String($0) }.joined() + "'"
   }

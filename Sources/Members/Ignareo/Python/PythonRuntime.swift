@@ -44,6 +44,7 @@ struct PythonRuntime: Sendable {
     arguments.forEachMember { key, value in
       switch key {
       case "code": code = value.string
+      // An attachment is a pickled function. The empty string makes a value that is not a string fail the check below.
       case "attachment": attachment = value.string ?? ""
       case "engine": engine = value.string.flatMap(PythonProgram.Engine.init)
       default: break

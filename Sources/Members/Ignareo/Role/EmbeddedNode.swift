@@ -24,6 +24,7 @@ package final class EmbeddedNode: Sendable {
       targets: rules.isEmpty ? nil : TargetGuard(rules), stores: configuration.stores,
       attemptLog: configuration.attemptLog, log: log)
     _ = try service.listen(.inProcess(port: port))
+    // The endpoints for cluster membership respond with 404, because this node is not in a cluster.
     let absent = { (exchange: HTTPExchange) in exchange.respond(.notFound(exchange.request.path)) }
     service.serve(
       NodeAPI.ProcessHooks(

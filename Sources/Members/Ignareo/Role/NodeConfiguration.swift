@@ -92,6 +92,7 @@ package struct NodeConfiguration: Sendable {
   /// make the node join a cluster.
   package init(tuning flags: ScannedFlags) throws(UsageError) {
     // One core is left to the embedded coordinator and the command itself.
+    // The default for `--loops` comes first, so that a value from the user overrides it.
     let arguments =
       ["--loops=\(min(max(1, Self.cores - 1), 4))"]
       + Self.tuningDeclarations.flatMap { flag in flags.values(flag.name).map { "--\(flag.name)=\($0)" } }

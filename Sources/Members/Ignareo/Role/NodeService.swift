@@ -25,6 +25,7 @@ package final class NodeService: @unchecked Sendable {
   package var onSlownessChange: ((Bool) -> Void)?
   /// Whether the API is unauthenticated and bound to a non-loopback address.
   var isExposedUnauthenticated = false
+  /// A random number by which coordinators detect that this process has restarted or stalled.
   private var process = ProcessIdentity()
   /// The value that was last passed to `onSlownessChange`.
   private var isReportedSlow = false
@@ -33,6 +34,7 @@ package final class NodeService: @unchecked Sendable {
   /// - Parameters:
   ///   - loops: the event loops that run tasks. The first loop also serves the API.
   ///   - connectionsPerHost: the maximum number of concurrent requests to one host and port, across all loops.
+  ///   - grace: how long a shard waits for its coordinator to reconnect.
   package convenience init(
     loops: [EventLoop], capacity: Int, types: TaskTypes, connectionsPerHost: Int = Limits.connectionsPerHost,
     memory: Int = .max, grace: Duration? = nil, targets: TargetGuard? = nil, stores: Stores = Stores(),
@@ -61,6 +63,7 @@ package final class NodeService: @unchecked Sendable {
     http.targetGuard = targets
     http.prefersReuse = true
     http.bodyBudget = BodyBudget(total: min(Limits.maxInFlightBodyBytes, memory / 4))
+    // Limits the size of the results that coordinators have yet to acknowledge.
     let window = ResultWindow(limit: Limits.resultWindowBytes * max(2, loops.count))
     http.isCongested = { window.isFull }
     var shards = shards

@@ -18,7 +18,8 @@ enum SocketResponse {
     message("cancelled") { write(record, into: &$0, withState: true) }
   }
 
-  /// The result of a task, in the same format as `GET /tasks/{id}`.
+  /// The result of a task, in the same format as `GET /tasks/{id}`. The message consists of the returned slices, in
+  /// order.
   static func result(_ record: TaskRecord) -> [ArraySlice<UInt8>] {
     var writer = JSONWriter()
     return record.parts(of: &writer) { writer, value in

@@ -151,6 +151,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
     push()
   }
 
+  /// Sends buffered results for as long as the client keeps up.
   private func push() {
     while !isHandlingMessage, socket.isOpen, !socket.isCongested, let record = waiting.popFirst() {
       heldBytes -= record.waitingBytes

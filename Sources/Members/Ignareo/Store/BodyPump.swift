@@ -19,6 +19,7 @@ final class BodyPump: @unchecked Sendable {
   private var transfer: HTTPTransfer?
   private var slot: FairSemaphore.Permit?
   private var buffer: [UInt8] = []
+  /// The capacity to reserve for `buffer`. It allows for the read that takes the buffer past the block size.
   private var expectedBytes = 0
   /// The operation in progress: a write, or the wait for a slot.
   private var pendingOperation: Task<Void, Never>?
@@ -87,6 +88,8 @@ final class BodyPump: @unchecked Sendable {
     return try await destination.publish(tail)
   }
 
+  /// Starts a write if a block is full or the memory budget is exceeded. Pauses the transfer if the budget is exceeded,
+  /// or if the previous write is still in progress.
   private func advance() {
     let isOverBudget =
       !buffer.isEmpty && Self.totalBufferedBytes.load(ordering: .relaxed) > StoreLimits.maxBufferedBytes

@@ -17,9 +17,11 @@ enum FileKind {
     // Skip leading whitespace and a UTF-8 byte order mark, and convert ASCII letters to lowercase.
     let text = start.drop { $0 <= 0x20 || [0xEF, 0xBB, 0xBF].contains($0) }.map { $0 &- 0x41 < 26 ? $0 | 0x20 : $0 }
     let root = Self.skippingProlog(text[...])
+    // Whether the document's first tag is `tag`, and not just a tag whose name starts the same way.
     func opens(_ tag: [UInt8]) -> Bool {
       root.starts(with: tag) && root.dropFirst(tag.count).prefix(1).allSatisfy { $0 <= 0x20 || $0 == UInt8(ascii: ">") }
     }
+    // 0x1F 0x8B is the magic number of gzip. Text contains no control character below the tab (0x09).
     self =
       if start.isEmpty {
         .empty

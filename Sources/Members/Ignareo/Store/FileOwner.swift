@@ -4,12 +4,14 @@ internal import HTTP
 internal import Messages
 
 /// Identifies a download across runs by hashes of its request. The owner is stored with the downloaded file, so that a
-/// later download replaces its own file and no other.
+/// later download replaces its own file and no other. The hashes are persisted, so their computation must never change.
 ///
 /// One URL may serve a different file to each account. A secret in a header or in the URL is therefore identified by
-/// its name, not its value. A rotated key keeps its files, and two different keys never share a file. If the download
-/// belongs to a job (a set of tasks with an ID that is stable across runs), the values of the job's credentials are
-/// ignored too. The hashes are persisted, so their computation must never change.
+/// its name, not its value. Files thus keep their owner when a secret is rotated, and secrets with different names
+/// never share a file.
+///
+/// If the download belongs to a job (a set of tasks with an ID that is stable across runs), the values of the job's
+/// credentials are ignored too.
 final class FileOwner: Sendable {
   /// The properties of a request that distinguish one download from another.
   private struct Traits: Equatable {
@@ -23,7 +25,7 @@ final class FileOwner: Sendable {
     /// The names of the secrets, the client certificate and the login that the request uses.
     var account: [String]
 
-    /// The hash without `account`. Release bcc77c34 stored this hash as the owner.
+    /// The hash without `account`. An older release (bcc77c34) stored this hash as the owner.
     var anonymous: String { Digest.identifier(method, url, (fields.sorted() + users).joined(separator: "\n"), body) }
 
     /// The hash including `account`. Its prefix, which appears in file names, comes from `anonymous`, so a file keeps
@@ -58,6 +60,7 @@ final class FileOwner: Sendable {
     if case .oauth2(let client) = request.authorization { exact.users[1] = client.account }
     if let certificate = request.clientCertificate { exact.account.append(certificate) }
     exact.account += Self.account(of: request.login)
+    // `general` describes the same request without the values of its credentials.
     var general = exact
     general.url = Self.masked(url, masks)
     general.account += Self.names(in: url, masks)
@@ -117,6 +120,8 @@ final class FileOwner: Sendable {
 
   private static func account(of login: LoginCookies?) -> [String] { login.map { ["login \($0.account ?? "")"] } ?? [] }
 
+  /// Returns the headers, except `User-Agent`, as lines to hash. For a header in `omitting`, only its name and its
+  /// Basic user name count.
   private static func fields(_ headers: HTTPHeaders, _ masks: [SecretMask], omitting: [String] = []) -> [String] {
     headers.all.compactMap { name, value in
       let lowercased = name.lowercased()
@@ -141,6 +146,7 @@ final class FileOwner: Sendable {
     return String(decoding: pair.prefix { $0 != UInt8(ascii: ":") }, as: UTF8.self)
   }
 
+  /// Returns the text in a form that does not depend on the values of the secrets in it.
   private static func masked(_ text: String, _ masks: [SecretMask]) -> String {
     masks.reduce(text) { $1.identity(of: $0) }
   }

@@ -16,6 +16,7 @@ struct RemoteVersion: Sendable, Equatable {
   func isContinued(by headers: HTTPHeaders, at offset: Int) -> Bool {
     guard let validator, let range = ContentRange(headers), range.first == offset else { return false }
     guard length == nil || range.total == length else { return false }
+    // A validator in quotes is an ETag. Any other validator is a date.
     if validator.hasPrefix("\"") { return headers["etag"] == validator }
     // A response to `If-Range` may omit the date.
     return headers["last-modified"] ?? validator == validator

@@ -23,6 +23,7 @@ struct SaveTarget: Sendable {
         isMarkdown: isMarkdown)
     } catch { throw TaskFailure(.badArguments, "/save/path \(error.reason)", pointer: "/save/path") }
     self.owner = owner
+    // `isDerived` means that the name comes from the URL. `plainName` is that name without a hash suffix.
     sharedName = path.isDerived ? path.plainName.flatMap { save.sharedNames.contains($0) ? $0 : nil } : nil
     sha256 = save.sha256.map { String($0.prefix(128).lowercased().filter { $0 != " " }.trimmingPrefix("sha256:")) }
     if let sha256, sha256.utf8.count != 64 || !sha256.utf8.allSatisfy("0123456789abcdef".utf8.contains) {

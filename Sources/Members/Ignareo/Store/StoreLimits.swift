@@ -17,8 +17,8 @@ enum StoreLimits {
   static let resumeBackoff = Backoff(first: .milliseconds(100), longest: .seconds(2), factor: 4, jitter: .equal)
   /// The number of leading bytes from which a file's type is detected.
   static let sniffedBytes = 1_024
-  /// The default size limit for a decompressed file, given its compressed length. It prevents a small response from
-  /// filling the disk.
+  /// The default size limit for a decompressed file: 200 times its compressed length, clamped to between 64 MiB and 4
+  /// GiB. It prevents a small response from filling the disk.
   static func maxDecompressedBytes(from length: Int?) -> Int {
     min(4 << 30, max(64 << 20, 200 * min(length ?? .max, 1 << 30)))
   }
@@ -29,6 +29,7 @@ enum StoreLimits {
   static let rehashStepBytes = 8 << 20
   /// Writeback to disk is started after each multiple of this many bytes, so that the final sync has little left to do.
   static let writebackBytes = 8 << 20
+  /// How long an unfinished download's partial file is kept for a later attempt to resume.
   static let partialRetentionSeconds = 7 * 86_400
   /// The minimum interval between scans for stale partial files.
   static let sweepInterval = Duration.seconds(3_600)

@@ -46,8 +46,10 @@ final class StoreSink: ReplaySink {
   private let markdownFile: MarkdownFile?
   private let buffer: BufferSink
   private let fetcher: Fetcher
+  /// Writes the received bytes to `destination`, with backpressure.
   private let pump: BodyPump
   private let meter = DownloadMeter()
+  /// The validator (ETag or date) and the length of the remote file that is being saved.
   private var version = RemoteVersion(validator: nil, length: nil)
   /// How many bytes of `version` have been received.
   private var offset = 0
@@ -126,6 +128,7 @@ final class StoreSink: ReplaySink {
       // Even if the request for the remainder got no response, the retry must run on this node, which has the partial
       // file.
       if hasSaved { failure.hadResponse = true }
+      // A stall is a request that gets no further into the file than any earlier request did.
       (furthest, stalls) = offset > furthest ? (offset, 0) : (furthest, stalls + 1)
       guard stalls <= StoreLimits.maxStalledResumes, shouldResume(after: failure) else { throw failure }
       guard stalls > 0 else { continue }
@@ -225,6 +228,9 @@ final class StoreSink: ReplaySink {
 
   func use(of head: HTTPClientResponse.Head) -> HTTPClientRequest.BodyUse { buffer.use(of: head) }
 
+  /// Handles a response from the cache, and returns false if the body must be requested from the server instead.
+  ///
+  /// - Parameter isWhole: whether the response includes its entire body.
   func replay(_ response: HTTPClientResponse, isWhole: Bool) async throws -> Bool {
     if response.status / 100 != 2 {
       verdict = .skipped
@@ -250,6 +256,7 @@ final class StoreSink: ReplaySink {
     return true
   }
 
+  /// Returns the existing file, if it already has the content that the cache knows for this response.
   private func unchangedFile() async throws -> SavedFile? {
     guard let content = fetcher.cache?.knownContent else { return nil }
     try check.target.verify(sha256: content.sha256)
@@ -259,6 +266,8 @@ final class StoreSink: ReplaySink {
   // MARK: Receiving
 
   func bodyDestination(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyDestination {
+    // `route.use` is what happens to the body in memory: it is `kept` whole, `truncated` to a limit, only `counted`, or
+    // `dropped`. In addition, `route.tee` passes the bytes to the store.
     var route = BodyDestination(buffer.use(of: head))
     if head.status / 100 != 2 {
       verdict = isResuming && Self.rejectsRange(head.status) ? .mismatched : .skipped
@@ -286,15 +295,18 @@ final class StoreSink: ReplaySink {
     return route
   }
 
+  /// Starts saving the body from its first byte, and decides whether it is decompressed and whether it can be resumed.
   private func begin(_ head: HTTPClientResponse.Head, _ route: inout BodyDestination) -> Verdict {
     let isPartial = head.status == 206 && mayUseRanges
     if isPartial, ContentRange(head.headers)?.first != 0 {
       return .failed(TaskFailure.badResponse("\(request.host) sent a range that was not requested"))
     }
     let encoding = SavedEncoding(head, name: check.target.path.names[0])
+    // An archive is not a page, so the task does not need its first bytes in memory.
     if encoding == .archive, head.mediaType != "text/html", route.use == .truncated { route.use = .counted }
     let isRead = route.use == .kept || route.use == .truncated
     route.decompresses = encoding != .plain && isRead || decompresses(encoding)
+    // Request the file again with libcurl's decompression enabled, if the request can be repeated.
     if route.decompresses, cannotDecompress(head) {
       if enableDecompression() { return .mismatched }
       route.decompresses = isRead
@@ -316,6 +328,8 @@ final class StoreSink: ReplaySink {
     return .saving
   }
 
+  /// Prepares to receive an HTML page for conversion to Markdown. The request starts over if the response is only the
+  /// remainder of the page, or if decompression must be enabled first.
   private func convert(_ head: HTTPClientResponse.Head, _ route: inout BodyDestination) -> Verdict {
     route.decompresses = true
     return head.status == 206 && isResuming || cannotDecompress(head) && enableDecompression()
@@ -335,6 +349,7 @@ final class StoreSink: ReplaySink {
     return true
   }
 
+  /// Continues the download with a 206 response, or starts over if that range does not continue the saved bytes.
   private func resume(_ head: HTTPClientResponse.Head) -> Verdict {
     guard version.isContinued(by: head.headers, at: offset), let total = ContentRange(head.headers)?.total,
       !decompresses(SavedEncoding(head, name: check.target.path.names[0]))
@@ -350,6 +365,8 @@ final class StoreSink: ReplaySink {
     return .saving
   }
 
+  /// Returns whether a body with this encoding is saved decompressed. In a crawl that mirrors a site, an ambiguous
+  /// encoding counts as compression for the transfer. A range that the task requested is saved as it arrives.
   private func decompresses(_ encoding: SavedEncoding) -> Bool {
     (encoding == .transfer || encoding == .unknown && check.isMirror) && !request.headers.contains("range")
   }

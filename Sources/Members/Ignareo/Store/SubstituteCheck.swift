@@ -61,8 +61,10 @@ struct SubstituteCheck {
     return failure
   }
 
+  /// Throws or warns if the body is an HTML page although the file's name does not end in `.html` or `.htm`.
   private func checkForPage(_ head: HTTPClientResponse.Head, _ start: [UInt8]) async throws {
     let isLabeledHTML = head.mediaType == "text/html"
+    // As a cheap first test, the body must be labeled as HTML, or its first visible ASCII character must be `<`.
     guard isLabeledHTML || start.first(where: { (0x21..<0x80).contains($0) }) == UInt8(ascii: "<"),
       case let targetExtension = Self.fileExtension(of: target.path.names[0]), targetExtension != "html",
       targetExtension != "htm",
@@ -71,13 +73,16 @@ struct SubstituteCheck {
     let expectsData = Self.dataExtensions.contains(targetExtension)
     let isMisnamed = expectsData && kind == .html
     let earlier = try await store.start(ofFileAt: target, context).map(FileKind.init)
+    // Whether the page is a substitute depends on the type of the file that it would replace.
     let isWrong =
       switch earlier {
       case .media: true
-      // The earlier file may be a page too, because release bcc77c34 saved compressed pages without decompressing them.
+      // The earlier file may be a page too, because an older release (bcc77c34) saved compressed pages without
+      // decompressing them.
       case .gzip: expectsData || head.headers["content-encoding"] == nil
       case .text: isMisnamed
       case .html, .empty, nil:
+        // The earlier file proves nothing, so require a redirect from the data file's URL to a URL of another type.
         isMisnamed && Self.fileExtension(of: request.url) == targetExtension
           && Self.fileExtension(of: head.url) != targetExtension
       }

@@ -24,6 +24,7 @@ struct CookieLayer: FetchLayer {
     /// The request's own URL, if that is a start URL.
     var ownURL: String?
 
+    /// Whether the jar has all the cookies, so that the request can be sent with no further steps.
     var isComplete: Bool { ownURL == nil && urls.allSatisfy(jar.isFilled) && pendingURLs.allSatisfy(jar.isFilled) }
   }
 
@@ -49,7 +50,9 @@ struct CookieLayer: FetchLayer {
     for url in refill.urls where url != refill.ownURL {
       fillError = try await fill(jar, from: url, like: request) ?? fillError
     }
+    // This request is for a start URL, so its own response can fill the jar.
     if let url = refill.ownURL, jar.claim(url, at: MonotonicClock.now) == .granted {
+      // A nil outcome leaves the URL for another task to claim.
       var outcome: SharedCookieJar.Claim?
       defer { jar.release(url, as: outcome) }
       let response = try await next.send(&request, into: sink)
@@ -63,6 +66,7 @@ struct CookieLayer: FetchLayer {
     if let fillError { try report(fillError, despite: response) }
     guard !pending.isEmpty, Self.mayLackCookie(response) else { return response }
     for url in pending { _ = try await fill(jar, from: url, like: request) }
+    // Repeating the request can help only if some response has set a cookie.
     return jar.hasReceived ? try await next.send(&request, into: sink) : response
   }
 
@@ -81,6 +85,7 @@ struct CookieLayer: FetchLayer {
     return response.headers["location"].flatMap { ParsedURL($0, base: source) }?.hasSameOrigin(as: source) == true
   }
 
+  /// Waits until no other task is requesting `url`. A result of `granted` means that this task must request it.
   private func claim(_ url: String, in jar: SharedCookieJar) async throws -> SharedCookieJar.Claim {
     try await context.poll {
       let claim = jar.claim(url, at: MonotonicClock.now)

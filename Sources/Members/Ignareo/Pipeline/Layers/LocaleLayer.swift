@@ -21,6 +21,7 @@ struct LocaleLayer: FetchLayer {
   private func retry(_ request: inout HTTPClientRequest, after response: HTTPClientResponse, into sink: any BodySink)
     async throws -> HTTPClientResponse
   {
+    // `need` estimates how likely this page is to need the reserved cookies.
     guard case let need = cookies.reservedNeed, need != .unlikely else { return response }
     // Most such responses are dead links and ordinary redirects, whose results must not depend on a locale. So until
     // the site is known to need the cookies, test them in a separate request first.

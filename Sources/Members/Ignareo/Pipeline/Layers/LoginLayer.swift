@@ -34,9 +34,11 @@ struct LoginLayer: FetchLayer {
   private func check(_ response: HTTPClientResponse, to request: HTTPClientRequest, with cookies: (any CookieSource)?)
     async throws
   {
+    // A denial is a sign of an expired login, such as a 401, a redirect to a login page or a password field.
     let redirected = LoginDenial(request, like: originalRequest, response)
     let hasForm = redirected == nil && !login.hasFormEverywhere && PasswordField.isIn(response)
     guard let denial = hasForm ? .passwordField : redirected ?? notFound(response, with: cookies) else {
+      // Remember the pages that opened normally, so that a later check can request them again.
       if response.head.isPage || response.status == 304, !response.wasRedirected { openedPages?.add(request.url) }
       return warnIfSentBack(response, request)
     }
@@ -45,6 +47,10 @@ struct LoginLayer: FetchLayer {
       openedPages: openedPages,
       context: context, next: next, suspectedAt: MonotonicClock.now)
     let event = "\(request.method) \(URLTarget.forDisplay(request.url)) \(denial.cause)"
+    // The verdict is `unknown` if the other pages proved nothing, `unavailable` if they gave no usable response, and
+    // `doubtful` if only one page suggests an expired login.
+    // The denial is `conventional` for a 401 or a redirect to a login page, `suspicious` for a response that may not be
+    // the requested page, `ordinary` for a 403 or a write that leads to the home page, and `missing` for a 404.
     switch (try await verifier.verdict(on: denial, to: request), denial.kind) {
     case (.alive, _), (.unknown, .missing), (.unknown, .ordinary), (.unavailable, .ordinary): break
     case (.unavailable, .missing):
@@ -83,6 +89,7 @@ struct LoginLayer: FetchLayer {
     return (cookies as? CrawlCookies)?.reservedNeed == .proven ? nil : .notFound
   }
 
+  /// The crawl's record of the pages that opened normally. Nil outside a crawl.
   private var openedPages: OpenedPages? { if case .crawl(let pages) = visit?.traversal { pages } else { nil } }
 
   /// Returns a page that opened earlier, which can be requested again to check the login.

@@ -15,7 +15,10 @@ struct OAuthLayer: FetchLayer {
   func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
     let (response, token) = try await sendWithToken(request, into: sink)
     let isRefused = response.status == 401
+    // The pause limits how often rejected tokens are replaced.
     if isRefused, let pause = source.pause(afterRefusalOf: token) { try await context.sleep(pause) }
+    // `record` returns whether a new token is worth trying. A redirected request other than a GET is not repeated,
+    // because the server may already have acted on it.
     guard source.record(token, isRefused: isRefused), !response.wasRedirected || request.method == "GET" else {
       return response
     }
@@ -38,6 +41,7 @@ struct OAuthLayer: FetchLayer {
     while true {
       let use = TokenUse(
         try await source.token(like: originalRequest, context), mayWithdraw: withdrawn < Self.maxWithdrawals)
+      // The HTTP client calls this just before it sends the request. Returning nil withdraws the request.
       request.authorizationProvider = {
         guard use.proceeds(with: source.current(renewingLike: originalRequest, on: runner)) else { return nil }
         if !shared.masks.contains(use.token.mask) { shared.masks.append(use.token.mask) }

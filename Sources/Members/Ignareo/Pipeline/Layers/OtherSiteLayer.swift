@@ -18,11 +18,13 @@ struct OtherSiteLayer: FetchLayer {
     var status: Int?
   }
 
+  /// The URL origin (scheme, host and port) of the external site.
   let origin: String
   let crawl: CrawlPlan
   let context: TaskContext
   let next: any FetchLayer
 
+  /// Each batch has its own circuit breaker for each origin. `group` identifies the batch.
   private var key: CircuitBreakers.Key { .init(batch: context.run.shared.pass?.group ?? 0, origin: origin) }
 
   func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
@@ -30,6 +32,7 @@ struct OtherSiteLayer: FetchLayer {
     // Time out before the attempt does, because the attempt's timeout would fail the task.
     let timeouts = [request.timeout, context.run.timeout.map { $0 * 0.9 }, CrawlLimits.otherSiteTimeout]
     request.timeout = timeouts.compactMap(\.self).min()
+    // An external site's 429 or outage must not slow down the crawl's own adaptive rate limit.
     context.run.shared.pass?.feedsAdaptiveLimit = false
     var outcome = CircuitBreaker.Outcome.other
     defer { finish(outcome) }
@@ -55,12 +58,13 @@ struct OtherSiteLayer: FetchLayer {
       if case .refused(let own) = admission { cause = own }
     }
     guard let cause else { return }
+    // Marks the attempt as begun, because no request will do so.
     context.run.shared.begin()
     throw Obstacle(cause: "not requested, because \(cause)")
   }
 
-  /// Reports the outcome to the circuit breaker. If the breaker is open, records the origin in the batch's shared
-  /// context, so that other nodes skip it too.
+  /// Reports the outcome to the circuit breaker. If the breaker is open, records the origin in the batch's context (a
+  /// JSON object that all tasks of the batch share), so that other nodes skip the origin too.
   private func finish(_ outcome: CircuitBreaker.Outcome) {
     guard let cause = context.runner.breakers.finish(key, outcome), outcome != .other,
       let members = crawl.contextMembers(abandoning: origin, because: cause)

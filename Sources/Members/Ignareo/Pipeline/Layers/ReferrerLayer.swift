@@ -6,7 +6,7 @@ internal import Net
 /// sets that header itself.
 struct ReferrerLayer: FetchLayer {
   let page: String
-  /// Match the secrets that must not leak through the header.
+  /// The matchers for the secrets that must not leak through the header.
   let masks: [SecretMask]
   let next: any FetchLayer
 
@@ -25,6 +25,7 @@ struct ReferrerLayer: FetchLayer {
 
   /// Whether the text contains a secret, or the redaction marker that replaces a secret in a stored URL.
   private func isSecret(_ text: @autoclosure () -> String) -> Bool {
+    // Fast path: the page's URL cannot contain a secret, so the text need not be computed.
     if masks.isEmpty, !Redactor.hasMask(page) { return false }
     let text = text()
     return Redactor.hasMask(text) || masks.contains { $0.matches(text) }
