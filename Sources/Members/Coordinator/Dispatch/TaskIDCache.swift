@@ -24,6 +24,7 @@ final class TaskIDCache {
   ) {
     guard batch.hasIDs, byteCount < limit else { return batch.journal.readTasks(indexes, make: make, then) }
     batch.journal.readTasks(indexes, make: { (value: make($0), ids: Self.ids(indexes, in: $0)) }) { [self] read in
+      // Cache nothing if the batch has ended during the read, because no result would remove the entries.
       if case .success(let read) = read, batch.outcome == nil {
         var known = ids.removeValue(forKey: batch.id) ?? [:]
         for (index, id) in zip(indexes, read.ids) where byteCount < limit {

@@ -3,8 +3,10 @@ import Clockwork
 import Net
 
 /// User-facing text about fencing, which stops two coordinator processes with copies of the same data from using the
-/// same nodes. The standing says whether this process may use them. Batches, webhooks and pools (stored collections of
-/// task inputs) are "in doubt" if another process may already have run, sent or used them.
+/// same nodes. `Standing` says whether this process may use the nodes.
+///
+/// Data is "in doubt" if another process may already have acted on it: run a batch, sent a webhook, or used the items
+/// of a pool (a stored collection of task inputs).
 extension Fence.Standing {
   /// The name shown in `/status` and in metrics.
   var name: String {

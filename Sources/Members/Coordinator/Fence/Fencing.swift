@@ -16,12 +16,13 @@ protocol FencingDelegate: AnyObject {
 }
 
 /// Ensures that only one coordinator process uses the nodes when several have copies of the same data (fencing). This
-/// class performs the effects of the `Fence` state machine. The dispatcher sees a node only after this process has
-/// claimed it (made it reject earlier processes) and admitted it (cleared it for use).
+/// class performs the effects of the `Fence` state machine.
 ///
-/// A term identifies one run of the coordinator, and has an increasing epoch number. Data inherited from an earlier
-/// process is "in doubt" if another process may have acted on it: batches may have run, webhooks may have been sent,
-/// and the items of pools (stored collections of task inputs) may have been used.
+/// A node is first claimed, which makes it reject earlier processes. It is then admitted, which lets the dispatcher use
+/// it.
+///
+/// Data inherited from an earlier process is "in doubt" if another process may have acted on it: run a batch, sent a
+/// webhook, or used the items of a pool (a stored collection of task inputs).
 ///
 /// Guarded by: the loop's thread.
 final class Fencing: @unchecked Sendable {
@@ -34,7 +35,8 @@ final class Fencing: @unchecked Sendable {
   private let requestBuilder: MemberRequestBuilder
   private let loop: EventLoop
   private let log: Log
-  /// Durably stores a changed term. Nil before `begin` and after `close`.
+  /// Durably stores a changed term (the identity of this run of the coordinator, with an increasing epoch number). Nil
+  /// before `begin` and after `close`.
   private var raiseEpoch: RaiseEpoch?
   private var machine: Fence?
   /// The length of the results log of each batch that an earlier process left unfinished.
@@ -77,16 +79,20 @@ final class Fencing: @unchecked Sendable {
   /// Whether another coordinator is in charge of the batches.
   var isFenced: Bool { standing.isFenced }
   var sendsWebhooks: Bool { machine?.sendsWebhooks ?? false }
+  /// The webhooks and pools that are in doubt.
   var dataDoubt: DataDoubt { machine?.dataDoubt ?? DataDoubt() }
   var standingDetail: String? { standing.detail(isElected: isElected) }
+  /// The error response to writes while `isFenced`.
   var refusal: Problem? { standing.refusal(isElected: isElected) }
   /// Why no tasks are sent, if fencing is the cause.
   var waitDetail: String? {
     standingDetail
       ?? (holdsTasks ? "the coordinator has restarted, and sends tasks once it has claimed all nodes" : nil)
   }
+  /// This process's identity in requests to nodes. It is an empty placeholder before `begin`.
   var sender: ShardSender { machine?.sender ?? ShardSender(name: "", epoch: 0) }
 
+  /// Registers a batch that an earlier process left unfinished. Call this before `begin`.
   func inherit(_ batch: BatchManifest, resultBytes: Int) {
     inherited[batch.id] = resultBytes
     if let queue = batch.queue?.queue { inheritedQueues.insert(queue) }
@@ -118,6 +124,7 @@ final class Fencing: @unchecked Sendable {
       return true
     }
     let before = waiting.updateValue((report, authority), forKey: report.name)
+    // Notify the machine only of a new node, or of a node whose version or process has changed.
     if before?.report.version != report.version || before?.report.process != report.process { feed(Self.seen(report)) }
     return false
   }
@@ -136,6 +143,8 @@ final class Fencing: @unchecked Sendable {
 
   // MARK: The machine
 
+  /// Passes an input to the machine, unless this object has not begun or is closed. An input that an effect causes is
+  /// queued, and is handled after the current input's effects.
   func feed(_ input: Fence.Input) {
     guard raiseEpoch != nil else { return }
     inputs.append(input)
@@ -203,6 +212,7 @@ final class Fencing: @unchecked Sendable {
       })
   }
 
+  /// Pauses the unfinished batches that another process may have run, and notifies the machine once that is durable.
   private func pauseInherited(_ cause: BatchDoubt.Cause) {
     // Even a batch submitted after this process started may have taken pool items that the other coordinator has used.
     let batches = registry.all.filter { batch in
@@ -216,10 +226,11 @@ final class Fencing: @unchecked Sendable {
     var pendingBatches = batches.count
     for batch in batches {
       var change = BatchChange()
-      // A closed batch (one that accepts no more tasks from clients) can gain tasks only from its own results.
+      // A batch grows without a client if it draws on pools, or if its results add tasks. The latter is assumed if it
+      // is not open for client additions, or if its results have already added tasks.
       let growsByItself = batch.manifest.poolJoin != nil || !batch.isOpen || batch.growth.added > 0
       let doubt = BatchDoubt(cause, tasks: batch.total, growsAutomatically: growsByItself)
-      // Extend an earlier doubt to the tasks that were added since.
+      // Record the doubt, unless an earlier one still awaits the operator's decision and covers the same tasks.
       if batch.change.doubt.map({ $0.decision != .pending || $0.bound < doubt.bound }) ?? true { change.doubt = doubt }
       delegate?.pause(batch, change) { [weak self] in
         pendingBatches -= 1
@@ -246,6 +257,7 @@ final class Fencing: @unchecked Sendable {
     onChanged()
   }
 
+  /// Logs a warning when webhooks or pools come into doubt. `lastBatch` and `lastPool` are nil while none are.
   private func logDoubt() {
     let before = exchange(&loggedDoubt, with: dataDoubt)
     let doubt = dataDoubt

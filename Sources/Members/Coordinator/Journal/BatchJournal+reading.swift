@@ -31,7 +31,8 @@ extension BatchJournal {
     }
   }
 
-  /// Builds the child tasks that some results add to the batch, from the records of those results and of their tasks.
+  /// Builds the child tasks that some results add to the batch, as in a crawl. `expansion` names those results and
+  /// their tasks (the parents).
   func readOffer(of expansion: Expansion, on loop: EventLoop, _ then: @escaping (ReadResult<TaskOffer>) -> Void) {
     readTasks(expansion.parents) { [self] read in
       guard case .success(let parents) = read, case .known(_, let offsets) = index else {
@@ -60,6 +61,7 @@ extension BatchJournal {
       let fetch = ResultFetch(engine, results, from: startOffset, after: seq, through: last, bytes: bytes)
       fetch.start { [self] found in
         nextResult = fetch.end ?? nextResult
+        // If the sequence numbers have a gap, a record may have become corrupt since the index was built.
         if case .success(let lines) = found,
           lines.isEmpty || zip(lines, (seq + 1)...).contains(where: { $0.seq != $1 }),
           shouldRetryAfterMissingResult()
@@ -76,6 +78,7 @@ extension BatchJournal {
     guard !lostResults.isEmpty else { return lines }
     var all: [ResultLine] = []
     var next = seq + 1
+    // Before each line, fill the gap since the previous one. With no lines, the gap extends through `last`.
     for (position, end) in (lines.isEmpty ? [last + 1] : lines.map(\.seq)).enumerated() {
       while next < end {
         if let index = lostResults[next] { all.append(.lost(next, of: index, in: id)) }
@@ -107,8 +110,10 @@ extension BatchJournal {
         task < index.seqs.count && index.seqs[task] > 0 ? Int(index.seqs[task]) : nil
       }
       guard !wanted.isEmpty || !lostResults.isEmpty else { return then(.success(([], range.upperBound))) }
+      // The fetch needs ascending `seq` order. `positions` maps each fetched result back to its position in task order.
       let positions = wanted.indices.sorted { wanted[$0] < wanted[$1] }
       let seqs = positions.map { wanted[$0] }
+      // A single result is read whatever its size. A range may exceed `bytes` by a wide margin before it is shortened.
       let byteLimit = range.count == 1 ? .max : bytes * 8
       RecordFetch(engine, results, .result, seqs, byteLimit: byteLimit, in: index.places) { found in
         (lines: Self.lines(found.records), isCutShort: found.isCutShort)
@@ -124,6 +129,7 @@ extension BatchJournal {
           for (line, position) in zip(found.lines, positions) { ordered[position] = line }
           return then(.success((ordered, range.upperBound)))
         }
+        // Some results are missing or lost. Merge those that were found with placeholders for the lost ones.
         var bySeq: [Int: ResultLine] = [:]
         for line in found.lines { bySeq[line.seq] = line }
         for (seq, task) in lostResults where range.contains(task) { bySeq[seq] = .lost(seq, of: task, in: id) }
@@ -144,6 +150,7 @@ extension BatchJournal {
   func findAddition(_ key: ScopedKey, _ then: @escaping (ReadResult<BatchManifest.Addition?>) -> Void) {
     var found: BatchManifest.Addition?
     forEachAddition {
+      // A key that was stored without an owner (`unowned`) matches every client.
       if [key, key.unowned].contains($0.scopedKey) { found = $0 }
     } then: { isWhole in
       then(isWhole || found != nil ? .success(found) : .failure(UnreadableLog()))

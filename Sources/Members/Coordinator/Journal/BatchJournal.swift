@@ -34,6 +34,7 @@ final class BatchJournal: LogIndex {
   private(set) var taskCount = 0
   /// The last result's `seq`.
   private(set) var resultCount = 0
+  /// The offsets of a sample of the task records.
   @exclusivity(unchecked) var taskOffsets = SparseIndex()
   /// The positions of the task and the result that follow the last ones read. Reads are usually sequential.
   var nextTask: SparseIndex.Entry?
@@ -45,6 +46,7 @@ final class BatchJournal: LogIndex {
   weak var writer: JournalWriter?
   /// The batch's share of the storage quota. Zero once the batch has ended.
   let account = StorageAccount()
+  /// The estimated sizes of the results still to come, for which storage is reserved.
   @exclusivity(unchecked) private var expectedResults = ExpectedResults()
 
   /// What a reader needs to find results.
@@ -118,6 +120,7 @@ final class BatchJournal: LogIndex {
 
   private func append(_ chunk: LogChunk) { appended(chunk, at: engine.append(chunk.bytes, to: tasks)) }
 
+  /// Hands over the buffered task log at the end of the initial submission.
   func takeDraft() -> TaskLog { exchange(&draft, with: TaskLog(id)) }
 
   /// The number of appended bytes that are not durable yet.
@@ -128,6 +131,7 @@ final class BatchJournal: LogIndex {
   /// Appends a record to the results log. If `commits` is false, the record becomes durable with the log's next commit.
   func append(_ record: JournalRecord, commits: Bool) { writer?.feed(.record(id, record, commits: commits)) }
 
+  /// Updates the index and the storage account after a chunk of records was appended to either log at `offset`.
   func appended(_ chunk: LogChunk, at offset: Int) {
     expectedResults.update(with: chunk)
     updateAccount(storing: chunk.bytes.count)
@@ -135,6 +139,7 @@ final class BatchJournal: LogIndex {
       taskCount = chunk.total
       taskOffsets.note(chunk, at: offset)
     }
+    // `indexes` lists the task of each result in the chunk, and `total` is the `seq` of the chunk's last result.
     guard !chunk.indexes.isEmpty else { return }
     guard case .known(var seqs, var offsets) = index else { preconditionFailure("a result for a batch that has ended") }
     // Drop the stored reference, so that the arrays are uniquely referenced and are not copied.
@@ -149,6 +154,7 @@ final class BatchJournal: LogIndex {
     resultCount = chunk.total
   }
 
+  /// Updates the index after `bytes` were removed from the task log at `offset`, which leaves `total` tasks.
   func truncated(by bytes: Int, at offset: Int, total: Int) {
     taskCount = total
     nextTask = nil

@@ -21,7 +21,7 @@ extension DurableEngine {
     var waiters: [Waiter] = []
     /// The number of reads in progress. Later reads queue up after them.
     var reads = 0
-    /// The value of `durable` when the log's file was last read.
+    /// The length of the log's file when it was last read. Writes far beyond it bypass the page cache.
     var lengthAtFileRead = 0
     /// Whether the reads in progress run on the thread for in-memory reads, instead of the thread for file reads.
     var usesMemoryReader = false

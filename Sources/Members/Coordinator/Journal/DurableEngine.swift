@@ -4,8 +4,8 @@ import Loop
 import Net
 
 /// Buffers appends to the journal's logs, and writes them to a `JournalStore` (files or PostgreSQL) in group commits:
-/// the bytes appended during one commit form the next. Commits run in two independent lanes, so that small writes do
-/// not wait for large ones.
+/// the bytes appended during one commit form the next. Commits run in two independent queues called lanes, `quick` and
+/// `bulk`, so that small writes do not wait for large ones.
 ///
 /// Bytes stay in memory until they are durable. After an error they can then be written again, regardless of what the
 /// kernel did with its copy ("Can applications recover from fsync failures?", Rebello et al., 2020).
@@ -35,9 +35,12 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   private let reader: BackgroundThread
   /// Processes reads that are served from memory, which must not wait for a hung disk.
   private let memoryReader: BackgroundThread
+  /// The in-memory end and the write state of each log.
   private var tails: [LogID: Tail] = [:]
   /// The logs that are waiting for a commit, in order.
   private var commitQueue: [Tail] = []
+  /// The last generation issued. A log gets a new one when it is created or truncated, which marks earlier writes as
+  /// stale.
   private var lastGeneration: UInt64 = 0
   private var isCommitScheduled = false
   private var retry: LoopTimer?
@@ -167,6 +170,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
         continue
       }
       let parts = tail.bytes.slices(from: tail.durable, count: min(JournalLimits.partBytes, store.groupBytes))
+      // Large writes bypass the page cache once the log has grown a long way since its file was last read.
       let write = JournalWrite(
         log: tail.log, generation: tail.generation, offset: tail.durable, parts: parts,
         isCached: kind == .quick || tail.durable - tail.lengthAtFileRead < JournalLimits.cachedBytes)
@@ -213,6 +217,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   /// - Returns: the waiters whose bytes have become durable, which are removed from the tail.
   private func releaseDurable(_ tail: Tail) -> ArraySlice<Waiter> {
     let retainedStart = tail.durable - JournalLimits.retainedBytes
+    // Wait until twice the retained amount has accumulated, so that not every commit has to discard bytes.
     if retainedStart - tail.bytes.start > JournalLimits.retainedBytes { tail.bytes.discard(before: retainedStart) }
     let ready = tail.waiters.prefix { $0.end <= tail.durable }
     tail.waiters.removeFirst(ready.count)
@@ -300,6 +305,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   ) {
     loop.assertCurrent()
     guard let tail = tails[log] else { return then(transform { _ in nil }) }
+    // A small read from memory runs synchronously, unless it would overtake an earlier read.
     if tail.reads == 0, tail.bytes.isQuick(toRead: ranges) {
       return then(transform { tail.bytes.read(from: ranges[$0].lowerBound, count: ranges[$0].count) })
     }

@@ -190,6 +190,7 @@ struct JournalTask: Sendable {
     concernsCoordinator = record.concernsCoordinator
   }
 
+  /// The client-supplied `meta` value as JSON; nil if it is absent or null.
   var meta: ArraySlice<UInt8>? {
     concernsCoordinator ? JSONValue(trusted: bytes)["meta"].flatMap { $0.isNull ? nil : $0.bytes } : nil
   }

@@ -23,14 +23,18 @@ final class JournalWriter {
   private(set) var lastFailure = JournalFailure.full
   /// Looks up the index of a batch or a pool by its ID.
   var index: (UUIDv7) -> (any LogIndex)? = { _ in nil }
+  /// Called when the machine deletes the logs of a batch or a pool.
   var onDropped: (UUIDv7) -> Void = { _ in }
   var onResultsAppended: () -> Void = {}
+  /// Called when the submission of a batch has become durable.
   var onAccepted: (BatchManifest) -> Void = { _ in }
   var onItemsAdded: (_ pool: UUIDv7, _ count: Int, ItemOrigin?) -> Void = { _, _, _ in }
   var onPoolClosed: (UUIDv7) -> Void = { _ in }
   /// Receives the effects that concern running batches.
   var onEffect: (JournalMachine.Effect) -> Void = { _ in }
+  /// The queue of effects to perform. Each is moved out when it is performed, which leaves nil.
   @exclusivity(unchecked) private var effects: [JournalMachine.Effect?] = []
+  /// A reusable buffer for the effects of one input.
   @exclusivity(unchecked) private var newEffects: [JournalMachine.Effect] = []
   private var isPerforming = false
   private var completions: [JournalMachine.Request: Completion] = [:]

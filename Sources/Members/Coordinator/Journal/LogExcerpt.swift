@@ -17,6 +17,7 @@ struct LogExcerpt: Sendable {
     var parts: [Part] = []
     parts.reserveCapacity(ranges.count)
     for range in ranges {
+      // A range that starts before the buffered bytes is read from the file, as far as the file goes.
       let inFile = range.prefix(range.lowerBound >= pieces.start ? 0 : max(0, durable - range.lowerBound))
       let remainder = inFile.upperBound..<range.upperBound
       parts.append(

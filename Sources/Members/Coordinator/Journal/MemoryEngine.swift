@@ -51,6 +51,7 @@ final class MemoryEngine: JournalEngine {
   ) {
     let excerpt = logs[log].map { LogExcerpt(ranges, of: $0) }
     let work: @Sendable () -> Found = { transform { excerpt?.bytes(of: $0) } }
+    // A small read runs synchronously, unless it would overtake an earlier read.
     guard logs[log]?.isQuick(toRead: ranges) == false || reads[log] != nil else { return then(work()) }
     reads[log, default: 0] += 1
     memoryReader.run(on: loop, work) { [self] found in

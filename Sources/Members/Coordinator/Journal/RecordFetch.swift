@@ -6,7 +6,7 @@ import Batch
 /// Guarded by: its current owner. The event loop hands this object to the engine's thread for one step, and continues
 /// after that step has ended. The pending read retains this object.
 final class RecordFetch<Value: Sendable>: @unchecked Sendable {
-  /// The records found. `isTruncated` is true if the search stopped early because they exceeded the byte limit.
+  /// The records found. `isCutShort` is true if the search stopped early because they exceeded the byte limit.
   typealias Records = (records: [JournalRecord], isCutShort: Bool)
 
   private enum Step: Sendable {

@@ -41,6 +41,7 @@ final class ResultFetch: @unchecked Sendable {
   /// - Parameter then: receives the results. If a read fails after some were found, it receives those instead of the
   ///   error.
   func start(_ then: @escaping (Result<[ResultLine], UnreadableLog>) -> Void) {
+    // Read a quarter more than wanted, to allow for record headers and for records before the first wanted result.
     let count = min(max(wantedBytes + wantedBytes / 4, JournalLimits.resultReadBytes), JournalLimits.scanBytes)
     engine.read(log, from: offset, count: count) { [self] in
       scan($0)

@@ -20,6 +20,7 @@ final class LeaseBroker {
     let name: String
     let authority: Authority
     let channel: LeaseChannel
+    /// The node's current session in `LeaseTable`. It is replaced when it expires or the node forgets it.
     var session: LeaseTable.Session?
     /// Whether the node is still a cluster member. A node that has left may still be running, so its link stays until
     /// its leases are known to be unused.
@@ -38,6 +39,7 @@ final class LeaseBroker {
   private let log: Log
   /// Returns this coordinator's identity for requests to nodes, or nil once the coordinator is gone.
   private let sender: () -> ShardSender?
+  /// Returns the names of the cluster's nodes, or nil while none is known.
   private let expectedNodes: () -> [String]?
   /// Called when a node rejects this coordinator, because it has accepted another coordinator process.
   private let onRefused: (_ node: String, ClaimHolder) -> Void
@@ -75,6 +77,7 @@ final class LeaseBroker {
       nodeGone(name)
       if version >= MessageVersion.leases { connect(name, at: authority) }
     }
+    // A node that is too old to support leases holds none, so adoption need not wait for it.
     if version < MessageVersion.leases { noteAdopted(name) }
   }
 
@@ -120,6 +123,8 @@ final class LeaseBroker {
             "/leases?\(Query(items: $0.queryItems).encoded)", of: name, at: authority, method: "POST")
         }
       }, onEvent: { [weak self] in self?.handle($0, of: number) })
+    // While a successor may exist, poll late, so that the successor does not mistake this process for a second active
+    // coordinator.
     channel.evadesProbes = { [weak self] in self?.mayBeReplaced() ?? false }
     links[number] = Link(name: name, authority: authority, channel: channel)
     linkNumbers[name] = number
@@ -146,12 +151,14 @@ final class LeaseBroker {
     switch event {
     case .reports(let reports):
       update { $0.receive(reports, from: session, at: $1, into: &$2) }
+      // `synced` marks the end of the node's initial list of leases.
       if !table.isGranting, reports.contains(.synced) { noteAdopted(link.name) }
     case .reset:
       // Another process has taken over the address of a node that left.
       if !link.isMember { update { $0.nodeEnded(number, at: $1, into: &$2) } }
       reopen(number)
     case .refused:
+      // The connection was refused, so the node's process has ended and its leases are free.
       update { $0.nodeEnded(number, at: $1, into: &$2) }
       noteAdopted(link.name)
       reopen(number)

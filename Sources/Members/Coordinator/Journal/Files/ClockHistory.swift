@@ -56,6 +56,7 @@ struct ClockHistory: Sendable, Equatable {
   /// before the current boot cannot be corrected, because the boot clock does not reach back that far.
   func age(of birth: Int64, at now: Reading) -> Int64 {
     guard now.boot == boot else { return max(0, now.wallClock - birth) }
+    // Find the newest span in which the wall clock could have shown this timestamp.
     for index in spans.indices.reversed() {
       let sinceBoot = birth - spans[index].offset
       // A step happened at an unknown time between two readings, so a span may extend to its neighbors' readings.
@@ -81,6 +82,7 @@ struct ClockHistory: Sendable, Equatable {
       let words = line.split(separator: " ")
       if words.first == "boot", words.count == 2 { boot = String(words[1]) }
       let numbers = words.compactMap { Int64($0) }
+      // Reject implausibly large values, which could overflow later arithmetic.
       guard numbers.count == 3, numbers.allSatisfy({ abs($0) < 1 << 50 }) else { continue }
       spans.append(Span(first: numbers[0], last: numbers[1], offset: numbers[2]))
     }

@@ -42,8 +42,10 @@ extension JournalDirectory {
       batch.bytes[kind] = try byteCount(of: LogID(id, kind))
     }
     guard !isGone else { return (batch, read) }
-    // If both logs are missing, an older release may have been interrupted while it removed the batch.
+    // `bytes` has only the `ended` entry if both other logs are missing. An older release may then have been
+    // interrupted while it removed the batch.
     guard batch.bytes.count > 1 else { return nil }
+    // Report a missing log as corruption, except for the results log of a batch that has no results.
     for kind in [LogID.Kind.tasks, .results] where batch.bytes[kind] == nil {
       batch.bytes[kind] = 0
       guard kind == .tasks || ended.outcome.resultCount > 0 else { continue }

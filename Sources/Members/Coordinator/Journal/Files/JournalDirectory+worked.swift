@@ -1,16 +1,16 @@
 import Clockwork
 import Loop
 
-/// The contents of the file `worked` in the journal directory. The file records the worked time, which is the total
-/// time that coordinators have run with this journal. Retention uses it so that downtime does not age batches.
+/// The contents of the journal's file `DIR/worked`. It records the cumulative uptime: the total time that coordinators
+/// have run with this journal. Retention uses this clock so that downtime does not age batches.
 struct WorkRecord: Sendable {
-  /// The worked time in milliseconds, or 0 if none is recorded.
+  /// The cumulative uptime in milliseconds, or 0 if none is recorded.
   var workedTime: Int64 = 0
   /// Past clock readings, used to detect that the wall clock was changed while no coordinator ran.
   var clock = ClockHistory()
 }
 
-/// Reading and writing the file `worked`, and cleaning up after interrupted writes of the journal's metadata files.
+/// Reading and writing the uptime file, and cleaning up after interrupted writes of the journal's metadata files.
 extension JournalDirectory {
   private static let maxWorkedFileBytes = 16 << 10
 
@@ -24,11 +24,11 @@ extension JournalDirectory {
     return WorkRecord(workedTime: lines.first.flatMap { Int64($0) } ?? 0, clock: ClockHistory(lines.dropFirst()))
   }
 
-  /// Saves the worked time together with a current clock reading.
+  /// Saves the cumulative uptime together with a current clock reading.
   func save(workedTime: Int64) {
     var clock = worked.clock
     if let now = ClockHistory.Reading.now { clock.note(now) }
-    // A failure is ignored, because losing a minute of worked time only makes batches seem a minute younger.
+    // A failure is ignored, because losing a minute of uptime only makes batches seem a minute younger.
     _ = try? AtomicFile.write(Array("\(workedTime)\n\(clock.text)".utf8), to: "\(path)/worked")
   }
 

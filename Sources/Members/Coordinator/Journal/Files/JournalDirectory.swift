@@ -128,7 +128,7 @@ struct JournalDirectory: Sendable {
     return freeBytes > JournalLimits.minFreeDiskBytes ? nil : .full
   }
 
-  /// Like `trouble`, but also performs a test write as a new batch would. Checking the free space alone does not reveal
+  /// Like `failure`, but also performs a test write as a new batch would. Checking the free space alone does not reveal
   /// an exceeded quota, an I/O error or a lack of inodes.
   func probe() -> JournalFailure? {
     if let failure { return failure }

@@ -4,6 +4,9 @@ import Loop
 
 /// Recovery of batches at startup: reads their logs from the journal directory and truncates torn writes. Data is
 /// deleted only if it was certainly never acknowledged to a client.
+///
+/// Each batch has a task log and a results log. When it ends, its manifest and outcome go to a third log, named
+/// `ended`.
 extension JournalOpening {
   /// Reads all batches and pools (collections of input items from which tasks are built). An unreadable batch does not
   /// affect the others.
@@ -14,6 +17,7 @@ extension JournalOpening {
     let work = directory.worked
     contents.workedTime = work.workedTime
     contents.clock = work.clock
+    // Compare the current clock reading with the saved ones, to detect a change of the wall clock during downtime.
     contents.now = .now
     contents.clockChange = contents.now.flatMap { contents.clock.note($0) }
     do throws(FileError) {
@@ -81,32 +85,41 @@ extension JournalOpening {
       return true
     }
     let resultsEnd = scan.endResults()
+    // Restore the waits of the batch's rate limit keys (hosts or custom strings), such as `Retry-After` pauses.
     contents.note(scan.recovery.keyPauses, of: manifest)
     try truncate(results, at: resultsEnd, (scan.results.scanner, resultsEnd, scan.results.bytes), &contents)
     return Batch(id: id, state: .running(scan.recovery), bytes: [.tasks: tasksEnd, .results: resultsEnd])
   }
 
-  /// Reads an ended batch. Returns nil unless its end is recorded.
+  /// Reads an ended batch. Returns nil unless its end is recorded, and also for a deleted batch that has no idempotency
+  /// key to preserve.
   private func readEnded(_ id: UUIDv7, _ contents: inout Contents) throws(FileError) -> Batch? {
     guard let (batch, read) = try directory.readEnded(id) else { return nil }
     // Truncate a torn tail, so that later records are not appended after a partial one.
     try truncate(LogID(id, .ended), at: read.end, read, &contents)
+    // Restore the rate limit waits that were in force when the batch ended.
     contents.note(batch.outcome.pauses, of: batch.manifest)
     let key = IdempotencyKey(batch.manifest)
     guard !batch.isGone else {
+      // The batch was deleted, and its `ended` log is a tombstone that preserves the idempotency key. Finish the
+      // deletion, in case a crash interrupted it.
       try directory.removeAllButEndedLog(id)
       guard let key else { return nil }
       let time = batch.outcome.workedAt
+      // The key of a request that was lost in a database failover is stored as a tombstone too, with a special marker.
       let isLost = batch.outcome.corruptionReport == LostKeys.corruptionMarker
       return Batch(id: id, state: isLost ? .lost(key.scoped, at: time) : .gone(key, endedAt: time), bytes: [:])
     }
+    // Remember the pools that the batch read or wrote, and separately those from which it took items.
     contents.poolsOfEndedBatches.formUnion(batch.manifest.pools)
     contents.takenPools.formUnion(batch.manifest.poolJoin?.sources.map(\.pool) ?? [])
     let isCallbackSettled = batch.manifest.callbackURL == nil || batch.callback?.isPending == false
+    // A batch stays in memory while its webhook (callback) is pending or it has corruption to report.
     guard isCallbackSettled, batch.outcome.corruptionReport == nil else {
       return Batch(id: id, state: .ended(batch), bytes: [:])
     }
-    // The batch has no pending webhook and no corruption to report, so it stays on disk, evicted from memory.
+    // Any other batch is evicted: it stays on disk, and only summaries are loaded. `segment` summarizes the batch for
+    // the queue that it belongs to, if any. `RetryRecord` says which tasks of earlier batches it retries.
     let evicted = EvictedBatch(
       endedAt: batch.outcome.workedAt, isCancelled: batch.outcome.progress.isCancelled, batch.bytes)
     let segment = SegmentRecord(

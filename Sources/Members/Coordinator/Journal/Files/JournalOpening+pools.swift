@@ -67,6 +67,7 @@ extension JournalOpening {
     guard let read else { return nil }
     recovery.endItems(read.scanner)
     guard recovery.manifest?.id == id else { return nil }
+    // Items after `committedEnd` were never acknowledged, so they are truncated along with any torn write.
     let end = min(read.end, recovery.committedEnd)
     try truncate(items, at: end, read, &contents)
     var bytes: [LogID.Kind: Int] = [.items: end, .uses: 0]

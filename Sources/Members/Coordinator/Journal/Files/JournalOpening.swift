@@ -7,18 +7,20 @@ import Messages
 /// Opens and locks a journal directory, which only one process may use at a time, and recovers its contents. Every call
 /// blocks.
 ///
-/// The directory holds the logs of batches and of pools (collections of input items from which tasks are built).
-/// "Worked time" is the total time that coordinators have run with this journal, in milliseconds.
+/// The directory holds the logs of batches and of pools (collections of input items from which tasks are built). Uptime
+/// is the total time that coordinators have run with this journal, in milliseconds.
 struct JournalOpening: Sendable {
   /// The state of a batch, as recovered from its logs.
   enum RecoveredState: Sendable {
     /// The batch has ended, but has a pending webhook or corruption to report. Its task and result logs were not read.
     case ended(StoredEndedBatch)
-    /// The batch has ended, and is evicted: it stays on disk until a client requests it.
+    /// The batch has ended, and is evicted: it stays on disk until a client requests it. The two records say which
+    /// tasks of earlier batches it retries, and which queue it is a segment of.
     case evicted(EvictedBatch, IdempotencyKey?, RetryRecord, SegmentRecord?)
-    /// The batch was deleted, and only its idempotency key remains. `endedAt` is in worked time.
+    /// The batch was deleted, and only its idempotency key remains. `endedAt` is the uptime when it ended.
     case gone(IdempotencyKey, endedAt: Int64)
-    /// The idempotency key of a request that was lost in a database failover; see `LostKeys`.
+    /// The idempotency key of a request that was lost in a database failover. A repeat of the request is rejected. `at`
+    /// is the uptime when the loss was recorded.
     case lost(ScopedKey, at: Int64)
     case running(BatchRecovery)
   }
@@ -62,9 +64,10 @@ struct JournalOpening: Sendable {
     /// The rate limit keys (hosts or custom strings) that are still paused by a `Retry-After` header, from both running
     /// and ended batches.
     var pauses: [(key: TaskKey, left: Duration)] = []
-    /// The keys of ended batches whose very low rate limit does not allow the next task to start yet.
+    /// The rate limit keys of ended batches whose very low limit does not allow the next task to start yet.
     var paces: [(key: TaskKey, left: Duration, interval: Duration)] = []
     var workedTime: Int64 = 0
+    /// Past clock readings, which correct the age of a batch for changes of the wall clock.
     var clock = ClockHistory()
     /// The clock reading at the end of recovery, or nil if changes of the wall clock cannot be detected.
     var now: ClockHistory.Reading?

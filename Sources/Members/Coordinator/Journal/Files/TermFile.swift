@@ -15,7 +15,8 @@ struct TermFile: Sendable {
   private var path: String { "\(directory)/term" }
   private var marker: String { "\(directory)/restored" }
 
-  /// Whether `ignareo restore` has written the directory, and no coordinator has paused its batches since.
+  /// Whether `ignareo restore` has written the directory, and no coordinator has started and paused the restored
+  /// batches yet. They are paused because their tasks may have run since the backup.
   var isRestored: Bool { Directory.exists(marker) }
 
   /// Reads the stored term. Blocks.

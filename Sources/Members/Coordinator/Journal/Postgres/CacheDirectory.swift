@@ -34,6 +34,7 @@ struct CacheDirectory: Sendable {
 
   func store(_ timeline: Timeline?) throws(FileError) { try replace(timelinePath, with: timeline?.text ?? "") }
 
+  /// Applies changes from the database: writes to logs, and drops (deletions of a batch or pool).
   func apply(_ changes: [JournalChange]) throws(FileError) {
     for change in changes {
       switch change {
@@ -55,6 +56,7 @@ struct CacheDirectory: Sendable {
       try file.write(part, at: offset)
       offset += part.count
     }
+    // A write replaces everything from its offset on, so remove any older bytes after it.
     if try file.status().size > offset { try file.truncate(to: offset) }
   }
 
@@ -86,6 +88,7 @@ struct CacheDirectory: Sendable {
       for name in try Directory.names(in: journalDirectory.path) where !["lock", "timeline"].contains(name) {
         let old = "\(journalDirectory.path)/\(name)"
         let new = "\(archive)/\(name)"
+        // Copy `format` instead of moving it, because both directories need it.
         guard name != "format" else {
           try replace(new, with: File.text(at: old))
           continue

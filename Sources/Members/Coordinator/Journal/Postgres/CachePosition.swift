@@ -39,15 +39,19 @@ struct CachePosition: Sendable, Equatable {
     self.author = author
   }
 
+  /// Compares the cache with `head`, the journal's current row in the database.
   func status(at head: JournalHead) -> Status {
     if seq > 0 {
       guard identity == head.identity, seq <= head.seq else { return .diverged }
+      // The database must attribute commit `seq` to the same coordinator. If it no longer has that election's record,
+      // the cache cannot be verified.
       if let known = head.author(of: seq) {
         guard known == author else { return .diverged }
       } else if author != nil {
         return .outdated
       }
     }
+    // The database retains drops only for `horizon` commits, so a cache that lags by more may have missed some.
     guard identity == head.identity, max(seq, base) >= head.seq - DatabaseLimits.horizon else { return .outdated }
     return seq == head.seq && part == nil && losses == head.losses ? .current : .behind
   }

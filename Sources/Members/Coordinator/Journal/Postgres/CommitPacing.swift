@@ -18,7 +18,8 @@ struct CommitPacing {
     min(DatabaseLimits.timeout * (1 << (isRenewal ? 0 : min(failures / 2, 8))), DatabaseLimits.maxTimeout)
   }
 
-  /// Adapts `groupBytes` to how long an attempt with changes took, whatever its outcome.
+  /// Adapts `groupBytes` to how long a nonempty commit attempt took, whatever its outcome. The size drops to a quarter
+  /// after a slow attempt, and otherwise grows by 25%.
   mutating func record(duration: Duration) {
     let next = duration > DatabaseLimits.renewalInterval ? groupBytes / 4 : groupBytes + groupBytes / 4
     groupBytes = max(DatabaseLimits.minGroupBytes, min(next, DatabaseLimits.groupBytes))

@@ -25,8 +25,8 @@ enum DatabaseLimits {
   static let surveyGrace: Duration = .milliseconds(500)
   /// A coordinator looks for a second writable host at this interval.
   static let hostReviewInterval: Duration = .seconds(10)
-  /// A full database gets space from a filler table that is emptied on demand. If that did not help, it is not tried
-  /// again for this long.
+  /// When the database is full, a filler table (the reserve) is emptied to free some space. If that did not help, it is
+  /// not tried again for this long.
   static let reserveInterval: Duration = .seconds(10)
   /// A starting coordinator waits this long for a database that it cannot reach.
   static let startWait: Duration = .seconds(10)

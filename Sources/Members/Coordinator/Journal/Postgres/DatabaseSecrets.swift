@@ -29,6 +29,8 @@ final class DatabaseSecrets: SecretVault {
   /// If the commit fails, the next coordinator that becomes active erases the row.
   func erase(_ batch: UUIDv7) { writer.commit([.secrets(of: batch, encrypted: nil)]) { _ in } }
 
+  /// Decrypts and returns the secrets of the running batches, and erases those of all other batches. Secrets that
+  /// cannot be decrypted are returned as an empty array.
   func load(_ running: Set<UUIDv7>) -> [UUIDv7: [UInt8]] {
     var found: [UUIDv7: [UInt8]] = [:]
     for (batch, encrypted) in exchange(&stored, with: [:]) {

@@ -45,6 +45,8 @@ struct FencedCommit {
     PostgresStatement(sql, [.integer(journal), .text(token), .integer(seq)] + parameters)
   }
 
+  /// The statements of the transaction. The first accepts either `previous` or `seq` as the stored number, so that a
+  /// resent commit succeeds too. The last reads the journal's row back for `outcome`.
   var statements: [PostgresStatement] {
     var statements = [
       fenced(
@@ -71,6 +73,7 @@ struct FencedCommit {
   private func insert(_ changes: [JournalChange]) -> [PostgresStatement] {
     guard !changes.isEmpty else { return [] }
     let sizes = changes.map { $0.write?.byteCount ?? 0 }
+    // The offset of each change within the binary parameter. SQL's `substr` counts from 1.
     let starts = sizes.dropLast().reduce(into: [1]) { $0.append($0[$0.count - 1] + $1) }
     let rows = fenced(
       """
@@ -83,6 +86,8 @@ struct FencedCommit {
       .array(changes.map { $0.write?.offset ?? 0 }),
       .array(starts), .array(sizes), .bytes(changes.flatMap { $0.write?.parts ?? [] }))
     guard changes.contains(where: { $0.write == nil }) else { return [rows] }
+    // Queue the deleted batches and pools for the garbage collector. The kind `expire` is a drop that leaves a
+    // tombstone.
     let garbage = fenced(
       """
       INSERT INTO ignareo_garbage SELECT journal, seq, owner, kind = 'expire' FROM ignareo_changes
@@ -116,6 +121,7 @@ struct FencedCommit {
 
   /// - Parameter rows: the result of `statements`.
   func outcome(_ rows: [PostgresRow]) -> Outcome {
+    // The columns are 0: token, 1: seq, 2: address.
     guard let row = rows.first, let stored = row.integer(1) else { return .deposed(reason: "the journal was deleted") }
     if row.text(0) == token, stored == seq { return .durable }
     guard stored >= previous else { return .commitsLost }

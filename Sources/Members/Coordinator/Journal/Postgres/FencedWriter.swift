@@ -34,6 +34,7 @@ final class FencedWriter: @unchecked Sendable {
   var onDeposed: (String) -> Void = { _ in }
   /// The total time that coordinators have run with this journal, in milliseconds. It is stored with the next commit.
   var workedTime: Int64
+  /// The random token with which this coordinator won the election.
   let token: String
   /// The cause of the last failed attempt, if that cause would block any other coordinator too.
   private(set) var obstacle: DatabaseObstacle?
@@ -43,6 +44,7 @@ final class FencedWriter: @unchecked Sendable {
   private let hosts: DatabaseHosts
   private let client: PostgresClient
   private let loop: EventLoop
+  /// The journal's row ID and name, and how many times the database had lost commits when this writer was created.
   private let journal: (id: Int, name: String, losses: Int)
   private var pacing = CommitPacing()
   /// The number of the last durable commit.
@@ -59,7 +61,9 @@ final class FencedWriter: @unchecked Sendable {
   /// The error text while a request that must not fail is blocked by a full database. Lease renewals still succeed in
   /// that state.
   private var diskFullCause: String?
+  /// Whether the reserve was emptied and has not been refilled yet.
   private var isReserveReleased = false
+  /// When the database was last found to be full even though the reserve had been emptied.
   private var reserveFailedAt: Instant?
   private var nextSend: LoopTimer?
   private var leaseTimer: LoopTimer?
@@ -192,8 +196,10 @@ final class FencedWriter: @unchecked Sendable {
     watchLease(renewedAt: start)
     refillReserve()
     if !commit.operations.isEmpty { diskFullCause = nil }
+    // A confirmation that arrives after the renewed lease has already expired does not clear the failure.
     if MonotonicClock.now < leaseEnd { setFailure(diskFullCause) }
     for request in inFlight.take() ?? [] { request.completion(.success(commit.seq)) }
+    // A completion may have started the next commit. If not, send at once unless the writer is idle and healthy.
     guard inFlight == nil else { return }
     guard queue.isEmpty, failure == nil else { return sendNext() }
     nextSend = loop.schedule(after: DatabaseLimits.renewalInterval) { [weak self] in self?.sendNext() }
@@ -223,9 +229,11 @@ final class FencedWriter: @unchecked Sendable {
     let requeuedCount = newQueue.count
     while let next = queue.popFirst() { newQueue.append(next) }
     queue = newQueue
+    // An empty array, unlike nil, keeps `commit` from sending before the timer below fires.
     inFlight = []
     if isReserveReleased { reserveFailedAt = loop.now }
     refillReserve()
+    // Empty the reserve for the requests that must not fail, unless that has recently proved useless.
     if requeuedCount > 0, reserveFailedAt.map({ loop.now - $0 > DatabaseLimits.reserveInterval }) ?? true {
       isReserveReleased = true
       client.execute([.limitLockWait, JournalSchema.releaseReserve], timeout: DatabaseLimits.timeout) { _ in }

@@ -22,17 +22,20 @@ final class GarbageCollector: @unchecked Sendable {
     self.loop = loop
     let oldest =
       "SELECT * FROM ignareo_garbage WHERE journal = $1 ORDER BY seq LIMIT \(DatabaseLimits.maxRowsPerDelete)"
+    // The rows that the drop `g` makes obsolete. If it leaves a tombstone (`leaves_end`), the tombstone's rows stay.
     let rowsOfDrop = """
       FROM ignareo_changes c WHERE c.journal = g.journal AND c.owner = g.owner AND c.seq <= g.seq AND c.kind <> 'drop'
         AND NOT (g.leaves_end AND c.kind IN ('ended', 'expire'))
       """
     statements = [
+      // Delete some rows of the oldest drops.
       """
       DELETE FROM ignareo_changes WHERE ctid = ANY (ARRAY (
         SELECT found.row FROM (\(oldest)) AS g,
           LATERAL (SELECT c.ctid AS row \(rowsOfDrop) LIMIT \(DatabaseLimits.maxRowsPerDelete)) AS found
         LIMIT \(DatabaseLimits.maxRowsPerDelete)))
       """,
+      // Dequeue the drops that have no rows left.
       """
       DELETE FROM ignareo_garbage WHERE (journal, seq, owner, leaves_end) IN (
         SELECT * FROM (\(oldest)) AS g WHERE NOT EXISTS (SELECT \(rowsOfDrop)))
@@ -58,6 +61,7 @@ final class GarbageCollector: @unchecked Sendable {
     // later sessions must not pile up waiting for those locks.
     client.execute([.limitLockWait] + statements, timeout: DatabaseLimits.maxTimeout) { [self] result in
       // Errors are ignored here, because `FencedWriter` reports database failures.
+      // `hasMore` is nil after an error, in which case the transaction is retried after a delay.
       let hasMore = try? result.get().rows.first?.bool(0)
       loop.schedule(after: hasMore == nil ? DatabaseLimits.timeout : .zero) { [self] in
         isRunning = false

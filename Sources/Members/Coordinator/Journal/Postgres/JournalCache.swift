@@ -61,6 +61,7 @@ final class JournalCache: @unchecked Sendable {
         position = next
         scheduleCheckpoint()
       }
+      // A change that is not a write is a deletion. It has only renamed a directory, whose files are removed here.
       if changes.contains(where: { $0.write == nil }) {
         janitor.run { [journalDirectory] in try? journalDirectory.finishRemovals() }
       }

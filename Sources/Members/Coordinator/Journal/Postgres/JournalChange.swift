@@ -23,6 +23,7 @@ enum JournalChange: Sendable {
     }
   }
 
+  /// The value of the `kind` column.
   var kind: String {
     switch self {
     case .write(let write): write.log.kind.rawValue

@@ -105,7 +105,8 @@ final class JournalDatabase: @unchecked Sendable {
     try JournalHead(await run(.limitLockWait, JournalHead.query(name: name)), name: name)
   }
 
-  /// The next changes after a position, up to the head's last commit.
+  /// Reads the next changes after `position`, up to the head's last commit. A page is limited in both rows and bytes.
+  /// Changes are ordered by `seq` (the commit's number) and `part` (the change's number within the commit).
   func page(after position: CachePosition, of head: JournalHead) async throws(PostgresError) -> Page {
     let query = PostgresStatement(
       """
@@ -122,6 +123,7 @@ final class JournalDatabase: @unchecked Sendable {
     var end = position
     end.losses = head.losses
     let bytes = changes.reduce(0) { $0 + ($1.write?.byteCount ?? 0) }
+    // A full page may end in the middle of a commit. Any other page reaches the head.
     if rows.count == DatabaseLimits.page.rows || bytes >= DatabaseLimits.page.bytes, let seq = rows.last?.integer(4) {
       end.advance(to: seq, part: rows.last?.integer(5), by: head.author(of: seq))
     } else {
@@ -186,6 +188,8 @@ final class JournalDatabase: @unchecked Sendable {
   func claim(token: String, address: String?, keyID: String?, preempts: Bool = false) async throws(PostgresError)
     -> JournalHead
   {
+    // `key_id` identifies the key that encrypts secrets, so it changes only while no secrets are stored. A retry with
+    // the same token does not count as a new election.
     let update = PostgresStatement(
       """
       WITH won AS (
@@ -199,6 +203,7 @@ final class JournalDatabase: @unchecked Sendable {
         RETURNING id, election, token, seq)
       INSERT INTO ignareo_elections SELECT id, election, token, seq + 1 FROM won ON CONFLICT DO NOTHING
       """, [.text(name), .text(token), address.map { .text($0) } ?? .null, keyID.map { .text($0) } ?? .null])
+    // Delete old elections, but never the last one that has a stored term.
     let prune = PostgresStatement(
       """
       DELETE FROM ignareo_elections e USING ignareo_journals j

@@ -35,6 +35,8 @@ final class JournalFollower: @unchecked Sendable {
     return isCurrent
   }
 
+  /// Stops parsing in the background, and returns the partial scans of the running batches, from which recovery
+  /// continues.
   func takeScans(on loop: EventLoop) async -> [UUIDv7: BatchScan] { await readAhead.take()?.finish(on: loop) ?? [:] }
 
   /// Replays one page of changes.
@@ -42,6 +44,7 @@ final class JournalFollower: @unchecked Sendable {
   /// - Returns: whether the cache has reached the head.
   func advance(to head: JournalHead) async throws -> Bool {
     let status = head.contains(cache.latest) ? cache.position?.status(at: head) ?? .outdated : .diverged
+    // The database has lost commits of this journal. Record that, and save the lost idempotency keys before the reset.
     if status == .diverged, let position = cache.latest, position.identity == head.identity {
       try await database.run(.limitLockWait, .reportLoss(of: head.id, after: position.losses))
       for group in try await lostKeys(at: head) { try await database.forceCommit(group) }

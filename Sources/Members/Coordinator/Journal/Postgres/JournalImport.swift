@@ -43,6 +43,7 @@ package enum JournalImport {
     let occupied = PostgresStatement(
       "SELECT FROM ignareo_journals WHERE name = $1 AND \(isInUse)", [.text(options.name)])
     guard try await database.run(occupied).isEmpty else { throw notEmpty(options.name) }
+    // Delete what an interrupted import has left under the temporary name.
     try await database.run(delete(database.name, if: "expires < clock_timestamp()"), timeout: DatabaseLimits.importWait)
     try await database.create(identity: source.identity)
     let token = FencedWriter.makeToken()
@@ -52,6 +53,7 @@ package enum JournalImport {
     }
     let writer = try FencedWriter(database, head: head, token: token, on: loop)
     writer.workedTime = source.workedTime
+    // Abandon the import if the database is still failing after this delay, because the writer would retry forever.
     writer.onFailureChanged = { [weak writer] in
       loop.schedule(after: DatabaseLimits.startWait) { if let failure = writer?.failure { writer?.abandon(failure) } }
     }
@@ -63,6 +65,7 @@ package enum JournalImport {
     await writer.resign()
     let rename = PostgresStatement(
       "UPDATE ignareo_journals SET name = $2, address = NULL WHERE id = $1", [.integer(head.id), .text(options.name)])
+    // Replace any empty journal that has the final name.
     do throws(PostgresError) {
       try await database.run(.awaitReplica, delete(options.name, if: "NOT \(isInUse)"), rename)
     } catch {

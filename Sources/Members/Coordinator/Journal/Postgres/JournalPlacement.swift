@@ -11,6 +11,7 @@ enum JournalPlacement {
         throw .journal("the server has ignored search_path=\(wanted); \(PostgresError.poolerAdvice)")
       }
     }
+    // The remaining checks apply only if the journal does not exist in the configured schema yet.
     guard try await schema(of: database, in: "ignareo_journals") == nil else { return }
     await database.hosts.preferPromotedHost()
     // Older releases ignore PGOPTIONS, so a journal that they created is on the role's default search path.

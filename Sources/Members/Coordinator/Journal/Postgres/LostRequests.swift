@@ -24,6 +24,8 @@ struct LostRequests: Sendable {
   static func records(
     in directory: JournalDirectory, missingFrom database: JournalDatabase, at head: JournalHead, on loop: EventLoop
   ) async throws -> [[FencedCommit.Operation]] {
+    // Find the lost requests in the local logs, encode each key as a log write, and skip the writes that the database
+    // already has. `BlockingCall` keeps the file I/O and the hashing off the event loop.
     let (owners, logs) = try await BlockingCall.run("lost-keys", on: loop) {
       Result { try directory.owners }.map {
         ($0, $0.flatMap { [LogID($0, .tasks), LogID($0, .ended), LogID($0, .items)] })
@@ -42,6 +44,7 @@ struct LostRequests: Sendable {
     }
   }
 
+  /// Returns the lost requests of one batch or pool. A batch whose end is in the database has lost none.
   private func requests(of owner: UUIDv7) throws -> [Request] {
     guard stored[LogID(owner, .ended)] == 0 else { return [] }
     // Read the manifest from the `ended` log, because retention may already have deleted the batch's task log.
@@ -59,6 +62,8 @@ struct LostRequests: Sendable {
     var found = [Request]()
     var isFirst = true
     try scan(LogID(id, .tasks)) { record, isLost in
+      // Each request ends with an `accepted` record. The first is the submission, and later ones add tasks to the
+      // batch.
       guard case .accepted(_, let bytes) = record else { return }
       defer { isFirst = false }
       guard isLost, let manifest = (try? JSONValue.parse(bytes)).flatMap({ BatchManifest($0) }) else { return }

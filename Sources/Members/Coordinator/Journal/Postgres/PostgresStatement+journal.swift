@@ -72,11 +72,15 @@ extension PostgresError {
 
   /// Whether the host is unreachable, read-only or shutting down, in which case another host may have replaced it.
   var isHostFailure: Bool {
+    // SQLSTATE class 08 is a connection exception, and 57P is a shutdown or a similar intervention. An error without a
+    // SQLSTATE did not come from the server.
     !isAuthenticationFailure && sqlState.map { isReadOnly || $0.hasPrefix("08") || $0.hasPrefix("57P") } ?? true
   }
 
   /// The server is unreachable, starting up or busy, or another coordinator is creating the same tables.
   var isTransientAtStart: Bool {
+    // In order: cannot_connect_now, too_many_connections, unique_violation, duplicate_table, duplicate_object,
+    // serialization_failure and deadlock_detected.
     sqlState.map { ["57P03", "53300", "23505", "42P07", "42710", "40001", "40P01"].contains($0) }
       ?? !isAuthenticationFailure
   }

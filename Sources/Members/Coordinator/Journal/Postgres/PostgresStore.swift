@@ -25,12 +25,15 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
 
   private let writer: FencedWriter
   private let cache: JournalCache
+  /// Deletes the database rows of deleted batches and pools.
   private let collector: GarbageCollector
   private let loop: EventLoop
   /// Commits that the cache does not have yet.
   private var unapplied: [Committed] = []
   private var isApplying = false
+  /// Since when the cache has been trying to apply the current changes, including retries.
   private var applyingSince: Instant?
+  /// Since when the cache's disk has been too full to accept commits.
   private var fullSince: Instant?
   private var cacheFailure: JournalFailure?
 
@@ -96,6 +99,7 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
     }
   }
 
+  /// Applies all unapplied commits to the cache, and retries after a failure.
   private func apply() {
     isApplying = false
     guard let last = unapplied.last else { return }

@@ -49,6 +49,7 @@ final class ReadAhead: @unchecked Sendable {
     let notes = changes.map { (owner: $0.owner, write: $0.write.map { ($0.log.kind, $0.offset, $0.byteCount) }) }
     thread.run { [self] in
       for note in notes {
+        // Any other change is a deletion, the end of a batch, or a write to a pool, none of which needs a scan.
         guard let (kind, offset, count) = note.write, kind == .tasks || kind == .results else {
           forget(note.owner)
           continue
@@ -72,6 +73,7 @@ final class ReadAhead: @unchecked Sendable {
     let isNew = kind == .tasks && range.lowerBound == 0
     guard isNew || lengths[id] != nil else { return }
     var known = lengths[id] ?? Lengths()
+    // A write that overwrites bytes which were already scanned invalidates the scan.
     if let scan = scans[id], range.lowerBound < (kind == .tasks ? scan.tasks : scan.results).bytes { scans[id] = nil }
     if kind == .tasks { known.tasks = range.upperBound } else { known.results = range.upperBound }
     lengths[id] = known
@@ -106,7 +108,8 @@ final class ReadAhead: @unchecked Sendable {
       if readsTasks { scan.takeTasks($0) } else { scan.takeResults($0) }
       return true
     }
-    // A log that is shorter than expected was just truncated or deleted, and `note` will report that change.
+    // A log that is shorter than expected was just truncated or deleted, and `note` will report that change. A scan
+    // that is not exact has met corrupt or skipped records, and is abandoned until failover.
     guard range.isEmpty || reached == range.upperBound, scan.isExact else {
       unread.remove(id)
       if !scan.isExact { lengths[id] = nil }

@@ -73,6 +73,8 @@ final class DatabaseHosts: @unchecked Sendable {
     guard !surveyClients.isEmpty else { return completion(nil) }
     let position = cache?.latest
     HostSurvey(surveyClients, journal: journal, on: loop) { [self] report in
+      // A report ends the survey early if a host was selected before, and the reporting host has all of the cache's
+      // commits and is not on an older timeline.
       current != nil && report.head.contains(position) && cache?.timeline?.succeeds(report.timeline) != true
     } completion: { [self] in
       completion(move(after: $0, position))
@@ -84,6 +86,7 @@ final class DatabaseHosts: @unchecked Sendable {
     if let failure { throw failure }
   }
 
+  /// Switches to the best host of a survey. Returns an error if no host may be used.
   private func move(after outcomes: HostSurvey.Outcomes, _ position: CachePosition?) -> PostgresError? {
     // A locked table or a rejected password is not a reason to switch hosts. The caller's own request reports that
     // error.

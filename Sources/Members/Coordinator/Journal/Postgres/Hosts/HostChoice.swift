@@ -28,6 +28,8 @@ struct HostChoice {
   init?(among reports: [HostReport], current: PostgresURL.Host?) {
     guard !reports.isEmpty else { return nil }
     var seen: Set<String> = []
+    // Two addresses may lead to one server, which its start time reveals. Keep one report, preferably the current
+    // host's.
     let ordered = reports.filter { $0.host == current } + reports.filter { $0.host != current }
     servers = ordered.filter { report in report.startTime.map { seen.insert($0).inserted } ?? true }
     self.current = current
@@ -40,20 +42,27 @@ struct HostChoice {
     if let timeline, servers.allSatisfy({ timeline.succeeds($0.timeline) }) {
       throw .onlyFormerPrimary(servers[0].host)
     }
+    // Narrow the candidates step by step. A step that no candidate passes is skipped. First prefer hosts that have all
+    // of the local copy's commits.
     var best = servers.preferring { $0.head.contains(cache) }
     // Stay on the current host while it has an active coordinator, even if a test run on a copy of the database has
     // added commits to that copy.
     best = best.preferring { $0.host == current && $0.head.isLeased }
+    // Then prefer hosts that have the commits of all other candidates, and then hosts with an active coordinator.
     best = best.preferring { report in best.allSatisfy { report.head.contains($0.head) } }
     best = best.preferring(\.head.isLeased)
+    // If the remaining hosts have diverged, only staying on the current host is safe.
     if let rival = best.first(where: { !best[0].head.contains($0.head) }) {
       guard best[0].host == current else {
         throw best[0].wasPromoted(after: rival) ? .diverged(rival, best[0]) : .diverged(best[0], rival)
       }
       best = [best[0]]
     }
+    // Among equals, prefer a host that no other has replaced by promotion.
     let chosen = best.preferring { report in !best.contains { $0.wasPromoted(after: report) } }[0]
-    // A coordinator that has missed the database failover must not become a second active one on the old primary.
+    // A coordinator that has missed the database failover must not become a second active one on the old primary. So if
+    // a promoted host has commits that the chosen one lacks, refuse to switch to the chosen one. Also refuse to stay
+    // there if only the promoted host has an active coordinator.
     let successor = servers.first { $0.wasPromoted(after: chosen) && !chosen.head.contains($0.head) }
     if let successor, chosen.host != current || successor.head.isLeased && !chosen.head.isLeased {
       throw .diverged(chosen, successor)

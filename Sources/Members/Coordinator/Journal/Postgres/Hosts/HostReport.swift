@@ -25,6 +25,7 @@ struct Timeline: Sendable, Equatable {
   private let system: Substring
   private let number: Int
 
+  /// Parses the system identifier and the hexadecimal timeline number, separated by whitespace.
   init?(_ text: String) {
     let words = text.split(whereSeparator: \.isWhitespace)
     guard words.count == 2, let number = Int(words[1], radix: 16) else { return nil }
@@ -34,5 +35,6 @@ struct Timeline: Sendable, Equatable {
 
   var text: String { "\(system) \(String(number, radix: 16))\n" }
 
+  /// Whether this is a later timeline of the same database system.
   func succeeds(_ other: Timeline?) -> Bool { other.map { system == $0.system && number > $0.number } ?? false }
 }
