@@ -3,9 +3,12 @@ internal import Messages
 
 /// The limits and timeouts of a node. Each limit has a test of what happens when it is exceeded.
 ///
-/// The pool (`TaskPool`) holds the node's tasks and distributes them over its event loops. A key is a host, or another
-/// name, under which tasks share a rate or concurrency limit; the gate enforces those limits. A worker is an external
-/// program whose processes run tasks for the node. A flow is a task that runs a multi-step script.
+/// Terms used below:
+/// - The pool (`TaskPool`) holds the node's tasks and distributes them over its event loops.
+/// - A rate-limit key is a host, or another name, under which tasks share a rate or concurrency limit.
+/// - The gate is the node's rate limiter, which enforces those limits.
+/// - A worker is an external program whose processes run tasks for the node.
+/// - A flow is a task that runs a multi-step script.
 package enum Limits {
   /// The number of one coordinator's tasks that an event loop starts before it serves the next coordinator.
   static let startsPerCoordinator = 16
@@ -16,10 +19,10 @@ package enum Limits {
   /// The maximum number of tasks that wait in an event loop's executor to start. Further tasks stay queued, where other
   /// tasks can still overtake them.
   static let maxPendingStarts = 64
-  /// The number of canceled tasks that may accumulate in a start queue before they are removed from it.
+  /// The number of canceled tasks that may accumulate in a queue of waiting tasks before they are removed from it.
   static let maxCancelledInQueue = 64
-  /// The CPU time that flows may use in one event loop iteration. Further flows then wait for the next iteration. (A
-  /// single flow step may take longer; see `FlowLimits.workBudget`.)
+  /// The CPU time that flows may use in one event loop iteration. Further flows then wait for the next iteration. A
+  /// single flow step may take longer, up to `FlowLimits.workBudget`.
   static let flowTimeSlice = Duration.milliseconds(20)
   /// The maximum size of one task's JSON, including its arguments.
   package static let maxTaskBytes = TaskLimits.maxBytes
@@ -41,9 +44,9 @@ package enum Limits {
   static let maxCopiedValueBytes = 64 << 10
   /// A response or result larger than this is processed off the event loop.
   static let maxBytesOnLoop = 256 << 10
-  /// The longest timeout of a request that a `FetchLayer` sends for its own use.
+  /// The longest timeout of an auxiliary request that a layer of the fetch pipeline (`FetchLayer`) sends on its own.
   static let sideRequestTimeout = Duration.seconds(30)
-  /// Steps of matching selectors or link rules against one page that may run on the event loop.
+  /// The maximum number of steps that matching selectors or link rules against one page may take on the event loop.
   static let maxPageStepsOnLoop = 1 << 20
   /// A JSON request body is validated in slices, one per event loop iteration. A slice ends after this many tasks, or
   /// once it reaches `taskBytesPerTurn`.
@@ -95,8 +98,8 @@ package enum Limits {
   static let identifiersBeforeSweep = 4_096
   /// The default number of concurrently running tasks per event loop (see `--capacity`). The same number may be queued.
   package static let capacityPerLoop = 10_000
-  /// The capacity that uses half of a memory budget. Measured: a running `http` task takes 14 KiB, and the task that
-  /// may be queued for its slot 2 KiB.
+  /// Returns the capacity at which tasks use half of the memory budget. Each slot was measured at 16 KiB: 14 for a
+  /// running `http` task, and 2 for the task that may be queued for the slot.
   static func capacity(within memory: Int) -> Int { max(1, memory / 2 / (16 << 10)) }
   /// The measured size of one parsed step of a flow.
   static let flowStepBytes = 600
@@ -112,8 +115,8 @@ package enum Limits {
   /// How often a task checks for free space while it waits to reserve memory from `maxInFlightBodyBytes`.
   static let bodyBudgetPollInterval: Duration = .milliseconds(20)
 
-  /// The number of connections that tasks may use, given the process's open file limit. The remaining file descriptors
-  /// are reserved for the API, workers and DNS.
+  /// Returns the number of connections that tasks may use, given the process's open file limit. It reserves 64 file
+  /// descriptors, and a quarter of the remainder, for the API, workers and DNS.
   static func connections(within openFiles: Int) -> Int { max(16, (openFiles - 64) / 4 * 3) }
   /// A task that waits this long for a connection or a worker process is reported as still queued.
   static let heldReportDelay: Duration = .milliseconds(100)
@@ -124,23 +127,23 @@ package enum Limits {
   static let startReportDelay: Duration = .milliseconds(10)
   /// How often a shard checks whether the set of its tasks that have not started has changed.
   static let heldReportInterval: Duration = .milliseconds(500)
-  /// The longest `Retry-After` that pauses a key.
+  /// The longest `Retry-After` that pauses the tasks of a rate-limit key.
   static let maxKeyPause: Duration = .seconds(3600)
   /// The number of batches per coordinator whose changed priority and rate limits the node remembers.
   static let maxBatchOverrides = 1_000
-  /// A host's tasks run on one preferred event loop, unless that loop's attempts exceed 1.25 times those of the least
-  /// busy loop by more than this number.
+  /// A host's tasks run on one preferred event loop, unless that loop has more attempts than 1.25 times those of the
+  /// least busy loop, plus this number.
   static let maxLoopImbalance = 32
-  /// A key whose rate limit (per second) is at most `oneLoopRate`, or whose concurrency limit is at most
-  /// `oneLoopConcurrency`, stays on one event loop, however many of its tasks wait.
+  /// The tasks of a rate-limit key stay on one event loop, however many of them wait, if the key allows at most
+  /// `oneLoopRate` starts per second or at most `oneLoopConcurrency` concurrent tasks.
   static let oneLoopRate = 2_000.0
   static let oneLoopConcurrency = 32
   /// A worker process that has left its input unread for this long gets no rate-limited task. The node checks such a
   /// process again at the same interval.
   static let workerReadDelay: Duration = .milliseconds(20)
   package static let maxConnectionsPerHost = 1_000_000
-  /// The arguments of all queued and running tasks may use a quarter of the memory budget. One shard may exceed that,
-  /// up to this total.
+  /// The arguments of all queued and running tasks are normally limited to a quarter of the memory budget. A single
+  /// shard may raise their total size beyond that quarter, but not beyond this limit.
   package static let maxArgumentBytes = 512 << 20
 
   /// Finished tasks are evicted when their number exceeds `maxRetainedTasks`, their age exceeds `taskRetention`, or the
@@ -154,6 +157,7 @@ package enum Limits {
   /// The maximum `limit` of `GET /tasks`.
   package static let maxListedTasks = 1_000
   package static let listedTasksByDefault = 100
+  /// The longest time for which `?wait=` delays a response. A larger value is clamped.
   package static let maxWait = Duration.seconds(3600)
   package static let maxTimeout = Duration.seconds(30 * 86_400)
 
@@ -184,7 +188,7 @@ package enum Limits {
   /// A worker process is terminated after it writes this many lines of other output to stdout since its last response.
   static let maxWorkerStrayLines = 10_000
   /// How long a worker process that is no longer usable gets to exit on its own. Together with the timeouts after
-  /// SIGTERM and SIGKILL, this fits into the time that `ignareo up` allows a member after its drain.
+  /// SIGTERM and SIGKILL, this fits into the time that `ignareo up` gives a drained node to exit.
   static let workerExitTimeout = Duration.seconds(2)
   /// How long a worker process gets to exit after SIGTERM.
   static let workerKillTimeout = Duration.seconds(2)
@@ -197,11 +201,12 @@ package enum Limits {
   /// The maximum number of permits that one process holds or waits for. A permit is the gate's permission to send one
   /// request.
   static let maxPermits = 50_000
-  /// How long a permit under a rate limit may remain unused. This equals the gate's own maximum tolerance.
+  /// How long a permit under a rate limit may remain unused. This equals the most that the gate lets any start deviate
+  /// from its schedule.
   static let permitMilliseconds: Int64 = 100
   /// How long a host's `Retry-After` or quota may delay a permit before the requesting process is notified.
   static let permitNoticeDelay = Duration.seconds(5)
-  /// The maximum size of an input line of `ignareo gate`.
+  /// The maximum size of an input line of `ignareo gate`, the command through which other programs request permits.
   static let permitLineBytes = 64 << 10
   /// Size limits for a task's traceback or exception, and for the tail of its output.
   static let workerDiagnosticBytes = 16 << 10

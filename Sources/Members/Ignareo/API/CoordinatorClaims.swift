@@ -31,8 +31,9 @@ final class CoordinatorClaims {
     throw problem
   }
 
-  /// Records a sender that passed `admit` as the claim's holder, along with the durable length of each batch's results
-  /// log in its journal.
+  /// Records a sender that passed `admit` as the holder of the claim.
+  ///
+  /// - Parameter durableBytes: by batch ID, the durable length of the batch's results log in the sender's journal.
   func record(_ sender: ShardSender, durableBytes: [UUIDv7: Int] = [:]) {
     table.recordHolder(sender, live: activeIdentities())
     for (batch, bytes) in durableBytes { table.recordProgress(durableBytes: bytes, of: batch, from: sender) }
@@ -40,8 +41,8 @@ final class CoordinatorClaims {
 
   /// Handles `GET /claims`. With `?probe=true`, also checks whether the process that holds the claim is still running.
   ///
-  /// - Parameter gate: returns the node's rate limit state for a coordinator identity, if any. The liveness probe uses
-  ///   its long-poll session with that coordinator.
+  /// - Parameter gate: returns the node's rate limiter for a coordinator identity, if any. The rate limiter has a long
+  ///   poll open with that coordinator, which the liveness check uses.
   func inspect(_ exchange: HTTPExchange, gate: (String) -> CoordinatorGate?) {
     let identity = exchange.request.query["coordinator"] ?? ""
     let respond = { [self] (isActive: Bool) in

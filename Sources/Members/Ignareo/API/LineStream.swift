@@ -106,6 +106,9 @@ final class LineStream {
     applyVerdict(verdict, lineBytes)
   }
 
+  /// Pauses or finishes as the verdict requires, and reports the buffered bytes to the exchange.
+  ///
+  /// - Parameter lineBytes: the size of the last line that the consumer received.
   private func applyVerdict(_ verdict: Verdict, _ lineBytes: Int) {
     var held = lines.bufferedBytes
     if case .pause = verdict {

@@ -25,7 +25,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     ///   - nodes: handles `GET /nodes`.
     ///   - node: handles `GET /nodes/{name}`.
     ///   - nodeDrain: handles `POST /nodes/{name}/drain`.
-    ///   - keys: handles `/keys`.
+    /// - keys: handles `/keys`, which manages the gossip encryption keys.
     ///   - unready: returns the reason why this running node must not get work, or nil if it is ready.
     ///   - drain: starts a graceful shutdown, as SIGTERM does.
     package init(
@@ -49,6 +49,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
   private let tasks: TaskEndpoints
   private let sockets: SocketEndpoint
   private let shards: ShardEndpoints
+  /// The shared memory budget for result values that are buffered for WebSocket and `?wait=` clients.
   private let values: WaitingValues
   /// The body of `GET /openapi.json`. It is built on first use to speed up startup.
   private lazy var openAPIDocument = NodeDescription.json(of: pool.types)
@@ -82,6 +83,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     return route.template.role(isSafe: request.isSafe)
   }
 
+  /// Enables all routes, once the node has joined the cluster. Until then, only `/healthz` is served.
   package func serve(_ hooks: ProcessHooks) { self.hooks = hooks }
 
   /// The node's service calls this once per second.
@@ -99,8 +101,8 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
   /// Whether any shard has lost its connection and is waiting for its coordinator to reconnect.
   var awaitsCoordinators: Bool { shards.isAwaitingCoordinator }
 
-  /// Releases the node's rate limit leases, ends all task submission streams, and closes each WebSocket once its
-  /// pending messages are sent.
+  /// Releases the node's leases (its exclusive rights to start tasks under cluster-wide rate limits) and ends all task
+  /// submission streams. Closes each WebSocket once its pending messages are sent.
   package func drain() {
     shards.releaseLeases()
     tasks.endStreams()
@@ -157,6 +159,8 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
 
   private static let alive = Array(#"{"status":"alive"}"#.utf8)
 
+  /// - Parameter problem: why the node is not ready, or nil if it is. The only cause is that another member has taken
+  ///   the node's name.
   private func respondToReadinessCheck(_ exchange: HTTPExchange, _ problem: String?) {
     guard !pool.isDraining else { return exchange.respond(Problem(PoolRefusal.draining)) }
     if let problem { return exchange.respond(.nameTaken(problem)) }

@@ -8,9 +8,8 @@ internal import Net
 /// response lists the tasks' IDs or, with `?wait=`, their results.
 ///
 /// This object holds the results until the client has read them, even if the pool evicts them. They count toward a
-/// limit (`WaitingValues`) that all `?wait=` requests and WebSockets share. If that limit is exceeded and this request
-/// holds the most bytes, it drops its results and responds with IDs only, or aborts a response that is already being
-/// sent.
+/// limit (`WaitingValues`) that all `?wait=` requests and WebSockets share. If that limit is exceeded, the request that
+/// holds the most bytes drops its results and responds with IDs only. If its response has already begun, it aborts.
 ///
 /// Guarded by: the task pool's event loop.
 final class RegisteredTasks: ValueHolder, @unchecked Sendable {
@@ -36,10 +35,12 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
   private var unfinishedCount = 0
   /// The bytes held by the finished tasks in `records`.
   private(set) var waitingBytes = 0
+  /// The task IDs that the response will list if `records` is nil.
   private var identifiers: [UUIDv7] = []
   /// The size of `identifiers` above which the IDs of tasks that the pool has evicted are removed. This bounds memory,
   /// because a stream may submit more tasks than the pool retains.
   private var sweepThreshold = Limits.identifiersBeforeSweep
+  /// Whether the results were dropped because the shared limit was exceeded.
   private var lostResults = false
   private lazy var whenEnded: (TaskRecord) -> Void = { [weak self] in self?.ended($0) }
 
@@ -130,6 +131,7 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
   }
 
   private func respond(_ status: Int) {
+    // The list lacks the IDs of tasks that the pool has evicted, so the response then also states the total.
     let isPartial = records == nil && identifiers.count < count
     send(status, ["Content-Type": "application/json"]) { object in
       if isPartial { object.member("registered", count) }

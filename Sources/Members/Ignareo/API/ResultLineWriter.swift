@@ -16,6 +16,7 @@ final class ResultLineWriter: @unchecked Sendable {
   }
 
   private let loop: EventLoop
+  /// When the shard arrived.
   private let receivedAt: Instant
   /// Nil once the writer is closed.
   private var deliver: ((Lines) -> Void)?
@@ -33,7 +34,6 @@ final class ResultLineWriter: @unchecked Sendable {
   /// The line number and task index of each unsuccessful task, which the coordinator may run again.
   private var failures: [(line: Int, index: Int)] = []
 
-  /// - Parameter receivedAt: when the shard arrived.
   init(on loop: EventLoop, receivedAt: Instant, deliver: @escaping (Lines) -> Void) {
     self.loop = loop
     self.receivedAt = receivedAt
@@ -45,6 +45,7 @@ final class ResultLineWriter: @unchecked Sendable {
 
   func write(_ result: AttemptResult) {
     let largeBytes = result.largeValueBytes
+    // A large result is delivered as a group of its own, so that it is not copied into the buffer.
     if largeBytes > Limits.shardChunkBytes / 2 {
       flush()
       return emit(Self.line(of: result))
@@ -95,8 +96,10 @@ final class ResultLineWriter: @unchecked Sendable {
     flush()
   }
 
+  /// Tries to delay the flush so that more results can be sent with it, and returns whether it is delayed.
   private func postpone() -> Bool {
     guard let coalescer, pendingLines < Limits.maxCoalescedResults else { return false }
+    // With more than one pending line, the first line has already arranged the delayed flush.
     return pendingLines > 1 || coalescer.postpone(for: self, workSince: receivedAt) { [self] in flush() }
   }
 
@@ -109,8 +112,8 @@ final class ResultLineWriter: @unchecked Sendable {
     Lines(parts: result.lineParts.map(compacted), count: 1, largeValueBytes: result.largeValueBytes)
   }
 
-  /// Copies a slice that fills only part of its buffer, as a value from a worker process may. Lines are retained after
-  /// they are sent, so the slice would otherwise keep the whole buffer alive.
+  /// Copies a slice of more than 4 KiB that fills only part of its buffer, as a value from a worker process may. Lines
+  /// are retained after they are sent, so the slice would otherwise keep the whole buffer alive.
   private static func compacted(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     guard bytes.count > 4_096, bytes.startIndex > 0 || bytes.capacity - bytes.count > bytes.count / 4 else {
       return bytes

@@ -20,6 +20,7 @@ final class ResultWindow: Sendable {
   /// Guarded by: the task pool's event loop.
   final class Share {
     private let window: ResultWindow
+    /// The unacknowledged result lines, oldest first, by their line number in the shard's response.
     private var lines = FIFO<(number: Int, bytes: Int, written: Instant)>()
 
     init(of window: ResultWindow) { self.window = window }

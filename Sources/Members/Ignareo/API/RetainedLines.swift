@@ -38,6 +38,7 @@ struct RetainedLines {
     guard number < count, let index = chunkIndex(after: number) else { return nil }
     let chunk = chunks[index]
     let skipped = number - chunk.first + 1
+    // If the reader resumes in the middle of a group, the lines that it already has are cut off.
     guard skipped > 0 else { return (chunk.parts, chunk.last) }
     var remaining = ArraySlice(chunk.parts.joined())
     for _ in 0..<skipped { remaining = remaining.drop { $0 != 0x0a }.dropFirst() }

@@ -9,13 +9,16 @@ internal import Net
 ///
 /// Each coordinator has a gate on this node, which enforces the rate and concurrency limits of its tasks. A lease lets
 /// one node at a time start the tasks under a cluster-wide rate limit. A claim records which process holds a
-/// coordinator's identity, so that requests from a replaced process are rejected.
+/// coordinator's identity, so that requests from a replaced process are rejected. A shard is denied once the node has
+/// reported it to its coordinator as unknown.
 ///
 /// Guarded by: the task pool's event loop.
 final class ShardEndpoints {
   private let pool: TaskPool
   private let load: () -> NodeLoad
   private let registry: ShardRegistry
+  // Per-batch state that outlives a shard: the value that a batch's tasks share, their deduplication keys, cookies,
+  // robots.txt files and compiled requests.
   private let contexts = ContextCache()
   private let takenKeys = TakenKeys()
   private let cookieJars = CookieJarCache()
@@ -106,6 +109,7 @@ final class ShardEndpoints {
     reader.read(exchange)
   }
 
+  /// Starts a shard whose body has been read. The checks run again, because the state may have changed during the read.
   private func start(_ parameters: ShardParameters, _ reader: ShardReader, _ exchange: HTTPExchange) {
     let lines = reader.lines
     do throws(Problem) {
@@ -198,6 +202,7 @@ final class ShardEndpoints {
 
   private func gate(of sender: ShardSender) -> CoordinatorGate {
     if let gate = gates[sender.name] { return gate }
+    // Bounds the number of gates by dropping those of coordinators that the claim table has evicted.
     if gates.count >= Limits.maxCoordinators { gates = gates.filter { claims.knows($0.key) } }
     let gate = CoordinatorGate(on: pool.loop)
     gates[sender.name] = gate
@@ -250,9 +255,10 @@ final class ShardEndpoints {
 
   /// Responds with 404 for an unknown shard, and rejects that shard if it arrives later.
   ///
-  /// The response headers let the coordinator prove that none of the shard's tasks started. That is the case if the
-  /// shard was sent within the time window in `historyWindow`, or to the process whose history ID is in
-  /// `neverAccepted`.
+  /// The response headers can prove to the coordinator that the node never accepted the shard, so that no task started:
+  /// - `historyWindow` is how far back the node's records are complete. It proves this for a shard sent within that
+  ///   time.
+  /// - `neverAccepted` is this process's history ID. It proves this for a shard that was sent to this process.
   private func deny(_ id: String, _ exchange: HTTPExchange) {
     let known = MonotonicClock.now - registry.completeSince
     var headers: HTTPHeaders = [ShardResponseHeader.historyWindow: String(Int(known.inMilliseconds))]
@@ -267,14 +273,15 @@ final class ShardEndpoints {
 
   // MARK: DELETE /shards/{id}
 
-  /// Returns to the coordinator the unstarted tasks that are about to be canceled too: those with the same deadline,
-  /// and those in other shards of a canceled batch. Without this, they would start in the slots that this cancellation
-  /// frees.
+  /// Returns to the coordinator the unstarted tasks that are about to be canceled too. Without this, they would start
+  /// in the slots that this cancellation frees.
   private func handBackTasksAboutToBeCancelled(with shard: ShardRun, _ cancellation: ShardCancellation) {
     for other in Array(registry.shards.values) {
       if cancellation.indexes != nil {
+        // Individual tasks may be canceled because their deadline has passed, so this covers shards that are due too.
         other.handBack(ifDueBy: pool.loop.now + Limits.deadlineLag)
       } else if cancellation.keepsResults, other !== shard, shard.batch != nil, other.batch == shard.batch {
+        // The whole shard is canceled with its batch, so the batch's other shards will follow.
         other.handBackUnstarted()
       }
     }

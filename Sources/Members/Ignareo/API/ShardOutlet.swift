@@ -19,14 +19,16 @@ final class ShardOutlet {
 
   private struct Reading {
     let exchange: HTTPExchange
+    /// Whether an `onDrain` callback is registered on the exchange.
     var waitsForDrain = false
   }
 
   private enum Reader {
-    /// No exchange is attached. `weightBefore` is the size in bytes of the lines that were retained when the exchange
-    /// broke.
+    /// No exchange is attached. The associated value is the memory footprint of the lines that were retained when the
+    /// exchange broke.
     case lost(weightBefore: Int)
     case reading(Reading)
+    /// All lines were written, including the end marker.
     case served
   }
 
@@ -73,6 +75,7 @@ final class ShardOutlet {
     let former = reader
     let start = max(number, lines.lastDiscardedLine)
     var headers: HTTPHeaders = ["Content-Type": "application/x-ndjson"]
+    // If some of the requested lines were discarded, a header reports where the stream really resumes.
     if start > number { headers.add(ShardResponseHeader.after, String(start)) }
     lastSentLine = start
     reader = .reading(Reading(exchange: exchange))

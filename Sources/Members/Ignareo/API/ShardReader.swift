@@ -13,14 +13,16 @@ final class ShardReader: LineConsumer {
   private let pool: TaskPool
   private let reservation: Reservation
   private let done: (ShardReader, Problem?) -> Void
+  /// The tasks that have been read so far.
   @exclusivity(unchecked) private(set) var lines: [ShardedTask] = []
+  /// The total size of the tasks for which capacity is reserved.
   private(set) var bytes = 0
   /// Whether the memory budget is exhausted, so that all further tasks are returned to the coordinator.
   private var isFull = false
   private weak var stream: LineStream?
   /// `tasks.expandedBytes` at the last pause.
   private var expandedBefore = 0
-  /// The batch's changed priority and rate limits, if the shard starts with them.
+  /// The batch's changed priority and rate limits, if the shard includes them.
   private(set) var override: BatchOverride?
   private var secrets: ShardSecrets?
   /// The value that all tasks of the batch share, if the shard includes one.
@@ -29,6 +31,8 @@ final class ShardReader: LineConsumer {
   @exclusivity(unchecked) private var tasks: ShardedTaskReader
   private let caches: ShardBatch.Caches
 
+  /// Returns the batch-wide state for the shard's tasks.
+  ///
   /// - Parameter version: the coordinator's `MessageVersion`.
   func batch(version: Int) -> ShardBatch {
     ShardBatch(secrets: secrets, context: context, caches: caches, version: version)
@@ -69,6 +73,7 @@ final class ShardReader: LineConsumer {
   }
 
   private func add(_ line: ArraySlice<UInt8>, number: Int) -> LineStream.Verdict {
+    // The first task may be preceded by one line each for changed limits, secrets and the batch's shared value.
     if lines.isEmpty, override == nil, let first = BatchOverride(line: line) {
       override = first
       return .next
@@ -87,6 +92,7 @@ final class ShardReader: LineConsumer {
     } catch {
       return .refuse(Self.refusal(number, error))
     }
+    // The first task is accepted even over budget, so that every shard makes progress.
     isFull = isFull || lines.count > 1 && pool.isOverBudget
     guard !isFull else {
       lines[lines.count - 1].handBack()
@@ -94,6 +100,7 @@ final class ShardReader: LineConsumer {
     }
     if case .success(let draft)? = lines.last?.draft {
       bytes += draft.bytes
+      // Remembers the task's deduplication key, so that running tasks do not add the same task to the batch again.
       if let key = draft.prepared.onceKey { caches.takenKeys.insert(key) }
     } else {
       bytes += line.count

@@ -31,6 +31,7 @@ final class ShardRegistry {
   private(set) var activeBytes = 0
   /// The memory footprint of the idle shards, in bytes.
   private(set) var idleBytes = 0
+  /// The idle shards whose tasks can all safely run again. They are evicted first.
   private var idleRepeatable = EvictionQueue()
   private var idleNonRepeatable = EvictionQueue()
   /// Every shard accepted after this instant is either still registered or was released by its coordinator. So if a
@@ -40,6 +41,7 @@ final class ShardRegistry {
   /// broken connection, and must be rejected if they arrive.
   private var denied: Set<UUIDv7> = []
   private var deniedInOrder = FIFO<UUIDv7>()
+  /// A record of the IDs of the shards that this process has accepted.
   private(set) var history = ShardHistory(id: .random(in: .min ... .max))
 
   /// Delays results so that they are sent together. All shards share it, so their coordinator wakes only once for all
@@ -114,6 +116,7 @@ final class ShardRegistry {
   func trim() {
     while activeBytes > bounds.maxActiveBytes, let heaviest = shards.values.max(by: { $0.sentWeight < $1.sentWeight }) {
       let before = heaviest.weight
+      // Frees half of the shard's sent data at a time.
       heaviest.discardSent(by: heaviest.sentWeight / 2 + 1)
       guard heaviest.weight < before else { return }
       activeBytes -= before - heaviest.weight

@@ -27,6 +27,7 @@ final class ShardRun: @unchecked Sendable {
   let id: UUIDv7
   let batch: String?
   let sender: ShardSender
+  /// The indexes of the shard's tasks in their batch.
   let indexes: [Int]
   /// Whether all of the shard's tasks are safe to run more than once.
   let isRepeatable: Bool
@@ -34,12 +35,14 @@ final class ShardRun: @unchecked Sendable {
   let startLine: StartLine
   /// A hash of the batch ID, shared by all shards of the batch.
   let group: Int
+  /// The priority and rate limits under which the shard's tasks start.
   private(set) var policy: ShardPolicy
   private let pool: TaskPool
   private weak var registry: ShardRegistry?
   let receivedAt: Instant
 
   private var phase = Phase.running
+  /// The unfinished tasks, by their index in the batch.
   @exclusivity(unchecked) private var records: [Int: TaskRecord] = [:]
   /// Tasks that may not start until the coordinator has caught up on reading results.
   private var heldForBackpressure: [TaskRecord] = []
@@ -57,12 +60,14 @@ final class ShardRun: @unchecked Sendable {
   private var retentionTimer: LoopTimer?
   /// The coordinator's `MessageVersion`, which determines the messages that it understands.
   private var version: Int
+  /// Reports to the coordinator which tasks are held (have not started yet).
   private lazy var starts = StartReporter(
     startLine, on: pool.loop, scan: { [weak self] in self?.heldTasks }, send: { [weak self] in self?.send($0) ?? true })
   /// Hands back the tasks that have not started by `startDeadline`.
   private var startDeadlineTimer: LoopTimer?
   private var startDeadline: Instant?
   private var hasHandedBackUnstarted = false
+  /// Retains the result lines, and streams them to the coordinator.
   private lazy var outlet = ShardOutlet(backlog: registry?.bounds.maxBacklogBytes ?? 0) { [unowned self] in handle($0) }
   /// Whether `ShardRegistry` accounts for this shard as finished and without a reader.
   var isIdle = false
@@ -81,6 +86,7 @@ final class ShardRun: @unchecked Sendable {
     group = parameters.batch.hashValue
     indexes = lines.map(\.index)
     isRepeatable = lines.allSatisfy { (try? $0.draft.get())?.isRepeatable == true }
+    // Additions are the child tasks and shared data that a task adds to its batch. Older coordinators lack them.
     let takesAdditions = parameters.batch != nil && parameters.version >= MessageVersion.scraping
     startLine = StartLine(
       sender: parameters.sender.name, batchID: parameters.batch, trace: parameters.trace,
@@ -106,6 +112,7 @@ final class ShardRun: @unchecked Sendable {
         write(line.index, .error(failure.truncated), startedAt: nil, duration: .zero, hasBegun: false)
       }
     }
+    // The coordinator waits for non-repeatable tasks to start before it sends more, so starts are reported promptly.
     starts.isUrgent = records.values.contains { $0.draft?.isRepeatable == false }
     handBack(ifDueBy: receivedAt)
     if let startDeadline {
@@ -118,6 +125,10 @@ final class ShardRun: @unchecked Sendable {
   }
 
   /// Records that a task has finished, or is being handed back without having started.
+  ///
+  /// - Parameters:
+  ///   - held: how long the task waited for a resource, such as a connection.
+  ///   - remarks: details to report with the outcome, such as warnings and added tasks.
   func ended(
     _ index: Int, _ result: TaskEnding, startedAt: Instant?, held: Duration, hasBegun: Bool, remarks: AttemptRemarks
   ) {
@@ -198,9 +209,11 @@ final class ShardRun: @unchecked Sendable {
 
   /// The tasks that have not started, each with the reason; nil if they cannot be reported to the coordinator.
   private var heldTasks: [HeldTask]? {
+    // Coordinators before message version 2 do not understand the report.
     guard case .running = phase, isAttached, version >= 2 else { return nil }
     return records.compactMap { index, record in
       guard var reason = record.holdReason else { return nil }
+      // For a task that waits for its rate-limit key, the rate limiter knows the more specific reason.
       if reason == .limit, let key = record.draft?.policy.key {
         reason = policy.gate.read { $0.holdReason(key, at: pool.loop.now) }
       }
@@ -237,6 +250,7 @@ final class ShardRun: @unchecked Sendable {
   }
   /// The shard's memory footprint in bytes, including its own overhead.
   var weight: Int { Limits.recordOverheadBytes + indexes.count * MemoryLayout<Int>.stride + outlet.weight }
+  /// The memory footprint of the lines that were already sent.
   var sentWeight: Int { outlet.sentWeight }
   /// Discards result lines that were already sent, until `bytes` bytes are freed or no sent lines remain.
   func discardSent(by bytes: Int) { outlet.discardSent(downTo: outlet.weight - bytes) }
@@ -250,6 +264,8 @@ final class ShardRun: @unchecked Sendable {
 
   // MARK: Back-pressure
 
+  /// Whether tasks must not start, because their results would pile up. The causes are a slow or absent reader, a
+  /// backlog of results to serialize, and, for a detached shard, the node's full budget for retained results.
   var isCongested: Bool {
     outlet.isCongested || writer.serializingBytes > outlet.backlog || (outlet.isLost && registry?.isFull == true)
   }
@@ -288,6 +304,7 @@ final class ShardRun: @unchecked Sendable {
     }
   }
 
+  /// Ends the grace period: hands back the unstarted tasks, and cancels the running ones.
   private func endGrace() {
     graceTimer = nil
     guard !hasEnded else { return }

@@ -18,9 +18,10 @@ struct ShardedTaskReader {
 
   private let types: TaskTypes
   private let compiler: FetchCompiler
+  /// Expands variants to full tasks by using the current template. Nil if there is no valid template.
   private var variants: URLVariants?
   private var model: Model?
-  /// The size of the variants that had to be parsed as whole tasks.
+  /// The total size of the variants that had to be expanded and parsed as full tasks.
   private(set) var expandedBytes = 0
 
   init(types: TaskTypes, compiler: FetchCompiler) {
@@ -60,6 +61,7 @@ struct ShardedTaskReader {
     return read
   }
 
+  /// Makes a fully parsed variant the source of later variants, if it is a valid `http` task.
   private mutating func adopt(_ task: CheckedTask, _ json: JSONValue) {
     guard task.type === HTTPTask.type, let adopted = URLVariants(model: json), let args = json["args"]?.detached,
       let plan = try? compiler.plan(args), var url = args["url"]?.string
@@ -69,9 +71,11 @@ struct ShardedTaskReader {
     model = Model(task: task, template: HTTPTask.Template(plan), plainHost: host)
   }
 
-  /// Derives a task from `model`. Returns nil if there is no model yet, or if the variant's URL is invalid.
+  /// Derives a task from `model` without parsing. Returns nil if `model` is not set yet, or the variant's URL is
+  /// invalid.
   private func reuseModel(for variant: ShardVariant, bytes: Int) -> CheckedTask? {
     guard let model, var url = variant.url.string else { return nil }
+    // Fast path: a URL on the same host whose path needs no normalization is used without being parsed.
     let target: URLTarget? =
       if let host = model.plainHost, let start = variants?.pathStart(of: variant.url),
         url.withUTF8({ PlainURL.isPlain($0.span, fromPath: start) })
@@ -81,6 +85,7 @@ struct ShardedTaskReader {
         try? URLRules.client.target(Argument(variant.url))
       }
     guard let target else { return nil }
+    // A variant has an ID only if the template has one. The ID defaults to the URL.
     let name = model.task.name == nil ? nil : variant.id?.string ?? url
     return CheckedTask(
       like: model.task, model.template.prepared(for: target), name: name, bytes: model.task.bytes + bytes)

@@ -17,6 +17,7 @@ final class StartReporter {
   /// The held tasks as the coordinator knows them, by task index; nil until the first report is sent.
   @exclusivity(unchecked) private var reported: [Int: HoldReason]?
   private var timer: LoopTimer?
+  /// When `timer` fires, or `distantFuture` if no report is scheduled.
   private var due = Instant.distantFuture
   /// Whether the coordinator waits for tasks to start before it sends more, as it does for tasks that are unsafe to run
   /// twice.
@@ -41,11 +42,12 @@ final class StartReporter {
   func begin(acknowledges: Bool) {
     reported = acknowledges ? nil : [:]
     if acknowledges, line.isPickedUp { return schedule(after: .zero) }
+    // Until the event loops have picked up the tasks, this timer is only a fallback for `tasksProgressed()`.
     schedule(after: acknowledges ? Limits.heldReportInterval : Limits.heldReportDelay)
   }
 
-  /// Called when the event loops have picked up all tasks that they were given, or when a task starts after
-  /// `watchStarts()`.
+  /// Called when the event loops have picked up all tasks that they were given. In urgent mode, it is also called when
+  /// the first task starts after a report.
   func tasksProgressed() {
     guard let reported else { return schedule(after: .zero) }
     if isUrgent, !reported.isEmpty { schedule(after: Limits.startReportDelay) }
@@ -58,6 +60,7 @@ final class StartReporter {
     due = .distantFuture
   }
 
+  /// Schedules a report, unless an earlier one is already scheduled.
   private func schedule(after delay: Duration) {
     guard loop.now + delay < due else { return }
     timer?.cancel()
@@ -67,7 +70,7 @@ final class StartReporter {
 
   private func report() {
     due = .distantFuture
-    // Watches before the scan, so that a task that starts during the scan is not missed.
+    // Subscribes to the next start before the scan, so that a task that starts during the scan is not missed.
     if isUrgent { line.watchStarts() }
     guard let held = scan() else { return }
     if held.count != reported?.count || held.contains(where: { reported?[$0.index] != $0.reason }) {

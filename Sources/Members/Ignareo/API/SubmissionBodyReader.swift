@@ -89,6 +89,7 @@ private struct Slice: Sendable {
   /// The iterator over the remaining array elements, or nil if the document is a single task.
   var elements: JSONElements?
   var isLast = false
+  /// Whether the document is a single task above the size limit.
   var isTooLarge = false
   /// The JSON syntax error that follows `tasks`, if any.
   var syntaxError: SyntaxError?
@@ -115,6 +116,7 @@ private struct Slice: Sendable {
   init(one bytes: [UInt8], _ types: TaskTypes) {
     let isSpace = { (byte: UInt8) in [0x20, 0x09, 0x0a, 0x0d].contains(byte) }
     let text = bytes.drop(while: isSpace)
+    // Leading and trailing whitespace does not count toward the limit.
     if text.count > Limits.maxTaskBytes, (text.lastIndex { !isSpace($0) } ?? 0) - text.startIndex >= Limits.maxTaskBytes
     {
       isTooLarge = true

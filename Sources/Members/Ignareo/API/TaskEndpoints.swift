@@ -10,6 +10,7 @@ internal import Net
 /// Guarded by: the task pool's event loop.
 final class TaskEndpoints {
   private let pool: TaskPool
+  /// The shared memory budget for result values that are buffered for clients.
   private let values: WaitingValues
   private var streams: [ObjectIdentifier: TaskStream] = [:]
 
@@ -94,6 +95,7 @@ final class TaskEndpoints {
     }
   }
 
+  /// Responds with a task, after waiting up to `?wait=` seconds for it to end.
   func show(_ id: String, _ exchange: HTTPExchange) {
     do throws(Problem) {
       let wait = try TaskQuery.wait(exchange.request)
@@ -106,9 +108,11 @@ final class TaskEndpoints {
     }
   }
 
+  /// Responds with JSON. Credentials in it are redacted first if the client may not see them.
   private static func respond(to exchange: HTTPExchange, with parts: [ArraySlice<UInt8>]) {
     guard exchange.needsRedaction else { return exchange.respond(json: parts) }
     let redact: @Sendable () -> JSONValue = { Redactor().document(JSONValue(trusted: ArraySlice(parts.joined()))) }
+    // Passing `.max` as the size always moves the work off the event loop.
     BackgroundThread.offloadIfLarge(.max, on: exchange.loop, redact) { exchange.respond(json: [$0.bytes]) }
   }
 

@@ -26,6 +26,7 @@ final class TaskListResponse: @unchecked Sendable {
     self.next = next
     var writer = JSONWriter()
     writer.object(members)
+    // Drops the closing brace, so that the `tasks` member can be appended.
     chunk = Array(writer.bytes.dropLast())
     if chunk.count > 1 { chunk.append(UInt8(ascii: ",")) }
     chunk += #""tasks":["#.utf8
@@ -63,6 +64,7 @@ final class TaskListResponse: @unchecked Sendable {
     sendRemaining(sent)
   }
 
+  /// Appends elements to `chunk` until it is full, an element has several parts (is large), or the list ends.
   private func fill() {
     while chunk.count < Self.chunkBytes, largeElementParts.isEmpty {
       guard let element = next() else {

@@ -43,12 +43,15 @@ extension TaskRecord {
   }
 
   /// Returns the JSON that `write` produces. A large result value becomes a separate part instead of being copied.
+  ///
+  /// - Parameter write: writes the JSON, and calls its second argument to write the `value` member.
   func parts(
     of writer: inout JSONWriter, _ write: (inout JSONWriter, _ value: (inout JSONWriter, JSONValue) -> Void) -> Void
   ) -> [ArraySlice<UInt8>] {
     var largeValue: (place: Int, value: JSONValue)?
     write(&writer) { object, value in
       guard value.bytes.count > Limits.maxCopiedValueBytes else { return object.member("value", value) }
+      // Writes only the member's name, and remembers the offset at which the value belongs.
       object.member("value", raw: [])
       largeValue = (object.bytes.count, value)
     }
@@ -85,6 +88,7 @@ extension TaskRecord {
     case .ok(let value): write(&object, value)
     case .error(let failure): object.member("error") { failure.write(into: &$0) }
     case .cancelled:
+      // Only a task that its own deadline canceled has an `error` member.
       guard isOverdue else { break }
       object.object("error") {
         $0.member("code", "deadline")
@@ -103,6 +107,7 @@ extension TaskRecord {
   private func writeProgress(into object: inout JSONWriter) {
     switch state {
     case .backingOff:
+      // Without an earlier failure, the task is waiting for its initial delay rather than for a retry.
       object.member("waiting_for", lastFailure == nil ? "delay" : "backoff")
       if let lastFailure { object.member("last_error") { lastFailure.write(into: &$0) } }
     case .queued, .heldBack, .waitingToStart: object.member("waiting_for", "capacity")

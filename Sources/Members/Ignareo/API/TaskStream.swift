@@ -60,6 +60,7 @@ final class TaskStream: LineConsumer, CapacityWaiter, @unchecked Sendable {
     return validator.errors.isEmpty ? take(task) : .next
   }
 
+  /// Queues a valid task for registration, or pauses the stream until the pool has capacity for the task.
   private func take(_ task: CheckedTask) -> LineStream.Verdict {
     do throws(PoolRefusal) {
       guard hasPriority || !pool.hasCapacityWaiters else { return wait(with: task) }
@@ -94,6 +95,7 @@ final class TaskStream: LineConsumer, CapacityWaiter, @unchecked Sendable {
 
   // MARK: Waiting for capacity
 
+  /// The capacity in bytes that the blocked task needs.
   var neededBytes: Int { blockedTask?.bytes ?? 0 }
 
   private func wait(with task: CheckedTask) -> LineStream.Verdict {

@@ -10,6 +10,7 @@ struct TaskSubmission {
   private(set) var tasks: [CheckedTask] = []
   private(set) var errors: [Problem.ErrorDetail] = []
   private(set) var bytes = 0
+  /// The distinct error codes so far. The response uses a specific code only if all errors share it.
   private var codes: Set<TaskFailure.Code> = []
 
   init(types: TaskTypes) { self.types = types }

@@ -2,6 +2,7 @@ internal import JSON
 internal import Messages
 
 /// Collects the additions that one attempt, including its spawned subtasks, makes to its batch if it succeeds.
+///
 /// Additions are child tasks (such as the links that a crawl finds) and the batch context (a JSON value that all later
 /// tasks of the batch receive). A child's `once` key is its deduplication key.
 ///
@@ -16,8 +17,9 @@ final class AdditionBuffer {
   private var skippedKeys: [String: Set<OnceKey>] = [:]
   private var skippedCount = 0
   private var context: JSONValue?
-  /// JSON members to add to the batch context. See `TaskAdditions` for this property and for `isBreadthFirst`.
+  /// JSON members to merge into the batch context. Unlike `context`, they preserve what other tasks have set.
   private var contextMembers: JSONValue?
+  /// Whether the children wait until all earlier tasks of the batch have finished, so that a crawl proceeds by level.
   var isBreadthFirst = false
 
   func addContextMembers(_ members: JSONValue) {
@@ -51,6 +53,7 @@ final class AdditionBuffer {
   ///
   /// - Parameter reason: one of a few short names, such as `robots`.
   func skip(_ key: OnceKey, reason: String) {
+    // `reasonLimit` bounds both the length of a reason and the number of distinct reasons.
     guard skippedCount < TaskAdditions.maxCount, reason.utf8.count <= TaskAdditions.reasonLimit,
       skippedKeys.count < TaskAdditions.reasonLimit || skippedKeys[reason] != nil
     else { return }
@@ -64,6 +67,7 @@ final class AdditionBuffer {
     context = value
   }
 
+  /// The error for a task that tries to add tasks, but has no batch that supports additions.
   static let noBatch = TaskFailure(
     .badArguments,
     "this task adds tasks, so it needs a batch: submit it to a coordinator (ignareo run, ignareo submit, "

@@ -64,6 +64,7 @@ struct ChildSanitizer: Sendable {
     guard task.kind == .object else { return rewritten(task, restoresSecrets: false) }
     return .object { object in
       task.forEachMember { key, value in
+        // The task's type name is not masked, even if a secret happens to match it.
         let isType = key == "task" && value.kind == .string
         object.member(
           sanitizedName(key),
@@ -77,6 +78,9 @@ struct ChildSanitizer: Sendable {
     !spellings.isEmpty && task.bytes.firstMatch(of: Array("{{".utf8)) != nil
   }
 
+  /// Sanitizes a JSON value recursively.
+  ///
+  /// - Parameter restoresSecrets: whether a secret in a string becomes its placeholder. If false, the secret is masked.
   private func rewritten(_ value: JSONValue, restoresSecrets: Bool) -> JSONValue {
     switch value.kind {
     case .object:
@@ -92,6 +96,7 @@ struct ChildSanitizer: Sendable {
     }
   }
 
+  /// Returns `text` as a JSON string in which each secret is replaced with its placeholder.
   private func withPlaceholders(_ text: [UInt8]) -> JSONValue {
     var matches: [(start: Int, spelling: Spelling)] = []
     for spelling in spellings {
@@ -105,9 +110,10 @@ struct ChildSanitizer: Sendable {
     var end = 0
     func appendText(upTo start: Int) {
       let piece = JSONValue.string(String(decoding: text[end..<start], as: UTF8.self))
+      // Appends the string without its quotes.
       json += SecretPlaceholder.escaped(masked(piece)).bytes.dropFirst().dropLast()
     }
-    // The sort is stable, so the longest spelling wins at each offset.
+    // The sort is stable, so the longest encoding wins at each offset.
     for match in matches.sorted(by: { $0.start < $1.start }) where match.start >= end {
       appendText(upTo: match.start)
       json += match.spelling.placeholder

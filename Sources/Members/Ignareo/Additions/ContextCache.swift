@@ -21,6 +21,7 @@ final class ContextCache {
 
   /// Returns the context that a shard's line contains, or nil if the line is not a context line.
   func context(line: ArraySlice<UInt8>, at now: Instant) -> SharedContext? {
+    // With equal lengths, a match means that the lines are equal.
     if let index = entries.lastIndex(where: { $0.line.count == line.count && line.firstMatch(of: $0.line) != nil }) {
       var entry = entries.remove(at: index)
       entry.usedAt = now

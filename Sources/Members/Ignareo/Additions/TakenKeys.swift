@@ -13,6 +13,7 @@ final class TakenKeys: Sendable {
   /// may have restored a backup that lacks those tasks.
   struct Scope: Sendable {
     fileprivate let cache: TakenKeys
+    /// Mixed into each key's hash, so that the scopes can share the cache.
     fileprivate let salt: UInt64
 
     func insert(_ key: OnceKey) {
@@ -28,7 +29,7 @@ final class TakenKeys: Sendable {
       return cache.slots.withLock { !$0.isEmpty && $0[slot] == hash }
     }
 
-    /// Zero marks an empty slot.
+    /// Returns the key's slot and the hash to store there. The hash is never zero, which marks an empty slot.
     private func entry(for key: OnceKey) -> (slot: Int, hash: UInt64) {
       let hash = max(1, key.hash ^ salt)
       return (Int(hash % UInt64(cache.capacity)), hash)

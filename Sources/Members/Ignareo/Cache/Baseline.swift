@@ -6,7 +6,7 @@ internal import Net
 /// Reads a request's baseline: the response that the cache held for the request before the current job (one run of a
 /// batch) began. Change detection compares the new response with the baseline. Every call blocks on file I/O.
 final class Baseline: Sendable {
-  /// A hash of the request's secrets and proxy, in the form that `SourceList` stores.
+  /// The hash of the request's source (its secrets and proxy), as cache entries store it.
   let source: String
   private let cache: ResponseCache
   private let key: CacheKey
@@ -20,6 +20,7 @@ final class Baseline: Sendable {
     self.since = since
   }
 
+  /// Returns the baseline, or nil if the cache had no response before the job began.
   func version() throws -> CacheEntry.Version? { try cache.entry(for: key)?.baseline(forJobSince: since) }
 
   /// Whether the resource of another request existed before the job began, according to the cache.

@@ -9,9 +9,9 @@ internal import Messages
 struct CacheKey: Sendable {
   /// The hash of the request, in hexadecimal.
   let hash: String
-  /// The hash of the entry for the final response of a redirect chain, or nil if the request does not follow redirects.
-  /// Until the request encounters a redirect, it uses the entry at `hash`. Crawls share that entry, and store the
-  /// redirect itself there.
+  /// The hash of a second entry, which holds the final response if the request was redirected. It is nil if the request
+  /// does not follow redirects. The entry at `hash` cannot hold that response, because a crawl stores the redirect
+  /// itself there.
   let followed: String?
 
   /// - Parameter isStatusOnly: whether the request only checks a link. Such a request must not replace an entry that
@@ -24,6 +24,8 @@ struct CacheKey: Sendable {
     // Ignores the crawler's default user agent, because it contains the release version. Any other user agent may
     // select a variant of the page.
     let agent = request.headers["user-agent"].flatMap { $0 == CrawlArgument.userAgent ? nil : $0 } ?? ""
+    // `FileOwner` hashes the request together with the identity of its credentials. If the job has an ID, credentials
+    // count by name, so that rotating them keeps the entry. Otherwise they count by value.
     let owner =
       if let account = request.cache?.account {
         "names " + FileOwner(request, job: account, masks: masks).stableHash

@@ -11,14 +11,15 @@ internal import Net
 ///
 /// This is the outermost layer, so requests that other layers make on their own bypass the cache.
 struct CacheLayer: FetchLayer {
-  /// Thrown when a response differs from the cached one, possibly only because the request lacked cookies. Those
-  /// cookies are missing when start URLs (`Refill.revalidatedURLs`) returned a 304 without `Set-Cookie`.
+  /// Thrown when a response differs from the cached one, possibly only because the request lacked cookies. A crawl gets
+  /// its cookies from its start URLs, and lacks them if those URLs returned a 304 without `Set-Cookie`.
   struct MissingCookies: Error {}
 
+  /// The request's cache entry, and the response that is recorded for it.
   let fetch: CachedFetch
   /// The task's request, as its arguments specify it.
   let taskRequest: FetchRequest
-  /// Describes how a shared cookie jar obtains the cookies of the start URLs.
+  /// The start URLs from which the crawl's shared cookie jar must get its cookies.
   let refill: CookieLayer.Refill?
   let cookies: CrawlCookies?
   let context: TaskContext
@@ -26,14 +27,17 @@ struct CacheLayer: FetchLayer {
 
   func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
     fetch.forgetResponse()
+    // A range request bypasses the cache, as does a sink that cannot accept a cached response.
     guard let sink = sink as? any ReplaySink, !request.headers.contains("range") else {
       if fetch.isOffline { throw missError }
       return try await next.send(&request, into: sink)
     }
     if fetch.isOffline {
+      // Replays share a limited number of slots. The attempt's timeout starts once it has one.
       try await fetch.acquireSlot()
       context.run.shared.begin()
       if let response = try await replay(after: nil, into: sink) { return response }
+      // Reproduces the block if the original request was refused for targeting a private address.
       if let addresses = request.addressLog, try await fetch.wasRefused() { addresses.recordRefusal() }
       throw missError
     }
@@ -45,6 +49,7 @@ struct CacheLayer: FetchLayer {
       if fetch.isConfirmed(by: response), let replayed = try await replay(after: response, into: sink) {
         return replayed
       }
+    // If the 304 could not be used, the request is repeated without validators.
     }
     return try await record(request, into: sink)
   }
@@ -77,6 +82,7 @@ struct CacheLayer: FetchLayer {
       let body = response.body
       sha256 = Page.isSmall(response) ? Digest.sha256(body) : try await context.offLoop { Digest.sha256(body) }
     }
+    // Language or currency cookies are stored with the response, because a later 304 may omit them.
     let choice = ChoiceMark(cookies?.choicesForChildren ?? [])
     fetch.didReceive(response, keeping: recorder.storedBody(of: response), sha256: sha256, choice: choice?.text)
     if mayLackCookies, fetch.isNewVersion { throw MissingCookies() }
@@ -88,6 +94,7 @@ struct CacheLayer: FetchLayer {
 
   /// Whether the cache has as much of the body as the sink needs.
   private func hasEnoughBody(_ stored: CachedResponse, for sink: any ReplaySink) -> Bool {
+    // Only successful content needs a body; a redirect or an error does not.
     guard stored.kind == .content else { return true }
     return switch use(of: HTTPClientResponse(stored, to: taskRequest, body: []), by: sink) {
     case .kept, .truncated: stored.hasWholeBody || stored.storedBytes >= taskRequest.maxBodyBytes

@@ -28,6 +28,7 @@ package struct CacheSource: Sendable {
   ///
   /// - Parameter usesSecrets: false if the response cannot depend on the secrets.
   func hash(of request: FetchRequest, usesSecrets: Bool) -> String {
+    // If `id` covers the proxy, it is needed even for a request that uses no secrets.
     let shared = usesSecrets || includesProxy ? id : ""
     let proxy = includesProxy ? nil : request.proxy
     return String(Digest.identifier(shared, proxy ?? "").prefix(16))

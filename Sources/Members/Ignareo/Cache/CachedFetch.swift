@@ -8,9 +8,9 @@ internal import Net
 
 /// One request's use of the response cache: the stored response, the newly received response, and how they differ.
 ///
-/// The baseline is the response that was cached before the current job (one run of a batch) began; changes are reported
-/// relative to it. A source is the combination of secrets and proxy with which a request is sent. An offline job reads
-/// only from the cache.
+/// - A job is one run of a batch. An offline job reads only from the cache.
+/// - The baseline is the response that was cached before the current job began. Changes are reported relative to it.
+/// - A source is the combination of secrets and proxy with which a request is sent.
 ///
 /// A response is stored only after its task has accepted it, so an error page with status 200 does not replace a good
 /// entry. No body is held in memory while the request waits.
@@ -50,11 +50,14 @@ final class CachedFetch {
   private let cache: ResponseCache
   private let key: CacheKey
   private let context: TaskContext
+  /// The hash of this request's source.
   private let source: String
+  /// The sources that have received or confirmed `stored`.
   private var storedSources = SourceList()
   /// Whether `stored` may be the version of another source, and so differ from what this request would receive.
   private var mayReplayOtherSource = false
   private var baseline: CachedResponse?
+  /// The response that this request got, either from the network or as a replay of `stored`.
   private var received: CacheEntry.Version?
   private var isReplayed = false
   private var slot: FairSemaphore.Permit?
@@ -117,6 +120,7 @@ final class CachedFetch {
   /// holders may be waiting for that memory.
   func acquireSlot() async throws {
     guard slot == nil else { return }
+    // The wait does not count toward the attempt's timeout.
     context.run.shared.noteHeld(true)
     defer { context.run.shared.noteHeld(false) }
     slot = try await Self.slots.acquire(1)
@@ -159,7 +163,12 @@ final class CachedFetch {
     lacksCookies = stored?.setsCookies == true && confirmation?.headers.contains("set-cookie") == false
   }
 
-  /// - Parameter sha256: nil unless the whole body was received.
+  /// Records a response from the network.
+  ///
+  /// - Parameters:
+  ///   - body: the part of the body to cache.
+  ///   - sha256: nil unless the whole body was received.
+  ///   - choice: the encoded language or currency cookies that a crawl passes on to the page's links.
   func didReceive(_ response: HTTPClientResponse, keeping body: [UInt8], sha256: String?, choice: String? = nil) {
     var headers = redactor.headers(response.headers)
     // The last response of a resumed download describes only its own part.
@@ -228,6 +237,7 @@ final class CachedFetch {
   /// - Parameter file: the JSON object that describes the saved file, if the task saved one.
   func finish(_ response: HTTPClientResponse, file: JSONValue?, _ output: inout PageOutput) async throws {
     guard purpose != .probe, var version = received?.response, let body = received?.body else { return }
+    // A body that was streamed to a file has no hash yet, so the saved file's hash and size are used.
     if version.sha256 == nil, !output.isConverted, let bytes = file?["bytes"]?.int, bytes >= body.count {
       version.sha256 = file?["sha256"]?.string
       version.bodyBytes = bytes
@@ -236,6 +246,7 @@ final class CachedFetch {
       of: version, since: baseline, hasSameContent: purpose == .link ? true : output.hasSameContent)
     let isRemoval = acceptsRemoval && version.kind == .missing
     if change == .changed || change == .removed, mayHaveLostLogin(output) {
+      // The site may only be showing its login page, so no change is reported and the good entry stays in the cache.
       if isRemoval { throw FetchFailure.unexpected(response, request) }
       change = nil
     } else {

@@ -20,6 +20,7 @@ struct ChangeStep: PageStep {
   let sink: BufferSink
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
+    // Restarts the processing on a background thread if it is on the event loop, because reading the baseline blocks.
     try page.leaveLoop()
     guard let baseline = try page.baseline?.version() else { return }
     let whole = HTTPClientResponse(baseline.response, to: page.request, body: Array(baseline.body))
@@ -33,6 +34,7 @@ struct ChangeStep: PageStep {
     }
     output.baselineMarkdown = earlier?.markdown.flatMap { $0 == output.markdown ? nil : MarkdownFile.content(of: $0) }
     guard received.response.kind == .content, baseline.response.kind == .content, !received.body.isEmpty else { return }
+    // Compares the extracted fields and Markdown if there are any, and otherwise the pages' text.
     if Self.hasValues(output, of: page), !read.body.isEmpty {
       output.hasSameContent = earlier.map { $0.fields?.bytes == output.fields?.bytes && $0.markdown == output.markdown }
       if output.hasSameContent == true, output.fields == nil, output.isConverted {
@@ -89,6 +91,7 @@ struct ChangeStep: PageStep {
   /// target existed. The baseline's links have already passed the crawl's filters.
   private func addProbes(from earlier: PageOutput, like page: Page, to output: inout PageOutput) throws {
     guard !earlier.children.isEmpty else { return }
+    // `once` is a child's deduplication key, which identifies its URL.
     let linked = Set(output.children.compactMap(\.once) + output.skipped.map(\.key))
     var bytesLeft = TaskAdditions.maxBytes - output.children.reduce(0) { $0 + $1.json.bytes.count }
     for child in earlier.children where child.once.map(linked.contains) == false {

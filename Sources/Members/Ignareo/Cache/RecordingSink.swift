@@ -28,8 +28,11 @@ final class RecordingSink: BodySink {
   /// The use that the wrapped sink has chosen.
   private(set) var wantedUse = HTTPClientRequest.BodyUse.prefixOnly
   private let sink: any BodySink
+  /// Whether the task is about the content. If false, no more of the body is read than the wrapped sink needs.
   private let readsBody: Bool
+  /// Whether the HTTP client decompresses the body regardless of its destination.
   private let decompressesAll: Bool
+  /// How the body is actually handled, which may keep more of it than `wantedUse`.
   private var use = HTTPClientRequest.BodyUse.prefixOnly
   /// Whether the bytes are still compressed with their `Content-Encoding`. Such a body is not cached, because a replay
   /// would not decompress it.
@@ -51,12 +54,14 @@ final class RecordingSink: BodySink {
     digest = nil
     if head.status / 100 == 2, readsBody {
       if route.use == .counted || route.tee != nil { hash(&route) }
+      // Keeps the body in memory for the cache, without failing the request if it exceeds the size limit.
       if route.use != .kept, !isCompressed, Self.isWorthCaching(head, isRead: digest != nil) { route.use = .truncated }
     }
     use = route.use
     return route
   }
 
+  /// Adds a tee that hashes the body as it streams past.
   private func hash(_ route: inout BodyDestination) {
     let digest = Digest()
     let tee = route.tee

@@ -28,6 +28,8 @@ struct ResponseCache: Sendable {
 
   func add(_ version: CacheEntry.Version, for key: CacheKey) throws(FileError) {
     let found = try find(key)
+    // A response that was reached through redirects gets the key's second hash. Any other response updates the existing
+    // entry, if there is one.
     let hash = (version.response.finalURL == nil ? found?.hash : key.followed) ?? key.hash
     guard let found else { return try write(CacheEntry(current: version), as: hash) }
     if let entry = found.entry.adding(version) { try write(entry, as: hash) }
@@ -48,6 +50,7 @@ struct ResponseCache: Sendable {
 
   func hasRefusal(for key: CacheKey) -> Bool { Directory.exists(path(of: key.hash) + Self.refusalSuffix) }
 
+  /// Returns the entry and the hash that it is stored under. An entry for the end of a redirect chain takes precedence.
   private func find(_ key: CacheKey) throws(FileError) -> (hash: String, entry: CacheEntry)? {
     for case let hash? in [key.followed, key.hash] {
       guard let file = try File.openIfExists(path(of: hash), [.nonBlocking, .noFollow]) else { continue }

@@ -66,6 +66,9 @@ final class CookieJarCache: Sendable {
     }
   }
 
+  /// Updates the cached size of a jar that has changed.
+  ///
+  /// - Parameter keepsUnchanged: whether to keep a jar in which no response has ever set a cookie.
   private func update(_ jar: SharedCookieJar, for key: Key, keepsUnchanged: Bool) {
     guard jar.takeChange() else {
       if !keepsUnchanged, !jar.hasReceived { jars.withLock { $0.remove(key) } }

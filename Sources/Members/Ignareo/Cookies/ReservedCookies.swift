@@ -7,8 +7,8 @@ internal import Net
 /// visitor follows a link such as `?lang=fr`. They are kept out of the shared jar, and sent only for pages that cannot
 /// be read without them, as on a site whose visitors must choose a country first.
 ///
-/// A probe is a second request for a failed page, with these cookies. A marked task carries a `ChoiceMark`, because its
-/// page was reachable only through a locale choice.
+/// A probe is a second request for a failed page, with these cookies. A task is marked if its page was reachable only
+/// through such a link; its mark (`ChoiceMark`) lists the cookies that the link set.
 final class ReservedCookies: Sendable {
   /// How likely it is that the site has pages that require these cookies.
   enum Need { case unlikely, possible, proven }
@@ -41,7 +41,9 @@ final class ReservedCookies: Sendable {
   var byteCount: Int { state.withLock { $0.jar.byteCount } }
   var cookies: [StoredCookie] { state.withLock { $0.jar.cookies } }
 
-  /// - Parameter mark: the locale cookies that the task already sends. If they include all reserved cookies, a probe
+  /// Estimates whether a task needs these cookies.
+  ///
+  /// - Parameter mark: the locale cookies that the task already sends. If they include all cookies stored here, a probe
   ///   would only repeat the request.
   func need(isMarked: Bool, sending mark: ChoiceMark?) -> Need {
     state.withLock { state in
@@ -78,6 +80,7 @@ final class ReservedCookies: Sendable {
     }
   }
 
+  /// Records a value that `domain` has set for a locale cookie, for `hasSeveralValues`.
   func recordValue(of choice: LocaleChoice, domain: [UInt8]) {
     state.withLock { state in
       if let index = state.observedCookies.firstIndex(where: { $0.choice.name == choice.name && $0.domain == domain }) {

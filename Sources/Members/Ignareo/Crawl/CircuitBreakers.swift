@@ -28,7 +28,9 @@ final class CircuitBreakers: Sendable {
     breakers.withLock { breakers in
       breakers[key]?.finish(outcome)
       let breaker = breakers[key]
+      // A breaker that is back in its initial state need not be stored.
       if breaker == CircuitBreaker() { breakers[key] = nil }
+      // Only a 429 or a timeout leaves a breaker stored after its requests end, so other outcomes skip the check.
       if outcome != .other, breakers.count > Self.capacity { breakers = breakers.filter { $0.value.inFlight > 0 } }
       return breaker?.cause
     }

@@ -20,6 +20,7 @@ enum CrawlAlias {
     {
       guard plan.options.ignoresRobots else { throw RobotsFetch.explained(failure) }
     }
+    // The robots.txt rules of all the crawl's sites share one size budget.
     var bytesLeft = CrawlSeed.maxRulesBytes - plan.sites.reduce(0) { $0 + $1.rules.byteCount }
     fetch.apply(to: &site, plan.options, bytesLeft: &bytesLeft)
     let extended = plan.adding(site)

@@ -2,14 +2,15 @@ internal import Crawl
 internal import HTTP
 internal import Net
 
-/// One task's view of its crawl's shared cookie jar. It applies two rules:
+/// One task's view of its crawl's shared cookie jar.
 ///
-/// - An action link (a link that probably changes something, such as a logout) neither sends nor stores cookies,
-///   because the site's cookies may hold a session that the user did not declare.
-/// - A choice (a language or currency cookie that a link such as `?lang=fr` sets) stays out of the shared jar, where it
-///   would change all later pages. Tasks for pages that are reachable only through the choice carry it as their mark
-///   (`ChoiceMark`). Choices are also saved as reserved cookies, with which a probe (a second request) retries a page
-///   that does not load without them.
+/// An action link probably changes something, as a logout does. It neither sends nor stores cookies, because the site's
+/// cookies may hold a session that the user did not declare.
+///
+/// A choice is a language or currency cookie that a link such as `?lang=fr` sets. It stays out of the shared jar, where
+/// it would change all later pages. It is used in two other ways instead:
+/// - As a mark (`ChoiceMark`): tasks for pages that are reachable only through that link inherit and send the cookie.
+/// - As a reserved cookie: if a page does not load, a probe (a second request) retries it with these cookies.
 ///
 /// Guarded by: the task that owns this object, like `Page`.
 final class CrawlCookies: CookieSource, @unchecked Sendable {
@@ -58,6 +59,7 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     self.role = role
     guard case .marked(let mark) = role else { return }
     let choices = mark.choices.filter { $0.applies(to: url) }
+    // A cookie for which the site has set several values is not sent, because the right value is unknown.
     overrides.mark = ChoiceMark(choices.filter { !jar.reserved.hasSeveralValues(of: $0.name, at: url.cookieHost) })
     overrides.names = Set(overrides.mark?.choices.map(\.name) ?? [])
   }

@@ -7,10 +7,11 @@ internal import Net
 
 /// A task's position in its crawl, which determines what the task may request and how the response is processed.
 ///
-/// The `CrawlStep` gives the kind of URL (start URL, page, sitemap, external link and so on) and its depth. The
-/// `CrawlPlan` holds the options and sites that all tasks of the crawl share. An alias is an origin to which a start
-/// URL redirects. In a crawl with separate sites, each input row is crawled as its own site. An action link is a link
-/// that probably changes something, such as a logout.
+/// - The `CrawlStep` gives the kind of URL (start URL, page, sitemap, external link and so on) and its depth.
+/// - The `CrawlPlan` holds the options and sites that all tasks of the crawl share.
+/// - An alias is an origin to which a start URL redirects.
+/// - `crawl.row` is set if each row of the job's input is crawled as a separate site.
+/// - An action link is a link that probably changes something, such as a logout.
 struct CrawlPosition: Sendable {
   private(set) var step: CrawlStep
   private(set) var url: CrawlURL
@@ -34,13 +35,15 @@ struct CrawlPosition: Sendable {
     throws(TaskFailure)
   {
     guard let kind = crawl.kind(of: step, at: url) else { return nil }
-    // A crawl that an older release started may have tasks for action links, so they are skipped here.
+    // A crawl that an older release started (`followsActions` is nil) may have tasks for action links, so they are
+    // skipped here.
     if crawl.options.followsActions == nil, hasCredentials, kind == .page || kind == .external,
       crawl.site(of: url)?.isStart == true, ActionLink.matches(url)
     {
       context.run.shared.warn(.actionLinks, ActionLink.warning(count: 1, naming: [ActionLink.name(of: url)]))
       return nil
     }
+    // A page has no site if its origin did not fit into the plan, whose size is limited.
     guard kind != .page || crawl.site(of: url) != nil else {
       throw TaskFailure(.tooLarge, "the rules of all origins together are too large; crawl \(url.origin) separately")
     }
@@ -68,6 +71,7 @@ struct CrawlPosition: Sendable {
   /// Whether the request was blocked because a public site pointed it at a private address (SSRF protection).
   var wasRefused: Bool { addresses?.hasRefusal == true }
 
+  /// False for the kinds whose URL is only checked: links outside the scope, and links that the crawl may not read.
   var followsLinks: Bool { step.kind != .external && step.kind != .check }
 
   /// The position after a redirect that this task follows itself.
@@ -128,10 +132,12 @@ struct CrawlPosition: Sendable {
     return JSONValue.object { $0.member("crawl", "moved") }.appending(membersOf: output.reports ?? .null)
   }
 
+  /// Builds the fetch pipeline for this kind of URL: which statuses count as success, and how the response is
+  /// processed.
   func pipeline(for plan: FetchPlan, following selectors: LinkSelectors?, _ context: TaskContext) -> FetchPipeline {
     var plan = plan
     plan.request.restrict(to: crawl.site(of: url))
-    // `isOfPublicSite` is set only for sitemaps and external links.
+    // A sitemap or external link that a public site led to must not reach a private address (SSRF protection).
     plan.request.forbidsPrivateAddresses = step.isOfPublicSite && crawl.site(of: url) == nil
     switch step.kind {
     // A missing page is only reported, but a missing start URL or sitemap is a failure.
@@ -159,9 +165,11 @@ struct CrawlPosition: Sendable {
     case .page, .moved: break
     }
     let accepted = plan.request.expected
+    // Another site's status is evaluated by `OtherSiteStep`, so the request itself accepts every status.
     if isAtOtherSite { plan.request.expected = .all }
     let pipeline = FetchPipeline(plan, context)
     pipeline.fetcher.addressLog = addresses
+    // Saved files get one directory per host if the crawl has several sites.
     pipeline.placement.layout = crawl.row != nil || crawl.sites.count - crawl.aliasCount > 1 ? .hostTree : .tree
     switch step.kind {
     case .sitemap: pipeline.add(SitemapStep(position: self), reading: .everything)
@@ -180,6 +188,9 @@ struct CrawlPosition: Sendable {
     return pipeline
   }
 
+  /// Returns the filter that decides which of the page's links become tasks.
+  ///
+  /// - Parameter steps: the budget for matching rules against the links.
   func filter(for page: Page, steps: Int) -> LinkFilter {
     var filter = LinkFilter(crawl, at: url, step: step, masks: page.masks, steps: steps)
     filter.isAtPublicAddress = addresses?.isPrivate != true
@@ -202,9 +213,11 @@ struct CrawlPosition: Sendable {
     let parsed = ParsedURL(location, base: ParsedURL(url.text))
     let target = parsed.flatMap { CrawlURL($0) }
     var filter = filter(for: page, steps: .max)
+    // Why the target is not followed, or nil if it is.
     let reason = target.map { filter.redirect(to: $0) } ?? .scope
     let text = target?.text ?? head.headers.texts("location")[0]
     output.add(filter.children)
+    // `evidence` is this page's contribution to a link check.
     output.evidence?.replacesFragment = parsed?.fragment != nil
     // For another site, `LinkJudge` evaluates the whole redirect chain later. Any response in the chain may have set
     // the cookie that ends a loop.
@@ -212,6 +225,7 @@ struct CrawlPosition: Sendable {
       output.evidence?.setsCookie = head.headers.contains("set-cookie")
       return text
     }
+    // A redirect to a login page fails a start URL that has credentials, and otherwise only causes a warning.
     if hasCredentials || step.kind == .start, step.kind != .external,
       let login = LoginRedirect(page.request, endedAt: text, status: head.status), login.isRefusal
     {

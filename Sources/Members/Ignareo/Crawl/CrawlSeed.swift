@@ -44,6 +44,7 @@ struct CrawlSeed: Sendable {
     let planner = RowPlanner(shared.options, like: request, context)
     let row = RowSite(origin: start.origin, followsActions: seed.options.followsActions == true)
     var plan = try await planner.plan(for: row, from: shared)
+    // If robots.txt redirects to another origin, that origin joins the row's site as an alias.
     if !plan.options.ignoresRobots,
       var alias = try await planner.robots(of: plan.sites[0]).movedTo.flatMap(plan.unknownAlias)
     {
@@ -70,6 +71,7 @@ struct CrawlSeed: Sendable {
   /// options. `known` may also be the context that a rerun inherited from the earlier batch.
   private func sharedPlan(replacing known: CrawlPlan?) throws(TaskFailure) -> CrawlPlan {
     var options = seed.options
+    // An existing plan with other options means that a rerun has changed the filters.
     options.isAmended = known != nil
     // Each row sets `followsActions` for itself.
     options.followsActions = nil
@@ -79,6 +81,7 @@ struct CrawlSeed: Sendable {
     return shared
   }
 
+  /// Starts a crawl in which all origins share one plan.
   private func startAll() async throws -> JSONValue {
     let additions = try context.additions()
     let found = try await readSites()
@@ -94,6 +97,7 @@ struct CrawlSeed: Sendable {
     }
     try additions.setContext(plan.json)
     if seed.options.readsSitemaps {
+      // Sitemap pages do not wait for the start URLs, so they must know which start URLs may still set cookies.
       additions.addContextMembers(CookieSources.announcing(seed.starts.filter { plan.robotsVerdict(on: $0) == nil }))
     }
     var output = PageOutput()
@@ -104,6 +108,7 @@ struct CrawlSeed: Sendable {
 
   private var coordinatorVersion: Int { context.run.shared.batch?.version ?? 1 }
 
+  /// The version of the crawl rules, chosen for the options and for what the coordinator supports.
   private var revision: CrawlRevision { CrawlRevision(seed.options, coordinatorVersion: coordinatorVersion) }
 
   /// Fetches robots.txt for each origin.
@@ -130,6 +135,7 @@ struct CrawlSeed: Sendable {
       found.append((site, fetch))
     }
     try check(failures, found.map(\.site))
+    // The first revision of the crawl rules has no aliases.
     for index in found.indices where revision != .first {
       guard let fetch = found[index].fetch, var alias = fetch.movedTo.flatMap(found[index].site.alias),
         !found.contains(where: { $0.site.origin == alias.origin })
@@ -141,8 +147,11 @@ struct CrawlSeed: Sendable {
     return found
   }
 
+  /// Throws if the options need a newer coordinator.
   private func refuseOldCoordinator() throws(TaskFailure) {
     let needsSecondRevision = seed.options.listsLinks || !seed.options.include.isEmpty
+    // An old coordinator gets the first revision, which lacks some options. Later revisions each need a minimum
+    // version.
     guard revision == .first ? needsSecondRevision : coordinatorVersion < revision.messageVersion else { return }
     let flags =
       switch revision {

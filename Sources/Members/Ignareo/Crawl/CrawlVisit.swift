@@ -7,9 +7,9 @@ internal import Net
 /// Runs one task of a crawl: requests its URL with the crawl's cookies, and with the page that linked to it as the
 /// referrer.
 ///
-/// The task's `CrawlStep` has a kind, such as start URL, sitemap, external link or probe (a check of whether a page
-/// that is no longer linked was removed). `crawl.row` is set if each row of the job's input is crawled as a separate
-/// site.
+/// The task's `CrawlStep` has a kind, such as start URL, sitemap or external link. A task of kind `probe` checks
+/// whether a page that is no longer linked was removed. `crawl.row` is set if each row of the job's input is crawled as
+/// a separate site.
 ///
 /// Guarded by: its task.
 final class CrawlVisit {
@@ -36,6 +36,7 @@ final class CrawlVisit {
     if let row = step.site {
       crawl = try await RowPlanner(crawl.options, like: template.plan.request, context).plan(for: row, from: crawl)
     }
+    // The use of any secret counts as being logged in.
     let isLoggedIn = hasCredentials || !context.run.shared.masks.isEmpty
     guard var position = try CrawlPosition(step, at: url, in: crawl, hasCredentials: isLoggedIn, context) else {
       return nil
@@ -69,6 +70,7 @@ final class CrawlVisit {
     do { return try await fetch() } catch let failure as TaskFailure where isBrokenProbe(failure) {
       return ProbeStep.value
     } catch let failure as TaskFailure where position.crawl.row != nil {
+      // `withoutLongWait` keeps one site's long `Retry-After` from delaying the job.
       if position.step.kind == .start { throw failure.withoutLongWait }
       if position.step.kind == .external, position.wasRefused { return skipPrivateLink() }
       let isFinal = !failure.withoutLongWait.isRetryable || context.run.shared.attemptsLeft == 0
@@ -100,6 +102,7 @@ final class CrawlVisit {
     guard position.step.kind != .moved else { return try position.reevaluate(context) }
     if position.step.kind == .start { try await prepareStartURL() }
     if position.isAtOtherSite { return try await checkOtherSite() }
+    // A request that shares no cookies with the crawl gets an empty jar of its own.
     guard template.plan.request.keepsCookies, let site = position.crawl.site(of: position.url),
       let batch = context.run.shared.batch
     else {
@@ -128,13 +131,14 @@ final class CrawlVisit {
     }
   }
 
-  /// Passes changes to the list of start URLs that set cookies on to later tasks, so that other nodes can request those
-  /// URLs to fill their own cookie jars.
+  /// Publishes changes to the list of start URLs that set cookies. Later tasks on other nodes request those URLs to
+  /// fill their own cookie jars.
   private func updateCookieSources(after pipeline: FetchPipeline, _ cookies: CrawlCookies) throws {
     let members = position.crawl.cookieSources.changes(
       after: position.step, at: position.url, hasCookies: cookies.hasReceived,
       lacksCookies: pipeline.fetcher.cache?.lacksCookies == true)
     guard let members else { return }
+    // With separate sites, the list travels in each child task instead of the batch's shared context.
     guard let row = position.crawl.row?.adding(cookieSources: members) else {
       return try context.additions().addContextMembers(members)
     }
@@ -148,6 +152,8 @@ final class CrawlVisit {
     try await position.prepareStartURL(with: template.plan.request, context)
   }
 
+  /// Checks a link to an external site. An obstacle (a reason why the site cannot be checked) becomes the task's result
+  /// instead of failing it.
   @inline(never)
   private func checkOtherSite() async throws -> JSONValue {
     let otherSite = (position.url.origin, position.crawl)
@@ -164,6 +170,9 @@ final class CrawlVisit {
     }
   }
 
+  /// Builds the pipeline for the task's own URL, which first fills the jar with any missing cookies of the start URLs.
+  ///
+  /// - Parameter needsAllCookies: whether to also download the start URLs whose 304 omitted their cookies.
   @inline(never)
   private func firstPipeline(
     _ cookies: CrawlCookies, _ jar: SharedCookieJar, site: CrawlSite, _ batch: ShardBatch, needsAllCookies: Bool = false

@@ -6,8 +6,8 @@ internal import JSON
 internal import Messages
 internal import Net
 
-/// A page-processing step that turns a crawled page's links, or its redirect, into new tasks. For a link check
-/// (`LinkEvidence`), it also records the page's links and element IDs.
+/// A page-processing step that turns a crawled page's links, or its redirect, into new tasks. In a search for dead
+/// links, it also records the page's links and element IDs as `evidence`, which is evaluated later.
 struct LinkStep: PageStep {
   /// The most links per selector that are examined to decide whether the selector leads to another page.
   private static let maxExaminedLinks = 1_000
@@ -26,6 +26,7 @@ struct LinkStep: PageStep {
       try followLinks(of: page, only: selected?.flatMap(\.self), checking: references, &output)
     }
     if location == nil { position.addSitemaps(after: page, to: &output) }
+    // A choice is a language or currency cookie that the link to this page set.
     if response.head.isPage, let missing = position.cookies?.missingChoice {
       let cause = "\(URLTarget.forDisplay(response.url)) was read without the cookie \(missing.header)"
       let reason = "although only the link that sets it leads there, because other links set other values"
@@ -70,6 +71,11 @@ struct LinkStep: PageStep {
     }
   }
 
+  /// Adds the page's links as child tasks.
+  ///
+  /// - Parameters:
+  ///   - selected: the only links to follow, or nil to follow all.
+  ///   - references: the links and assets to check in a search for dead links, or nil in any other crawl.
   private func followLinks(
     of page: Page, only selected: [PageLinks.Link]?, checking references: PageReferences?, _ output: inout PageOutput
   ) throws {
@@ -97,14 +103,17 @@ struct LinkStep: PageStep {
       filter.check(
         references, isSelective: selection != nil, isNofollow: isNofollow, decoder: charset?.decoder, isTaken: isTaken)
     }
+    // If the filter used up its work budget for the event loop, the processing restarts on a background thread.
     if filter.isOutOfSteps { try page.leaveLoop() }
     output.add(filter.children)
     output.isNofollow = isNofollow
+    // A depth limit requires that each page is first reached through its shortest chain of links.
     if position.crawl.options.depth != nil { output.isBreadthFirst = true }
     if let references {
       let base = BaseURL(page: position.url.text, baseHref: links.base)
       output.evidence?.setLinks(links.links.map(\.href) + references.assets, base: base.text)
     }
+    // Warns about a page whose content only its scripts render, as in a single-page application.
     guard links.hasScript, ScriptShell.matches(try page.text() ?? [], links: links) else { return }
     let url = URLTarget.forDisplay(page.response.url)
     let cause = "\(url) seems to be built by scripts, which do not run, so its text and links may be missing"
@@ -112,8 +121,8 @@ struct LinkStep: PageStep {
     output.warnings.append((.scriptPage, "\(cause); \(advice)"))
   }
 
-  /// Records the page's element IDs, against which a link check validates `#fragment` links. Sets `doubt` if the list
-  /// may be incomplete.
+  /// Records the page's element IDs, against which a link check validates `#fragment` links. If the list may be
+  /// incomplete, `doubt` records the reason.
   private func recordIDs(_ found: PageReferences, of page: Page, _ output: inout PageOutput) throws {
     let response = page.response
     // A body without a content type may be any kind of file, in which a URL fragment need not refer to an element ID.
