@@ -1,3 +1,4 @@
+// swift-format-ignore: AllPublicDeclarationsHaveDocumentation
 /// A first-in, first-out queue with amortized O(1) `append` and `popFirst`. It keeps no reference to a removed element.
 ///
 /// The type is public only so that the compiler can specialize it in the package's other modules. It is not part of any
@@ -33,6 +34,7 @@ public struct FIFO<Element> {
   }
 }
 
+// swift-format-ignore: AllPublicDeclarationsHaveDocumentation
 extension FIFO: RandomAccessCollection {
   @inlinable public var startIndex: Int { 0 }
   @inlinable public var endIndex: Int { count }

@@ -22,8 +22,9 @@ internal import Net
 /// `badArguments`, `httpStatus` (a redirect could not be followed) or `rejected` (the node's SSRF protection blocks the
 /// destination). Cancelling the calling task aborts the request, which then throws `CancellationError`. An error
 /// status, such as 404, does not throw unless you call `Response.checked()`.
-// Guarded by: the loop's thread; each entry point that accesses mutable state asserts that it runs there.
 public final class Session: @unchecked Sendable {
+  // Guarded by: the loop's thread; each entry point that accesses mutable state asserts that it runs there.
+
   /// The body of a request.
   public enum Body: Sendable {
     /// No body.
