@@ -27,6 +27,7 @@ private struct BatchChaos {
   /// Per-host limits to draw from, in the syntax of `--limit`.
   private static let limits = ["5/s", "9/s,3", "10/s", "20/s", "20/s,2", "1", "4", "100/s", "auto,20/s,4"]
 
+  /// The XOR constant is "batch" in ASCII. It keeps this random sequence distinct from that of the simulation itself.
   init(seed: UInt64) { generator = SplitMix64(seed: seed ^ 0x6261_7463_68) }
 
   mutating func scenario() -> BatchScenario {
@@ -38,6 +39,7 @@ private struct BatchChaos {
       addRandomEvent(node, duration: .milliseconds([30, 300, 3_000, 20_000].randomElement(using: &generator)!))
       time += .milliseconds(Int64.random(in: 0...1_500, using: &generator))
     }
+    // Sort by time. Steps with the same time keep their order.
     steps = steps.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map(\.element)
     let end = max(time, steps.last?.time ?? .zero) + .seconds(1)
     var scenario = BatchScenario(name: "chaos", steps: steps, end: end)
@@ -49,6 +51,7 @@ private struct BatchChaos {
   /// half of all scenarios have no random network errors.
   private mutating func addBackgroundConditions() {
     if Bool.random(using: &generator) {
+      // `poison` (tasks that crash their node) and `released` (nodes of an older release) get their own rates below.
       for chance in BatchScenario.Chance.allCases where chance != .poison && chance != .released {
         add("\(chance) \(Int.random(in: 0...8, using: &generator))%", at: .zero)
       }
@@ -95,6 +98,7 @@ private struct BatchChaos {
     case 5: add("drain \(node)", then: "restart \(node)", at: after + .seconds(5))
     case 6, 7: addCoordinatorOutage("kill", duration)
     case 8: addCoordinatorOutage("power", duration)
+    // `full` fills the disks, and `room` frees them again.
     case 9: add("full", then: "room", at: after)
     case 10: add("stall \(node) \(Int(duration.inMilliseconds))ms", at: time)
     default: submit()
@@ -107,6 +111,7 @@ private struct BatchChaos {
     add("\(command) \(coordinator)", then: "start \(coordinator)", at: time + min(duration, .seconds(3)))
   }
 
+  /// Adds a fault at the current time, and the step that repairs it at `end`.
   private mutating func add(_ text: String, then undo: String, at end: Duration) {
     add(text, at: time)
     add(undo, at: end)

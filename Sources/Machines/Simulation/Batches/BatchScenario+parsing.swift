@@ -16,6 +16,7 @@ extension BatchScenario {
       }
     }
     guard end > .zero else { throw ScenarioError(line: line, reason: "`until` with a time is missing") }
+    // Sort by time. Steps with the same time keep their order.
     steps = steps.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map(\.element)
   }
 
@@ -45,6 +46,7 @@ extension BatchScenario {
     case ("at", 3...):
       guard let time = Scenario.duration(words[1]) else { return false }
       return add(Array(words.dropFirst(2)), at: time)
+    // Any other line must be a background condition, which applies from the start.
     default:
       guard Self.condition(words) != nil else { return false }
       return add(words, at: .zero)
@@ -57,6 +59,7 @@ extension BatchScenario {
     return true
   }
 
+  /// Parses the words that follow `at <time>`. Returns nil if they are not a valid step.
   static func action(_ words: [String]) -> Action? {
     if let action = condition(words) { return action }
     switch (words[0], words.count) {
@@ -82,6 +85,7 @@ extension BatchScenario {
     case ("cancel", 2): return Int(words[1]).flatMap { $0 >= 0 ? .cancel(batch: $0) : nil }
     case ("pause", 2): return Int(words[1]).flatMap { $0 >= 0 ? .pause(batch: $0, true) : nil }
     case ("resume", 2): return Int(words[1]).flatMap { $0 >= 0 ? .pause(batch: $0, false) : nil }
+    // Without a number, these steps apply to the first coordinator.
     case ("kill", 1), ("power", 1), ("start", 1): return action(words + ["0"])
     case ("kill", 2): return coordinator(words[1]).map { .kill(coordinator: $0) }
     case ("power", 2): return coordinator(words[1]).map { .power(coordinator: $0) }
@@ -112,6 +116,7 @@ extension BatchScenario {
     return limit
   }
 
+  /// Parses a coordinator's index, which counts from 0.
   private static func coordinator(_ word: String) -> Int? {
     Int(word).flatMap { 0..<coordinatorCounts.upperBound ~= $0 ? $0 : nil }
   }

@@ -11,11 +11,13 @@ package struct BatchScenario: Sendable {
     package var text: String
   }
 
+  /// A node's number, or a letter that stands for a node chosen by the seed.
   package typealias NodeReference = Scenario.MemberReference
 
   package enum Action: Sendable {
     /// Sets the probability of a random fault.
     case chance(Chance, Double)
+    /// Sets the range of one-way network delays.
     case latency(ClosedRange<Duration>)
     /// Sets the range of disk sync latencies.
     case sync(ClosedRange<Duration>)
@@ -29,22 +31,27 @@ package struct BatchScenario: Sendable {
     case sweep(tasks: Int, hosts: Int)
     /// Submits POSTs to a single host.
     case post(tasks: Int, TaskLimit)
+    /// Submits downloads that are spread over new hosts.
     case download(tasks: Int, hosts: Int)
     /// Submits repeatable tasks that make no requests and all take the same time.
     case work(tasks: Int, each: Duration)
     /// Submits a batch whose tasks are created from the items of pools (named lists of inputs).
     case join(items: Int)
+    /// Submits a crawl, in which the result of each page adds tasks for the pages that it links to.
     case crawl(pages: Int)
     case cancel(batch: Int)
+    /// Pauses the batch (true) or resumes it (false).
     case pause(batch: Int, Bool)
     case crash(NodeReference)
     case restart(NodeReference)
+    /// Cuts the node off from the coordinators, and possibly from all other nodes, until `heal`.
     case partition(NodeReference)
     case heal(NodeReference)
     /// Disconnects the nodes from each other, so that they reach only the coordinators.
     case star
     /// Blocks the node's UDP gossip, leaving only TCP.
     case mute(NodeReference)
+    /// Makes the node 20 times slower (true) or restores its speed (false).
     case slow(NodeReference, Bool)
     /// Starts or stops responding to shards with 503.
     case refuse(NodeReference, Bool)
@@ -54,12 +61,13 @@ package struct BatchScenario: Sendable {
     case stall(NodeReference, Duration)
     /// Pauses the node's gossip for a few seconds, so that other members may suspect it.
     case suspect(NodeReference)
+    /// Makes the node return its unstarted tasks, finish the others, and leave the cluster.
     case drain(NodeReference)
     case kill(coordinator: Int)
     /// Cuts the power, which may lose or corrupt unsynced writes.
     case power(coordinator: Int)
     case start(coordinator: Int)
-    /// Fills the coordinators' disks, or frees them again.
+    /// Fills the coordinators' disks (true) or frees them again (false).
     case full(Bool)
   }
 
@@ -94,8 +102,11 @@ package struct BatchScenario: Sendable {
     self.end = end
   }
 
-  /// The scenario's defects in order. Nil unless there is one coordinator, all defects affect the same node, and all
-  /// other steps submit tasks that would succeed on a healthy node.
+  /// The defects that the scenario gives to a single node, in order. Checkers use this to recognize a scenario in which
+  /// only that node can cause a task to fail.
+  ///
+  /// Nil if there are several coordinators, no defective node or more than one, or any step other than defects and
+  /// submissions of tasks that would succeed on a healthy node.
   var defectsOfOneNode: [Defect]? {
     var defects: [(node: NodeReference, defect: Defect)] = []
     for step in steps {

@@ -5,7 +5,7 @@ import Messages
 
 /// Simulates crawls: batches whose results add child tasks. The pages come from a `VirtualSite`.
 ///
-/// `fault` is a bug planted on purpose, to test that an invariant checker detects it.
+/// `fault` is a bug planted on purpose, to test that an invariant checker detects it. A run is one attempt of a task.
 extension BatchWorld {
   /// Creates a crawl of a random site. The batch starts with a single task, for the start page.
   mutating func crawl(upTo pages: Int) -> VirtualBatch {
@@ -25,7 +25,7 @@ extension BatchWorld {
     return site.additions(fault == .addsTwice ? found.added + found.added : found.added, skipping: found.skipped)
   }
 
-  /// Reads child tasks back from the batch's result log, and passes them to the journal machine to be added.
+  /// Builds child tasks from the results in the batch's result log, and passes them to the journal machine to be added.
   mutating func expand(_ expansion: Expansion) {
     guard let site = batchNumbers[expansion.batch].flatMap({ batches[$0].site }) else { return }
     func resolve(_ child: ChildTask) throws(TaskSpecError) -> TaskSpec {
@@ -44,6 +44,7 @@ extension BatchWorld {
       return
     }
     for case .task(let task) in JournalRecord.all(in: chunk.bytes) {
+      // Drop any tasks from this index on. They were lost in a restart before they became durable.
       batches[number].tasks.removeLast(batches[number].tasks.count - Int(task.index))
       batches[number].tasks.append(site.task(named: JSONValue(trusted: task.id).string ?? ""))
     }

@@ -5,8 +5,9 @@ import Messages
 /// The simulated shell of `DispatchMachine`, which wraps the scheduler. It performs the machine's effects, as
 /// `Dispatcher` does in production, and reports them to the invariant checkers.
 ///
-/// A `life` identifies one process of a coordinator or node, so events for an earlier process can be dropped. `workers`
-/// are the nodes, and `heap` is the queue of future events. `fault` is a bug planted on purpose to test a checker.
+/// A `life` is the number of one coordinator or node process, so events for an earlier process can be dropped. A key is
+/// the host or custom string that a rate limit applies to. A shard's `wireID` is the ID by which its node knows it.
+/// `fault` is a bug planted on purpose to test a checker.
 extension BatchWorld {
   /// Passes an input to the machine and performs the effects. Inputs that those effects cause are queued and handled in
   /// order.
@@ -23,11 +24,13 @@ extension BatchWorld {
     }
     coordinator?.inputs = []
     coordinator?.isFeeding = false
+    // The scheduler may have capacity again for tasks that are created from pools (named lists of inputs).
     refill()
   }
 
   private mutating func process(_ input: DispatchMachine.Input) {
     guard let time = coordinator?.clock.shown(at: now) else { return }
+    // After a restart, the machine holds restored batches back until it has asked every live node for its shards.
     if let coordinator, coordinator.machine.takeover.count > 0 {
       let nodes = coordinator.liveNodes.sorted().map { workers[$0].name }
       coordinator.machine.expectedNodes = nodes.isEmpty ? nil : nodes
@@ -58,6 +61,7 @@ extension BatchWorld {
       record(.record(pause.batch, JournalRecord(pause, until: until), commits: false))
       guard let key = pause.key else { return }
       coordinator?.batches[pause.batch]?.pauses.add(key, until: until, interval: pause.interval)
+      // A pause with an interval is only the gap between two starts under a slow rate limit, not a `Retry-After`.
       guard pause.interval == nil else { return }
       let end = coordinator?.clock.worldTime(of: pause.until) ?? now
       checkers.retryAfters.paused(key, until: end, during: seats[currentSeat].life)
@@ -65,6 +69,7 @@ extension BatchWorld {
     case .wake(let time): wake(at: time)
     case .log(let event): handleEvent(event)
     case .read(let shard): read(shard)
+    // An intent is the journal record that tasks are about to be sent. It must be durable before they are.
     case .recordIntent(let shard, let wireID, let indexes):
       record(.recordIntent(shard, wireID: wireID, indexes))
       if fault == .sendsAtOnce { feed(.intentRecorded(shard.id)) }
@@ -74,6 +79,7 @@ extension BatchWorld {
     case .post(let shard, let wireID, let time):
       sendRequest(.post(shard), for: shard, wireID)
       guard let time, let node = workers.firstIndex(where: { $0.name == shard.node }) else { return }
+      // The node returns the tasks that it has not started by then.
       heap.plan(.handsBack(node, wireID), at: now + latency.upperBound + time)
     case .attach(let shard, let wireID, let count):
       if let batch = batchNumbers[shard.batch], let coordinator {
@@ -101,6 +107,7 @@ extension BatchWorld {
     if isCalm { heap.plan(.pause(number), at: now) }
   }
 
+  /// Sets the machine's timer. `time` is on the coordinator's drifting clock, so it is converted to simulation time.
   private mutating func wake(at time: Instant) {
     guard let coordinator else { return }
     let due = max(now, coordinator.clock.worldTime(of: time))
@@ -175,7 +182,9 @@ extension BatchWorld {
         .cancels(number(shard.node), life: life, number: cancellation, wireID, cancelRequest), at: now + delay())
     case .acknowledge(let shard, let wireID):
       guard let request = coordinator?.request(of: .node(number(shard.node), shard: wireID)) else { return }
-      // Deferred to a later event, because the machine has not yet reported the results of the current input.
+      // The journal acknowledges the barrier once all results so far are durable, and the node may then discard the
+      // shard. The barrier is deferred to a later event, because the machine has not yet reported the results of the
+      // current input.
       record(.barrier(shard.batch, request), after: .zero)
     case .forget(let wireID, let name): sendForget(wireID, number(name))
     default: break
@@ -187,7 +196,8 @@ extension BatchWorld {
     if workers[node].isReachable { heap.plan(.forgets(node, life: workers[node].life, shard), at: now + delay()) }
   }
 
-  /// Handles, on the node, a coordinator's request to list the shards that the node retains for it.
+  /// Handles, on the node, a coordinator's request to list the shards that the node retains for it. `life` is the
+  /// coordinator's, and `inquiry` matches the response to the request.
   mutating func listRetainedShards(_ node: Int, _ life: Int, _ inquiry: Int) {
     guard isCurrentLife(life) else { return }
     let name = workers[node].name
@@ -206,7 +216,7 @@ extension BatchWorld {
   }
 
   /// Handles a cancellation on the node. A node that does not know the shard rejects the cancellation, because the
-  /// shard's request may not have arrived yet.
+  /// shard's request may not have arrived yet. `life` is the coordinator's, and `number` identifies the cancellation.
   mutating func cancel(_ cancelRequest: ShardCancellation, of shard: UUIDv7, on node: Int, _ life: Int, _ number: Int) {
     let isReachable = workers[node].isReachable
     let isTaken = isReachable && workers[node].shards[shard] != nil

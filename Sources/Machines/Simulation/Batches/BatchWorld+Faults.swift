@@ -4,9 +4,9 @@ import Messages
 
 /// Performs the steps of a scenario: submits batches, injects faults, and repairs everything at the end.
 ///
-/// `workers` are the nodes, and `heap` is the queue of future events. A seat holds one coordinator and its disk across
-/// restarts. A `life` identifies one process of a node or coordinator. A gate enforces rate limits on a node; nodes of
-/// an older release (`.released`) have none. `fault` is a bug planted on purpose to test an invariant checker.
+/// A seat holds one coordinator and its disk across restarts. A `life` is the number of one node or coordinator
+/// process. A gate is a node's rate limiter, which nodes of an older release (`.released`) lack. `fault` is a bug
+/// planted on purpose to test an invariant checker.
 extension BatchWorld {
   mutating func perform(_ action: BatchScenario.Action) {
     defer { observeOutages() }
@@ -14,6 +14,7 @@ extension BatchWorld {
     case .chance(.lost, let share): membership.network.loss = share
     case .chance(.released, let share):
       chances[.released] = share
+      // At the start, this applies to all nodes at once. Later, it applies to each node when it restarts.
       if now == .zero { for node in workers.indices { workers[node].enforcesLimits = !happens(.released) } }
     case .chance(let chance, let share): chances[chance] = share
     case .latency(let range):
@@ -97,6 +98,7 @@ extension BatchWorld {
     heap.plan(.submit(number), at: now)
   }
 
+  /// Gives each coordinator's clock a random drift of up to `maxDrift` (a fraction) in either direction.
   private mutating func drift(_ maxDrift: Double) {
     let millionths = Int64(maxDrift * 1e6)
     for seat in seats.indices {
@@ -112,6 +114,7 @@ extension BatchWorld {
   /// out.
   private mutating func crash(_ node: Int, isHostGone: Bool) {
     guard workers[node].isUp else { return }
+    // These polls are the long-lived requests through which coordinators lease rate limits to the node.
     if !isHostGone { breakPolls(to: node) }
     die(node)
     workers[node].isHostGone = isHostGone
@@ -146,8 +149,10 @@ extension BatchWorld {
       .comesBack(node, life: workers[node].life), at: now + .milliseconds(500) + generator.jitter(upTo: .seconds(4)))
   }
 
+  /// Restarts the node, unless it has already run another process since this restart was scheduled.
   mutating func restart(_ node: Int, life: Int) { if workers[node].life == life { restart(node) } }
 
+  /// Starts a graceful shutdown. The node returns its unstarted tasks to their coordinators and finishes the others.
   private mutating func drain(_ node: Int) {
     guard workers[node].isUp, !workers[node].isDraining else { return }
     workers[node].isDraining = true

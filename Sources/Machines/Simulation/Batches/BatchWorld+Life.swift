@@ -5,11 +5,12 @@ import Messages
 /// Stops and starts a simulated coordinator process, and recovers its state from the virtual disk.
 ///
 /// A seat holds one coordinator and its disk across restarts, and a life is the number of one coordinator process. A
-/// key is the host or custom string that a rate limit applies to. `fault` is a bug planted on purpose to test an
+/// pool is a named list of items from which a batch can create tasks. `fault` is a bug planted on purpose to test an
 /// invariant checker.
 extension BatchWorld {
   mutating func stopCoordinator(losesPower: Bool) {
     guard let old = coordinator else { return }
+    // The writes in progress are interrupted, so each may reach the disk completely, partially or not at all.
     seats[currentSeat].disk.writePartially(old.store.group, using: &generator)
     if losesPower { seats[currentSeat].disk.losePower(using: &generator) }
     coordinator = nil
@@ -19,6 +20,7 @@ extension BatchWorld {
 
   mutating func startCoordinator() {
     guard coordinator == nil else { return }
+    // Lives count from 1 across all seats, so the new life is the length of `seatOfLife`.
     seatOfLife.append(currentSeat)
     let isFirst = seats[currentSeat].life == 0
     seats[currentSeat].life = seatOfLife.count
@@ -38,6 +40,7 @@ extension BatchWorld {
     }
     if let coordinator {
       checkers.readers.restarted(coordinator, isCancelled: cancelled.contains, at: now)
+      // Clients resume reading results.
       for id in coordinator.order { if let batch = coordinator.batches[id] { read(batch) } }
       for id in coordinator.order { if let batch = coordinator.batches[id] { restorePauses(of: batch, coordinator) } }
     }
@@ -45,8 +48,10 @@ extension BatchWorld {
     feed(.joined)
   }
 
-  /// Restores the per-key waits (`Retry-After` pauses and rate limit intervals). The machine gets those that recovery
-  /// found for the batch. The checker independently gets every pause in the result log.
+  /// Restores the waits of each rate-limit key (a host or custom string): `Retry-After` pauses, and "paces", which are
+  /// the gaps between starts under a slow rate limit.
+  ///
+  /// The machine gets the waits that recovery found. The checker independently gets every pause in the result log.
   private mutating func restorePauses(of batch: VirtualCoordinator.Batch, _ coordinator: VirtualCoordinator) {
     for (key, left) in batch.pauses.remainingPauses(at: wallClock) { feed(.keyPaused(key, left: left)) }
     for (key, left, interval) in batch.pauses.remainingPaces(at: wallClock) {
@@ -105,10 +110,12 @@ extension BatchWorld {
     batch.ended?.counts = recovery.table.counts
     coordinator?.adopt(batch)
     checkers.losses.inherited(batch.number)
-    // The checker exempts a corrupt batch from the guarantee that undelivered tasks never end as `unknown`. This must
-    // precede the loop, which requires that guarantee again for each send record that recovery still trusts.
+    // The grace checker requires that a task journaled as sent, but never delivered, does not end as `unknown`. A
+    // corrupt batch is exempt. The exemption must come first, because the loop then renews the requirement for each
+    // send record that recovery still trusts.
     if !recovery.corruptionReports.isEmpty { checkers.grace.corrupted(batch.number) }
     for (index, sent) in recovery.sent {
+      // Find the node process that the task was sent to. Its history ID changes at each restart.
       let node = workers.first { $0.name == sent.node && $0.history.id == sent.history }
       guard let node, !node.taken.contains(sent.shard) else { continue }
       checkers.grace.undelivered(Int(index), of: batch.number, to: node.number)
@@ -123,6 +130,7 @@ extension BatchWorld {
     return recovery
   }
 
+  /// Builds the scheduler's input for a recovered batch, including the node crashes that its tasks were involved in.
   private func restored(_ id: UUIDv7, _ manifest: BatchManifest, _ recovery: BatchRecovery) -> RestoredBatch {
     let time = coordinator?.clock.shown(at: now) ?? now
     let age = Duration.milliseconds(max(0, wallClock.milliseconds - manifest.createdAt.milliseconds))
@@ -136,7 +144,8 @@ extension BatchWorld {
       losses: losses)
   }
 
-  /// Scans a log in two randomly sized pieces, to mimic incremental reads.
+  /// Scans a log in two randomly sized pieces, to mimic incremental reads. Calls `record` with each record's offset and
+  /// payload, and then `end` with the finished scanner.
   ///
   /// - Returns: the offset at which the last complete record ends.
   mutating func scan(

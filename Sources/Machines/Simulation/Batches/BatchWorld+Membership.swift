@@ -5,16 +5,17 @@ import Swim
 /// `MembershipWorld`, which advances in step with this one. A coordinator receives membership events only from its own
 /// machine.
 ///
-/// `workers` are the nodes. A seat holds one coordinator across restarts, and `currentSeat` is the seat being
-/// simulated.
+/// A seat holds one coordinator across restarts, and `currentSeat` is the seat being simulated.
 extension BatchWorld {
   /// The current coordinator's member number. Coordinators are numbered after the nodes.
   private var ownMember: Int { workers.count + currentSeat }
   private var members: Range<Int> { 0..<workers.count + seats.count }
 
+  /// Creates the gossip simulation. It has no steps or checks of its own, and delivers only the coordinators' events.
   static func membership(of nodes: Int, coordinators: Int, seed: UInt64) -> MembershipWorld {
     var scenario = Scenario(name: "beside batches", profile: .lan, steps: [], end: .seconds(1_000_000))
     scenario.isChecked = false
+    // No member starts by itself, because the batch simulation starts each one.
     scenario.late = .allBut(0)
     var world = MembershipWorld(seed: seed, members: nodes + coordinators, scenario: scenario, fault: nil)
     world.listeners = nodes..<nodes + coordinators
@@ -72,7 +73,8 @@ extension BatchWorld {
     handleMembershipChange(change, of: node)
   }
 
-  /// Sends a node the gossip that declares it suspect or dead, so that the node can refute it.
+  /// Sends a node the gossip that declares it suspect or dead, so that the node can refute it. The message goes by UDP,
+  /// and also over TCP if `overStream` is true.
   mutating func challenge(_ node: Int, overStream: Bool) {
     guard !haveBatchesEnded else { return }
     let member = ownMember
@@ -116,6 +118,7 @@ extension BatchWorld {
     }
   }
 
+  /// Cuts all links between nodes, so that they reach only the coordinators.
   mutating func separateNodes() {
     for one in workers.indices {
       for other in workers.indices where other != one { membership.cut(one, other) }

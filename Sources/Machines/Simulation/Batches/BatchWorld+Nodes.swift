@@ -4,8 +4,8 @@ import Clockwork
 /// Simulates how a coordinator tracks its nodes: gossip reports whether they are alive, and polling reports their load.
 ///
 /// Gossip passes through `AccusationReview`, which holds back a suspect or dead verdict while the node responds to
-/// polls. `workers` are the nodes, a `life` identifies one coordinator process, and the broker leases rate limits to
-/// nodes. `released` lists nodes of an older release. `fault` is a bug planted on purpose to test an invariant checker.
+/// polls. A `life` is the number of one coordinator process. The broker is the part of a coordinator that leases rate
+/// limits to nodes. `fault` is a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
   /// Polling slows down after the last batch, during the uneventful minute before the idleness check begins.
   private var pollInterval: Duration { haveBatchesEnded && !checkers.idleness.isWatching ? .seconds(10) : .seconds(1) }
@@ -31,6 +31,7 @@ extension BatchWorld {
     }
   }
 
+  /// Passes an input to `AccusationReview` and performs its effects. A challenge asks a node to refute the gossip.
   mutating func review(_ input: AccusationReview.Input) {
     guard let coordinator else { return }
     var effects: [AccusationReview.Effect] = []
@@ -96,6 +97,7 @@ extension BatchWorld {
     report.enforcesLimits = enforcesLimits
     if state == .suspect { report.availability = .suspect }
     coordinator?.knownNodes[node] = VirtualCoordinator.KnownNode(report: report)
+    // A process ID proves that the process is alive, so the stored copy, which is sent again later, must not have one.
     coordinator?.knownNodes[node]?.report.process = nil
     feed(.node(report))
     checkStarvation()

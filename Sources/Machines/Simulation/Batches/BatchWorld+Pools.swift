@@ -5,7 +5,7 @@ import Clockwork
 /// and the shell of `PoolMachine`, which assigns items to batches (`PoolRegistry` and `PoolFeeder` in production).
 ///
 /// An item is either used once or lent to tasks repeatedly. A joined batch takes one item from each of its pools per
-/// task. A seat holds one coordinator across restarts. `record` passes an input to the journal machine.
+/// task. A seat holds one coordinator across restarts.
 extension BatchWorld {
   /// The maximum delay between two requests of a client that fills a pool.
   private static let maxAddInterval = Duration.seconds(2)
@@ -72,6 +72,7 @@ extension BatchWorld {
   /// Passes an input to `PoolMachine` and performs the effects. Inputs that those effects cause are queued.
   mutating func feedPools(_ input: PoolMachine.Input) {
     coordinator?.poolInputs.append(input)
+    // In a reentrant call, the outer call's loop handles the input.
     guard coordinator?.poolInputs.count == 1 else { return }
     var next = 0
     while let input = coordinator?.poolInputs[next] {
@@ -104,6 +105,7 @@ extension BatchWorld {
       guard let coordinator, let batch = coordinator.batches[id], batch.manifest.poolJoin != nil, batch.outcome == nil
       else { continue }
       if coordinator.poolMachine.isTaking(id), let waiting = coordinator.machine.scheduler.waitingTasks(of: id) {
+        // Allow as many new tasks as keep the queued, reserved and not yet durable ones within the limit.
         feedPools(.credit(id, max(0, Self.maxWaitingTasks - waiting - batch.takes.count - batch.pendingTaskCount)))
       }
       makeTasks(of: id)
@@ -128,7 +130,8 @@ extension BatchWorld {
     offer(batch.total..<batch.total + count, to: id, taken: Array(batch.takes[..<count]))
   }
 
-  /// Handles the journal's response to newly created tasks. Rejected tasks are created again from the same items.
+  /// Handles the journal's response to newly created tasks. `taken` lists each task's items. Rejected tasks are created
+  /// again from the same items.
   mutating func tasksOffered(_ taken: [[ItemUse]], for id: UUIDv7, isAccepted: Bool) {
     guard let coordinator, let number = coordinator.batches[id]?.number else { return }
     coordinator.batches[id]?.pendingTaskCount = 0
@@ -186,6 +189,7 @@ extension BatchWorld {
     for (id, recovery) in joined { restoreTaking(for: id, recovery, restored) }
   }
 
+  /// Reads a pool's item log and use log. Removes the pool and returns nil if its creation was not durable.
   private mutating func recoverPool(_ id: UUIDv7) -> PoolRecovery? {
     let items = LogID(id, .items)
     let uses = LogID(id, .uses)
@@ -200,10 +204,12 @@ extension BatchWorld {
     return recovery
   }
 
+  /// Resumes taking items for a restored batch, and reports which items its existing tasks use.
   private mutating func restoreTaking(for id: UUIDv7, _ recovery: BatchRecovery, _ restored: RestoredPools) {
     guard let number = coordinator?.batches[id]?.number, let joining = recovery.manifest?.poolJoin else { return }
     let width = joining.sources.count
     let sources = batches[number].sources.map { pools[$0] }
+    // `seqs` has one entry per task, and `takenItems` is a flat list with one entry per task and pool.
     for index in recovery.seqs.indices {
       let uses = Array(recovery.takenItems[index * width..<(index + 1) * width])
       checkers.pools.made(BatchTask(batch: number, index: index), of: uses, from: sources)

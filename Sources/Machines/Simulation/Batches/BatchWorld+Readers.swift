@@ -5,9 +5,10 @@ import Messages
 /// Passes task results to the journal machine, and shows what it publishes (makes visible once durable) to the
 /// simulated clients that read results.
 ///
-/// `record` passes an input to the journal machine. `checkers` verify invariants. A `life` identifies one coordinator
-/// process, and `fault` is a bug planted on purpose to test a checker.
+/// `checkers` verify invariants. A `life` is the number of one coordinator process. A pool is a named list of items
+/// from which a batch can create tasks. `fault` is a bug planted on purpose to test a checker.
 extension BatchWorld {
+  /// Reports the final results of tasks to the checkers, and passes them to the journal machine.
   mutating func store(_ ends: [TaskEnd], of id: UUIDv7) {
     guard let number = coordinator?.batches[id]?.number, let life = coordinator?.life else { return }
     for end in ends {
@@ -51,6 +52,7 @@ extension BatchWorld {
     }
   }
 
+  /// Makes result lines visible to clients.
   mutating func show(_ lines: [ResultLine], of id: UUIDv7) {
     for line in lines { coordinator?.batches[id]?.add(line) }
     if let batch = coordinator?.batches[id] { read(batch) }
@@ -60,6 +62,7 @@ extension BatchWorld {
   mutating func read(_ batch: VirtualCoordinator.Batch) {
     let lines = checkers.readers.read(batch, at: now)
     statistics.results += lines.count
+    // Mix the results into the digest that identifies the run.
     for line in lines { trace.fold(line) }
   }
 
@@ -81,6 +84,7 @@ extension BatchWorld {
     record(.concluded(id, outcome))
   }
 
+  /// Called when the batch's outcome is durable and visible to clients.
   private mutating func finished(_ id: UUIDv7, _ progress: BatchProgress) {
     guard let batch = coordinator?.batches[id] else { return }
     coordinator?.batches[id]?.outcome = progress

@@ -4,9 +4,11 @@ import Messages
 
 /// Simulates the HTTP requests that carry shards to nodes, and the responses that stream results back.
 ///
-/// A request either posts a new shard or attaches to one that the node retains (in its `shards`). `workers` are the
-/// nodes, and `heap` is the queue of future events. A `life` identifies one process of a node or coordinator, and a
-/// seat holds one coordinator across restarts. `fault` is a bug planted on purpose to test an invariant checker.
+/// A request is identified by a `number`. It either posts a new shard or attaches to one that the node retains. A
+/// shard's `reader` is the request that currently streams its results.
+///
+/// A `life` is the number of one node or coordinator process, and a seat holds one coordinator across restarts. `fault`
+/// is a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
   /// The coordinator aborts a request after this long without data. A healthy node sends a heartbeat every second.
   static let idleTimeout = Duration.seconds(15)
@@ -22,8 +24,10 @@ extension BatchWorld {
     let isSilent = workers[node].isCut || workers[node].isHostGone
     let isDown = !workers[node].isUp
     guard isSilent || isDown || happens(.unreached) else {
+      // One delay for connecting, and one for sending the request.
       return heap.plan(.arrives(number), at: now + delay() + delay())
     }
+    // The connection fails, so the request is no longer in transit.
     requests[number]?.hasArrived = true
     let isRefused = !isSilent && isDown && fault != .forgivesDeaths
     heap.plan(
@@ -56,8 +60,11 @@ extension BatchWorld {
     }
   }
 
-  /// Responds with an error status. In a 404, `knowledge` is how long the node's records reach back, and `proof` is the
-  /// ID of its shard history (the record of shards that it accepted) if that proves that the shard never arrived.
+  /// Responds with an error status.
+  ///
+  /// - Parameters:
+  ///   - knowledge: for a 404, how far back the node's records of accepted shards reach.
+  ///   - proof: for a 404, the ID of those records (the shard history), if they prove that the shard never arrived.
   private mutating func refuse(
     _ number: Int, _ status: Int, retryAfter: Duration? = nil, knowledge: Duration? = nil, proof: UInt64? = nil
   ) {
@@ -73,6 +80,7 @@ extension BatchWorld {
     guard !workers[node].isRefusing, !workers[node].isDraining, !isFull, !happens(.refuses) else {
       return refuse(number, 503, retryAfter: .seconds(1))
     }
+    // The node has already reported this shard as unknown, so the shard must not start.
     guard !workers[node].denied.contains(request.wireID) else { return refuse(number, 409) }
     if let history = shard.history {
       // A node of an older release ignores the history ID, which names the process that the shard was planned for. It
@@ -90,7 +98,9 @@ extension BatchWorld {
     workers[node].taken.insert(request.wireID)
     sendToCoordinator(.accepted(after: nil), on: number)
     take(shard, request.wireID, on: node)
+    // The start reporter notifies the coordinator of which tasks have not started yet.
     withStartReporter(of: request.wireID, on: node) { $0.begin(at: $1) }
+    // Without a reader, the node runs the tasks only for the grace period.
     if !request.isOpen { startGracePeriod(of: request.wireID, on: node) }
     let moment = now + generator.jitter(upTo: .milliseconds(500))
     if happens(.breaks) { heap.plan(.fails(number, .broken(reason: "reset", isRefused: false)), at: moment) }
@@ -102,6 +112,7 @@ extension BatchWorld {
     let node = request.node
     let id = request.wireID
     guard let retained = workers[node].shards[id], retained.owner == identity(ofLife: request.life) else {
+      // The shard's POST may still be in transit, and must be rejected if it arrives after this response.
       workers[node].denied.insert(id)
       if fault == .forgivesDeaths { return refuse(number, 400) }
       let proves = workers[node].enforcesLimits && fault != .provesNothing
@@ -131,6 +142,7 @@ extension BatchWorld {
     retained.results += Array(repeating: end, count: times)
     workers[node].shards[shard] = retained
     guard let reader = retained.reader else { return sendLateResult(end, retained) }
+    // A node of an older release only occasionally lists the tasks that it has not started.
     if !workers[node].enforcesLimits, generator.happens(0.2) {
       sendToCoordinator(.held(workers[node].held(of: shard, at: now)), on: reader)
     }
@@ -171,6 +183,7 @@ extension BatchWorld {
   mutating func receive(_ message: ShardEvent, on number: Int) {
     guard let request = requests[number], request.isOpen, isCurrentLife(request.life) else { return }
     if case .results(let ends) = message {
+      // Mix the order of arrival into the digest that identifies the run.
       for end in ends { trace.fold(UInt64(number) << 32 | UInt64(end.index)) }
     }
     if case .ended(let outcome) = message {
@@ -223,6 +236,7 @@ extension BatchWorld {
 
   // MARK: Partitions
 
+  /// Starts the idle timeout of each request to a node that has just been partitioned.
   mutating func stall(requestsTo node: Int) {
     for number in requests.keys.sorted() where requests[number]?.node == node { scheduleIdleTimeout(number) }
   }

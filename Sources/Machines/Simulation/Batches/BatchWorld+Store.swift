@@ -4,8 +4,7 @@ import Clockwork
 /// The simulated shell of `JournalMachine`. It performs the machine's effects, and writes appended bytes to the virtual
 /// disk in group commits (one write and sync for everything that is pending).
 ///
-/// `heap` is the queue of future events, a `life` identifies one coordinator process, and `feed` passes an input to the
-/// dispatch machine. `fault` is a bug planted on purpose to test an invariant checker.
+/// A `life` is the number of one coordinator process. `fault` is a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
   /// The maximum time that results are held back to be coalesced with later ones.
   private static let commitInterval = Duration.milliseconds(20)
@@ -34,6 +33,7 @@ extension BatchWorld {
     switch effect {
     case .create(let log): coordinator.store.open(log)
     case .append(let chunk):
+      // In a crawl, the chunk may hold new child tasks.
       learnChildren(in: chunk)
       coordinator.store.append(chunk)
     case .commit(let commit): if coordinator.store.commit(commit) { record(.committed(commit)) }
@@ -45,12 +45,14 @@ extension BatchWorld {
       coordinator.store.drop(id)
       disk.remove(id)
       record(.erased(erasure), after: delay())
+    // The machine has paused long work, to be continued in a later event loop iteration.
     case .yield(let id): record(.resume(id), after: delay())
     case .coalesce(let id):
       record(.flush(id), after: generator.happens(0.5) ? .zero : generator.jitter(upTo: Self.commitInterval))
     case .encode(let records):
       let encoded = records.encode([])
       if fault == .showsAtOnce { show(encoded.lines, of: records.batch) }
+      // In production, encoding may happen off the event loop, so the response is sometimes delayed.
       if generator.happens(0.25) { record(.encoded(encoded), after: delay()) } else { record(.encoded(encoded)) }
     case .deliver: preconditionFailure("no simulated batch has a pool for its results")
     case .expand(let expansion): expand(expansion)
@@ -106,6 +108,7 @@ extension BatchWorld {
       }
     }
     for commit in coordinator.store.endGroup(failed: isFull) { record(.committed(commit)) }
+    // When the disk starts or stops failing, notify the dispatch machine, which sends no new tasks during a failure.
     guard isFull != wasFailing else { return }
     trace.line(now, isFull ? "the journal is in trouble" : "the journal is well")
     feed(.full(isFull))

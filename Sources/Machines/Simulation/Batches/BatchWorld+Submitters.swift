@@ -4,17 +4,19 @@ import Clockwork
 /// Simulates the clients that submit, extend, pause and cancel batches. They retry until they get a response.
 ///
 /// An open batch accepts more tasks until its client closes it. A pool is a named list of items from which a batch can
-/// create tasks. `record` passes an input to the journal machine, and `heap` is the queue of future events. `fault` is
-/// a bug planted on purpose to test an invariant checker.
+/// create tasks. `fault` is a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
   private static let retryInterval = Duration.seconds(2)
 
+  /// Sends the batch's submission, and schedules a retry. A retry has the same idempotency key, so it gets the same
+  /// batch.
   mutating func submit(_ number: Int) {
     guard !batches[number].isAcknowledged else { return }
     heap.plan(.submit(number), at: now + Self.retryInterval)
     guard let coordinator, !coordinator.store.isFailing else { return }
     let key = batches[number].key
     if let known = coordinator.keys[key] { return sendAcceptance(number, known) }
+    // Ignore a retry while the first submission is not yet durable.
     guard coordinator.drafts.insert(number).inserted else { return }
     var manifest = BatchManifest(id: nextID(), createdAt: wallClock, idempotencyKey: key)
     manifest.isOpen = batches[number].isOpen

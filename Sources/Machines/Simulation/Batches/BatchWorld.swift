@@ -9,7 +9,9 @@ import Messages
 /// coordinator or node. Events carry a life so that they can be dropped if that process has ended.
 struct BatchWorld {
   /// A scheduled event. An unlabeled leading `Int` is the number of a batch, pool, request or node, depending on the
-  /// group. The enum is indirect because the heap moves each event many times, and a few payloads are large.
+  /// group. A `UUIDv7` is the ID of a batch or shard.
+  ///
+  /// The enum is indirect because the event queue moves each event many times, and a few payloads are large.
   indirect enum Event {
     case step(BatchScenario.Step)
     // Clients.
@@ -25,13 +27,16 @@ struct BatchWorld {
     case cancelResponded(Int, life: Int)
     case pause(Int)
     // The coordinator.
+    /// The dispatch machine's timer fires.
     case wake(life: Int, at: Instant)
+    /// The journal's write and sync completes.
     case committed(life: Int)
     case retryDisk(life: Int)
     /// The timer of `AccusationReview`, which verifies gossip that a node is suspect or dead.
     case review(life: Int)
     /// The coordinator sends a node such gossip, so that the node can refute it.
     case challenge(Int, life: Int, overStream: Bool)
+    /// Delivers a delayed input to the journal machine.
     case journal(life: Int, JournalMachine.Input)
     /// Delivers a delayed input to the dispatch machine, usually a node's response to a control request.
     case dispatchInput(life: Int, DispatchMachine.Input)
@@ -52,18 +57,24 @@ struct BatchWorld {
     // Nodes.
     /// The node is asked to list the shards that it retains.
     case asked(Int, life: Int, inquiry: Int)
+    /// A cancellation reaches the node. `number` identifies the cancellation.
     case cancels(Int, life: Int, number: Int, UUIDv7, ShardCancellation)
     /// The node is notified that it can discard a shard.
     case forgets(Int, life: Int, UUIDv7)
-    /// A shard expires, if no request has attached to it since the timer was set.
+    /// A shard expires, unless a request has attached to it since the timer was set. `round` is the count of the
+    /// shard's reader changes at that time.
     case letsGo(Int, life: Int, UUIDv7, round: Int)
     /// The node returns the tasks of a shard that it has not started in time.
     case handsBack(Int, UUIDv7)
+    /// An event on one of the node's own event loops.
     case loop(Int, life: Int, LoopEvent)
+    /// The coordinator polls the node for its load.
     case poll(Int, life: Int)
+    /// The node's response to a poll reaches the coordinator.
     case report(Int, life: Int, NodeReport, enforcesLimits: Bool)
     /// The node's gossip resumes after a pause.
     case wakesUp(Int)
+    /// A draining node checks whether it can leave the cluster.
     case leave(Int, life: Int)
     /// The node restarts after a task has crashed it.
     case comesBack(Int, life: Int)
@@ -100,7 +111,6 @@ struct BatchWorld {
   var pools: [VirtualPool] = []
   /// Maps a batch ID to its index in `batches`.
   var batchNumbers: [UUIDv7: Int] = [:]
-  /// The nodes.
   var workers: [VirtualWorker] = []
   /// One seat per coordinator. The coordinators are independent of each other.
   var seats: [Seat]
@@ -110,6 +120,7 @@ struct BatchWorld {
   var seatOfLife: [Int] = []
   /// The identity by which nodes recognize the owner of a shard, for each coordinator process, indexed by life - 1.
   var identityOfLife: [Int] = []
+  /// The shard requests in flight, by request number.
   var requests: [Int: VirtualRequest] = [:]
   var lastRequest = 0
   /// The number of the latest attempt.
@@ -140,6 +151,7 @@ struct BatchWorld {
     checkers.suspension.watch(scenario, nodes: nodes)
     checkers.throughput.watch(scenario)
     checkers.repeats.watch(scenario)
+    // All nodes except node 0. The modulo makes node 0 the candidate if it is the only node.
     letterCandidates = (1..<max(nodes, 2)).map { $0 % nodes }.shuffled(using: &generator)
     membership = Self.membership(of: nodes, coordinators: seats.count, seed: generator.next())
     for number in 0..<nodes {
@@ -333,6 +345,7 @@ struct BatchWorld {
         continue
       }
     }
+    // If every batch has ended, something else is unfinished, such as a pool. The run must still fail.
     if checkers.liveness.failures.isEmpty, let batch = batches.first {
       checkers.liveness.reportUnfinished(batch, nil, at: now)
     }

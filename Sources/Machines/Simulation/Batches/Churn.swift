@@ -5,8 +5,8 @@ struct Churn {
   static let all = [
     // Without losses, 500 slots finish 25 of these tasks a second.
     Churn(name: "churn", nodes: 10, capacity: 50, work: "10000 20s", throughput: 20, interval: 30, replacements: 16),
-    // Far more slots than tasks. The last node is killed within 125 s, whereas running only three tasks at a time would
-    // take 2,000 s.
+    // Far more slots than tasks. The kills end within 125 s, and the required throughput allows 300 s in total. A
+    // scheduler that ran only three tasks at a time would need 2,000 s.
     Churn(name: "spot", nodes: 3, capacity: 10_000, work: "60 100s", throughput: 0.2, interval: 20, replacements: 6),
   ]
 
@@ -25,14 +25,17 @@ struct Churn {
   let throughput: Double
   /// Seconds between two kills.
   let interval: Int
+  /// The number of nodes that are killed and replaced in total.
   let replacements: Int
 
   /// Generates the scenario's text, in the syntax of `BatchScenario.language`.
   func text(seed: UInt64) -> String {
+    // The constant is "churn" in ASCII. It keeps this random sequence distinct from that of the simulation itself.
     var generator = SplitMix64(seed: seed ^ 0x63_6875_726e)
     var live = Array(0..<nodes)
     var spares = Array(nodes..<nodes + Self.spares)
     var lines = ["fleet \(nodes + spares.count) \(capacity)", "throughput \(throughput)/s"]
+    // The spare nodes stay down until they replace a node.
     lines += spares.map { "at 0s crash \($0)" } + ["at \(Self.startMilliseconds)ms work \(work)"]
     var time = Self.startMilliseconds + Int.random(in: 0..<interval * 1_000, using: &generator)
     for _ in 0..<replacements {

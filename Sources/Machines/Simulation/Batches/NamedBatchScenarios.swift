@@ -16,6 +16,7 @@ extension BatchScenario {
     }
   }
 
+  /// The four batches that most scenarios start with.
   private static let submissions = "at 0.1s submit 60\nat 0.5s submit 30\nat 1s submit 60\nat 2s submit 10\n"
 
   private static let texts: [(name: String, text: String)] = [

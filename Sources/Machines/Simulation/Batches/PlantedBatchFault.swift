@@ -54,7 +54,7 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   case addsTwice
   /// The `Retry-After` pauses that hosts have requested are not stored when a batch ends.
   case forgetsRetryAfter
-  /// A node begins tasks during a `Retry-After` that it has received.
+  /// A node starts tasks during a `Retry-After` pause that it has received.
   case ignoresRetryAfter
   /// Only a task's first request passes through the gate (the node's rate limiter).
   case ignoresRedirects

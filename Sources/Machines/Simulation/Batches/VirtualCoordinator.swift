@@ -11,17 +11,19 @@ final class VirtualCoordinator {
     let manifest: BatchManifest
     /// The batch's index in `BatchWorld.batches`.
     let number: Int
+    /// The number of durable tasks.
     var total: Int
     /// Whether the batch accepts no more tasks, and that fact is durable.
     var isClosed: Bool
-    /// Result lines by `seq`.
+    /// Result lines by `seq` (result sequence number).
     var lines: [Int: [UInt8]] = [:]
     /// The highest `seq` that clients may read.
     var published = 0
     /// Retries that earlier coordinator processes made.
     var retriedBefore = 0
+    /// The `Retry-After` pauses and rate limit waits that must survive a restart.
     var pauses = StoredPauses()
-    /// The scheduler's final progress report.
+    /// The scheduler's final progress report, which may not be durable yet.
     var ended: BatchProgress?
     /// The durable final progress. Nil while the batch runs.
     var outcome: BatchProgress?
@@ -55,9 +57,12 @@ final class VirtualCoordinator {
   /// A requester that waits for an acknowledgment from the journal machine. An `Int` is the number of a batch, pool or
   /// node.
   enum Client {
+    /// A client that submits the batch with this number and ID.
     case submitter(Int, UUIDv7)
+    /// A requester that closes a batch, so that it accepts no more tasks.
     case closer(UUIDv7)
     case canceller(Int)
+    /// A client that pauses (true) or resumes (false) a batch.
     case pauser(Int, Bool)
     /// The coordinator itself, which has added tasks created from these pool items.
     case feeder(UUIDv7, [[ItemUse]])
@@ -91,12 +96,16 @@ final class VirtualCoordinator {
   var drafts: Set<Int> = []
   var latestID: UUIDv7?
   var poolMachine = PoolMachine()
+  /// The queued inputs of `poolMachine`. Empty unless an input is being handled.
   var poolInputs: [PoolMachine.Input] = []
   /// Pool IDs by index in `BatchWorld.pools`.
   var pools: [Int: UUIDv7] = [:]
 
+  /// The queued inputs of `machine`. Empty unless an input is being handled.
   var inputs: [DispatchMachine.Input] = []
+  /// Whether `machine` is handling inputs, in which case a new input is only queued.
   var isFeeding = false
+  /// When the timer of `machine` is due, in simulation time. Timer events for any other time are stale.
   var wakeAt: Instant?
   /// Shards that the scheduler counts as sent.
   var shards: [ShardID: Shard] = [:]
@@ -108,6 +117,7 @@ final class VirtualCoordinator {
   var polled: Set<Int> = []
   /// The polled nodes that the coordinator does not treat as dead.
   var liveNodes: Set<Int> = []
+  /// Holds back gossip that a node is suspect or dead while the node responds to polls.
   var review = AccusationReview(probeInterval: .seconds(1))
   /// The names of the nodes that, by their latest report, run an older release that does not enforce limits.
   var released: Set<String> = []
@@ -129,12 +139,14 @@ final class VirtualCoordinator {
     journal = JournalMachine(limits: limits)
   }
 
+  /// Registers a client that waits for an acknowledgment, and returns the token to pass to the journal machine.
   func request(of client: Client) -> JournalMachine.Request {
     lastRequest += 1
     clients[JournalMachine.Request(lastRequest)] = client
     return JournalMachine.Request(lastRequest)
   }
 
+  /// Whether the node should still be polled. Removes it from `polled` once it is dead and can no longer refute that.
   func keepsPolling(_ node: Int, at now: Instant) -> Bool {
     if !liveNodes.contains(node), !review.awaitsRefutation(by: VirtualWorker.name(node), at: now) {
       polled.remove(node)
@@ -142,6 +154,7 @@ final class VirtualCoordinator {
     return polled.contains(node)
   }
 
+  /// Adds a newly accepted or restored batch.
   func adopt(_ batch: Batch) {
     batches[batch.manifest.id] = batch
     order.append(batch.manifest.id)

@@ -24,6 +24,7 @@ struct VirtualDisk {
 
   /// The IDs of the batches on the disk, oldest first.
   var batches: [UUIDv7] { Set(files.keys.filter { !$0.isOfPool }.map(\.owner)).sorted() }
+  /// The IDs of the pools (named lists of task inputs) on the disk, oldest first.
   var pools: [UUIDv7] { Set(files.keys.filter(\.isOfPool).map(\.owner)).sorted() }
 
   func bytes(of log: LogID) -> [UInt8]? { files[log]?.bytes }
@@ -48,6 +49,7 @@ struct VirtualDisk {
     files[log] = file
   }
 
+  /// Removes all logs of a batch or pool.
   mutating func remove(_ batch: UUIDv7) {
     for kind in LogID.Kind.allCases { files[LogID(batch, kind)] = nil }
   }
@@ -75,6 +77,8 @@ struct VirtualDisk {
     }
   }
 
+  /// Randomly drops all unsynced bytes, truncates them, flips bits in them, zeroes a range of them, or leaves them
+  /// intact.
   private func corrupt(_ bytes: inout [UInt8], from synced: Int, using generator: inout SplitMix64) {
     switch Int.random(in: 0..<6, using: &generator) {
     case 0, 1: bytes.removeSubrange(synced...)

@@ -8,6 +8,7 @@ struct VirtualPool {
   let seat: Int
   /// The number of items that the client adds.
   let total: Int
+  /// Whether each item is used once or lent to tasks repeatedly.
   let use: Pool.Use
   /// Whether the client has received the acknowledgment that the pool is closed.
   var isDone = false

@@ -8,7 +8,9 @@ struct VirtualStore {
   private struct Tail {
     /// The log's bytes from offset `durable` onward.
     var bytes: [UInt8] = []
+    /// The length of the log's durable prefix.
     var durable = 0
+    /// The pending commit requests, each with the offset up to which the log must be durable.
     var commits: [(end: Int, commit: JournalMachine.Commit)] = []
 
     var end: Int { durable + bytes.count }
@@ -27,6 +29,8 @@ struct VirtualStore {
 
   var isCommitting: Bool { !group.isEmpty }
 
+  /// Opens a log for appending.
+  ///
   /// - Parameter bytes: the length of the log on the disk.
   mutating func open(_ log: LogID, bytes: Int = 0) { tails[log] = Tail(durable: bytes) }
 
@@ -55,6 +59,7 @@ struct VirtualStore {
     return tail.end
   }
 
+  /// Discards the pending bytes of all logs of a batch or pool.
   mutating func drop(_ owner: UUIDv7) {
     for kind in LogID.Kind.allCases { tails[LogID(owner, kind)] = nil }
   }

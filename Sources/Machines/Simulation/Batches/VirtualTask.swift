@@ -24,6 +24,7 @@ struct VirtualTask {
   /// The key that `limit` applies to: a custom string, or the name of the task's first host.
   let key: String?
   let limit: TaskLimit?
+  /// The maximum number of attempts.
   let attempts: Int
   let isRepeatable: Bool
   let priority: Int
@@ -46,15 +47,17 @@ struct VirtualTask {
   /// The task type that nodes declare repeatable by default.
   static let repeatableType = "http"
   static let siteTag = "site"
+  /// The name of the download store.
   static let store = "files"
   /// Whether the task is repeatable through its type's default, rather than by an explicit setting.
   var followsType: Bool { isRepeatable && type == Self.repeatableType }
 
   static func name(ofHost host: UInt32) -> String { "host\(host)" }
 
-  /// Whether the task is keyed by host (`@host`), so that its limit also bounds the requests to each host.
+  /// Whether the task's rate-limit key is its host (`@host`), so that its limit also bounds the requests to each host.
   var hasHostKey: Bool { key?.hasPrefix("host") == true }
 
+  /// The properties that the scheduler uses to place and order the task.
   var traits: TaskTraits {
     var tags = saves ? [NodeTag.store(Self.store)] : []
     if let site { tags.append(NodeTag(name: Self.siteTag, value: site)) }
@@ -65,6 +68,8 @@ struct VirtualTask {
       delay: delay, deadline: deadline)
   }
 
+  /// Builds the task's specification. A crawl's start page gets a `once` (deduplication) key, so that links to it do
+  /// not add it again.
   func spec(_ traits: TaskTraits) -> TaskSpec {
     TaskSpec(
       traits, attempts: attempts, isRepeatable: isRepeatable && !followsType, followsType: followsType,
@@ -110,13 +115,16 @@ struct Workload {
   static let site = "a"
   private static let keys = 4
 
+  /// Generates a batch of mixed tasks. One batch in ten is empty.
+  ///
   /// - Parameters:
-  /// - tasks: the maximum number of tasks in the batch.
+  ///   - tasks: the maximum number of tasks in the batch.
   ///   - poison: the fraction of tasks that crash their node.
   static func batch(
     _ number: Int, upTo tasks: Int, poison: Double, using generator: inout SplitMix64
   ) -> VirtualBatch {
     let count = Int.random(in: 0..<10, using: &generator) == 0 ? 0 : Int.random(in: 1...tasks, using: &generator)
+    // None, one third or two thirds of the tasks get a rate-limit key.
     let keyed = Int.random(in: 0..<3, using: &generator)
     let milliseconds = [1, 10, 60, 400].randomElement(using: &generator)!
     let limit = limit(number, using: &generator)
@@ -131,6 +139,7 @@ struct Workload {
       let custom = "key\(Int.random(in: 0..<keys, using: &generator))"
       let key = !hasKey ? nil : keysByHost ? route.first.map(VirtualTask.name) ?? custom : custom
       return VirtualTask(
+        // The three types occur in the ratio 3:3:2.
         type: types[min(2, Int.random(in: 0..<8, using: &generator) / 3)], key: key, limit: hasKey ? limit : nil,
         attempts: Int.random(in: 1...4, using: &generator), isRepeatable: Bool.random(using: &generator),
         priority: [0, 0, 0, 10, -10].randomElement(using: &generator)!,
@@ -171,6 +180,7 @@ struct Workload {
   {
     var limit = TaskLimit()
     limit.isAuto = true
+    // Host numbers below 1,000 belong to other workloads.
     let first = UInt32.random(in: 1_000..<1 << 31, using: &generator)
     let tasks = (0..<count).map { index in
       let host = first + UInt32(index % hosts)
@@ -203,8 +213,8 @@ struct Workload {
     return VirtualBatch(number: number, tasks: tasks, initialTaskCount: count)
   }
 
-  /// Draws the hosts of a task's requests. All redirects lead to host 1, so several nodes compete for the lease on that
-  /// host's rate limit.
+  /// Draws the hosts of a task's requests. All redirects lead to host 1, so several nodes compete for that host's rate
+  /// limit.
   private static func route(among hosts: UInt32, redirects: Double, using generator: inout SplitMix64) -> [UInt32] {
     var route = [UInt32.random(in: 1...hosts, using: &generator)]
     if generator.happens(redirects) { route.append(1) }

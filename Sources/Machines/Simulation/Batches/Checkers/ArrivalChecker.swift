@@ -5,11 +5,13 @@ import Messages
 /// limit, and all batches together within the highest of their limits.
 ///
 /// The checker only counts open requests and arrivals in sliding windows. To stay independent, it must not import
-/// `Gate` (the production limiter) or copy its rules. A `seat` is the index of a coordinator. Coordinators lease limits
-/// to nodes, and a restarted coordinator adopts the existing leases when each node reports them.
+/// `Gate` (the production limiter) or copy its rules.
+///
+/// A coordinator leases limits to nodes. After a restart, it adopts a node's leases when the node reports them. A
+/// `seat` is the index of a coordinator, and a run is one attempt of a task.
 struct ArrivalChecker {
-  /// The subject of a limit: the tasks with one key, or the requests to one host. Each coordinator's traffic is counted
-  /// separately.
+  /// The subject of a limit: the tasks with one rate-limit key, or the requests to one host. Each coordinator's traffic
+  /// is counted separately.
   private struct Target: Hashable, CustomStringConvertible {
     let seat: Int
     let name: String
@@ -35,9 +37,12 @@ struct ArrivalChecker {
     let node: Int?
   }
 
+  /// The traffic of one target.
   private struct Ledger {
+    /// By batch number.
     var senders: [Int: Sender] = [:]
     var times: [Series: [Instant]] = [:]
+    /// The attempts that are in progress at the target.
     var open: [VirtualRun] = []
   }
 
@@ -64,6 +69,7 @@ struct ArrivalChecker {
     var peak = 0
     for (target, ledger) in ledgers where target.countsRequests {
       let times = ledger.times[Series(batch: nil, node: nil)] ?? []
+      // Grow the peak whenever `peak + 1` consecutive arrivals, ending at `last`, fit into the window.
       for last in times.indices where last >= peak && times[last] - times[last - peak] < .seconds(10) { peak += 1 }
     }
     return peak
@@ -109,6 +115,8 @@ struct ArrivalChecker {
 
   // MARK: Hosts
 
+  /// Records that the task's first request has reached its host.
+  ///
   /// - Parameter isOpen: false if the node has already closed the connection.
   mutating func taskArrived(_ run: VirtualRun, isOpen: Bool, at now: Instant) {
     guard counted.contains(run.number), let target = targets(of: run).first else { return }
@@ -126,6 +134,7 @@ struct ArrivalChecker {
 
   // MARK: Counting
 
+  /// The target for the task's key comes first, followed by the targets for its hosts.
   private func targets(of run: VirtualRun) -> [Target] {
     guard let key = run.task.key else { return [] }
     return [Target(seat: run.seat, name: key, countsRequests: false)]
@@ -136,13 +145,16 @@ struct ArrivalChecker {
     Target(seat: run.seat, name: VirtualTask.name(ofHost: host), countsRequests: true)
   }
 
+  /// Whether the attempt reached its node while the coordinator could not know about that node's concurrency slots.
   private func hasUnknownSlot(_ run: VirtualRun) -> Bool {
     slotsUnknownUntil[Pair(seat: run.seat, node: run.node)] ?? .zero > run.arrivedAt
   }
 
+  /// Records an arrival, and checks the rate and concurrency limits for its batch and for all batches together.
   private mutating func count(_ run: VirtualRun, at target: Target, isOpen: Bool, _ now: Instant) {
     guard var ledger = ledgers.removeValue(forKey: target), let own = ledger.senders[run.batch] else { return }
     defer { ledgers[target] = ledger }
+    // The batches whose limits count toward the combined limit: those that have had tasks on nodes since `time`.
     func senders(since time: Instant) -> [Sender] {
       [own] + ledger.senders.values.filter { $0.tasks > 0 || $0.lastLeft >= time }
     }
@@ -151,25 +163,29 @@ struct ArrivalChecker {
       let series = Series(batch: batch, node: isUnknown ? run.node : nil)
       ledger.times[series, default: []].append(now)
       for seconds in [1, 10] {
+        // The combined limit is the highest among the batches active in the window, extended by one second.
         let rate = batch == nil ? senders(since: now + .seconds(-seconds - 1)).map(\.rate).max() ?? 0 : own.rate
         guard rate.isFinite, let times = ledger.times[series] else { continue }
         let allowed = Self.allowed(at: rate, within: seconds)
+        // The rate is exceeded if the latest `allowed + 1` arrivals all fall within the window.
         guard times.count > allowed, now - times[times.count - 1 - allowed] < .seconds(seconds) else { continue }
         reportViolation("\(allowed + 1) \(target) within \(seconds) s, with a limit of \(rate)/s", batch, run, now)
       }
     }
     guard isOpen else { return }
     ledger.open.append(run)
+    // Attempts on different nodes count together only if the coordinator could know about both.
     let open = ledger.open.filter { $0.node == run.node || !hasUnknownSlot($0) && !hasUnknownSlot(run) }
     let highest = senders(since: open.map(\.arrivedAt).min() ?? now).map(\.concurrency).max() ?? 0
     for (batch, limit) in [(Optional(run.batch), own.concurrency), (nil, highest)] {
+      // A nil `batch` matches every attempt.
       let count = open.count { $0.batch == batch ?? $0.batch }
       if count > limit { reportViolation("\(count) \(target) at once, with a limit of \(limit)", batch, run, now) }
     }
   }
 
-  /// The maximum arrivals in a window. The tolerance is one extra request or, if that is more, 5% over ten seconds and
-  /// 25% over one second for rates above 20/s.
+  /// The maximum arrivals in a window, including a tolerance. The tolerance is the greater of one extra request and a
+  /// percentage: 5% for the ten-second window, and 25% for the one-second window if the rate is above 20/s.
   private static func allowed(at rate: Double, within seconds: Int) -> Int {
     let exact = rate * Double(seconds)
     return max(Int(exact.rounded(.up)) + 1, Int(exact * (seconds == 10 ? 1.05 : rate > 20 ? 1.25 : 1)))

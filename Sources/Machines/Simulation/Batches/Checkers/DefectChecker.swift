@@ -31,11 +31,13 @@ struct DefectChecker {
   mutating func began(_ run: VirtualRun, on worker: VirtualWorker, at now: Instant) {
     guard isWatching else { return }
     let task = BatchTask(batch: run.batch, index: run.index)
+    // A task may fail if it makes no requests and the node fails all such tasks, or if it is a POST that hangs.
     if run.task.route.isEmpty ? worker.defect == .failsWork : worker.defect == .hangs && !run.task.isRepeatable {
       allowedToFail.insert(task)
     }
     guard worker.defect == .fullStore, run.task.saves else { return }
     if !triedDownloads.insert(task).inserted { reportViolation("\(name(task)) tries \(worker.name) twice", at: now) }
+    // The first failure, or one after the exclusion has expired, starts a new exclusion.
     guard let since = storeFailedAt, run.arrivedAt - since < Self.exclusion else { return storeFailedAt = now }
     if run.arrivedAt - since > Self.detectionDelay {
       reportViolation("\(worker.name) gets \(name(task)) for its full store", at: now)

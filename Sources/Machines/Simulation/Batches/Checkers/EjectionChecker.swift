@@ -7,6 +7,7 @@ struct EjectionChecker {
   /// The node must be ejected after this many failures plus this delay, which lets other nodes show that the hosts are
   /// up.
   private static let evidence = (failures: 5, delay: Duration.seconds(3))
+  /// The minimum and maximum time between two probes.
   private static let probeInterval = Duration.milliseconds(900)...Duration.seconds(31)
   /// If this many hosts per node in the cluster all go to other nodes, chance cannot explain that the repaired node got
   /// none.
@@ -16,6 +17,7 @@ struct EjectionChecker {
   private var isWatching = false
   private var brokenNode: Int?
   private var failedAttempts = 0
+  /// The time from which the broken node may get only probes.
   private var probesOnlyFrom = Instant.distantFuture
   private var lastFailure = Instant.zero
   private var attemptsSinceRepair = 0
@@ -24,6 +26,7 @@ struct EjectionChecker {
   /// The hosts whose tasks have gone to other nodes since `workDue`.
   private var hostsElsewhere: Set<UInt32> = []
 
+  /// Enables the checker if the scenario's only faults are defects of one node, exactly one of which is `noRoute`.
   mutating func watch(_ scenario: BatchScenario, nodes: Int) {
     isWatching = scenario.defectsOfOneNode?.count { $0 == .noRoute } == 1 && nodes > 1
   }
@@ -31,6 +34,7 @@ struct EjectionChecker {
   mutating func began(_ run: VirtualRun, among workers: [VirtualWorker], at now: Instant) {
     guard isWatching, !run.task.route.isEmpty else { return }
     guard workers[run.node].defect != .noRoute else { return recordFailure(on: workers[run.node], at: now) }
+    // The remaining checks apply only after the node has been repaired.
     guard let node = brokenNode, workers[node].defect != .noRoute else { return }
     // Stop checking if the node has a new defect, because that also keeps work away from it.
     guard workers[node].defect == nil else { return isWatching = false }
@@ -55,7 +59,8 @@ struct EjectionChecker {
     brokenNode = worker.number
     lastFailure = now
     failedAttempts = failedAttempts + 1
-    // A request that started before the defect still succeeds, which resets the scheduler's failure count for the node.
+    // A request that started before the defect still reaches its host, which resets the scheduler's failure count for
+    // the node.
     if worker.runs.values.contains(where: { $0.ending?.acts == true }) { failedAttempts = 0 }
     workDue = now + Self.probeInterval.upperBound
     if failedAttempts == Self.evidence.failures { probesOnlyFrom = now + Self.evidence.delay }

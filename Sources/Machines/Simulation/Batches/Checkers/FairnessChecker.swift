@@ -33,6 +33,7 @@ struct FairnessChecker {
           + "have begun by \(now.text)"))
   }
 
+  /// Records that one of this coordinator's attempts has started, which ends its wait.
   mutating func began(_ seat: Int) {
     waits[seat] = nil
     for other in waits.keys { waits[other]?.others += 1 }

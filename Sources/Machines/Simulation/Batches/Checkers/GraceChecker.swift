@@ -10,9 +10,11 @@ import Messages
 /// - However long a coordinator is down, a task that has finished on a live node gets its result.
 /// - No task ends with the error `rejected` unless a node's process has ended.
 struct GraceChecker {
+  /// The latest send of a task to a node.
   private struct Delivery {
     let node: Int
     let at: Instant
+    /// False if the task was journaled as sent, but never reached the node.
     var isReceived = true
     /// Whether the attempt has ended and the node retains its result.
     var isRetained = false
@@ -25,10 +27,13 @@ struct GraceChecker {
 
   /// Tracks when the link between a coordinator and a node was down.
   private struct Downtime {
+    /// The latest outage. `until` is nil while it lasts.
     private var latest: (since: Instant, until: Instant?)?
+    /// When the latest long outage ended.
     private var lastLongEnd: Instant?
 
     mutating func observe(isDown: Bool, at now: Instant) {
+      // Only a change between up and down matters.
       guard isDown != (latest != nil && latest?.until == nil) else { return }
       if isDown {
         let resumes = latest?.until.map { now - $0 < GraceChecker.recovery } ?? false
@@ -39,6 +44,7 @@ struct GraceChecker {
       }
     }
 
+    /// Whether a long outage is in progress, or has ended at or after `time`.
     func wasLong(after time: Instant, at now: Instant) -> Bool {
       isLong(at: now) || lastLongEnd.map { $0 >= time } ?? false
     }
@@ -106,6 +112,7 @@ struct GraceChecker {
     guard end.status == .unknown, !batch.isCancelRequested, batch.tasks[end.index].traits.deadline == 0,
       let delivery = deliveries[BatchTask(batch: batch.number, index: end.index)]
     else { return }
+    // A retained result survives any coordinator downtime, so only a long partition excuses its loss.
     let downtime = (delivery.isRetained ? partitions : outages)[Link(seat: batch.seat, node: delivery.node)]
     guard downtime?.wasLong(after: delivery.at, at: now) != true else { return }
     reportViolation(

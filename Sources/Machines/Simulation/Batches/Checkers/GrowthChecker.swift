@@ -20,6 +20,7 @@ struct GrowthChecker {
     var found: Set<String> = [VirtualSite.start]
     var skipped: Set<String> = []
     for result in JournalRecord.results(in: results) where result.status == .ok {
+      // A successful result holds the number of the attempt that produced it. `dropLast` removes the newline.
       let run = JSONValue(trusted: result.line.dropLast())["value"]?["run"]?.int
       guard let reported = run.flatMap({ findings[$0] }) else { continue }
       found.formUnion(reported.added)
@@ -31,9 +32,11 @@ struct GrowthChecker {
       if !names.insert(name).inserted { reportViolation("has \(name) twice", batch) }
       if !found.contains(name) { reportViolation("has \(name), which no result added", batch) }
     }
+    // The start page was submitted, not added.
     let addedPages = names.count { $0.hasPrefix("p") } - 1
     let missing = found.subtracting(names).sorted()
     if addedPages > quota ?? .max { reportViolation("has added \(addedPages) pages, beyond its quota", batch) }
+    // A page may be missing only if the quota is used up.
     for name in missing where addedPages != quota || !name.hasPrefix("p") { reportViolation("lacks \(name)", batch) }
     let counts = ["robots": skipped.count, "max_pages": missing.count].filter { $0.value > 0 }
     if growth?.added ?? 0 != names.count - 1 || growth?.skipped ?? [:] != counts {

@@ -2,8 +2,8 @@ import Batch
 import Clockwork
 import Messages
 
-/// Checks that a coordinator enforces rate and concurrency limits on behalf of "released" nodes: nodes of an older
-/// release, which enforce none themselves. A limit applies to all tasks with the same key (a host or a custom string).
+/// Checks that a coordinator enforces rate and concurrency limits on behalf of legacy nodes, which run an older release
+/// and enforce none themselves. A limit applies to all tasks with the same key (a host or a custom string).
 ///
 /// As in that release, tasks that a node still runs after its request broke are not counted, and the count restarts
 /// with each coordinator process.
@@ -29,7 +29,7 @@ struct LimitChecker {
 
   mutating func restarted() { buckets = [:] }
 
-  /// Checks the rate when a shard is created for a released node. That release makes no guarantee about delays in
+  /// Checks the rate when a shard is created for a legacy node. The older release makes no guarantee about delays in
   /// transit.
   mutating func sent(_ shard: Shard, _ tasks: [VirtualTask], at now: Instant) {
     for entry in shard.entries {
@@ -45,12 +45,13 @@ struct LimitChecker {
     }
   }
 
-  /// Checks the concurrency when a released node receives a task.
+  /// Checks the concurrency when a legacy node receives a task.
   ///
-  /// - Parameter inFlight: the attempts on released nodes whose results the same coordinator process awaits, including
+  /// - Parameter inFlight: the attempts on legacy nodes whose results the same coordinator process awaits, including
   ///   `run`.
   mutating func received(_ run: VirtualRun, among inFlight: [VirtualRun], at now: Instant) {
     guard let limit = run.task.limit?.concurrency else { return }
+    // Tasks with the same key but a higher limit are allowed to exceed this one, so they do not count.
     let count = inFlight.count { $0.task.key == run.task.key && $0.task.limit?.concurrency ?? .max <= limit }
     if count > limit {
       reportViolation("released nodes have \(count) of \(run.task.key ?? "") at \(now.text), and \(limit) may")

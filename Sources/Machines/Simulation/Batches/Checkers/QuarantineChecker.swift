@@ -32,6 +32,7 @@ struct QuarantineChecker {
     var count = crashCounts[task] ?? (0, 0)
     count = (count.all + 1, isAtOnce ? count.atOnce + 1 : 0)
     crashCounts[task] = count
+    // Report once, when a limit is first exceeded.
     guard count.all == Self.maxCrashes + 1 || count.atOnce == Self.maxConsecutiveCrashes + 1 else { return }
     failures.append(
       Finding(

@@ -26,6 +26,7 @@ struct ReaderChecker {
     if first != id { reportViolation("a submission under \(key) was answered with a second batch at \(now.text)") }
   }
 
+  /// Records that a client has received the acknowledgment of its cancellation.
   mutating func cancelPromised(_ id: UUIDv7) { seen[id, default: Seen()].isCancelled = true }
 
   mutating func ended(_ id: UUIDv7) { seen[id, default: Seen()].hasEnded = true }

@@ -6,8 +6,10 @@ import Clockwork
 struct ResultChecker {
   private(set) var failures: [Finding] = []
 
+  /// Checks one batch of `total` tasks.
+  ///
   /// - Parameters:
-  /// - log: the bytes of the batch's result log.
+  ///   - log: the bytes of the batch's result log.
   ///   - outcome: the final progress that clients see.
   mutating func check(_ batch: Int, total: Int, log: [UInt8], outcome: BatchProgress) {
     var results = Array(repeating: 0, count: total)

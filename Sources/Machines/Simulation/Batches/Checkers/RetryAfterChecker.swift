@@ -8,6 +8,7 @@ import Messages
 ///
 /// A `life` identifies one process of a coordinator or node.
 struct RetryAfterChecker {
+  /// A node process that has received a `Retry-After`, with the coordinator and key that the pause applies to.
   private struct Receiver: Hashable {
     let node: Int
     let life: Int
@@ -19,7 +20,7 @@ struct RetryAfterChecker {
   private(set) var failures: [Finding] = []
   /// The end of each pause that a coordinator knows of, by the coordinator's life.
   private var ends: [Int: [TaskKey: Instant]] = [:]
-  /// The pauses that the coordinator knew of when it sent each shard, by the shard's wire ID.
+  /// The pauses that the coordinator knew of when it sent each shard, by the ID that the node knows the shard by.
   private var endsOfShards: [UUIDv7: [TaskKey: Instant]] = [:]
   private var endsAtNodes: [Receiver: Instant] = [:]
 
@@ -30,6 +31,7 @@ struct RetryAfterChecker {
 
   mutating func sent(_ shard: UUIDv7, during life: Int) { endsOfShards[shard] = ends[life] }
 
+  /// Records that an attempt has received a `Retry-After`. `life` is that of its node.
   mutating func received(by run: VirtualRun, life: Int, until: Instant) {
     let receiver = Receiver(node: run.node, life: life, owner: run.owner, key: run.task.key)
     endsAtNodes[receiver] = max(until, endsAtNodes[receiver] ?? until)

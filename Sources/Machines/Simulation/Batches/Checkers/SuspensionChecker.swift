@@ -8,6 +8,7 @@ struct SuspensionChecker {
   /// The failed attempts of one kind on the defective node since its last successful one.
   private struct Streak {
     var failures = 0
+    /// The time from which the node may get only probes of this kind.
     var probesOnlyFrom = Instant.distantFuture
     var lastArrival = Instant.zero
   }
@@ -16,6 +17,7 @@ struct SuspensionChecker {
   private static let failureThreshold = 5
   /// The time allowed for the coordinator to learn of an attempt's outcome.
   private static let detectionDelay = Duration.seconds(1)
+  /// The minimum time between two probes.
   private static let probeInterval = Duration.milliseconds(900)
 
   private(set) var failures: [Finding] = []
@@ -44,6 +46,8 @@ struct SuspensionChecker {
     if isWatching, node != defective { reportViolation("\(node) works, and has a problem", at: now) }
   }
 
+  /// A healthy node's request to a host that hung shows that the host is up, so the defective node must now be
+  /// suspended.
   private mutating func beganOnPeer(_ run: VirtualRun, at now: Instant) {
     guard now > evidenceCompleteAt, run.task.route.first.map(hungHosts.contains) == true else { return }
     hangs.probesOnlyFrom = min(hangs.probesOnlyFrom, now + Self.detectionDelay)
@@ -76,6 +80,7 @@ struct SuspensionChecker {
     worker.runs.values.contains { if case .ok = $0.ending { $0.task.route.isEmpty != withRequests } else { false } }
   }
 
+  /// Returns the streak with one more failure. Reports a violation if the attempt came too soon to be a probe.
   private mutating func extended(_ streak: Streak, by run: VirtualRun, on worker: VirtualWorker, at now: Instant)
     -> Streak
   {
