@@ -16,13 +16,16 @@ package struct FlowChild: Sendable {
 struct AddStep: Sendable {
   /// The template for one member of the added task's `args`, by how its placeholders are filled in.
   enum Argument: Sendable {
+    /// An ordinary member, which needs no special treatment.
     case value(Template)
+    /// The `url` of an added `http` task. The inserted values are encoded and validated as parts of a URL.
     case url(Template)
     /// The `vars` of an added flow. They are escaped, so that the flow does not interpret response data as
     /// placeholders.
     case variables(Template)
   }
 
+  /// Whether the step is `again` instead of `add`.
   let isAgain: Bool
   /// The task's fields. They exclude `args` if `arguments` is set.
   var fields: [(name: String, value: Template)] = []
@@ -56,6 +59,7 @@ struct AddStep: Sendable {
     switch argument {
     case .value(let template): try variables.write(template, into: &writer)
     case .url(let template):
+      // The method matters because the rules for values in a URL depend on whether the request has side effects.
       var method: JSONValue?
       if case .value(let given)? = arguments?.first(where: { $0.name == "method" })?.value {
         method = try variables.render(given)
@@ -67,6 +71,7 @@ struct AddStep: Sendable {
       guard !values.isNested(deeperThan: FlowLimits.maxNesting) else {
         throw FlowFailure(.tooLarge, "the vars of the added flow are nested deeper than \(FlowLimits.maxNesting)")
       }
+      // Charge the escaping to the work budget, which limits how much the flow computes without yielding.
       try variables.spend(values.bytes.count)
       writer.value(FlowText.escaped(values))
     }

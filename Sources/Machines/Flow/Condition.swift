@@ -11,6 +11,7 @@ indirect enum Condition: Sendable {
   /// True if the referenced value passes all the tests.
   case holds(Reference, [Test])
 
+  /// A test of a value. A `Template` is an operand that may contain `{{name}}` placeholders.
   enum Test: Sendable {
     case equals(Template)
     case notEquals(Template)

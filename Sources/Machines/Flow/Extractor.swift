@@ -12,7 +12,7 @@ struct Extractor {
   /// The fixed cost of each match, in addition to the cost of copying its bytes.
   private static let matchCost = 20
 
-  /// The most recently parsed page.
+  /// The most recently parsed page. `trees` holds its DOM.
   private var parsed: (text: [UInt8], isXML: Bool, trees: PageTrees)?
 
   mutating func extract(_ extraction: Extraction, _ variables: inout Variables) throws(FlowFailure) {
@@ -27,8 +27,10 @@ struct Extractor {
       return try variables.set(name, to: try variables.copy(of: found), from: source)
     }
     let text = try variables.text(of: found)
+    // Ask for one match more than the maximum, to detect that there are too many.
     let limit = extraction.takesAll ? FlowLimits.maxElements + 1 : 1
     let matches: [String]
+    // True if each match is JSON text instead of a plain string.
     var areJSON = false
     let description: (kind: String, text: String)
     switch search {
@@ -67,6 +69,7 @@ struct Extractor {
     while matches.count < limit, start <= text.count,
       let match = try variables.search(pattern, in: text, from: start, groups: 1), let whole = match.groups[0]
     {
+      // The result is the first capture group, or the whole match (group 0) if the pattern has no groups.
       if let range = match.groups.last ?? nil {
         try variables.spendOnCopy(of: range.count)
         matches.append(String(decoding: text[range], as: UTF8.self))
@@ -94,6 +97,7 @@ struct Extractor {
     }
     defer { parsed = (text, isXML, trees) }
     let base = url.map { BaseURL(page: String(decoding: $0, as: UTF8.self), baseHref: trees.primary.baseReference) }
+    // The closure makes the URLs that a selector's `::url()` yields absolute.
     let found = trees.values(of: selector, limit: limit, work: &variables.workLeft) {
       base?.resolve($0, under: $1) ?? $0
     }

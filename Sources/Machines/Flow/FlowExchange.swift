@@ -63,7 +63,8 @@ enum ResponseMember: String, CaseIterable, Sendable {
   /// Present only for a request that writes its response to a file with `save`.
   case path, sha256
 
-  /// The name that selects this member in a request's `want` list. Nil if the member need not be selected.
+  /// The name that selects this member in a request's `want` argument, which lists the response parts to return. Nil if
+  /// the member need not be selected.
   var want: String? {
     switch self {
     case .url, .httpVersion, .path, .sha256: nil

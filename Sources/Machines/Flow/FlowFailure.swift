@@ -1,6 +1,6 @@
 /// The failure of a running flow (a task that runs a scripted sequence of HTTP requests), or of one of its requests.
 package struct FlowFailure: Error, Equatable, Sendable {
-  /// The public API's error codes that a flow can fail with.
+  /// The public API's error codes that a flow can fail with. `lost` means that the connection broke during a request.
   package enum Code: String, Sendable, CaseIterable {
     case timeout, lost, connect, dns, tls, assertion, rejected, `internal`
     case badArguments = "bad_arguments"

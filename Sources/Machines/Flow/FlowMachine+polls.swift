@@ -7,6 +7,7 @@ extension FlowMachine {
   struct Poll: Sendable {
     let request: RequestStep
     let until: Condition
+    /// The interval between the starts of two rounds.
     let every: Duration
     /// When the poll times out, and the timeout's length for error messages.
     let deadline: (at: Instant, after: Duration)?
@@ -19,6 +20,7 @@ extension FlowMachine {
     /// The end of the delay that the server's last `Retry-After` header requested.
     var pausedUntil: Instant?
 
+    /// The remainder of the `Retry-After` delay, or nil if there is none.
     func pauseLeft(at now: Instant) -> Duration? { pausedUntil.flatMap { $0 > now ? $0 - now : nil } }
   }
 
@@ -58,8 +60,8 @@ extension FlowMachine {
     return try scheduleNextRound(poll, now)
   }
 
-  /// Schedules the next round, or throws if it would start after the deadline. Rounds start `every` apart, but never
-  /// before the previous response has arrived and its `Retry-After` delay has passed.
+  /// Schedules the next round, or throws if it would start after the deadline. Rounds start one interval apart, but
+  /// never before the previous response has arrived and its `Retry-After` delay has passed.
   private mutating func scheduleNextRound(_ poll: Poll, _ now: Instant) throws(FlowFailure) -> Effect {
     let retryAfter = poll.pauseLeft(at: now)
     let next = max(now + (retryAfter ?? .zero), poll.roundBegan + poll.every)

@@ -9,6 +9,7 @@ extension FlowMachine {
   /// only the parts of the response that the flow refers to.
   mutating func send(_ request: RequestStep, _ poll: Poll?) throws(FlowFailure) -> Effect {
     let needs = needed(request)
+    // The response always carries the body, so `body` and `json` are left out of `want`.
     let needed = needs.compactMap { $0 == .body || $0 == .json ? nil : $0.want }
     variables.isSending = true
     defer { variables.isSending = false }
@@ -28,6 +29,7 @@ extension FlowMachine {
         isPoll: poll != nil, isRepetition: poll?.rounds ?? 0 > 1))
   }
 
+  /// Returns the parts of the response that the flow refers to, restricted to the step's own `want` list if it has one.
   private func needed(_ request: RequestStep) -> Set<ResponseMember> {
     guard let name = request.name, let needed = plan.needs[name] else { return [] }
     return request.wanted.map(needed.intersection) ?? needed

@@ -16,6 +16,7 @@ extension FlowMachine {
   mutating func advance(_ now: Instant) throws(FlowFailure) -> Effect {
     state = .before
     var extractor = Extractor()
+    // A machine that runs one round of a concurrent loop (a `branch`) stops at the end of the loop body.
     while stepIndex < branch?.step.end ?? plan.steps.count {
       // Yield to other tasks on the event loop once half the budget is spent, because the next step may be as
       // expensive.
@@ -62,6 +63,7 @@ extension FlowMachine {
       }
       stepIndex += 1
     }
+    // Only the main machine evaluates the flow's `return` value.
     let value: JSONValue = if branch == nil, let value = plan.value { try variables.render(value) } else { .null }
     state = .over
     return .done(value)
@@ -71,6 +73,7 @@ extension FlowMachine {
   /// never yield.
   private mutating func assigned(_ template: Template) throws(FlowFailure) -> JSONValue {
     let value = try variables.render(template)
+    // `render` charges nothing for a constant, so charge for its size here, in addition to a fixed cost.
     try variables.spend(20 + (template.isConstant ? value.bytes.count / 16 : 0))
     guard !value.isNested(deeperThan: FlowLimits.maxValueDepth) else {
       throw FlowFailure(.tooLarge, "the value is nested deeper than \(FlowLimits.maxValueDepth)")
@@ -111,6 +114,7 @@ extension FlowMachine {
   private mutating func collect(_ template: Template, into name: String) throws(FlowFailure) {
     let value = try assigned(template)
     let source = variables.provenance(of: template)
+    // Append directly, unless this machine runs a concurrent round and the list is not local to that round.
     guard branch?.step.locals.contains(name) == false else {
       return try variables.append(value.bytes, to: name, from: source)
     }

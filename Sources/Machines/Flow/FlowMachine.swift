@@ -56,6 +56,7 @@ package struct FlowMachine: Sendable {
   /// The state of a machine that runs one round of another machine's concurrent `for_each`.
   struct Branch: Sendable {
     let step: RoundsStep
+    /// The values that this round appends to the flow's shared lists. They are merged when all rounds have ended.
     var collected = CollectedLists()
   }
 
@@ -64,7 +65,9 @@ package struct FlowMachine: Sendable {
   /// The index of the current step. After the last step, the machine evaluates the flow's `return` value.
   var stepIndex = 0
   var variables: Variables
+  /// The stack of active sequential loops.
   var loops = Loops()
+  /// Nil for the flow's main machine.
   var branch: Branch?
   /// Whether a request with an unsafe HTTP method may have reached its server, so that a retry could repeat a side
   /// effect.
@@ -81,6 +84,7 @@ package struct FlowMachine: Sendable {
   package mutating func handle(
     _ input: Input, at now: Instant, date: Timestamp = Timestamp(milliseconds: 0)
   ) -> Effect {
+    // Each input renews the work budget, which limits how much the flow computes without yielding.
     variables.workLeft = FlowLimits.workBudget
     variables.date = date
     recordSideEffects(input)
@@ -119,6 +123,7 @@ package struct FlowMachine: Sendable {
     }
   }
 
+  /// Ends the flow with the failure, and prefixes the message with the JSON pointer of the failed step.
   private mutating func end(_ failure: FlowFailure) -> Effect {
     state = .over
     var failure = failure

@@ -25,6 +25,7 @@ package struct FlowPlan: Sendable {
     var reader = PlanReader(rules: rules)
     let fields = try reader.fields(
       of: PlanReader.Field(value: arguments, pointer: ""), known: Self.fields)
+    // A `set` step for the variables whose values are known only at run time. It runs before all other steps.
     let first = try fields["vars"].flatMap { field throws(FlowRefusal) in try reader.readVariables(field) }
     var variables = reader.constants.variables
     guard let field = fields["steps"] else {
@@ -33,6 +34,7 @@ package struct FlowPlan: Sendable {
     var steps = first.map { [$0] } ?? []
     try reader.readSteps(field, into: &steps)
     do throws(FlowFailure) {
+      // The lists that `collect` steps append to start out empty.
       for name in reader.lists { try variables.set(name, to: .strings([])) }
     } catch { throw FlowRefusal(pointer: field.pointer, message: "\(field.pointer) \(error.message)") }
     self.steps = steps

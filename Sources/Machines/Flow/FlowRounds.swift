@@ -13,6 +13,7 @@ package struct FlowRounds: Sendable {
   }
 
   package let concurrency: Int
+  /// The machine that each round starts as a copy of.
   private let template: FlowMachine
   /// The name of the loop variable.
   private let name: String
@@ -76,7 +77,8 @@ package struct FlowRounds: Sendable {
 struct CollectedLists: Sendable {
   static let tooLarge = FlowFailure(.tooLarge, "the rounds collect more than \(FlowLimits.maxVariableBytes) bytes")
 
-  /// The lists by variable name. `elements` holds comma-separated JSON values.
+  /// The lists by variable name. `elements` holds comma-separated JSON values, and `source` is the server that they
+  /// came from.
   private(set) var lists: [String: (elements: [UInt8], source: Provenance)] = [:]
   private(set) var byteCount = 0
 

@@ -5,6 +5,7 @@ package import JSON
 package enum FlowText {
   private static let brace = UInt8(ascii: "{")
 
+  /// Replaces each `{{` with `\{{`.
   package static func escaped(_ text: [UInt8]) -> [UInt8] {
     var escaped: [UInt8] = []
     var rest = text[...]
@@ -19,7 +20,7 @@ package enum FlowText {
   /// Escapes every string in the value. Member names are unchanged, because a flow does not expand placeholders in
   /// them.
   package static func escaped(_ value: JSONValue) -> JSONValue {
-    // A JSON escape may hide a brace.
+    // A JSON escape such as `\u007b` may hide a brace.
     let mayHaveBraces = [[brace, brace], Array("\\u".utf8)].contains { value.bytes.firstMatch(of: $0) != nil }
     return mayHaveBraces ? .writing { write(value, into: &$0) } : value
   }

@@ -16,8 +16,10 @@ extension LinksStep {
     else { throw FlowFailure(.assertion, "no response: \(variables.absence(of: body))") }
     let text = try variables.text(of: page)
     try variables.spendOnCopy(of: text.count)
+    // The step's optional `within` field restricts the links to those with this prefix.
     let prefix = try within.map { pieces throws(FlowFailure) in try variables.text(pieces) } ?? ""
     let found = PageLinks(text)
+    // A `<base href>` element overrides the response's URL as the base of relative links.
     if let declared = found.base.flatMap({ ParsedURL($0, base: base) }) { base = declared }
     var seen = Set<ParsedURL>()
     var links = [String]()

@@ -6,11 +6,13 @@ internal import Substitution
 /// loop.
 struct Loops: Sendable {
   private struct Loop {
+    /// The list that a `for_each` iterates over. Empty for a `repeat`.
     var elements: [JSONValue] = []
     /// The server that `elements` came from, if any.
     var source = Provenance.other
     /// The memory that `elements` occupies.
     var bytes = 0
+    /// The number of rounds that a `for_each` has started, or that a `repeat` has completed.
     var rounds = 0
   }
 
@@ -29,12 +31,14 @@ struct Loops: Sendable {
     switch control {
     case .jump(let target): return target
     case .jumpUnless(let condition, let target): return try condition.holds(&variables) ? nil : target
+    // A `repeat` enters with nil, and a `for_each` with its list.
     case .enter(nil): open.append(Loop())
     case .enter(let template?):
       let list = try variables.render(template)
       let elements = try Self.elements(of: list)
       let bytes = list.bytes.count + elements.count * MemoryLayout<JSONValue>.stride
       open.append(Loop(elements: elements, source: variables.provenance(of: template), bytes: bytes))
+      // The lists of all active loops together must stay within the size limit for variables.
       try variables.checkRendered(open.reduce(0) { $0 + $1.bytes })
     case .nextElement(let name, let exit):
       guard var loop = open.popLast(), loop.rounds < loop.elements.count else { return exit }

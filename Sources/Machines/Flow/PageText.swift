@@ -12,6 +12,7 @@ package enum PageText {
 
   package static func beginning(of page: [UInt8]) -> String {
     var remaining = page.prefix(maxScannedBytes)
+    // The body counts as JSON if its first byte after any whitespace opens an object or an array.
     if let first = remaining.first(where: { $0 > 0x20 }), "{[".utf8.contains(first) {
       return excerpt(of: Array(remaining.prefix(10 * maxJSONLength)), length: maxJSONLength)
     }
@@ -47,7 +48,9 @@ package enum PageText {
     let length = end.utf8.count
     var index = remaining.startIndex + 1
     while index + length <= remaining.endIndex {
+      // `| 0x20` makes the comparison ignore the case of ASCII characters.
       if zip(remaining[index...], end.utf8).allSatisfy({ $0 | 0x20 == $1 | 0x20 }) {
+        // Stop before a closing tag, which the caller skips next, but after any other terminator.
         return remaining[(end.hasPrefix("</") ? index : index + length)...]
       }
       index += 1
@@ -55,10 +58,12 @@ package enum PageText {
     return []
   }
 
+  /// Returns an excerpt of HTML text, with its entities decoded.
   private static func words(_ text: [UInt8]) -> String {
     excerpt(of: (try? TextFunction.unescape.applied(to: text)) ?? text, length: maxTextLength)
   }
 
+  /// Collapses whitespace, hides long words, and truncates the text after about `length` characters.
   private static func excerpt(of text: [UInt8], length: Int) -> String {
     var remaining = String(decoding: text, as: UTF8.self).split(whereSeparator: \.isWhitespace).joined(separator: " ")[
       ...]
@@ -66,7 +71,9 @@ package enum PageText {
     while !remaining.isEmpty, excerpt.count < length {
       // Neither compact JSON nor Chinese has spaces between its words.
       let word = remaining.prefix { $0.isASCII && !" \"{}[],".contains($0) }
+      // A code such as `rate_limit_exceeded_for_user` is shown even if it is long.
       let isErrorCode = word.count <= length && word.contains("_") && word.allSatisfy { $0 == "_" || $0.isLowercase }
+      // An empty `word` means that the next character is a separator or not ASCII, and it is copied unchanged.
       excerpt += word.isEmpty ? remaining.prefix(1) : word.count > maxWordLength && !isErrorCode ? "…" : word
       remaining = remaining.dropFirst(max(1, word.count))
     }

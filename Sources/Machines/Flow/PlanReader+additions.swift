@@ -50,6 +50,7 @@ extension PlanReader {
     let fields = try fields(of: field, known: FlowPlan.fields)
     guard let steps = fields["steps"] else { throw refused(field, "needs steps") }
     let names = try fields["vars"].map { vars throws(FlowRefusal) in try members(of: vars) } ?? []
+    // Parse the added flow only to validate it. Its steps are passed on as written.
     try inAddedFlow(field) { reader throws(FlowRefusal) in
       for (name, member) in names { try reader.define(try reader.newName(name, at: member), as: .value) }
       reader.parameters = names.map(\.name)

@@ -21,6 +21,7 @@ extension PlanReader {
       try inBlock(other) { reader throws(FlowRefusal) in try reader.readSteps(other, into: &steps) }
       steps[bodyEnd] = step(.jump(to: steps.count))
     }
+    // If the condition is false, jump past the body, and also past the jump that skips the `else` steps, if any.
     steps[branch] = step(.jumpUnless(condition, to: min(bodyEnd + 1, steps.count)))
   }
 
@@ -38,12 +39,14 @@ extension PlanReader {
     let atOnce = try atOnce(fields["at_once"])
     steps.append(step(.enter(list)))
     guard atOnce == 1 else {
+      // A concurrent loop needs no jumps. A single `rounds` step replaces the `enter` step.
       let locals = try readConcurrentRound(body, element: name, into: &steps)
       let rounds = RoundsStep(list: list, name: name, atOnce: atOnce, end: steps.count, locals: locals)
       steps[entry] = Step(pointer: field.pointer, verb: "for_each", action: .rounds(rounds))
       return
     }
     let start = steps.count
+    // Append a temporary jump, and replace it below once the index of the loop's exit is known.
     steps.append(step(.jump(to: start)))
     try readRound(body, element: name, into: &steps)
     steps.append(step(.jump(to: start)))
@@ -71,6 +74,7 @@ extension PlanReader {
   private mutating func readConcurrentRound(
     _ body: Field, element: String, into steps: inout [Step]
   ) throws(FlowRefusal) -> Set<String> {
+    // While `round` is set, the reader records the variables that the body defines, and rejects changes to outer ones.
     round = RoundScope(outerNames: names)
     defer { round = nil }
     try readRound(body, element: element, into: &steps)

@@ -63,6 +63,8 @@ extension PlanReader {
     return try resolved(reference, in: from)
   }
 
+  /// Parses a reference without checking that its variable is defined. `extended` allows functions, as in `name|trim`,
+  /// and built-in variables such as `$uuid`.
   private func unresolved(_ text: String, in field: Field) throws(FlowRefusal) -> Reference {
     do throws(Reference.ParseError) { return try Reference(text, extended: true) } catch {
       throw refused(field, Template.errorMessage(error, about: text))

@@ -27,6 +27,7 @@ extension PlanReader {
 
   /// Parses `want`, the list of the response's parts that the flow may refer to.
   private func wanted(_ field: Field) throws(FlowRefusal) -> Set<ResponseMember> {
+    // These parts are available without being listed.
     var wanted: Set<ResponseMember> = [.url, .httpVersion, .path, .sha256]
     for element in try elements(of: field) {
       let name = try string(element)
@@ -58,8 +59,8 @@ extension PlanReader {
       pointer: step, message: FlowRequest.translated(message, pointer, stepPointer: field.pointer, verb: verb.rawValue))
   }
 
-  /// Returns a value to validate the field with, using dummy data for unknown placeholders. Returns nil, which omits
-  /// the field, if the value's type is not known yet.
+  /// Returns a value to validate the field with. A placeholder whose value is not known yet is filled with a dummy,
+  /// usually `1`. Returns nil, which omits the field, if the value's type is not known yet.
   private mutating func sample(of template: Template, for name: String) throws(FlowFailure) -> JSONValue? {
     if constants.canRender(template) { return try constants.value(of: template, isURL: name == "url") }
     switch (name, template) {

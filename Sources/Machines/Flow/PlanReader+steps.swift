@@ -7,7 +7,7 @@ internal import Substitution
 /// Parses the variables and steps of a flow (a task that runs a scripted sequence of HTTP requests). A step's verb is
 /// the JSON key that determines its kind, such as `get` or `extract`.
 extension PlanReader {
-  /// The verbs that require nodes with message version 6 or later.
+  /// The verbs for web scraping. Only nodes with version 6 or later of the cluster's message protocol support them.
   static let scrapingVerbs = ["if", "for_each", "repeat", "links", "collect", "add", "again"]
   static let verbs =
     RequestStep.Verb.allCases.map(\.rawValue) + ["extract", "poll", "sleep_s", "wait_until", "assert", "set"]
@@ -82,6 +82,7 @@ extension PlanReader {
   }
 
   private mutating func waitUntil(_ field: Field) throws(FlowRefusal) -> Step.Action {
+    // `round` is set inside the body of a concurrent `for_each`.
     guard round == nil else { throw refused(field, "cannot be in a for_each with at_once; put it before the loop") }
     let template = try template(field)
     if let value = try constantValue(template, in: field), value.string.flatMap(Timestamp.init(rfc3339:)) == nil {
@@ -116,6 +117,7 @@ extension PlanReader {
     return .poll(request, until: condition, every: every, within: within)
   }
 
+  /// Parses a `links` step, which lists the links in the HTML of an earlier response.
   private mutating func links(_ field: Field) throws(FlowRefusal) -> Step.Action {
     let fields = try fields(of: field, known: ["links", "within", "as"])
     guard let page = fields["links"], case let response = try string(page), case .response? = names[response],
@@ -172,6 +174,7 @@ extension PlanReader {
     return extractions
   }
 
+  /// Parses an extraction's `regex` or `css` field. Returns nil if it has neither.
   private mutating func search(_ fields: [String: Field], in source: Reference) throws(FlowRefusal) -> Extraction
     .Search?
   {
@@ -184,6 +187,7 @@ extension PlanReader {
     do throws(SelectorError) { selector = try rules.selector(text) } catch {
       throw refused(css, "is not a valid selector: \(error.message)")
     }
+    // A selector with `::url()` needs the response's URL to resolve relative links.
     guard selector.hasURLs else { return .css(selector, text: text, page: nil) }
     guard case .response? = names[source.name], let url = try? Reference("\(source.name).url") else {
       throw refused(css, "has ::url(), so from must name a response, as in page.body; elsewhere use ::attr()")

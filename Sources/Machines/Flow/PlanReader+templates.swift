@@ -32,6 +32,7 @@ extension PlanReader {
     }
   }
 
+  /// Splits a string into literal text and placeholders, and checks that the placeholders refer to defined variables.
   mutating func pieces(_ field: Field) throws(FlowRefusal) -> [Template.Piece] {
     let text = try string(field)
     var pieces = try Template.pieces(of: text, extended: true) { refused(field, $0) }
@@ -57,6 +58,7 @@ extension PlanReader {
     }
   }
 
+  /// Parses a duration in seconds. It must be a valid constant, or a single placeholder that is checked at run time.
   mutating func waitTime(
     _ field: Field, name: String, from minimum: Duration = .zero
   ) throws(FlowRefusal) -> WaitTime {

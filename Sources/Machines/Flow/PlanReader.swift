@@ -29,6 +29,7 @@ struct PlanReader {
     var locals: Set<String> = []
   }
 
+  /// The validation rules of the `http` task type, which also apply to a flow's requests.
   let rules: RequestRules
   /// The JSON pointer of the step being read, or `/vars` or `/return`. Validation errors report it.
   var step = ""
@@ -39,6 +40,7 @@ struct PlanReader {
   /// The compiled regular expressions, keyed by their UTF-8 bytes, because strings that are canonically equivalent in
   /// Unicode may be different patterns.
   var patterns: [[UInt8]: Pattern] = [:]
+  /// The remainder of the limit on the total compiled size of the flow's regular expressions.
   var patternSizeLeft = FlowLimits.maxPatternSize
   /// The lists that `collect` steps create. They exist as empty lists from the start, because a loop may run zero
   /// times.
@@ -112,6 +114,7 @@ struct PlanReader {
     return name
   }
 
+  /// Defines a variable. `value` is nil unless the value is known before the flow runs.
   mutating func define(_ name: String, as meaning: VariableKind, value: JSONValue? = nil) throws(FlowRefusal) {
     guard round?.outerNames[name] == nil else {
       throw FlowRefusal(
@@ -122,14 +125,16 @@ struct PlanReader {
     try record(name, as: meaning, value: value)
   }
 
+  /// Defines a list that a `collect` step appends to. Unlike `define`, this allows concurrent rounds to share the
+  /// variable.
   mutating func defineList(_ name: String) throws(FlowRefusal) {
     if names[name] == nil { lists.insert(name) }
     try record(name, as: .value, value: nil)
   }
 
   private mutating func record(_ name: String, as meaning: VariableKind, value: JSONValue?) throws(FlowRefusal) {
-    // Each use must know whether the variable is a response, because that determines which parts of the response are
-    // stored.
+    // A block may or may not run, so it must not change whether a variable is a response. Each use must know that,
+    // because it determines which parts of the response are stored.
     if !outerConstants.isEmpty, let before = names[name], before.isResponse != meaning.isResponse {
       throw FlowRefusal(
         pointer: step, message: "\(step) uses '\(name)' for both a response and a value; give one another name")
@@ -182,6 +187,7 @@ struct PlanReader {
     }
   }
 
+  /// Whether the reference has a value among the constants of this block or of an enclosing one.
   private mutating func isConstant(_ reference: Reference) -> Bool {
     (outerConstants + [constants]).contains {
       var known = $0
@@ -209,6 +215,7 @@ struct PlanReader {
       )
     }
     guard case .response(let wanted) = meaning else {
+      // `row.image|url` may mean a member named `image|url`, not the function `url`. Prefer such a member if it exists.
       if let name = reference.asMemberName, isConstant(name) { return name }
       return reference
     }

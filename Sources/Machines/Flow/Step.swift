@@ -96,6 +96,7 @@ struct RoundsStep: Sendable {
 /// A step that stores the links of an HTML response in the variable `name`.
 struct LinksStep: Sendable {
   let name: String
+  /// References to the response's body and to its URL, which is the base of relative links.
   let body: Reference
   let url: Reference
   /// If set, only links with this prefix are included.
@@ -107,7 +108,8 @@ struct Extraction: Sendable {
   enum Search: Sendable {
     /// Extracts the first capture group, or the whole match if the pattern has no groups.
     case regex(Pattern)
-    /// `page` is the URL that `::url()` resolves against.
+    /// `text` is the selector as written. `page` refers to the URL that the selector's `::url()` resolves links
+    /// against.
     case css(Selector, text: String, page: Reference?)
   }
 

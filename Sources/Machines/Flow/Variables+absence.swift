@@ -56,7 +56,9 @@ extension Variables {
     var path = name
     for token in tokens {
       let pointer = JSONPointer(tokens: [token])
+      // The lookup is charged to the flow's work budget. If that is exhausted, describe the value reached so far.
       guard (try? spend(value.bytes.count / 16)) != nil, let next = value.at(pointer) else {
+        // A `|` in a missing member's name suggests a misspelled function, as in `{{name|trim}}`.
         let hint = token.contains("|") ? "; functions are \(FlowPlan.functions.joined(separator: ", "))" : ""
         return Self.parts(of: value, called: path) + hint
       }

@@ -9,6 +9,7 @@ extension Variables {
     let isNumber = if case .value(let value) = found { value.kind == .number } else { false }
     var result = PlaceholderValue(try text(of: found), isNumber: isNumber)
     for function in reference.functions {
+      // Each function has a fixed cost, plus one unit per byte.
       try spend(16 + result.text.count)
       do throws(TextFunction.Failure) { try result.apply(function) } catch {
         throw FlowFailure(.assertion, "{{\(reference.text)}}: \(error.message)")

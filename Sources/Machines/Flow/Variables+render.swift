@@ -15,6 +15,8 @@ extension Variables {
     return JSONValue(trusted: writer.bytes[...])
   }
 
+  /// Writes the rendered template. `hasSideEffects` is whether a URL belongs to a request with an unsafe method, such
+  /// as POST.
   mutating func write(
     _ template: Template, into writer: inout JSONWriter, isURL: Bool = false, hasSideEffects: Bool = false
   ) throws(FlowFailure) {
@@ -35,6 +37,7 @@ extension Variables {
         }
       }
     }
+    // The elements of arrays and objects were already charged by the recursive calls.
     switch template {
     case .array, .object: break
     default: try spend(writer.bytes.count - before)
@@ -73,6 +76,7 @@ extension Variables {
     guard let found = try find(reference) else {
       throw FlowFailure(.assertion, "{{\(reference.text)}} is missing: \(absence(of: reference))")
     }
+    // While a request is rendered (`isSending`), reject a binary body, which would be corrupted as a JSON string.
     if isSending, case .text(let bytes) = found, (try? UTF8Span(validating: bytes.span)) == nil {
       let hint = #"send its bytes with "body_base64":"{{\#(reference.text)|base64}}""#
       throw FlowFailure(.assertion, "{{\(reference.text)}} is not valid text; \(hint)")

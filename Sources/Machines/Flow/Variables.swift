@@ -59,6 +59,7 @@ struct Variables: Sendable {
   private(set) var variables: [String: Variable] = [:]
   /// By name, the origin of each variable that was derived from a response.
   private var provenances: [String: Provenance] = [:]
+  /// The total size of all variables in bytes.
   private var size = 0
   /// The remaining work budget. Every operation that scans or copies bytes is charged to it.
   var workLeft: Int
@@ -75,6 +76,7 @@ struct Variables: Sendable {
 
   func knows(_ name: String) -> Bool { variables[name] != nil }
 
+  /// Returns the origin of the server that the variable's value came from, or `other` if it has no single such origin.
   func provenance(of name: String) -> Provenance {
     guard case .response(let response) = variables[name] else { return provenances[name] ?? .other }
     return Provenance(url: (response.members[ResponseMember.url.rawValue]?.string ?? "").utf8)
@@ -105,6 +107,7 @@ struct Variables: Sendable {
   mutating func append(_ elements: ArraySlice<UInt8>, to name: String, from source: Provenance) throws(FlowFailure) {
     let earlier = provenance(of: name)
     var list = try takeList(name)
+    // Remove the closing bracket. The list has elements if anything but whitespace follows the opening bracket.
     list.removeLast()
     let hasElements = list.dropFirst().contains { $0 > UInt8(ascii: " ") }
     if hasElements { list.append(UInt8(ascii: ",")) }
@@ -113,6 +116,7 @@ struct Variables: Sendable {
     try set(name, to: JSONValue(trusted: list), from: source.merged(with: hasElements ? earlier : nil))
   }
 
+  /// Removes the list variable and returns its JSON text, so that the caller holds the only reference to the storage.
   private mutating func takeList(_ name: String) throws(FlowFailure) -> ArraySlice<UInt8> {
     guard let variable = variables[name] else { return ArraySlice("[]".utf8) }
     guard case .value(let list) = variable, list.kind == .array else {
@@ -160,6 +164,7 @@ extension Variables {
     return try applyingFunctions(found, of: reference)
   }
 
+  /// Returns the value at the path `tokens` in a response, or the entire response if the path is empty.
   private mutating func part(of response: StoredResponse, at tokens: [String]) throws(FlowFailure) -> FoundValue? {
     let path = tokens.dropFirst()
     switch tokens.first {
@@ -215,6 +220,8 @@ extension Variables {
     return found.json.detached
   }
 
+  /// Returns the pattern's first match, and charges the work budget. `groups` is the number of capture groups to
+  /// record.
   mutating func search(
     _ pattern: Pattern, in text: [UInt8], from start: Int = 0, groups: Int
   ) throws(FlowFailure) -> PatternMatch? {

@@ -8,6 +8,7 @@ struct ContentRange: Equatable {
 
   /// Returns nil if the header counts bytes or has no total.
   init?(_ text: String) {
+    // The unit is the leading run of ASCII alphabetic characters (`| 0x20` lowercases them), `_` and `-`.
     let unit = text.utf8.prefix { ($0 | 0x20) &- 0x61 < 26 || $0 == UInt8(ascii: "_") || $0 == UInt8(ascii: "-") }
     let parts = text[unit.endIndex...].drop { $0 == " " || $0 == "=" }.split(separator: "/")
     guard text[..<unit.endIndex].lowercased() != "bytes", parts.count == 2, let total = Int(parts[1]),
@@ -19,7 +20,7 @@ struct ContentRange: Equatable {
     self.total = total
   }
 
-  /// Whether earlier rows precede the page.
+  /// Whether earlier rows precede the page. A start of 1 does not count, because some servers count from 1.
   var isMidway: Bool { start ?? 0 > 1 }
 
   /// Whether the request's `Prefer` header lets the server estimate the total with its query planner, which may be very

@@ -18,7 +18,8 @@ package struct ErrorPage {
   /// Whether the response has no error message but only a failure flag, which some APIs also set after their last row.
   let isOnlyFlagged: Bool
 
-  /// Returns nil for a normal page, even an empty one.
+  /// Returns nil for a normal page, even an empty one. `argument` holds the pagination options and the state that
+  /// earlier pages passed on.
   init?(_ response: PageResponse, _ content: PageContent, _ argument: NextArgument) {
     let hadRows = argument.state.rowCount != nil
     guard let document = response.document else {
@@ -27,6 +28,7 @@ package struct ErrorPage {
       return
     }
     let lacksRows = content.rowCount == nil
+    // Only an empty page can be an error, or a first page that is a small object without any array.
     guard
       content.isEmpty
         || lacksRows && argument.rows == nil && argument.pageNumber == 1
@@ -52,6 +54,8 @@ package struct ErrorPage {
     self.isOnlyFlagged = isOnlyFlagged
   }
 
+  /// Returns the text of the first of these members that has a meaningful value, unlike `"error":null` or
+  /// `"errors":[]`.
   private static func text(at names: [String], in document: JSONValue) -> String? {
     names.compactMap { document[$0] }.filter { $0.elements?.isEmpty != true && $0.members?.isEmpty != true }
       .map { String(($0.string ?? $0.text).prefix(shownCharacters)) }
@@ -63,6 +67,7 @@ package struct ErrorPage {
     failureFlag(in: document) ?? errorNames.first { text(at: [$0], in: document) != nil }.map { "\"\($0)\"" }
   }
 
+  /// Returns the JSON text of `"ok":false`, `"success":false` or `"status":"error"`, if the document has such a member.
   private static func failureFlag(in document: JSONValue) -> String? {
     let name = document["ok"] == nil ? "success" : "ok"
     if document[name]?.bool == false { return "\"\(name)\":false" }

@@ -14,7 +14,10 @@ struct FirstPageURL {
   /// Converts a next page's URL to the form that is stored in that page's task. The stored form has no userinfo or
   /// fragment, and omits the origin if it is the first page's origin.
   ///
-  /// - Parameter base: the URL of the response that contains the reference.
+  /// - Parameters:
+  ///   - reference: the next page's URL, which may be relative.
+  ///   - base: the URL of the response that contains the reference.
+  ///   - isSecret: whether a text contains one of the user's secrets.
   func stored(_ reference: String, base: String, isSecret: (String) -> Bool) throws(PagingError) -> String {
     guard let next = ParsedURL(reference, base: ParsedURL(base) ?? url), next.isHTTP else {
       throw PagingError("the previous page's next URL is not a valid http or https URL")
@@ -44,6 +47,7 @@ struct FirstPageURL {
     return (next.text, !isTrusted(next))
   }
 
+  /// Whether the URL may receive the credentials: it has the first page's origin, or upgrades that host to https.
   private func isTrusted(_ next: ParsedURL) -> Bool { CredentialScope.extends(from: url, to: next) }
 
   private static func differInTLS(plain: ParsedURL, secure: ParsedURL) -> Bool {

@@ -8,7 +8,8 @@ import Messages
 /// counter), and optionally with a condition for continuing (`--next-while`). A flag is a Boolean in a response, such
 /// as `has_more`.
 struct ListingEnd {
-  /// Evidence that rows are missing. `check` names the check that found it, and `text` includes a suggested fix.
+  /// Evidence that rows are missing. `check` names the check that found it, which the user can choose to ignore. `text`
+  /// includes a suggested fix.
   struct Finding {
     let check: Check
     let text: String
@@ -25,7 +26,9 @@ struct ListingEnd {
     case suspect(String)
   }
 
+  /// Why pagination stopped.
   let end: PageOutcome.End
+  /// The user's pagination options, and the state that earlier pages passed on.
   let argument: NextArgument
   let response: PageResponse
   let content: PageContent
@@ -48,8 +51,11 @@ struct ListingEnd {
     return .incomplete([gap] + others)
   }
 
+  /// The verdict on how the listing ended, regardless of rows that were skipped between earlier pages.
   private var verdictOnEnd: Verdict {
+    // Reaching a page limit that the user set is not a problem, unlike reaching the default limit.
     if end == .maxPages, argument.maxPages != nil { return .complete }
+    // `shortfall` describes an announced total that was not reached, and `announcement` a sign that more pages follow.
     let shortfall = argument.total == .ignored ? nil : tally.shortfall
     let announcement = flag ?? nextPage
     if isStoppedByUser { return (shortfall ?? announcement ?? claims.next) == nil ? .complete : .bounded }
@@ -59,6 +65,7 @@ struct ListingEnd {
       findings.append(Finding(check: .unmetTotal, text: text, isOverruled: true))
     }
     if let announcement { findings.append(Finding(check: .morePages, text: explained(announcement))) }
+    // A built-in limit stopped the listing, and no page was marked as the last.
     if announcement == nil, tally.expectsMore != false, end == .maxPages || end == .emptyPages {
       findings.append(Finding(check: .morePages, text: cause))
     }
@@ -74,7 +81,9 @@ struct ListingEnd {
     }
   }
 
+  /// Returns the finding for an unmet total. `isAlone` means that no flag or next page also indicates missing rows.
   private func finding(shortfall: String, isAlone: Bool) -> Finding {
+    // A page that was fetched without credentials may list only the public rows.
     if tally.hasAnonymousPage {
       return Finding(check: .unmetTotal, text: "\(shortfall); \(Paginator.anonymousPageAdvice)")
     }
@@ -88,14 +97,16 @@ struct ListingEnd {
       check: .unmetTotal, text: "\(text); --next-total none ignores an inexact total", isOverruled: endOverrulesTotal)
   }
 
-  /// Whether an explicit end outweighs an unmet total. In order of precedence: a total that the user points to, the
-  /// user's condition, a total in a header, the server's flag, and a total in the body.
+  /// Whether an explicit end outweighs an unmet total. The kinds of evidence rank as follows, strongest first: a total
+  /// that the user points to, the user's condition, a total in a header, the server's flag, and a total in the body.
   private var endOverrulesTotal: Bool {
     guard argument.total == .detected else { return false }
     if argument.condition?.isExplicitlyFalse(in: response) == true { return true }
     return !tally.hasTotalHeader && (tally.hasExplicitEnd || claims.more?.value == false && !isErrorPage)
   }
 
+  /// Appends the likely cause to the evidence: a `--rows` pointer that matches nothing, or the reason why pagination
+  /// stopped.
   private func explained(_ evidence: String) -> String {
     guard let rows = argument.rows, !hasFoundRows else { return "\(evidence), but \(cause)" }
     return "\(evidence), but no page has anything at \(rows); check --rows\(note.map { ". Also, \($0)" } ?? "")"
@@ -128,11 +139,14 @@ struct ListingEnd {
   /// one, because many last pages also have one.
   private var nextPage: String? {
     guard tally.expectsMore != false, claims.more?.value != false, content.rowCount != 0 else { return nil }
+    // The server repeated a page, so it probably ignored the rule's parameter or URL.
     let isIgnored = end == .repeated && (argument.rule.isCounter || argument.pageNumber == 2)
+    // The listing ended at its first page, so the rule probably looks for the next page in the wrong location.
     let isMissed =
       argument.pageNumber == 1 && end != .cycle && (note != nil || argument.condition == nil)
     if isIgnored || isMissed, let next = claims.next { return "\(next) names a next page" }
     guard isIgnored, let source = argument.rule.source else { return nil }
+    // A cursor that is taken from a row, such as the last row's ID, exists on the last page too.
     if case .body(let pointer) = source, pointer.isInsideArray { return nil }
     return "the response names a next page"
   }

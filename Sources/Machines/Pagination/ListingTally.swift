@@ -41,18 +41,24 @@ struct ListingTally: Sendable {
   private(set) var meetsTotal = false
   /// Whether rows were skipped because the counter's step exceeded a page's row count.
   var hasGap = false
-  /// The location, in the first page, of a next URL or cursor that does not use the counter's parameter.
+  /// Where the first page names a next URL or cursor that the counter does not follow, such as `/paging/next`.
   private(set) var unfollowed: String?
 
   init() {}
 
-  /// - Parameter position: the first request's cursor or counter value.
+  /// Creates the tally for a first page. Rows and pages are counted only if the listing starts at its beginning.
+  ///
+  /// - Parameters:
+  ///   - position: the first request's cursor or counter value.
+  ///   - hasPrevious: whether the response indicates that a page precedes it.
   init(startingAt position: String?, of url: String, rule: NextRule, hasPrevious: Bool) {
     func isStart(_ text: String) -> Bool { ["", "0", "*", "-1"].contains(text) }
     var isMidway = hasPrevious || position.map { !isStart($0) && $0 != "1" } == true
     for item in Query((ParsedURL(url)?.query ?? "").utf8).items where !isStart(item.value) {
       let name = PageClaims.normalized(item.name)
       let isDate = item.value.prefix(4).allSatisfy(\.isNumber) && item.value.dropFirst(4).first == "-"
+      // Treat an ambiguous name as a filter if the rule pages by another parameter. If the rule has no parameter, treat
+      // it as a filter only if its value is a date.
       if Self.ambiguousNames.contains(name), rule.parameter.map({ $0.name != item.name }) ?? isDate { continue }
       let isOffset = Self.offsetNames.contains(name) && Int(item.value) != nil
       if isOffset || Self.cursorNames.contains(name) || Self.pageNames.contains(name) && item.value != "1" {
@@ -69,6 +75,8 @@ struct ListingTally: Sendable {
     }
   }
 
+  /// Counts a page, and updates what is known about the end of the listing.
+  ///
   /// - Parameter pageNumber: the value of a counter that counts pages.
   mutating func add(_ content: PageContent, _ claims: PageClaims, pageNumber: Int?) {
     // Beyond the end, some servers report a total of 0.
@@ -80,12 +88,14 @@ struct ListingTally: Sendable {
     rows = content.rows == nil ? nil : rows.map { $0 + (content.rowCount ?? 0) }
     if let page = content.rows, rows != nil, total != nil { countRepeats(in: page) }
     pages = pages.map { $0 + 1 }
+    // Whether the counts have reached the totals that this page announces.
     let meetsRows = rows != nil && rows == claims.total && !(claims.isTotalVague && pages == 1)
     let meetsPages = claims.pageCount != nil && claims.pageCount == pages ?? pageNumber
     // On the first page, a total may count only that page. Later pages need not repeat it.
     meetsTotal = (pages == 1 ? meetsRows : rows != nil && rows == claims.total ?? total) && missingRows == nil
     hasExplicitEnd = claims.more?.value == false
     if meetsTotal { hasGap = false }
+    // An explicit flag decides. Without one, a reached total marks the end, unless the page names a next page.
     expectsMore = claims.more?.value ?? ((meetsRows || meetsPages) && claims.next == nil ? false : nil)
   }
 
@@ -99,10 +109,14 @@ struct ListingTally: Sendable {
     repeats.ids += found.ids
   }
 
+  /// Returns the lower total. Keeps the earlier total once a page was fetched without credentials, because such a page
+  /// may count only public rows.
   private func lowest(_ known: Int?, _ claimed: Int?) -> Int? {
     hasAnonymousPage ? known ?? claimed : [known, claimed].compactMap(\.self).min()
   }
 
+  /// Records whether the first page names a next page that the counter rule does not follow. A number, or a URL with
+  /// the counter's parameter, is assumed to agree with the counter.
   mutating func recordFirstPage(_ claims: PageClaims, rule: NextRule) {
     guard case .counter(let parameter, _) = rule, Int(claims.nextText) == nil else { return }
     let query = Query(claims.nextText.drop { $0 != "?" }.dropFirst().utf8)
@@ -111,6 +125,7 @@ struct ListingTally: Sendable {
 
   /// Returns a warning if the total has changed, because added or deleted rows shift other rows across page boundaries.
   func totalChangeWarning(_ content: PageContent, _ claims: PageClaims) -> String? {
+    // A total that does not exceed the page's row count may count only that page, so it is ignored.
     guard let old = total, let new = claims.total, new != old, !content.isEmpty, new > content.rowCount ?? new else {
       return nil
     }
@@ -125,8 +140,8 @@ struct ListingTally: Sendable {
     return "it has \(rows - repeats.rows) of the \(total) rows that the server announced"
   }
 
-  /// Describes a total that is unmet if IDs are unique. Comparing IDs also detects a row that changed before it was
-  /// repeated.
+  /// Describes a shortfall of distinct IDs compared with the total. Unlike comparing entire rows, comparing IDs also
+  /// detects a row that changed before it was repeated.
   var missingIDs: String? {
     guard let rows, let total, repeats.ids > 0, rows - repeats.ids < total else { return nil }
     return "its \(rows) rows have only \(rows - repeats.ids) different ids"
@@ -135,6 +150,7 @@ struct ListingTally: Sendable {
   /// Describes an unmet total.
   var shortfall: String? {
     if let missingRows { return missingRows }
+    // Missing pages do not matter if the row total was met, unless that total may count only the first page.
     guard let pages, let totalPages, pages < totalPages, rows == nil || rows != total || pages == 1 else { return nil }
     return "it has \(pages) of the \(totalPages) pages that the server announced"
   }

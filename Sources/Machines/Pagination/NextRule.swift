@@ -20,6 +20,8 @@ package enum NextRule: Equatable, Sendable {
   private static let headerPrefix = "header:"
 
   package init(_ text: String) throws(PagingError) {
+    // Split at the `=` before a cursor's source or a counter's step, as in `cursor=/meta/cursor` or `page=+1`. A rule
+    // without such an `=` names the source of a URL.
     let sign = ["=/", "=+", "=" + Self.headerPrefix].compactMap { text.firstRange(of: $0)?.lowerBound }.min()
     guard let sign else {
       self = .url(text == "link" ? .link : try Self.source(text[...]))

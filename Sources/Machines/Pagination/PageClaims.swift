@@ -10,9 +10,11 @@ struct PageClaims {
   private typealias Field = (name: String, path: [String], value: JSONValue)
 
   // All names are in the form that `normalized` returns.
+  /// Flags that are true if more pages follow.
   private static let moreNames: Set = [
     "hasmore", "hasnext", "hasnextpage", "hasmorepages", "more", "moreresults", "morerecords", "istruncated",
   ]
+  /// Flags that are true on the last page.
   private static let endNames: Set = ["islast", "islastpage", "last", "lastpage", "done", "endofstream"]
   private static let nextNames: Set = [
     "next", "nexturl", "nextlink", "nextpage", "nextpageurl", "nextcursor", "nexttoken", "nextpagetoken", "nextoffset",
@@ -24,6 +26,7 @@ struct PageClaims {
   ]
   /// Some APIs use these names for the row count of a single page.
   private static let vagueTotalNames = ["total", "count"]
+  /// Objects that hold pagination metadata.
   private static let containerNames: Set = [
     "meta", "metadata", "responsemetadata", "paging", "pagination", "page", "pages", "pageinfo", "info", "links",
   ]
@@ -36,6 +39,7 @@ struct PageClaims {
   private(set) var next: String?
   /// The next URL or cursor itself.
   private(set) var nextText = ""
+  /// Whether the response indicates that another page precedes it.
   private(set) var hasPrevious = false
   private(set) var total: Int?
   /// Whether `total` may count only this page, because it came from one of `vagueTotalNames`.
@@ -69,6 +73,7 @@ struct PageClaims {
     String(decoding: name.utf8.prefix(40).map { $0 | 0x20 }.filter { $0 &- 0x61 < 26 }, as: UTF8.self)
   }
 
+  /// Reads the flags and the links to the next and previous pages. `links` is the `Link` header.
   private mutating func readDirections(_ fields: [Field], _ links: String) {
     if let target = LinkHeader.target(of: "next", in: links) {
       next = "the Link header"
@@ -118,6 +123,8 @@ struct PageClaims {
     pageCount = find(headers: ["x-total-pages", "x-wp-totalpages"], ["totalpages", "lastpage"])
   }
 
+  /// Whether the value identifies a page, as a URL, cursor or positive number does. `""`, 0 and -1 mean that there is
+  /// no such page.
   private static func isPosition(_ value: JSONValue) -> Bool {
     (value["href"] ?? value).string.map { !["", "0", "-1"].contains($0) } ?? (value.int ?? 0 > 0)
   }

@@ -23,6 +23,7 @@ package struct PageCondition: Sendable, CustomStringConvertible {
   /// has the value or the pointer is wrong.
   func holds(in response: PageResponse) -> Bool? {
     guard let value = response.value(at: .body(pointer)), !value.isNull else { return isNegated ? nil : false }
+    // These values count as false, and all others as true.
     return ["false", "null", "0", ""].contains(value.string ?? value.text) == isNegated
   }
 }

@@ -21,13 +21,17 @@ struct PageContent {
   ///   - hadRows: whether the previous page had an array, in which case a page without an array is empty.
   init(body: [UInt8], document: JSONValue?, rows: PagePointer?, hadRows: Bool) {
     let arrays = rows == nil ? document.map(Self.arrays) ?? [] : []
+    // The values that may hold rows: the one at the configured location, or else every array.
     let parts: [JSONValue] =
       if let rows { document.flatMap(rows.value).map { [$0] } ?? [] } else { arrays.map(\.value) }
     pointer = rows ?? arrays.max { $0.value.bytes.count < $1.value.bytes.count }?.pointer
     rowCount = parts.filter { $0.kind == .array }.map(Self.size).max()
     self.rows = rowCount != nil && parts.count == 1 ? parts[0] : nil
     if parts.isEmpty {
+      // JSON without an array is empty if rows were expected or if it has no data. Any other body is empty if it is
+      // only whitespace.
       isEmpty = document.map { hadRows || rows != nil || Self.isVacant($0) } ?? body.allSatisfy { $0 <= 0x20 }
+      // `TaskKey` serves only as a 64-bit hash function here.
       hash = TaskKey(document?.bytes ?? body[...]).hash
     } else {
       isEmpty = parts.allSatisfy { Self.size(of: $0) == 0 }
@@ -45,6 +49,7 @@ struct PageContent {
     return Set(document.fields.keys).isSubset(of: ["errors", "data", "extensions"]) ? [] : arrays
   }
 
+  /// Whether the document is null, or an object with only null members.
   private static func isVacant(_ document: JSONValue) -> Bool {
     document.isNull || document.members?.allSatisfy(\.value.isNull) == true
   }

@@ -28,13 +28,14 @@ package struct PageOutcome: Sendable {
   package internal(set) var end: End?
   /// A message that the first page lacks a value that the pagination options refer to.
   package internal(set) var note: String?
-  /// Set for a response that has no new rows and is not the end either.
+  /// Set if the page's task fails, because the response has an error instead of rows, or has no new rows although the
+  /// listing is incomplete.
   package internal(set) var failure: (message: String, isRetryable: Bool)?
   /// Why the listing may be incomplete, although nothing proves it.
   package internal(set) var warnings: [(code: TaskWarnings.Code, message: String)] = []
   /// The task to add to the batch for the next page.
   package internal(set) var child: ChildTask?
-  /// Reasons why pages or rows may be missing, for the batch's summary.
+  /// Codes for the reasons why pages or rows may be missing, such as `max_pages`, for the batch's summary.
   package internal(set) var skipped: [String] = []
   /// Whether the task's result includes the response body.
   package internal(set) var hasBody = true
@@ -42,8 +43,8 @@ package struct PageOutcome: Sendable {
   /// The members that pagination adds to the task's result.
   package static let fieldNames = ["page", "listing", "page_end", "page_note"]
 
-  /// Returns a deduplication key that makes the batch count a reason once per listing. The key includes the reason,
-  /// because a batch counts each key only under the first reason that it is reported with.
+  /// Returns a deduplication key that makes the batch count a skip reason once per listing. The reason is hashed into
+  /// the key, because a batch counts each key only once, whatever the reason.
   package func skipKey(for reason: String) -> OnceKey {
     OnceKey(hash: TaskKey.mix(listing ^ TaskKey(reason.utf8).hash))
   }

@@ -15,7 +15,9 @@ package struct PageParameter: Equatable, Sendable {
   private static let depthLimit = 32
 
   let name: String
+  /// Whether the parameter was written as `?name`.
   private let isInQuery: Bool
+  /// The path in the JSON body, if the parameter was written as a JSON pointer.
   private let path: [String]?
 
   init(_ text: String) throws(PagingError) {
@@ -50,6 +52,7 @@ package struct PageParameter: Equatable, Sendable {
   private func location(in request: PageRequest) throws(PagingError) -> Location {
     if isInQuery || path == nil && Query(Self.split(request.url).query.utf8)[name] != nil { return .query }
     if let body = try? JSONValue.parse(request.body), body.kind == .object {
+      // A GraphQL query that mentions `$name` takes the value from its `variables` object.
       let isGraphQL = body["query"]?.string?.contains("$" + name) == true && body[name] == nil
       return .json(body, path: path ?? (isGraphQL ? ["variables", name] : [name]))
     }

@@ -3,6 +3,7 @@ package import JSON
 /// A JSON pointer into a page of a paginated API. It extends RFC 6901 in two ways: `/` is the whole page, and the index
 /// `-1` is an array's last element.
 package struct PagePointer: Equatable, Sendable, CustomStringConvertible {
+  /// The limits on the depth and the number of members that `outline` returns.
   private static let searchDepth = 3
   private static let searchedMembers = 200
 
@@ -10,6 +11,7 @@ package struct PagePointer: Equatable, Sendable, CustomStringConvertible {
 
   package init(_ text: some StringProtocol) throws(PagingError) {
     guard let pointer = try? JSONPointer(text == "/" ? "" : String(text)) else {
+      // Suggest the pointer that corresponds to a path such as `$.data.items`.
       let guess = "/" + text.split { $0 == "." || $0 == "$" || $0 == "/" }.joined(separator: "/")
       throw PagingError(
         "'\(text)' is not a JSON pointer, such as \((try? JSONPointer(guess)) == nil ? "/data" : guess)")
@@ -42,6 +44,7 @@ package struct PagePointer: Equatable, Sendable, CustomStringConvertible {
       index += 1
       guard pointer.tokens.count < searchDepth else { continue }
       value.forEachMember { key, member in
+        // Arrays get twice the limit, because they may hold the rows.
         guard found.count < searchedMembers || member.kind == .array && found.count < 2 * searchedMembers else {
           return
         }

@@ -9,7 +9,7 @@ package import Messages
 /// arguments, including placeholders; only `next.state` differs. A page's position is the URL, cursor or counter value
 /// (page number or offset) that requests it.
 package struct Paginator: Sendable {
-  /// The statuses by which a server indicates that a counter has passed the last page.
+  /// The statuses by which a server indicates that a counter (a page number or offset) has passed the last page.
   private static let endStatuses = [404, 410, 416]
   /// Statuses that indicate the end only after a page that was marked as the last. WordPress responds with 400.
   private static let refusalStatuses = [400, 422]
@@ -23,6 +23,7 @@ package struct Paginator: Sendable {
   /// deduplicates the tasks of a listing by position.
   private static let recentPositions = 6
 
+  /// The user's pagination options, and the state that the previous page passed on.
   package let argument: NextArgument
   /// The request for this page.
   package private(set) var request: PageRequest
@@ -57,14 +58,15 @@ package struct Paginator: Sendable {
   /// The URL of the page that linked to this one.
   package var referrer: String? { argument.state.referrer.flatMap { try? FirstPageURL(first.url).resolved($0).url } }
 
-  /// The URL that a node requests to obtain the listing's cookies, or nil if no URL should be requested. It is never
-  /// this page's own URL, because a server that returns new rows for each request of one URL would skip a page.
+  /// The URL that a node requests to obtain the cookies that the first page set, or nil if no URL should be requested.
+  /// It is never this page's own URL, because a server that returns new rows for each request of one URL would skip a
+  /// page.
   package var cookieSource: String? {
     argument.state.hasCookies && !request.isForeign && request.url != first.url ? first.url : nil
   }
 
-  /// The first page's URL, if this is a later page of a counter. Requesting it again is safe, because servers keep no
-  /// state for a counter, as they may for a cursor.
+  /// The first page's URL, if the rule is a counter and this is a later page. Requesting the URL again is safe, because
+  /// servers keep no state for a counter, as they may for a cursor.
   package var countedFirstPage: String? { argument.rule.isCounter && request.url != first.url ? first.url : nil }
 
   /// Statuses that count as success on this page, in addition to those that the task expects.
@@ -72,6 +74,7 @@ package struct Paginator: Sendable {
     (Self.endStatuses + (followsLastPage ? Self.refusalStatuses : [])).filter(isPastEnd)
   }
 
+  /// Whether a counter requests this page although the previous page appeared to be the last.
   private var followsLastPage: Bool { argument.rule.isCounter && argument.state.tally.expectsMore == false }
 
   /// Whether earlier pages delivered the announced total. The server may cap its total, so a flag such as `has_more`
@@ -80,8 +83,11 @@ package struct Paginator: Sendable {
     argument.total != .ignored && argument.state.tally.meetsTotal && argument.state.tally.expectsMore != true
   }
 
+  /// Whether a response with this status marks the end. Any status that is not 2xx does, on a counter's later pages.
   package func isPastEnd(status: Int) -> Bool { argument.rule.isCounter && argument.pageNumber > 1 && status >= 300 }
 
+  /// Evaluates the page's response, and returns the next page's task or the reason why the listing ends.
+  ///
   /// - Parameters:
   ///   - listing: a random number that becomes the listing's ID on the first page. It distinguishes listings with equal
   ///     first pages.
@@ -90,6 +96,7 @@ package struct Paginator: Sendable {
     var state = argument.state
     let content = PageContent(
       body: response.body, document: response.document, rows: argument.rows, hadRows: state.rowCount != nil)
+    // The totals, flags such as `has_more`, and next page that the response announces.
     let claims = PageClaims(response, rows: content.pointer, argument, range: range(of: response))
     if state.number == 1 {
       state.listing = listing
@@ -115,7 +122,8 @@ package struct Paginator: Sendable {
       handleErrorPage(error, response, &outcome)
       guard outcome.failure == nil else { return outcome }
     }
-    // An error page that does not end the listing here counts as an empty page, which may name a next page.
+    // An error page ends the listing if the end was expected or the body is not JSON. Any other error page counts as an
+    // empty page, which may name a next page.
     if isPastEnd(status: response.status)
       || error != nil && (followsLastPage || followsAllRows || response.document == nil)
     {
@@ -164,6 +172,7 @@ package struct Paginator: Sendable {
     return try? FirstPageURL(first.url).stored(response.url, base: response.url, isSecret: isSecret)
   }
 
+  /// Whether the first page had credentials that this page's server did not receive, because it has another origin.
   private func lacksCredentials(_ response: PageResponse, _ isSecret: (String) -> Bool) -> Bool {
     guard let source = ParsedURL(first.url), let target = ParsedURL(response.url),
       request.isForeign || !CredentialScope.extends(from: source, to: target)
@@ -180,6 +189,7 @@ package struct Paginator: Sendable {
     state.number = state.number + 1
     state.rowCount = content.rowCount ?? state.rowCount
     state.contents = state.contents.prefix(1) + [hashes.content]
+    // Keep the oldest two hashes, which include the first page's, and the most recent ones.
     state.visited =
       state.visited.prefix(2) + state.visited.dropFirst(2).suffix(Self.recentPositions) + [hashes.position]
     switch position {
@@ -200,6 +210,7 @@ package struct Paginator: Sendable {
   /// Fails the attempt for a response that has an error instead of rows. Only warns if the `while` condition or the
   /// total shows that the listing has ended, or if the user ignores this check.
   private func handleErrorPage(_ error: ErrorPage, _ response: PageResponse, _ outcome: inout PageOutcome) {
+    // Whether the user specified where the total is, and that total has not been reached.
     let missesUsersTotal = if case .at = argument.total { argument.state.tally.shortfall != nil } else { false }
     let reason: String? =
       if error.isOnlyFlagged, !missesUsersTotal, argument.condition?.isExplicitlyFalse(in: response) == true {
@@ -217,6 +228,7 @@ package struct Paginator: Sendable {
     outcome.warnings.append((.check(.errorPage), "page \(outcome.number) looks like an error; \(reason)"))
   }
 
+  /// Applies the verdict on whether the listing is complete to the outcome, as a skip reason, warnings or a failure.
   private func conclude(_ outcome: inout PageOutcome, _ ending: ListingEnd) {
     switch ending.verdict {
     case .complete: break
@@ -266,7 +278,8 @@ package struct Paginator: Sendable {
     guard hash == current.map(Self.hash), content.rowCount ?? 0 > 0, state.tally.expectsMore != false else {
       return false
     }
-    // If the earlier URLs differed from each other, this is a last page that links to itself.
+    // A cursor may always repeat. A URL may repeat only if every page after the first had that URL; otherwise this is a
+    // last page that links to itself. The first two hashes are skipped because they belong to the first page.
     return argument.rule.parameter != nil || state.visited.dropFirst(2).allSatisfy { $0 == hash }
   }
 

@@ -2,11 +2,13 @@ import HTTP
 package import JSON
 import Messages
 
-/// Produces a warning if responses that were fetched without pagination (`--next`) have further pages. A page is not
-/// reported if the job's input lists its URL too.
+/// Produces a warning if responses that were fetched without pagination (`--next`) have further pages. A next page is
+/// not reported if another task fetched its URL.
 package struct UnfetchedPages {
   private static let maxResponses = 1_000_000
 
+  /// Default pagination options, which `PageClaims` needs to detect a response's next page and flags such as
+  /// `has_more`.
   private let argument = try? NextArgument(.string("link"))
   private var count = 0
   /// Describes the evidence of further pages in the first response, if any.

@@ -12,6 +12,7 @@ extension ArraySlice<UInt8> {
     return nil
   }
 
+  /// Whether `text` occurs at `index`.
   @inline(__always)
   func has(_ text: StaticString, at index: Int) -> Bool {
     // Guarded by: a literal lives as long as the program.

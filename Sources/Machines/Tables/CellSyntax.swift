@@ -60,15 +60,19 @@ enum CellSyntax: Hashable, Sendable {
       && inside.first.map("\"{[-0123456789".utf8.contains) == true
   }
 
+  /// Returns the text after the `=` of the last `name=value` pair, or nil if that pair has no `=` yet.
   private static func lastValue(in pairs: [UInt8], separator: UInt8) -> [UInt8]? {
     let pair = pairs[(pairs.lastIndex(of: separator) ?? 0)...]
     return pair.firstIndex(of: UInt8(ascii: "=")).map { Array(pair[($0 + 1)...]) }
   }
 
+  /// Whether the text is an unfinished JSON document that ends inside a string.
   private static func endsInJSONString(_ text: [UInt8]) -> Bool {
+    // Append a closing brace or bracket, because `isJSON` expects a complete document.
     "}]".utf8.contains { isJSON(text + [$0]) } && CellSyntax(inJSONAfter: text) == .jsonString
   }
 
+  /// Escapes the text for a JSON string, without the enclosing quotes.
   private static func escaped(_ text: [UInt8]) -> [UInt8] {
     Array(JSONValue.string(String(decoding: text, as: UTF8.self)).bytes.dropFirst().dropLast())
   }

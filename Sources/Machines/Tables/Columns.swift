@@ -33,6 +33,7 @@ struct Columns: Sendable {
     return first
   }
 
+  /// Whether the placeholder is a valid column number or exactly matches a heading.
   func has(_ placeholder: RowPlaceholder) -> Bool {
     placeholder.number.map { $0 <= headings.count } ?? false || hasHeaderRow && headings.contains(placeholder.column)
   }
@@ -81,6 +82,8 @@ struct Columns: Sendable {
     return Self.missing(placeholder, among: headings.filter { !$0.isEmpty }, of: "the table")
   }
 
+  /// Returns the error for a placeholder that matches none of `names`, with a suggestion. `subject` is where the column
+  /// was sought, such as "the table".
   static func missing(_ placeholder: RowPlaceholder, among names: [String], of subject: String) -> TableError {
     let bare = placeholder.column.split(separator: "|").first.map { Heading.normalized($0.utf8) }
     if let function = placeholder.unknownFunction, let bare, names.contains(bare) {

@@ -10,6 +10,7 @@ package struct FlowOutline {
   /// The maximum nesting depth to read, which exceeds the depth that a node accepts.
   private static let depthLimit = 16
 
+  /// The flow's `vars` object.
   let variables: JSONValue?
   /// The request steps in document order. Each has its verb and the fields of the `http` task type.
   package private(set) var requests: [JSONValue] = []
@@ -19,12 +20,14 @@ package struct FlowOutline {
   package private(set) var addedTasks: [JSONValue] = []
   /// Whether the flow has a `wait_until` step.
   package private(set) var hasTimedStep = false
-  /// Whether the flow uses scraping features, such as loops or CSS selectors, which require nodes with message version
-  /// 6 or later.
+  /// Whether the flow uses scraping features, such as loops or CSS selectors. Only nodes with version 6 or later of the
+  /// cluster's message protocol support them.
   package private(set) var usesScraping = false
   /// The CSS selectors of the flow's `extract` steps.
   package private(set) var selectors: [String] = []
+  /// Whether all requests have idempotent methods.
   private var isIdempotent = true
+  /// Whether every step has exactly one verb, and the steps could be read within the depth limit.
   private var isWellFormed = true
 
   package init(_ arguments: JSONValue?) {

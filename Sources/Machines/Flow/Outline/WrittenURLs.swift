@@ -41,21 +41,27 @@ package struct WrittenURLs {
     value.forEachMember { key, member in
       guard FlowMember(key.string) == .assignments else { return read(member, at: path.inside(key.string)) }
       member.forEachMember { name, assigned in
+        // `collect` appends to a list, so its variable holds a list of the value.
         let value = key == "collect" ? JSONValue(trusted: ("[".utf8 + assigned.bytes + "]".utf8)) : assigned
         bindings[name.string, default: []].append(Binding(value: value, isList: false))
       }
     }
   }
 
+  /// Returns the template's possible URLs, by replacing its first placeholder with each possible value, recursively.
   private mutating func expand(_ template: String, depth: Int) -> [String] {
     guard let (start, reference, suffix) = Self.split(template) else { return [template] }
+    // With three slashes, as in `https://host/`, the text before the placeholder already contains the entire origin.
     guard depth < Self.depthLimit, start.utf8.count(where: { $0 == UInt8(ascii: "/") }) < 3 else { return [start] }
+    // A suffix that starts with a slash is only a path, so it does not distinguish templates.
     guard expanded.insert([start, reference, suffix.hasPrefix("/") ? "/" : suffix]).inserted else { return [] }
     let texts = values(of: reference, depth: 0).compactMap { $0.kind == .number ? $0.text : $0.string }
     guard !texts.isEmpty else { return [start] }
     return texts.flatMap { expand(start + $0.prefix(Self.originBytes) + suffix, depth: depth + 1) }
   }
 
+  /// Returns every value that the reference may have.
+  ///
   /// - Parameter reference: such as `site/urls/0|raw`.
   private mutating func values(of reference: String, depth: Int) -> [JSONValue] {
     let path = reference.prefix { $0 != "|" }.split(whereSeparator: "./ ".contains).map(String.init)
@@ -67,6 +73,7 @@ package struct WrittenURLs {
       let values = resolve(binding.value, depth: depth)
       found += binding.isList ? values.flatMap { $0.elements ?? [] }.flatMap { resolve($0, depth: depth) } : values
     }
+    // Follow the remaining path. Each key is a member name or an array index.
     return path.dropFirst().reduce(found) { values, key in
       values.compactMap { value in
         value[key] ?? UInt16(key).flatMap { value.elements?.dropFirst(Int($0)).first }
