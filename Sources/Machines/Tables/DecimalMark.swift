@@ -20,6 +20,7 @@ struct DecimalMark: Sendable {
 
   /// Records the evidence in a cell that will be converted to a number.
   mutating func learn(from text: ArraySlice<UInt8>) {
+    // Skip text that is too long to be a number, and stop once the evidence conflicts.
     guard text.count < 40, !hasPoint || !hasComma else { return }
     let marks = text.indices.filter { text[$0] == Self.point || text[$0] == Self.comma }
     guard let last = marks.last, let first = marks.first,
@@ -61,10 +62,12 @@ struct DecimalMark: Sendable {
       mark = index
     }
     let integerDigits = (mark ?? text.count) - start
+    // A leading zero is plain only directly before the separator, as in `0.5`.
     guard (1...15).contains(integerDigits), text[start] != UInt8(ascii: "0") || integerDigits == 1 && mark != nil else {
       return nil
     }
     guard let mark else { return text }
+    // Require one or two decimals without a trailing zero. Three decimals could be a group of thousands.
     guard (2...3).contains(text.count - mark), text[text.count - 1] != UInt8(ascii: "0") else { return nil }
     var text = text
     text[mark] = point

@@ -4,6 +4,7 @@ struct FileDescription {
   /// The table's separator and headings; nil if the file is not a table.
   let shape: TableShape?
   let coding: TextEncoding
+  /// Whether the text comes from a text file, a workbook's sheet or a sitemap.
   let origin: TextOrigin
 
   /// Returns the description, or nil for JSON that is sent unchanged.
@@ -47,6 +48,7 @@ struct FileDescription {
 
   private var codingNote: String { coding.name.map { " in \($0)" } ?? "" }
 
+  /// The separator's name in messages.
   static func noun(of separator: UInt8?) -> String {
     switch separator {
     case UInt8(ascii: "\t"): "tab"

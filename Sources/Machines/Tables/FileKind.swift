@@ -33,6 +33,7 @@ enum FileKind: Equatable {
     _ options: TaskMaker.Options, name: String, origin: TextOrigin, text: ArraySlice<UInt8>, isWholeFile: Bool,
     template: RowTemplate?
   ) {
+    // A blank file has no rows to convert, so it is passed on unchanged.
     guard text.contains(where: { !Whitespace.isSpaceOrControl($0) }) else {
       self = .json
       return
@@ -47,11 +48,13 @@ enum FileKind: Equatable {
     case (.file, .rows): self = .rows
     case (.file, .auto): self = Self.detected(options, name, text, isWholeFile, template)
     }
+    // NDJSON tasks are parsed line by line if the options require changing or validating them.
     if self == .json, options.rewritesTasks, TaskFile.isLines(text, name: name) { self = .tasks }
   }
 
   private static let tab = UInt8(ascii: "\t")
 
+  /// Detects the format of a text file from its content and its name, for `--format auto`.
   private static func detected(
     _ options: TaskMaker.Options, _ name: String, _ text: ArraySlice<UInt8>, _ isWholeFile: Bool,
     _ template: RowTemplate?
@@ -59,6 +62,7 @@ enum FileKind: Equatable {
     let first = text.first { !Whitespace.isSpaceOrControl($0) }
     let fileExtension = name.lowercased().split(separator: ".").dropFirst().last ?? ""
     if first == UInt8(ascii: "{") || first == UInt8(ascii: "[") || ["json", "ndjson", "jsonl"].contains(fileExtension) {
+      // JSON values are rows if they fill a template, or if they hold URLs to fetch. Otherwise they are tasks or items.
       return options.template != nil || !options.makesItems && JSONRows.holdsURLs(text) ? .rows : .json
     }
     if options.makesItems, !hasTableExtension(name), beginsWithJSON(text) { return .json }
@@ -76,6 +80,7 @@ enum FileKind: Equatable {
     return shape.separator == nil && shape.hasURLs && template?.needsRows != true ? .list(separator: nil) : table
   }
 
+  /// The format of a workbook's sheet: a list if its only column holds URLs and the template needs no other column.
   private static func sheet(_ text: ArraySlice<UInt8>, _ isWholeFile: Bool, _ template: RowTemplate?) -> FileKind {
     let comma = UInt8(ascii: ",")
     guard let columns = (try? TableShape(ofSheet: text, isWholeFile: isWholeFile))?.columns,
@@ -97,6 +102,7 @@ enum FileKind: Equatable {
       ? template.placeholders.contains { $0.column == "line" } : template.placeholders.map(\.column) == ["line"]
   }
 
+  /// Whether the file is a table with a column called `line`. If it cannot be parsed, its extension decides.
   private static func hasLineColumn(_ text: ArraySlice<UInt8>, _ isWholeFile: Bool, _ name: String) -> Bool {
     guard let columns = (try? TableShape(of: text, isWholeFile: isWholeFile))?.columns else {
       return hasTableExtension(name)
@@ -149,6 +155,7 @@ enum URLList {
     return first
   }
 
+  /// The first two lines that are neither blank nor comments, each reduced to its first cell.
   private static func firstLines(
     _ text: ArraySlice<UInt8>, _ isWholeFile: Bool, _ separator: UInt8?
   ) -> [ArraySlice<UInt8>] {
@@ -158,6 +165,7 @@ enum URLList {
     while lines.count < 2 {
       let isRow = try? reader.next(in: text, at: &next)
       if isRow != true {
+        // The text is consumed. In a complete file, a last line without a line break still counts.
         guard isRow == false, isWholeFile, (try? reader.end()) == true else { break }
       }
       if URLLine(reader.row[0]) != .skipped { lines.append(Whitespace.trimmed(reader.row[0])) }
@@ -178,6 +186,7 @@ enum URLList {
   /// Whether the line has only words, such as `URL` or `Links to check`, and so cannot be a misspelled URL.
   static func isHeading(_ line: ArraySlice<UInt8>) -> Bool {
     let text = Whitespace.trimmed(line)
+    // Allow ASCII letters, spaces, underscores and non-ASCII characters.
     return !text.isEmpty && text.allSatisfy { ($0 | 0x20) &- 0x61 < 26 || $0 == 0x20 || $0 == 0x5f || $0 >= 0x80 }
       && !text.elementsEqual("localhost".utf8)
   }

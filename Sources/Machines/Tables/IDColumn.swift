@@ -7,8 +7,8 @@ struct IDColumn {
   /// Common terms that mix digits and letters, and so make a heading look like an id.
   private static let terms =
     checksums + ["s3", "ec2", "k8s", "oauth2", "auth0", "b2b", "b2c", "e2e", "i18n", "utf8", "base64", "ipv4", "ipv6"]
-  /// A cell without a separator, such as `recZq8WkPxLmNoAbC`, has a prefix of `length` characters if it has at least
-  /// `shortestCell` characters.
+  /// How to find the prefix of an id that has no `_`, `-` or `:`, such as `recZq8WkPxLmNoAbC`. The prefix is the first
+  /// `length` characters, provided that the id has at least `shortestCell` characters.
   private static let barePrefix = (length: 3, shortestCell: 12)
   private static let minHashLength = 6
   /// The maximum number of words in a column name. For example, `auth0UserId` has three.
@@ -50,6 +50,7 @@ struct IDColumn {
 
   private var sharesSlash: Bool { first.contains(UInt8(ascii: "/")) && holdsForMost { $0.contains(UInt8(ascii: "/")) } }
 
+  /// Whether most cells below have a similar length and the first cell's prefix, such as `cus_`.
   private var sharesPrefix: Bool {
     let separator = first.dropFirst().firstIndex { "_-:".utf8.contains($0) }
     guard separator != nil || first.count >= Self.barePrefix.shortestCell else { return false }
@@ -75,6 +76,7 @@ struct IDColumn {
 
   private func hasSimilarLength(_ cell: ArraySlice<UInt8>) -> Bool { abs(cell.count - first.count) <= Self.tolerance }
 
+  /// Whether the cell has no space, and has a digit directly followed by a letter, as hashes and UUIDs usually do.
   private static func isID(_ cell: ArraySlice<UInt8>) -> Bool {
     !cell.contains(0x20) && zip(cell, cell.dropFirst()).contains { isDigit($0) && isLetter($1) }
   }
@@ -83,6 +85,7 @@ struct IDColumn {
   private static func isName(_ cell: ArraySlice<UInt8>) -> Bool {
     guard cell.count < minHashLength || !cell.allSatisfy(isHexDigit) else { return false }
     let pairs = zip([0] + cell, cell)
+    // A word begins after a non-letter, or at a change from lower case to upper case.
     let words = pairs.count { isLetter($1) && (!isLetter($0) || isLowercase($0) && !isLowercase($1)) }
     return words <= maxWordsInName && pairs.count { !isDigit($0) && isDigit($1) } <= 1
   }

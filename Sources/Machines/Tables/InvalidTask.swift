@@ -8,6 +8,7 @@ enum InvalidTask {
     // The line may be invalid because it is too long, and its replacement must not be.
     let id = id.flatMap { $0.kind == .string && $0.bytes.count <= TaskLimits.maxBytes / 8 ? $0 : nil }
     let meta = meta.flatMap { $0.bytes.count <= TaskLimits.maxBytes / 2 ? $0 : nil }
+    // `SecretPlaceholder.escaped` keeps text that is copied from the line from being read as a secret reference.
     return .object { task in
       task.member("task", "fail")
       task.member("id", ifPresent: id.map(SecretPlaceholder.escaped))

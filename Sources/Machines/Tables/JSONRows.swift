@@ -7,6 +7,7 @@ struct JSONRows: Sendable {
   private let form: Form
   /// The incomplete current line, or all of the document that has been read so far.
   private var buffer: [UInt8] = []
+  /// Iterates over a document's rows; nil until the input has ended.
   private var elements: JSONElements?
   private var line = 1
   private var lineCounter = LineCounter()
@@ -44,7 +45,7 @@ struct JSONRows: Sendable {
     form = cells != nil && first != .object && (!isAlone || isOneRow) ? .lines : .document
   }
 
-  /// Whether a file without a template holds URLs and not tasks: a list of strings, or rows with a URL column.
+  /// Whether a file without a template holds URLs and not tasks: an array of strings, or objects with a URL member.
   static func holdsURLs(_ head: ArraySlice<UInt8>) -> Bool {
     let text = head.drop { Whitespace.isSpaceOrControl($0) }
     var elements = JSONElements(text.first == UInt8(ascii: "[") ? Array(text) : [])
@@ -89,6 +90,7 @@ struct JSONRows: Sendable {
     }
   }
 
+  /// Parses the buffered line. Returns nil for a blank line, and JSON `null` for an invalid one, which sets `problem`.
   private mutating func endLine() -> JSONValue? {
     defer {
       buffer = []

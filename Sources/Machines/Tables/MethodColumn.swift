@@ -9,9 +9,10 @@ struct MethodColumn: Sendable {
 
   /// The index of the `method` column; nil for JSON rows, whose cells are looked up by name.
   private let index: Int?
+  /// The column that holds the URLs, for the error message.
   private let urlColumn: String
 
-  /// Nil if no row can have a method.
+  /// Returns nil if no row can have a method, because the file is not JSON and has no `method` column.
   init?(_ source: borrowing RowSource, urlColumn: String) {
     index = try? source.columns.index(of: RowPlaceholder(Self.name))
     self.urlColumn = urlColumn

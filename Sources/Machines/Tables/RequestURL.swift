@@ -16,6 +16,7 @@ enum RequestURL {
     return cause(url).map { "\(URLLine.quoted(url[...])) is not a valid URL: \($0)" }
   }
 
+  /// Returns the reason why the URL is invalid, or nil if it is acceptable.
   private static func cause(_ url: [UInt8]) -> String? {
     do throws(URLParseError) {
       let parsed = try ParsedURL(request: url)

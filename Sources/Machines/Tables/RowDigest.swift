@@ -6,6 +6,7 @@ import Messages
 ///
 /// Jobs store these digests, so changing the algorithm would make them send their rows again.
 struct RowDigest: Equatable, Sendable {
+  /// The seed of each column, in column order.
   private let seeds: [UInt64]
 
   /// A lone column's name is ignored, because the same file is read as a list or as a table depending on the template.
@@ -14,7 +15,8 @@ struct RowDigest: Equatable, Sendable {
     seeds = names.uniqueNames(count: names.headings.count).map { Self.seed($0.utf8) }
   }
 
-  /// Returns the digest of the row's exact content. `OnceKey` is a 64-bit hash used for deduplication.
+  /// Returns the digest of the row's exact content. `OnceKey` wraps a 64-bit hash that is used for deduplication, and
+  /// `TaskKey` serves here only as a stable hash function.
   func of(_ row: borrowing TableRow) -> OnceKey {
     var sum: UInt64 = 0
     forEachCell(of: row) { cell, seed in sum &+= TaskKey.mix(seed ^ TaskKey(cell).hash) }
@@ -57,6 +59,7 @@ struct RowDigest: Equatable, Sendable {
     return normalized
   }
 
+  /// Calls `body` for each non-empty cell. A cell beyond the last heading is named by its column number.
   private func forEachCell(of row: borrowing TableRow, _ body: (ArraySlice<UInt8>, _ seed: UInt64) -> Void) {
     for index in 0..<row.count {
       let cell = FormulaEscape.removed(from: Whitespace.trimmed(row[index]))
@@ -64,6 +67,7 @@ struct RowDigest: Equatable, Sendable {
     }
   }
 
+  /// Returns the digest of a JSON row's exact content. A scalar is treated as the cell of the first column.
   func of(_ row: JSONValue) -> OnceKey {
     let hash = Self.hash(row)
     return OnceKey(hash: row.kind == .object || row.kind == .array ? hash : TaskKey.mix(seeds[0] ^ hash))

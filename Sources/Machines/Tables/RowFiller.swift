@@ -11,14 +11,15 @@ final class RowFiller: Sendable {
   /// flow (a multi-step task).
   private static let rowVariable = "__cells_of_the_row__"
 
+  /// The distinct placeholders that rows fill. Each row supplies its values in this order.
   let placeholders: [RowPlaceholder]
   private let template: TaskTemplate
   /// Whether a row can make a task field invalid, so that each task must be validated and not just the template.
   private let needsValidation: Bool
   /// Whether the task's `id` is derived from its URL, and so must have its credentials removed.
   private let isNamedByURL: Bool
-  /// Whether a URL that needs no escaping always gives a valid task that contains the URL unchanged. The `URLStamp`
-  /// fast path requires this.
+  /// Whether a URL that needs no escaping always gives a valid task that contains the URL unchanged. `URLStamp`, the
+  /// fast path that splices each URL into a prebuilt task, requires this.
   let copiesURL: Bool
   /// Whether cells fill only `args`, `id` and `meta`, the fields that accept any text.
   let fillsOnlyData: Bool
@@ -28,6 +29,7 @@ final class RowFiller: Sendable {
   ///   - isColumn: whether a placeholder in a flow names a column of the file, and not one of the flow's variables.
   init(_ template: RowTemplate, mayBeConstant: Bool = false, isColumn: (RowPlaceholder) -> Bool) throws(TableError) {
     var placeholders: [RowPlaceholder] = []
+    // Rewrite each placeholder as an index into the array of the row's values, as in `{{__cells_of_the_row__/0}}`.
     let value = try RowPlaceholder.replaced(in: template.value, idIsURL: template.idIsURL) {
       placeholder throws(TableError) in
       guard !template.isFlow || isColumn(placeholder) else { return nil }
@@ -47,6 +49,7 @@ final class RowFiller: Sendable {
     }
     self.placeholders = placeholders
     self.template = try Self.template(value, labels: placeholders.map(\.text))
+    // The task's fields, other than `args`, that contain a placeholder.
     var filledFields: Set<String> = []
     value.forEachMember { key, member in
       if !(key == "args"), member.text.contains(Self.rowVariable) { filledFields.insert(key.string) }
@@ -55,6 +58,7 @@ final class RowFiller: Sendable {
     needsValidation = value["key"] != nil || !filledFields.isEmpty
     isNamedByURL = template.isNamedByURL
     fillsOnlyData = filledFields.isSubset(of: ["id", "meta"])
+    // Cells may fill only `args` and `id`, may only be trimmed, and the URL must consist of a single placeholder.
     copiesURL =
       filledFields.isSubset(of: ["id"]) && !template.lacksURL && placeholders.contains(where: \.startsURL)
       && placeholders.allSatisfy { !$0.convertsCell && $0.functions.allSatisfy { $0 == .trim } }
@@ -134,6 +138,7 @@ final class RowFiller: Sendable {
       guard placeholder.isInQuery else { return writer.value(value) }
       text = Array((value.string ?? value.text).utf8)
     }
+    // Percent-encode a cell in a URL's query, unless the `|url` function has already done so.
     if placeholder.isInQuery, placeholder.functions.last(where: { $0 != .trim }) != .url {
       writer.string(String(decoding: PlaceholderPercentEncoding.queryValue(cell: text), as: UTF8.self))
     } else if placeholder.functions.last == .number {
@@ -190,6 +195,7 @@ final class RowFiller: Sendable {
     do throws(TaskTemplate.Refusal) { task = try template.task(of: [values]) } catch {
       throw TableError(.content, error.message)
     }
+    // A URL can have credentials only if one of the values contains `@`.
     return values.bytes.contains(UInt8(ascii: "@")) ? Self.withoutCredentials(in: task, fromID: isNamedByURL) : task
   }
 

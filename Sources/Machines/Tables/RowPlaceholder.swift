@@ -28,6 +28,7 @@ struct RowPlaceholder: Hashable, Sendable {
   init(_ text: String) {
     var parts = text.split(separator: "|", omittingEmptySubsequences: false)
     var functions: [TextFunction] = []
+    // Take function names off the end. The remainder is the column name, which may itself contain `|`.
     while parts.count > 1, functions.count < TextFunction.maxChainLength,
       let name = parts.last.map({ Heading.normalized($0.utf8) })
     {
@@ -51,9 +52,10 @@ struct RowPlaceholder: Hashable, Sendable {
 
   var isSecret: Bool { column.hasPrefix("$secret.") }
 
-  /// Whether its cell is parsed or encoded after the functions.
+  /// Whether its cell is parsed as JSON, percent-encoded or escaped after `functions` are applied.
   var convertsCell: Bool { isInQuery || parsesJSON || syntax != nil }
 
+  /// Whether it has `|raw`, which turns off the automatic percent-encoding and escaping of its cell.
   var isRaw: Bool { functions.contains(.raw) }
 
   /// The placeholder's text without the braces.
@@ -93,6 +95,7 @@ struct RowPlaceholder: Hashable, Sendable {
   private enum Position: Equatable {
     case http(idIsURL: Bool)
     case flow, httpArguments, url, elsewhere
+    /// A request's headers, `Cookie` header, body, form and multipart `files`, and the text of one form field or part.
     case headers, cookies, body, form, parts, field
     case inFlow(FlowPath)
 
@@ -103,6 +106,7 @@ struct RowPlaceholder: Hashable, Sendable {
     /// The position of the elements of an array at this position.
     var element: Position { [.inFlow(.step), .cookies, .parts, .field].contains(self) ? self : .elsewhere }
 
+    /// The position of a member of the object at this position.
     func inside(_ member: String) -> Position {
       switch (self, member) {
       case (.http, "args"), (.inFlow(.arguments), FlowOverrides.name): .httpArguments
@@ -156,6 +160,7 @@ struct RowPlaceholder: Hashable, Sendable {
     // The text so far without its placeholders, whose names may contain `?` or `#`.
     var literal: [UInt8] = []
     var next = 0
+    // `start` is the offset just after `{{`, and `end` is the offset just after `}}`.
     while var start = text[next...].offset(after: "{{") {
       if start - 2 > next, text[start - 3] == UInt8(ascii: "\\") {
         result += text[next..<start]
@@ -199,6 +204,7 @@ struct RowPlaceholder: Hashable, Sendable {
     guard !literal.contains(UInt8(ascii: "#")),
       let query = literal.firstIndex(of: mark) ?? (baseIsCell ? literal.firstIndex(of: ampersand) : nil)
     else { return false }
+    // The current parameter must have an `=`, either before the placeholder or directly after it.
     return literal[(literal[query...].lastIndex(of: ampersand) ?? query)...].contains(equals)
       || remainder.first == equals
   }

@@ -15,7 +15,8 @@ package struct RowReader: Sendable {
   /// The cell delimiter; nil if each row is a single cell.
   package let separator: UInt8?
   private let hasQuotes: Bool
-  /// Whether line breaks in a quoted cell are kept unchanged and not counted, so that `line` counts rows.
+  /// Whether line breaks in a quoted cell are kept unchanged and not counted, so that `line` counts rows. This is for
+  /// CSV that was converted from a sheet or a sitemap.
   var isVerbatim = false
   /// Whether text after a closing quote sets the row's `problem` instead of throwing. This applies only if the row
   /// certainly ends on the same line.
@@ -51,6 +52,7 @@ package struct RowReader: Sendable {
     defer { next = text.startIndex + offset }
     while offset < span.count {
       let start = offset
+      // Copy a run of ordinary bytes at once. Only the byte that ends the run goes through the state machine.
       switch state {
       case .plain: while offset < span.count, !endsRun(span[offset]) { offset &+= 1 }
       case .quoted: while offset < span.count, !endsQuotedRun(span[offset]) { offset &+= 1 }
@@ -78,6 +80,7 @@ package struct RowReader: Sendable {
           + #"a cell with quotes of its own: """Hello"", she said""#)
     }
     if state == .malformed(isInQuotes: true) { throw TableError(line: line, row.problem ?? "") }
+    // There is no final row if nothing was read since the last line break.
     guard row.problem != nil || row.count > 0 || row.openCellStart < row.text.count || state == .afterQuote else {
       return false
     }
@@ -132,6 +135,7 @@ package struct RowReader: Sendable {
       if byte == Self.quote { state = .malformed(isInQuotes: !isInQuotes) }
       row.append(byte)
       guard row.text.count <= TableLimits.maxRowBytes else { throw tooLong() }
+    // Two adjacent quotes are one literal quote.
     case .afterQuote where byte == Self.quote && quoteEnd == row.text.count:
       row.append(byte)
       state = .quoted
@@ -148,6 +152,7 @@ package struct RowReader: Sendable {
     return false
   }
 
+  /// Handles the byte after a cell's text: a line break, a separator, or stray text after a closing quote.
   private mutating func consumeAfterCell(_ byte: UInt8) throws(TableError) -> Bool {
     if byte == Self.lineFeed || byte == Self.return {
       try endCell()

@@ -17,12 +17,14 @@ struct RowSource: Sendable {
   private var offset = 0
   private var hasInputEnded = false
 
+  /// The parsers for delimited text and for JSON. `kind` determines which of them is used.
   private var cells: RowReader
   private var lines: JSONRows
   /// The number of title and header rows that remain to be skipped.
   private var rowsToSkip: Int
   /// The current row, if it is JSON.
   private(set) var value = JSONValue.null
+  /// The heading above the first URL of a list, if there is one.
   private var listHeading: ArraySlice<UInt8>?
   /// Whether a list's heading can no longer occur. Only a line of words before the first URL is a heading.
   private var hasSeenURL = false
@@ -31,6 +33,7 @@ struct RowSource: Sendable {
   /// The column index for each of the template's placeholders.
   private var indexes: [Int] = []
   private var decimals: DecimalMark
+  /// Whether the text comes from a text file, or is CSV that was converted from a workbook's sheet or a sitemap.
   private let origin: TextOrigin
   /// The keys of `allCells`.
   private var cellNames: [String] = []
@@ -84,6 +87,7 @@ struct RowSource: Sendable {
     if isNamedTable, let listHeading { cellNames = [Heading.normalized(listHeading)] }
   }
 
+  /// Whether the file is converted from another encoding to UTF-8.
   var isTranscoded: Bool { coding.name != nil }
   var hasHeading: Bool { shape?.columns.hasHeaderRow ?? (listHeading != nil) }
   /// The headings that an earlier run may have read from the first row, which this run treats as data.
@@ -91,6 +95,7 @@ struct RowSource: Sendable {
   /// A heading that resembles the cells below it, and so may be data.
   var doubtfulHeading: ArraySlice<UInt8>? { shape?.doubtfulHeading }
 
+  /// Warnings about the valid rows read so far.
   private(set) var remarks = RowRemarks()
 
   /// The line in the file on which the current row begins.
@@ -154,6 +159,7 @@ struct RowSource: Sendable {
     return true
   }
 
+  /// Throws if decoding stopped at a byte that is invalid in the file's encoding.
   private func checkText(line: Int?) throws(TableError) {
     guard let invalidByte = reader.invalidByte else { return }
     let byte = "0x" + (invalidByte < 16 ? "0" : "") + String(invalidByte, radix: 16)
@@ -207,12 +213,14 @@ struct RowSource: Sendable {
     remarks.errorCells.add(example)
   }
 
+  /// The part of `acceptRecord` for a URL list. Returns false for the heading, comments and empty lines.
   private mutating func acceptListRecord() -> Bool {
     let isFirst = !hasSeenURL
     isPlainURL = cells.row.count == 1 && RequestURL.isPlain(cells.row[0])
     if !isPlainURL {
       switch URLLine(cells.row[0]) {
       case .url(let url):
+        // The parsed URL is longer than the line only if `http://` was added.
         guard needsURLs, url.count > Whitespace.trimmed(cells.row[0]).count else { break }
         remarks.addedSchemes.add(URLLine.quoted(url[...]))
       case .skipped:
@@ -234,8 +242,10 @@ struct RowSource: Sendable {
   /// The current row of a list, if it is a single valid URL that needs no escaping.
   var plainURL: ArraySlice<UInt8>? { isPlainURL ? cells.row[0] : nil }
 
+  /// A hash of the row's exact content, by which a rerun recognizes rows that were already sent.
   func content(_ digest: RowDigest) -> OnceKey { isJSON ? digest.of(value) : digest.of(cells.row) }
 
+  /// A hash of the row that ignores how numbers and dates are formatted.
   func normalized(_ digest: RowDigest, _ order: inout DateOrder) -> NormalizedRow {
     if kind == .tasks { return RowDigest.normalized(task: value, &order) }
     return isJSON ? digest.normalized(value, &order) : digest.normalized(cells.row, &order)
@@ -271,9 +281,12 @@ struct RowSource: Sendable {
   /// Whether a workbook cell has a formula whose result was never calculated.
   private func isUncomputed(_ index: Int) -> Bool { origin == .sheet && CellMark(of: cells.row[index]) == .uncomputed }
 
+  /// Returns the cell that fills a placeholder.
+  ///
   /// - Parameter number: the placeholder's index among those passed to `resolveColumns`.
   func cell(ofPlaceholder number: Int) -> ArraySlice<UInt8> { isTable ? cell(indexes[number]) : cells.row[0] }
 
+  /// Returns a column's cell. In a text file, a leading apostrophe that only escapes a formula is removed.
   func cell(_ index: Int) -> ArraySlice<UInt8> {
     origin == .file ? FormulaEscape.removed(from: cells.row[index]) : text(ofCell: index)
   }
@@ -296,6 +309,8 @@ struct RowSource: Sendable {
     }
   }
 
+  /// The cell as written, without the marker that the conversion of a sheet appends to totals and uncalculated
+  /// formulas.
   private func text(ofCell index: Int) -> ArraySlice<UInt8> {
     origin == .sheet ? CellMark.text(of: cells.row[index]) : cells.row[index]
   }
@@ -368,6 +383,7 @@ extension RowSource {
 
   private var description: FileDescription { FileDescription(kind: kind, shape: shape, coding: coding, origin: origin) }
 
+  /// The detected format, as a noun phrase for the user; nil for JSON that is sent unchanged.
   var note: String? {
     description.note(listHeading: listHeading, needsURLs: needsURLs, guessesHeadings: guessesHeadings)
   }

@@ -3,8 +3,8 @@ import JSON
 import Messages
 import Substitution
 
-/// The fast path for building tasks from table rows. One task is built with marker values ("probes") in its
-/// placeholders and split at the markers. Each row's task is then those fragments joined with the row's cells.
+/// The fast path for building tasks from table rows. One task is built with marker values in its placeholders and split
+/// at the markers. Each row's task is then those fragments joined with the row's cells.
 ///
 /// This works only for plain cells, which no function, encoding or check would change or reject. `RowFiller`, the
 /// general path, builds the tasks of all other rows.
@@ -14,6 +14,7 @@ struct RowStamp: Sendable {
 
   /// The marker prefix. Followed by a placeholder's two-digit number, it forms an integer that no template contains.
   private static let probe = "730591826457"
+  /// Precedes the marker of a placeholder that starts a URL, so that the marker is a valid URL.
   private static let probeOrigin = "http://row-stamp.invalid/"
   private static let placeholderNumbers = 10..<100
   private static let maxCellBytes = 1_024
@@ -24,6 +25,7 @@ struct RowStamp: Sendable {
   private let syntaxes: [Syntax]
   /// The task's bytes before the first placeholder.
   private let start: [UInt8]
+  /// For each occurrence of a placeholder, its index and the task's bytes up to the next placeholder.
   private let parts: [(placeholder: Int, following: [UInt8])]
   private let templateBytes: Int
 
@@ -46,6 +48,7 @@ struct RowStamp: Sendable {
     }
     guard let task = try? filler.task(of: JSONValue(trusted: (values.bytes + [UInt8(ascii: "]")])[...])),
       FetchKind(task: task) == .http, let url = task["args"]?["url"]?.string,
+      // The URL must either be exactly one cell, or stay valid whichever words are inserted into it.
       placeholders.contains(where: \.startsURL) ? probes.contains(url) : Self.takesAnyWord(url),
       // Literal braces are not allowed, because a cell could combine with them to form a secret reference.
       task.text.ranges(of: "{{").count == SecretPlaceholder.occurrences(in: task)
@@ -60,6 +63,7 @@ struct RowStamp: Sendable {
       separator: Self.probe.utf8, omittingEmptySubsequences: false)
     start = Array(pieces[0])
     templateBytes = task.bytes.count
+    // Each piece after the first begins with the two-digit number of its marker.
     parts = pieces.dropFirst().map {
       (
         (Int(String(decoding: $0.prefix(2), as: UTF8.self)) ?? 0) - Self.placeholderNumbers.lowerBound,
@@ -88,6 +92,7 @@ struct RowStamp: Sendable {
   /// the host or port, or if a cell may complete a percent-encoded dot.
   private static func takesAnyWord(_ url: String) -> Bool {
     guard let first = url.firstRange(of: probe) else { return !url.contains("@") }
+    // The first marker must follow the third slash, which begins the path.
     return url[..<first.lowerBound].split(separator: "/", omittingEmptySubsequences: false).count > 3
       && !url.contains("@")
       && !url.prefix { $0 != "?" }.contains("%")

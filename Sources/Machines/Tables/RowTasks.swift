@@ -15,7 +15,9 @@ struct RowTasks: Sendable {
   private let keepsColumns: Bool
   /// Whether each row is a site to crawl.
   private let listsSites: Bool
+  /// Whether a placeholder names a column of the file.
   private let isHeading: @Sendable (RowPlaceholder) -> Bool
+  /// Rejects rows whose `method` column would be silently ignored; nil if the check does not apply.
   private var methodColumn: MethodColumn?
   /// Fast paths, for URL lists and for tables, that splice cells into a prebuilt task.
   private var urlStamp: URLStamp?
@@ -34,7 +36,9 @@ struct RowTasks: Sendable {
     if options.listsSites {
       let url = template.value["args"]?["url"]?.string
       if url == nil { urlColumn = try source.urlColumn(text, isWholeFile) }
-      // Crawling the wrong column would direct the load of all rows at one site.
+      // The warning says that this column's URLs are all on one site, while another column lists different sites.
+      // Crawling the wrong column would direct the load of all rows at one site, so the warning is fatal. The exception
+      // is URLs that contain those other sites, as web archive URLs do.
       if let doubt = urlColumn?.warning, urlColumn?.refersToSites == false { throw TableError(.usage, doubt) }
       template = try template.crawling(url ?? "{{\(urlColumn?.placeholder ?? "1")}}")
     } else if template.lacksURL, options.template?.needsRows != true {
@@ -72,6 +76,7 @@ struct RowTasks: Sendable {
     try source.resolveColumns(filler.placeholders + (idFiller?.placeholders ?? []))
     source.learnDecimals(text, filler.placeholders)
     if source.isList, filler.copiesURL {
+      // Build one task with a marker URL in every placeholder. `URLStamp` replaces the marker with each line's URL.
       let probe = JSONValue.string(URLStamp.probe)
       let values = JSONValue.writing { $0.array { array in for _ in filler.placeholders { array.value(probe) } } }
       let meta = keepsColumns ? JSONValue.object { $0.member(source.listColumn, probe) } : nil
@@ -81,6 +86,7 @@ struct RowTasks: Sendable {
     }
   }
 
+  /// Writes the task for the source's current row.
   func write(_ source: borrowing RowSource, to writer: inout JSONWriter) throws(TableError) {
     try methodColumn?.check(source)
     if let urlStamp, let url = source.plainURL { return urlStamp.write(url, to: &writer.bytes) }
@@ -111,11 +117,13 @@ struct RowTasks: Sendable {
     return column
   }
 
+  /// The current row's cells as a task's `meta`; nil without `--keep-columns`.
   func meta(_ source: borrowing RowSource) -> JSONValue? {
     guard keepsColumns else { return nil }
     return listsSites ? SiteCells.meta(nil, with: source.allCells) : source.allCells
   }
 
+  /// The `id` for the current row, for use when its task cannot be built; nil if the `id` cannot be built either.
   func id(_ source: borrowing RowSource) -> JSONValue? {
     guard let idFiller, let values = try? source.values(for: idFiller.placeholders, from: filler.placeholders.count)
     else {
@@ -124,6 +132,7 @@ struct RowTasks: Sendable {
     return (try? idFiller.rendered(values))?["id"]
   }
 
+  /// Appends `meta` to a task that has none, without reserializing the task.
   private static func task(_ task: JSONValue, meta: JSONValue?) -> JSONValue {
     guard let meta else { return task }
     var bytes = Array(task.bytes.dropLast())

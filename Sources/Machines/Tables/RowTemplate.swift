@@ -36,7 +36,7 @@ package struct RowTemplate: Sendable {
   /// Whether the template needs rows. A flow does not, because it can fill its own placeholders.
   package var needsRows: Bool { !requiredPlaceholders.isEmpty }
 
-  /// Whether each of its tasks is an ordinary GET.
+  /// Whether each of its tasks is an HTTP GET that is safe to repeat.
   var onlyReads: Bool {
     FetchKind(task: value) == .http && value["repeatable"].map { $0.bool == true } != false
       && value["args"]?["method"]?.isString("GET") != false
@@ -114,7 +114,7 @@ package struct RowTemplate: Sendable {
     return alone
   }
 
-  /// An id appears in every result, so it must not refer to a secret.
+  /// Replaces secret references with `***`. An id appears in every result, so it must not refer to a secret.
   private static func withoutSecrets(_ text: String) -> String {
     var text = text
     while let start = text.firstRange(of: "{{$secret."), let end = text[start.upperBound...].firstRange(of: "}}") {

@@ -38,10 +38,12 @@ package enum SheetCell {
   /// - Parameter value: a single valid JSON value.
   package static func appendIfPlain(_ value: Span<UInt8>, delimiter: UInt8, to bytes: inout [UInt8]) -> Bool {
     value.withUnsafeBufferPointer { json in
+      // Only `null` begins with `n`, and it is written as an empty cell.
       if json[0] == UInt8(ascii: "n") { return true }
       let isString = json[0] == UInt8(ascii: "\"")
       let text = isString ? UnsafeBufferPointer(rebasing: json[1..<json.count - 1]) : json
       guard let first = text.first, first &- 0x30 < 10 || (first | 0x20) &- 0x61 < 26 else { return false }
+      // The byte that requires the slow path: a point that must become a decimal comma, or the backslash of an escape.
       let rewritten = !isString && delimiter == UInt8(ascii: ";") ? UInt8(ascii: ".") : UInt8(ascii: "\\")
       // Without an early exit, the loop is vectorized.
       guard text.reduce(0 as UInt8, { $0 | ($1 == delimiter ? 1 : 0) | ($1 == rewritten ? 1 : 0) }) == 0 else {
@@ -76,6 +78,7 @@ package enum SheetCell {
   /// not followed by `=`, `+`, `-` or `@`, because the text of many pages starts with a line feed. Whitespace before
   /// those four characters is ignored, because spreadsheets can be configured to trim it.
   private static func isFormula(_ text: ArraySlice<UInt8>, hasDecimalCommas: Bool) -> Bool {
+    // 0xef is the first UTF-8 byte of the full-width signs.
     guard text.count > 1, let first = text.first, first <= 0x20 || "=+-@".utf8.contains(first) || first == 0xef else {
       return false
     }

@@ -9,7 +9,7 @@ package struct TableError: Error, Equatable, Sendable, CustomStringConvertible {
     case content
     /// The file's character encoding cannot be detected, so the user must specify it.
     case charset
-    /// The file was read to its end, and only the lines in `invalid` are wrong.
+    /// The file was read to its end, and the only errors are the invalid lines that this error lists.
     case invalidLines
   }
 

@@ -13,8 +13,8 @@ struct TableShape: Sendable {
   let sample: [TableRow]
   /// Whether any of the first rows begins with a URL.
   let hasURLs: Bool
-  /// The headings that an earlier run may have read from the first row, which this run treats as data. That run used
-  /// either version 0.6.0 or no `--no-headings`.
+  /// The first row's cells as headings, if this run treats that row as data but an earlier run of the same job may not
+  /// have. That happens if the earlier run used version 0.6.0, or ran without `--no-headings`.
   private(set) var formerColumns: Columns?
   /// A heading that resembles the cells below it, and so may be data.
   private(set) var doubtfulHeading: ArraySlice<UInt8>?
@@ -49,6 +49,7 @@ struct TableShape: Sendable {
         sample.headings(named).map { sample.rows[$0].count > 1 } ?? false
       }
     let best = (fitting.isEmpty ? samples : fitting).max { $0.regularity < $1.regularity }
+    // Without that evidence, split rows only if the unsplit rows lack the headings and a separator gives regular rows.
     let isSeparated = !fitting.isEmpty || unseparated.headings(named) == nil && (best?.regularity ?? 0) > 0
     self = try Self.shape(isSeparated ? best ?? unseparated : unseparated, template, above: 0, hasNoHeadings)
   }
@@ -61,6 +62,9 @@ struct TableShape: Sendable {
       Sample(text, isWholeFile, UInt8(ascii: ","), isSheet: true), template, above: 0, hasNoHeadings)
   }
 
+  /// - Parameters:
+  ///   - above: the number of lines before the sample, which is 1 after a `sep=` line.
+  ///   - row: the index in the sample of the header row or, without one, of the first data row.
   private init(_ sample: Sample, above: Int, _ row: Int, _ columns: Columns) {
     separator = sample.separator
     rowsAbove = above + row
@@ -79,17 +83,20 @@ struct TableShape: Sendable {
     return (bare[4], line.count + (end.starts(with: [0x0d, 0x0a]) ? 2 : min(1, end.count)))
   }
 
+  /// Decides whether the sampled rows have a header row, and where the table begins.
   private static func shape(
     _ sample: Sample, _ template: RowTemplate?, above: Int, _ hasNoHeadings: Bool
   ) throws(TableError) -> TableShape {
     let named = template?.requiredHeadings ?? []
     let start = sample.start
     guard sample.rows.indices.contains(start) else { throw TableError(.content, "it contains no rows") }
+    // The candidate for the header row.
     let row = hasNoHeadings ? start : sample.headings(named) ?? start
     let isData = named.isEmpty && (sample.isData(row) || sample.isLikeOthers(row) || sample.hasHost(row))
     let usesOnlyColumnNumbers = named.isEmpty && sample.isReadByNumber(row, with: template?.placeholders ?? [])
     func hasID(_ row: Int) -> Bool { usesOnlyColumnNumbers && sample.idColumns(row).contains(where: \.beginsWithID) }
     guard hasNoHeadings || isData || hasID(row) else {
+      // The candidate is the header row. Looking up each required heading throws if it is missing.
       var shape = TableShape(sample, above: above, row, sample.columns(namedBy: row))
       for placeholder in named { _ = try shape.columns.index(of: placeholder) }
       if usesOnlyColumnNumbers { shape.doubtfulHeading = sample.idColumns(row).lazy.compactMap(\.doubtfulCell).first }
@@ -141,7 +148,7 @@ private struct Sample {
     else { return 0 }
     let share = Double(tally[usual] ?? 0) / Double(counts.count - first)
     // The header row has the separator too, so a pattern that starts late or in only a few rows is probably cell
-    // content.
+    // content. Each row before the pattern costs 0.01, up to 0.1, so that the separator that starts earlier wins a tie.
     return share > 0.5 && (first == 0 || (tally[usual] ?? 0) > first) ? share - Double(min(first, 10)) / 100 : 0
   }
 
@@ -188,6 +195,7 @@ private struct Sample {
       && !headings.contains(where: Columns.namesURL)
   }
 
+  /// For each cell of the row, a comparison with the cells below it that shows whether the cell is an id or a heading.
   func idColumns(_ row: Int) -> [IDColumn] { IDColumn.all(first: rows[row], below: rows[(row + 1)...]) }
 
   /// Whether the row looks like data: it has an email address, or its cells with digits follow the same pattern as the

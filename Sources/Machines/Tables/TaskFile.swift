@@ -19,6 +19,7 @@ struct TaskFile: Sendable {
       || lines.first?.first != UInt8(ascii: "[") && isTask.count > 1 && isTask.dropFirst().allSatisfy { $0 }
   }
 
+  /// Merges one task with its document's `defaults` and with the command-line fields, and validates the result.
   func task(_ task: JSONValue, inheriting defaults: JSONValue? = nil) throws(TableError) -> JSONValue {
     let task = layers.applied(to: TaskLayers.task(task, inheriting: defaults))
     if let problem = RequestURL.problem(of: task) ?? TaskMaker.validationError(of: task.bytes) {
@@ -49,6 +50,7 @@ struct TaskFile: Sendable {
         return invalid(own, "line \(lines.line(at: own.bytes.startIndex, in: text))\(pointer): \(error.text)")
       }
     }
+    // Without a list of tasks, the document is a single task or has a `template`. Anything else is left unchanged.
     guard let list = document.kind == .array ? document : fields["tasks"], list.kind == .array else {
       if fields["task"] != nil { return checked(document, "") }
       guard let template = fields["template"] else { return document }

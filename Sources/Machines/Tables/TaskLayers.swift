@@ -7,6 +7,7 @@ import Messages
 package struct TaskLayers: Sendable {
   private typealias Member = (name: String, value: JSONValue)
 
+  /// The nested objects of a task whose members are merged one by one: the task, its `args`, and their `headers`.
   private enum Level { case task, arguments, headers }
 
   let defaults: JSONValue?
@@ -33,11 +34,13 @@ package struct TaskLayers: Sendable {
     return TaskLayers(defaults: try defaults.map(literal), overrides: try overrides.map(literal))
   }
 
+  /// Returns the task merged with the defaults and overrides.
   package func applied(to task: JSONValue) -> JSONValue {
     guard task.kind == .object, defaults != nil || overrides != nil else { return task }
     let kind = FetchKind(type: (overrides?["task"] ?? task["task"] ?? defaults?["task"])?.string)
     var members = Self.members(of: task, .task)
     for (layer, wins) in [(defaults, false), (overrides, true)] {
+      // A layer's `args` are those of an `http` task, so they are not merged into a task of another type.
       for member in Self.members(of: layer ?? .null, .task) where kind == .http || member.name != "args" {
         Self.merge(member, into: &members, wins: wins, .task)
       }
@@ -72,7 +75,11 @@ package struct TaskLayers: Sendable {
     return object(members)
   }
 
-  /// - Parameter deepest: the last level whose members are merged one by one.
+  /// Merges one member into the members of an object.
+  ///
+  /// - Parameters:
+  ///   - wins: whether `new` replaces an existing member of the same name.
+  ///   - deepest: the last level whose members are merged one by one.
   private static func merge(
     _ new: Member, into members: inout [Member], wins: Bool, _ level: Level, _ deepest: Level = .headers
   ) {
@@ -89,6 +96,7 @@ package struct TaskLayers: Sendable {
     } else if wins, level == .arguments, new.name == CheckSet.argument,
       let checks = try? CheckSet(parsing: Argument(new.value))
     {
+      // An override of `ignore_checks` adds to the task's own list instead of replacing it.
       members[index].value = checks.adding(to: members[index].value)
     } else if wins {
       members.removeAll(where: matches)

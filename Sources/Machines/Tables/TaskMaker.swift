@@ -21,7 +21,7 @@ package struct TaskMaker: Sendable {
 
     /// Whether an invalid line becomes a task that fails with `bad_arguments`, instead of rejecting the file.
     package var skipsInvalid = false
-    /// Whether each task's `meta` gets all cells of its row. For sites, see `SiteCells`.
+    /// Whether each task's `meta` gets all cells of its row.
     package var keepsColumns = false
     /// Whether each row is a site to crawl. The task's `id` is then its URL, and `meta.site` is the cell as written.
     package var listsSites = false
@@ -71,7 +71,8 @@ package struct TaskMaker: Sendable {
   /// A warning, with a fix, that the URLs may be in a different column than the detected one.
   package var urlColumnWarning: String? { rowTasks?.urlColumn?.warning }
 
-  /// Whether an earlier run may have read the first row as headings, although this run treats it as data.
+  /// Whether an earlier run of the same job may have read the first row as headings, although this run treats it as
+  /// data.
   package var hasFormerHeading: Bool { source.formerColumns != nil }
 
   /// The beginning of the file in UTF-8 if `isText`; otherwise empty.
@@ -97,11 +98,14 @@ package struct TaskMaker: Sendable {
   /// Whether the tasks may modify data, because the template is not a plain GET.
   private var mayWrite = false
   private var digest: RowDigest?
+  /// Hashes rows with the headings that an earlier run may have used; nil if the hashes would be the same.
   private var formerDigest: RowDigest?
+  /// `next` returns once its output has reached this size.
   private let pieceBytes: Int
   private var source: RowSource
-  /// nil for items and task files.
+  /// Builds the task for each row; nil for items and task files.
   private var rowTasks: RowTasks?
+  /// Merges and validates the tasks of a JSON file; nil if they are sent unchanged, or the file holds rows.
   private var taskFile: TaskFile?
   private let skipsInvalid: Bool
   private var hasEnded = false
@@ -145,6 +149,7 @@ package struct TaskMaker: Sendable {
       mayWrite = !template.onlyReads
       normalizesRows = mayWrite
     } else if case .table = kind {
+      // The rows become items, which are objects keyed by heading, so the headings must be distinct.
       try source.columns.checkNames()
       if options.format == .auto, source.columns.headings.count < 2, !isNamedTable {
         throw TableError(
@@ -188,6 +193,7 @@ package struct TaskMaker: Sendable {
         formerRows.append((source.content(formerDigest), normalized))
       }
       guard isRefused else { continue }
+      // Discard the output, and keep reading only to find the other invalid lines.
       writer.bytes.removeAll(keepingCapacity: true)
       rowDigests.removeAll(keepingCapacity: true)
     }
@@ -219,6 +225,7 @@ package struct TaskMaker: Sendable {
     } catch { return "\(error.pointer)\(error.pointer.tokens.isEmpty ? "" : ": ")\(error.detail)" }
   }
 
+  /// Whether the file as a whole is rejected, because it has an invalid line that may not be skipped.
   private var isRefused: Bool { invalid.count > 0 && !skipsInvalid }
 
   private mutating func nextRow() throws(TableError) -> Bool {
@@ -241,6 +248,7 @@ package struct TaskMaker: Sendable {
     } catch { reject(error.text, &writer) }
   }
 
+  /// Records the current row as invalid. With `skipsInvalid`, writes a task that fails in its stead.
   private mutating func reject(_ cause: String, _ writer: inout JSONWriter) {
     let problem = TableError(.content, "\(source.position)\(cause.hasPrefix("column ") ? "," : ":") \(cause)").text
     invalid.record(problem)

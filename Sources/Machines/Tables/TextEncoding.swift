@@ -56,6 +56,7 @@ package enum TextEncoding: Equatable, Sendable {
     text.indices.dropLast().count { text[$0] == 0xc3 && (0x80..<0xc0).contains(text[$0 + 1]) } > 1
   }
 
+  /// Throws if the file has the signature of a zip archive or of a legacy Office file.
   private static func refuseWorkbooks(_ head: ArraySlice<UInt8>) throws(TableError) {
     if head.starts(with: [0x50, 0x4b, 0x03, 0x04]) {
       throw TableError(.content, "this is a workbook or zip archive inside another archive: extract it first")
@@ -74,6 +75,7 @@ package enum TextEncoding: Equatable, Sendable {
   private static func unmarkedUTF16(_ head: ArraySlice<UInt8>) -> Bool? {
     var zeros = [0, 0]
     for (index, byte) in head.enumerated() where byte == 0 { zeros[index & 1] += 1 }
+    // At least a tenth of the bytes must be zero, and ten times as many at odd offsets as at even ones, or vice versa.
     guard head.count > 1, (zeros[0] + zeros[1]) * 10 >= head.count else { return nil }
     if zeros[0] * 10 <= zeros[1] { return false }
     return zeros[1] * 10 <= zeros[0] ? true : nil
@@ -86,6 +88,7 @@ enum UTF8Tail {
   static func length(of bytes: ArraySlice<UInt8>) -> Int {
     for back in 1...3 where back <= bytes.count {
       let byte = bytes[bytes.endIndex - back]
+      // Skip continuation bytes. The lead byte gives the character's length.
       if byte & 0xc0 == 0x80 { continue }
       let needed = byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 1
       return needed > back && byte < 0xf8 ? back : 0

@@ -3,6 +3,7 @@ struct TextReader: Sendable {
   private(set) var coding: TextEncoding
   /// The bytes of an incomplete character or UTF-16 code unit at the end of the previous chunk.
   private var pending: [UInt8] = []
+  /// The first half of a UTF-16 surrogate pair whose second half has not been read; 0 if there is none.
   private var highSurrogate: UInt32 = 0
   private var isAtStart = true
   /// The first byte that is invalid in the encoding. The text before it has been returned, and nothing after it is
@@ -35,6 +36,7 @@ struct TextReader: Sendable {
     case .undecided:
       guard let first = ASCIIRun.end(of: bytes) else { return bytes }
       let fromFirstNonASCII = bytes[first...]
+      // The first non-ASCII character is cut off, so wait for the next chunk.
       if !isLast, fromFirstNonASCII.count < 4, UTF8Tail.length(of: fromFirstNonASCII) == fromFirstNonASCII.count {
         pending = Array(fromFirstNonASCII)
         return bytes[..<first]
@@ -82,6 +84,7 @@ struct TextReader: Sendable {
       let first = UInt32(bytes[index])
       let second = UInt32(bytes[index + 1])
       let unit = isBigEndian ? first << 8 | second : second << 8 | first
+      // The cases: a high surrogate, the low surrogate that completes it, an unpaired surrogate, and any other unit.
       switch (unit & 0xfc00, highSurrogate) {
       case (0xd800, 0): highSurrogate = unit
       case (0xdc00, 1...):

@@ -26,7 +26,9 @@ struct URLColumn: Sendable {
     let headings = columns.headings
     let named = headings.indices.filter { Columns.namesURL(headings[$0]) }
     let isOnly = headings.count == 1 && shape.hasURLs
+    // Prefer the only column, then columns with a heading such as `url`, then columns whose cells look like URLs.
     let found = isOnly ? [0] : named.isEmpty ? Self.candidates(in: rows, where: URLLine.looksLikeURL) : named
+    // Refer to a column by its heading if that is unambiguous and valid in a placeholder, and otherwise by number.
     func placeholder(_ index: Int) -> String {
       let heading = index < headings.count ? headings[index] : ""
       let isUsable =
@@ -75,6 +77,8 @@ struct URLColumn: Sendable {
     self.init(found[0], names, rows) { names[$0] }
   }
 
+  /// Chooses the column at `index`. Sets `warning` if its URLs are all on one site, while a column with a heading such
+  /// as `website` names several sites.
   private init(_ index: Int, _ headings: [String], _ rows: [Row], placeholder: (Int) -> String) {
     self.placeholder = placeholder(index)
     label = RowPlaceholder(self.placeholder).number.map { "column \($0)" } ?? "'\(self.placeholder)'"

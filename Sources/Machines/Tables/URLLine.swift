@@ -107,6 +107,7 @@ enum URLLine: Equatable {
     let labels = name.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
     guard labels.count > 1 else { return hasPort && !name.allSatisfy(isDigit) || name.elementsEqual("localhost".utf8) }
     if labels.allSatisfy({ $0.allSatisfy(isDigit) }) { return labels.count == 4 && !labels.contains { $0.isEmpty } }
+    // The top-level domain, ignoring a trailing dot. It must have two or more characters and no digit, or be Punycode.
     let last = labels.last.map { $0.isEmpty ? labels[labels.count - 2] : $0 } ?? []
     return last.count > 1 && !last.contains(where: isDigit) && !labels.dropLast().contains { $0.isEmpty }
       || last.starts(with: "xn--".utf8)

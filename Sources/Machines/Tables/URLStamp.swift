@@ -8,6 +8,7 @@ struct URLStamp: Sendable {
   /// The marker: a plain URL that no template contains.
   static let probe = "http://url-stamp.invalid/5f0c9e"
 
+  /// The task's bytes before, between and after the occurrences of the marker.
   private let parts: [[UInt8]]
 
   /// - Parameter task: the task built from `probe`, with a template that copies the URL unchanged.

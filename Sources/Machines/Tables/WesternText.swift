@@ -27,6 +27,7 @@ enum WesternText {
       adjacentCount += word.adjacentCount
       index = word.range.upperBound
     }
+    // At most a third of the non-ASCII bytes may follow another one.
     return adjacentCount * 3 <= nonASCIICount
   }
 
@@ -78,7 +79,7 @@ enum WesternText {
     private func isPlausibleSymbol(_ byte: UInt8, _ index: Int, between before: UInt8, _ next: UInt8) -> Bool {
       switch (before != 0, next != 0) {
       case (true, true): innerSymbols.contains(byte) || before >= 0x80 && !isLetter(before)
-      // Units: m², cm³.
+      // At the end of a word, ² (0xb2) and ³ (0xb3) are plausible only in short units such as m² and cm³.
       case (true, false):
         trailingSymbols.contains(byte) || (byte == 0xb2 || byte == 0xb3) && index - range.lowerBound <= 3
       case (false, true): leadingSymbols.contains(byte)
@@ -92,11 +93,15 @@ enum WesternText {
       let isUpper = (0xc0...0xde).contains(byte) || [0x8a, 0x8c, 0x8e, 0x9f].contains(byte)
       if isUpper, before != 0, (0x61...0x7a).contains(next) { return false }
       return switch lowercased(byte) {
+      // ð and þ are the Turkish ğ and ş.
       case 0xf0, 0xfe: false
+      // ñ, ã and õ are the Central European ń, ă and ő.
       case 0xf1: "aeiou".utf8.contains(next | 0x20) || next >= 0xc0
       case 0xe3: next == 0 || "oes".utf8.contains(next | 0x20)
       case 0xf5: next == 0 || "en".utf8.contains(next | 0x20)
+      // ì, ù and ý are ě, ů and the Turkish ı. They must be at the edge of a word or before an apostrophe (0x92).
       case 0xec, 0xf9, 0xfd: next == 0 || before == 0 || next == 0x92
+      // æ is ć, as in names that end in -ić. œ (0x9c) is ś.
       case 0xe6: next != 0 || before | 0x20 != UInt8(ascii: "i")
       case 0x9c: before == 0 ? "uisdcn".utf8.contains(next | 0x20) : next | 0x20 == UInt8(ascii: "u")
       default: true
@@ -104,6 +109,7 @@ enum WesternText {
     }
   }
 
+  /// Whether a non-ASCII byte is a letter in Windows-1252. 0xd7 and 0xf7 are × and ÷.
   private static func isLetter(_ byte: UInt8) -> Bool {
     byte >= 0xc0 && byte != 0xd7 && byte != 0xf7
       || [0x8a, 0x8c, 0x8e, 0x9a, 0x9c, 0x9e, 0x9f, 0xaa, 0xba].contains(byte)

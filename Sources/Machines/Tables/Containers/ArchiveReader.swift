@@ -41,6 +41,7 @@ package final class ArchiveReader: @unchecked Sendable {
   }
 
   private static func dataFile(in archive: ZipArchive) throws(TableError) -> ZipArchive.Entry {
+    // These entries identify OpenDocument, Office Open XML and Apple iWork files.
     let documents = ["mimetype", "[Content_Types].xml", "Index/Document.iwa"]
     guard !documents.contains(where: { archive.entry(named: $0) != nil }) else {
       throw TableError(.content, "this office document is not an .xlsx workbook: save the sheet as .xlsx or CSV UTF-8")

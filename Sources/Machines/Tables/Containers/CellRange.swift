@@ -23,6 +23,7 @@ struct CellRange: Equatable {
   /// The column that a reference such as `AB12` begins with; nil if it has no letters.
   static func column(of reference: some Collection<UInt8>) -> Int? {
     let letters = reference.prefix(4).prefix { $0 >= UInt8(ascii: "A") }
+    // The letters form a base-26 number. Masking maps `A` and `a` to 1.
     return letters.isEmpty ? nil : letters.reduce(0) { $0 * 26 + Int($1 & 0x1f) }
   }
 

@@ -54,6 +54,7 @@ enum NumberFormat: Equatable {
     var remaining = code[...]
     while let symbol = remaining.popFirst(), symbol != ";" {
       switch symbol {
+      // These three take the next character as a literal, as spacing or as padding.
       case "\\", "_", "*": remaining = remaining.dropFirst()
       case "\"": remaining = remaining.drop { $0 != "\"" }.dropFirst()
       case "[":
@@ -82,6 +83,7 @@ enum NumberFormat: Equatable {
     let milliseconds = Int((days * 86_400_000).rounded())
     let (day, time) = milliseconds.quotientAndRemainder(dividingBy: 86_400_000)
     if self == .duration { return Self.clock(milliseconds) }
+    // A value below one day has no date. The exception is a date format in the 1904 system, where day 0 is January 1.
     if day == 0, self == .time || !uses1904 { return Self.clock(time) }
     // Excel's calendar has a February 29, 1900, which did not exist. The constants are the day numbers of 1970-01-01.
     let date = !uses1904 && day == 60 ? "1900-02-29" : Self.date(day - (uses1904 ? 24_107 : day < 60 ? 25_568 : 25_569))
@@ -118,6 +120,7 @@ private struct DecimalDigits {
 
   init?(_ text: String) {
     isNegative = text.hasPrefix("-")
+    // Split off the exponent at `e` or `E`.
     let parts = text.utf8.dropFirst(isNegative ? 1 : 0).split(omittingEmptySubsequences: false) { $0 | 0x20 == 0x65 }
     let halves = parts[0].split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
     let all = halves.joined().map { $0 &- 0x30 }
@@ -144,6 +147,7 @@ private struct DecimalDigits {
     }
   }
 
+  /// Formats the number, padded with zeros to at least these digit counts before and after the point.
   func text(_ integerDigits: Int, _ fractionDigits: Int) -> String {
     let point = digits.isEmpty ? 0 : point
     var text = isNegative && !digits.isEmpty ? "-" : ""

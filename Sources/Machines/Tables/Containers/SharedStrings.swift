@@ -11,6 +11,7 @@ struct SharedStrings {
     ends.indices.contains(index) ? bytes[Int(index == 0 ? 0 : ends[index - 1])..<Int(ends[index])] : nil
   }
 
+  /// Consumes an event of the table's XML. Each `<si>` element holds one string.
   mutating func read(_ event: XMLScanner.Event) {
     guard case .end(let tag) = event, tag.isNamed("si") else { return current.read(event) }
     bytes += current.text

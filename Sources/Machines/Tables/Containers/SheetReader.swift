@@ -6,7 +6,9 @@ import XML
 final class SheetReader {
   private struct Cell {
     var column: Int
+    /// The `t` attribute, such as `s` (shared string), `str` (a formula's text), `b` (boolean) or `n` (number).
     var type: String
+    /// The `s` attribute, which is an index into the workbook's number formats.
     var style: Int
     /// The content of `<v>`; nil without one.
     var value: [UInt8]?
@@ -23,11 +25,14 @@ final class SheetReader {
   private let workbook: Workbook
   private let source: ZipEntryReader
   private var scanner = XMLScanner()
+  /// The CSV that has not been returned yet.
   private var text: [UInt8] = []
+  /// The total size of the CSV so far.
   private var byteCount = 0
   private var isInData = false
   /// The current row. Rows and columns count from 1.
   private var row = 1
+  /// The numbers of the latest `<row>` and of its latest cell; 0 before the first.
   private var lastRow = 0
   private var lastColumn = 0
   /// The column that the CSV record has reached.
@@ -71,6 +76,7 @@ final class SheetReader {
       guard number > lastRow, number <= Self.maxRows else {
         throw TableError(.content, "the sheet is corrupt: row \(number) follows row \(lastRow)")
       }
+      // End the previous record, and add an empty record for each row that the sheet omits.
       text += repeatElement(0x0a, count: number - row)
       row = number
       lastRow = number
@@ -88,6 +94,7 @@ final class SheetReader {
     }
   }
 
+  /// Handles an event inside a `<c>` (cell) element, in which `<v>` is the value and `<f>` is the formula.
   private func readInCell(_ event: XMLScanner.Event) throws(TableError) {
     guard var cell = cell.take() else { return }
     switch event {
@@ -167,6 +174,7 @@ final class SheetReader {
     }
   }
 
+  /// An error that names a cell of the current row, such as `AB12`.
   private func problem(_ column: Int, _ cause: String) -> TableError {
     var letters = [UInt8]()
     var remaining = column

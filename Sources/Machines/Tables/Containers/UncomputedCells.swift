@@ -7,6 +7,7 @@ struct UncomputedCells {
   private var computedColumns: Set<Int> = []
   /// By column, the last row of an uncomputed array formula. Only the first cell of its range has the formula.
   private var arrayEnds: [Int] = []
+  /// The last row that any uncomputed array formula fills; 0 if there is none.
   private var lastArrayRow = 0
 
   static func error(column: String) -> TableError {

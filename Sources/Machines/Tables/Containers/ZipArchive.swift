@@ -4,11 +4,15 @@
 package struct ZipArchive: Sendable {
   package struct Entry: Sendable {
     package let name: String
+    /// The general purpose bit flags. Bit 0 marks an encrypted entry.
     let flags: Int
+    /// The compression method: 0 for stored, 8 for deflate.
     let method: Int
     let crc: UInt32
     let compressedSize: Int
+    /// The decompressed size in bytes.
     package let size: Int
+    /// The offset in the archive of the local header, which precedes the entry's data.
     let headerOffset: Int
   }
 
@@ -60,6 +64,7 @@ package struct ZipArchive: Sendable {
     }
     let header = Record(bytes: bytes, start: entry.headerOffset)
     guard try header.integer(0, 4) == 0x0403_4b50 else { throw Self.corrupt("a local header is missing") }
+    // The data follows the local header's 30 fixed bytes, its file name and its extra field.
     let start = try 30 + header.integer(26, 2) + header.integer(28, 2)
     return ZipEntryReader(entry, data: try header.slice(start, entry.compressedSize))
   }
@@ -68,13 +73,16 @@ package struct ZipArchive: Sendable {
     TableError(.content, "the zip archive is corrupt or incomplete: \(cause)")
   }
 
+  /// Returns the central directory's entry count and offset, as given by the end of central directory record.
   private static func directory(in bytes: [UInt8]) throws(TableError) -> (count: Int, offset: Int) {
-    // A comment of up to 64 KiB follows the end record.
+    // Search backward, because a comment of up to 64 KiB follows the 22-byte end record. The comment's length is at
+    // offset 20.
     let start = stride(from: bytes.count - 22, through: max(0, bytes.count - 22 - 0xffff), by: -1).first {
       bytes[$0] == 0x50 && bytes[$0...].starts(with: [0x50, 0x4b, 5, 6])
         && $0 + 22 + Int(bytes[$0 + 20]) + Int(bytes[$0 + 21]) << 8 <= bytes.count
     }
     guard let start else { throw corrupt("it has no central directory") }
+    // In a zip64 archive, a 20-byte locator precedes the end record and points to the zip64 end record.
     let locator = Record(bytes: bytes, start: start - 20)
     if start >= 20, try locator.integer(0, 4) == 0x0706_4b50 {
       let end = Record(bytes: bytes, start: try locator.integer(8, 8))
@@ -86,6 +94,8 @@ package struct ZipArchive: Sendable {
     return (try end.integer(10, 2), try end.integer(16, 4))
   }
 
+  /// Parses the central directory record at `offset`, and advances `offset` past it. The record has 46 fixed bytes,
+  /// then the name, the extra fields and a comment, whose lengths are at offsets 28, 30 and 32.
   private static func entry(in bytes: [UInt8], at offset: inout Int) throws(TableError) -> Entry {
     let record = Record(bytes: bytes, start: offset)
     guard try record.integer(0, 4) == 0x0201_4b50 else { throw corrupt("a directory entry is missing") }
@@ -96,6 +106,7 @@ package struct ZipArchive: Sendable {
     var values = [try record.integer(24, 4), try record.integer(20, 4), try record.integer(42, 4)]
     var extra = 46 + nameLength
     let end = extra + extraLength
+    // Each extra field begins with a 2-byte id and a 2-byte length. The zip64 field has the id 1.
     while extra + 4 <= end {
       if try record.integer(extra, 2) == 1 {
         var field = extra + 4

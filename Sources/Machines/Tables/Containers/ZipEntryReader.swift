@@ -6,10 +6,12 @@ package final class ZipEntryReader {
   private let entry: ZipArchive.Entry
   /// The input that has not been consumed.
   private var inputs: [ArraySlice<UInt8>]
+  /// The read offset in the first of `inputs`.
   private var offset = 0
   /// The decompressor; nil for a stored (uncompressed) entry.
   private let inflater: GzipReader?
   private var count = 0
+  /// The running CRC-32 of a stored entry's data.
   private var storedCRC: UInt32 = 0
 
   init(_ entry: ZipArchive.Entry, data: ArraySlice<UInt8>) {

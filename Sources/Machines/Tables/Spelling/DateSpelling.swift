@@ -8,7 +8,7 @@ struct DateSpelling {
 
   /// The year, or zero if the text has none.
   private(set) var year = 0
-  /// An ambiguous date is read with its day first.
+  /// The month and the day. An ambiguous date is read with its day first.
   private(set) var month: Int
   private(set) var day: Int
   private(set) var secondOfDay = 0
@@ -46,7 +46,9 @@ struct DateSpelling {
       month = Self.month(named: parts[0])
     case (let first?, let second?):
       let separator = Unicode.Scalar(date[parts[0].endIndex])
+      // Without a year, only a slash makes a date, because `3.4` and `3-4` may be a number and a range.
       guard separator == "/" || year != 0 && (separator == "-" || separator == ".") else { return nil }
+      // A date that begins with its year has the month next, and a date with dots has the day first.
       if !isYearFirst, separator != "." {
         order = first > 12 ? .dayFirst : second > 12 ? .monthFirst : []
         isAmbiguous = order.isEmpty
@@ -69,6 +71,7 @@ struct DateSpelling {
   /// Returns the seconds since midnight, or nil if the text is not a valid time of day.
   static func seconds(_ time: ArraySlice<UInt8>) -> Int? {
     guard time.prefix(3).contains(UInt8(ascii: ":")) else { return nil }
+    // 0 for AM, 1 for PM, and nil for a 24-hour time.
     let half = [" AM", " PM"].firstIndex { time.suffix(3).elementsEqual($0.utf8) }
     let parts = time.dropLast(half == nil ? 0 : 3).split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
     let numbers = parts.compactMap(number)

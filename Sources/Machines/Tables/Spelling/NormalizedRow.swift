@@ -14,8 +14,8 @@ package struct NormalizedRow: Hashable, Sendable {
 
   /// A hash that is equal for all rows that may differ only in formatting; zero if it was not computed.
   package private(set) var key: UInt64 = 0
-  /// Checksums of which number in each date is the day, with ambiguous dates read day first and month first. `key`
-  /// ignores that order.
+  /// `key` ignores which of a date's two numbers is the day. These checksums record it: the first with ambiguous dates
+  /// read day first, and the second with them read month first.
   private var dayFirst: UInt16 = 0
   private var monthFirst: UInt16 = 0
   /// Checksums of the seconds in dates and of the trailing zeros in fractions, both of which `key` ignores.
@@ -75,6 +75,7 @@ package struct NormalizedRow: Hashable, Sendable {
   package mutating func add(_ cell: ArraySlice<UInt8>, seed: UInt64, order: inout DateOrder) {
     var text = cell.allSatisfy { $0 < 0x80 } ? Whitespace.trimmed(cell) : Self.composed(cell)
     guard !text.isEmpty else { return }
+    // The column's weight in the checksums. It is odd, so that it is never zero.
     let weight = UInt16(truncatingIfNeeded: seed) | 1
     let unit = text.suffix(text.last == UInt8(ascii: "%") ? 1 : 0)
     if let number = NumberSpelling(text.dropLast(unit.count)) {
@@ -84,6 +85,7 @@ package struct NormalizedRow: Hashable, Sendable {
     } else if NumberSpelling.isRounded(text) {
       longNumbers = .rounded
     } else if let date = DateSpelling(text) {
+      // Sort the day and the month, so that `key` ignores their order. The leading NUL distinguishes a date from text.
       text = ArraySlice(
         "\0\(date.year) \(min(date.day, date.month)) \(max(date.day, date.month)) \(date.secondOfDay / 60)".utf8)
       seconds &+= weight &* UInt16(date.secondOfDay % 60)

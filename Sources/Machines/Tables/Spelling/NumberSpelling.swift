@@ -4,7 +4,10 @@ package struct NumberSpelling {
   /// Excel saves a number with at least this many digits in scientific notation, as in `1.23457E+11`.
   private static let digitsOfLongNumber = 12
 
+  /// The number as `0`, the integer digits, a point and the significant fraction. For example, `-1,234.50` is
+  /// `-01234.5`.
   let canonical: [UInt8]
+  /// Whether the number has so many digits that Excel would save it in scientific notation.
   let isLong: Bool
   package let hasFraction: Bool
   /// The number of zeros after the fraction's last nonzero digit. They distinguish `1.10` from `1.1` in a version, but
@@ -41,6 +44,7 @@ package struct NumberSpelling {
 
   /// Whether the text is a long number that a spreadsheet saved in scientific notation, losing its last digits.
   static func isRounded(_ text: ArraySlice<UInt8>) -> Bool {
+    // The text must end in `E+` and a two-digit exponent. A number of 12 digits has the exponent 11.
     text.dropLast(2).suffix(2).elementsEqual("E+".utf8) && NumberSpelling(text.dropLast(4)) != nil
       && Int(String(decoding: text.suffix(2), as: UTF8.self)) ?? 0 >= digitsOfLongNumber - 1
   }
