@@ -9,7 +9,7 @@ struct DataDirectory {
     var durable = 0
   }
 
-  /// The epoch and fencing token of the last process that owned the journal.
+  /// The epoch (generation number) and fencing token of the last process that owned the journal.
   var term: JournalTerm?
   var logs: [LogID: Log] = [:]
 
@@ -18,6 +18,7 @@ struct DataDirectory {
     logs.keys.filter { $0.kind == .tasks && logs[LogID($0.owner, .ended)]?.bytes.isEmpty ?? true }.map(\.owner).sorted()
   }
 
+  /// Discards all bytes that were not synced to disk.
   mutating func losePower() {
     logs = logs.mapValues { Log(bytes: Array($0.bytes.prefix($0.durable)), durable: $0.durable) }
   }

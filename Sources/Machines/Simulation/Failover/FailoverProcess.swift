@@ -5,8 +5,8 @@ import Messages
 /// One coordinator process in the failover simulation: the production state machines, and the data directory that it
 /// has opened.
 ///
-/// The `Fence` machine keeps two processes from using the same nodes. It claims each node with an epoch (generation
-/// number), and puts batches in doubt (pauses them) if another process may have run their tasks.
+/// The `Fence` machine keeps two processes from using the same nodes. It claims (takes control of) each node with an
+/// epoch (generation number), and pauses batches if another process may have run their tasks.
 final class FailoverProcess {
   enum Event {
     case fence(Fence.Input)
@@ -14,14 +14,18 @@ final class FailoverProcess {
     case journal(JournalMachine.Input)
     /// An event on the HTTP request that streams a shard's results. `exchange` is that request's number.
     case shardEvent(ShardID, exchange: Int, ShardEvent)
+    /// A disk sync has completed, which makes the first `bytes` of a log durable.
     case synced(JournalMachine.Commit, bytes: Int)
+    /// The process's epoch and fencing token have been saved to disk.
     case termStored(JournalTerm)
     /// The periodic timer on which the process polls the nodes.
     case tick
   }
 
   struct Batch {
+    /// The number of tasks.
     let total: Int
+    /// Set if the fence has paused the batch. Contains the cause and the operator's decision.
     var doubt: BatchDoubt?
     /// Whether the batch was recovered from the journal, rather than submitted to this process.
     let isInherited: Bool
@@ -51,6 +55,7 @@ final class FailoverProcess {
   var isAlive = true
   /// Events that arrived while the process was frozen. Nil unless it is frozen.
   var backlog: [Event]?
+  /// Events that were raised while another event was being handled.
   var inbox: [Event] = []
   /// Whether `inbox` is being drained. Prevents reentrant event handling.
   var isRunning = false
@@ -72,6 +77,7 @@ final class FailoverProcess {
 
   var name: String { "c\(number)" }
 
+  /// The name, epoch and token with which the process identifies itself to nodes.
   var sender: ShardSender {
     epochOverride.map { ShardSender(name: fence.sender.name, epoch: $0, token: fence.sender.token) } ?? fence.sender
   }

@@ -38,7 +38,9 @@ package struct FailoverStatistics: Sendable, Equatable {
   package var tasks = 0
   /// The number of requests that the simulated target host received.
   package var arrivals = 0
+  /// The number of coordinator processes that were started.
   package var processes = 0
+  /// The number of processes that found that a successor had replaced them.
   package var deposed = 0
   /// The number of processes that detected a twin.
   package var twins = 0

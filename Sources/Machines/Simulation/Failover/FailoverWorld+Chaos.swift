@@ -12,12 +12,16 @@ extension FailoverWorld {
   enum Step {
     /// Checks whether one coordinator has claimed all nodes, and repeats until the deadline.
     case settle(deadline: Instant)
+    /// Kills and restarts the primary, and then does so `timesLeft` more times.
     case restart(timesLeft: Int)
     case restartNode
+    /// Suspends the primary, as a stalled VM would be, and starts a successor.
     case freeze
+    /// Resumes the frozen process with this number.
     case thaw(Int)
     /// Decides which of two coordinator processes keeps running, and stops the other.
     case choose(Int, Int)
+    /// Takes a backup. It later replaces the primary's data if `isRestored` is true, and is only tested if not.
     case backUp(isRestored: Bool)
     /// Starts a trial process on a backup while the primary keeps running.
     case tryBackup(DataDirectory)
@@ -62,14 +66,18 @@ extension FailoverWorld {
     heap.plan(.step(.settle(deadline: now + Self.settleTimeout)), at: now + .milliseconds(500))
   }
 
+  /// Acts as the operator until the primary controls all nodes. Then begins the next episode, or ends the run once all
+  /// batches have finished.
   private mutating func settle(by deadline: Instant) {
     let process = processes[primary]
     resumeDoubted(on: process)
+    // A process with outdated data claims no node until an operator orders it to take over.
     if case .stale = process.fence.standing, process.batches.isEmpty {
       deliver(.fence(.takeOver(reusesItems: false)), to: process)
       submit(to: process)
     }
     let token = process.sender.token
+    // "c" is the identity that all coordinator processes share.
     let isInCharge = process.admitted.count == nodes.count && nodes.allSatisfy { $0.claims["c"]?.token == token }
     if isInCharge, episodesLeft > 0 { return beginEpisode() }
     if isInCharge, process.batches.isEmpty { return isOver = true }
@@ -90,6 +98,7 @@ extension FailoverWorld {
     heap.plan(.step(steps.randomElement(using: &generator)!), at: time(upTo: 2_000))
   }
 
+  /// Submits a batch of random size, in which about 80% of the tasks are non-repeatable (unsafe to run twice).
   private mutating func submit(to process: FailoverProcess) {
     let id = UUIDv7(at: wallClock, using: &generator)
     var log = TaskLog(id)
@@ -141,6 +150,7 @@ extension FailoverWorld {
   /// the nodes.
   private mutating func freeze() {
     let first = processes[primary]
+    // A successor that is elected through a shared database locks the frozen process out of that database.
     let isElected = generator.happens(0.25)
     trace.line(now, "-- \(first.name) freezes, and a successor starts from \(isElected ? "a database" : "a snapshot")")
     first.backlog = []

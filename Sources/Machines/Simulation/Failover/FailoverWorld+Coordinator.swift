@@ -4,15 +4,22 @@ import Messages
 
 /// Runs a simulated coordinator process: passes events to its production state machines and performs their effects.
 ///
-/// The `Fence` machine keeps two processes from using the same nodes. It claims each node with the process's term (an
-/// epoch and a token). It puts inherited batches in doubt (pauses them) if the data is stale or a twin (another live
-/// process on a copy of the data) exists. A process is deposed when a successor replaces it.
+/// The `Fence` machine keeps two processes from using the same nodes. It claims (takes control of) each node with the
+/// process's term, which is an epoch and a fencing token. A process is deposed when a successor replaces it.
+///
+/// The fence raises a doubt if the process's data is stale, or if a twin (another live process on a copy of the data)
+/// exists. The batches recovered from that data are then paused.
 extension FailoverWorld {
   /// Tags the journal requests that pause a batch, whose acknowledgments the fence waits for.
   private static let pause = JournalMachine.Request(1)
+  /// Tags all other journal requests, whose acknowledgments are ignored.
   static let otherRequest = JournalMachine.Request(0)
 
   /// Starts a coordinator process on a copy of `directory`. Its wall clock may be skewed by up to an hour.
+  ///
+  /// - Parameters:
+  ///   - isElected: whether the process was elected through a database, which keeps other processes from writing.
+  ///   - mayBeCopy: whether that database may be a copy of one that other coordinators still use.
   @discardableResult
   mutating func start(on directory: DataDirectory, isElected: Bool = false, mayBeCopy: Bool = false) -> FailoverProcess
   {
@@ -24,6 +31,7 @@ extension FailoverWorld {
       token: generator.next())
     if mayBeCopy { term.mayBeCopy = true }
     data.term = term
+    // Set after saving the term, because this flag is never stored.
     term.isElected = isElected
     let found = data.unfinished.compactMap { id in data.recover(id).map { (id: id, recovery: $0) } }
     let lengths = found.map { ($0.id, data.logs[LogID($0.id, .results)]?.durable ?? 0) }
@@ -81,6 +89,7 @@ extension FailoverWorld {
       process.journal.handle(input, at: wallClock, into: &effects)
       for effect in effects { perform(effect, process) }
     case .shardEvent(let shard, let exchange, let news):
+      // Ignore events of a request that has since been aborted or replaced.
       if process.exchanges[shard] == exchange { handle(.dispatch(.shardEvent(shard, news)), process) }
     case .synced(let commit, let bytes):
       guard !process.hasLostDatabase else { return }
@@ -95,6 +104,7 @@ extension FailoverWorld {
     }
   }
 
+  /// Polls the nodes that the fence has admitted for dispatch, and reports the others to the fence as discovered.
   private mutating func tick(_ process: FailoverProcess) {
     guard !process.fence.standing.isDeposed else { return }
     plan(.tick, process, at: now + .seconds(1))
@@ -175,6 +185,7 @@ extension FailoverWorld {
     }
   }
 
+  /// Numbers a new request for the shard's results, which replaces any earlier request.
   private func open(_ shard: Shard, _ process: FailoverProcess) -> FailoverNode.Exchange {
     process.lastExchange += 1
     process.exchanges[shard.id] = process.lastExchange

@@ -7,9 +7,11 @@ import Messages
 struct FailoverNode {
   /// An HTTP request on which a coordinator process reads a shard's results.
   struct Exchange {
+    /// The number of the coordinator process.
     let process: Int
     let sender: ShardSender
     let shard: ShardID
+    /// The request's number within that process.
     let number: Int
   }
 
@@ -18,10 +20,16 @@ struct FailoverNode {
     /// Reads the claim record. With `probes`, the node also checks whether the claim's holder is alive.
     case inspect(Int, probes: Bool)
     case claim(Int, ClaimRequest)
+    /// Asks for the node's status report.
     case poll(ShardSender)
+    /// Lists the shards that the node stores.
     case list(Int)
+    /// Submits a shard. `durableBytes` is the durable length of the batch's results log. The node remembers it, so that
+    /// a later process can detect that its own data is stale.
     case post(Shard, UUIDv7, Exchange, durableBytes: Int)
+    /// Reopens a shard's result stream, skipping the first `after` results.
     case attach(UUIDv7, Exchange, after: Int)
+    /// Lets the node discard a shard.
     case forget(UUIDv7, ShardSender)
   }
 
@@ -66,9 +74,11 @@ extension FailoverWorld {
     respond(.shardEvent(exchange.shard, exchange: exchange.number, news), to: processes[exchange.process], from: node)
   }
 
+  /// Handles a request. `life` is the node's restart count when the request was sent.
   mutating func serve(_ request: FailoverNode.Request, of process: FailoverProcess, on node: Int, _ life: Int) {
     let name = nodes[node].name
     if case .inspect(let number, let probes) = request { return inspect(node, number, probes: probes, for: process) }
+    // A trial process only tests a backup, so it may read from nodes but must not change their state.
     if process.isTrial { fail("trial", "\(process.name) disturbs \(name) beside a healthy coordinator") }
     switch request {
     case .inspect: break
@@ -129,6 +139,8 @@ extension FailoverWorld {
     return false
   }
 
+  /// Returns whether the node serves a shard request. If the node has restarted since the request was sent, or obeys a
+  /// newer process, ends the request with an error.
   private mutating func admits(_ exchange: FailoverNode.Exchange, _ node: Int, _ life: Int) -> Bool {
     guard nodes[node].life == life else {
       emit(.ended(.broken(reason: "reset", isRefused: false)), on: exchange, from: node)
@@ -142,6 +154,7 @@ extension FailoverWorld {
   // MARK: Shards
 
   private mutating func run(_ shard: Shard, _ id: UUIDv7, _ exchange: FailoverNode.Exchange, on node: Int) {
+    // A shard names the node process that it is meant for by its history ID. A restarted node refuses it.
     if let history = shard.history, history != nodes[node].history.id {
       let refusal = ShardRequestOutcome.refused(
         status: 409, reason: "another process", retryAfter: nil, historySpan: nil)
@@ -160,6 +173,7 @@ extension FailoverWorld {
 
   private mutating func attach(_ id: UUIDv7, _ exchange: FailoverNode.Exchange, after count: Int, on node: Int) {
     guard let stored = nodes[node].shards[id] else {
+      // The proof, if there is one, shows that this process never accepted the shard.
       let proof = nodes[node].history.proof(ofMissing: id)
       let response = ShardRequestOutcome.refused(
         status: 404, reason: "gone", retryAfter: nil, historySpan: nil, neverAcceptedBy: proof)

@@ -6,6 +6,7 @@ import Messages
 /// tasks' requests. Checks that no non-repeatable task reaches the host twice.
 struct FailoverWorld {
   indirect enum Event {
+    /// An event for the coordinator process with this index.
     case coordinator(Int, FailoverProcess.Event)
     /// A request from coordinator process `from` reaches a node. `life` is the node's restart count when the request
     /// was sent.
@@ -23,6 +24,7 @@ struct FailoverWorld {
   }
 
   let seed: UInt64
+  /// The bug that a test has injected, if any.
   let fault: PlantedFailoverFault?
   var generator: SplitMix64
   var heap = EventHeap<Event>()
@@ -86,5 +88,6 @@ struct FailoverWorld {
   /// Returns a random time between now and `milliseconds` from now.
   mutating func time(upTo milliseconds: Int) -> Instant { now + generator.jitter(upTo: .milliseconds(milliseconds)) }
 
+  /// The simulated wall-clock time, which starts at an arbitrary date in 2027.
   var wallClock: Timestamp { Timestamp(milliseconds: 1_800_000_000_000 + now.nanoseconds / 1_000_000) }
 }

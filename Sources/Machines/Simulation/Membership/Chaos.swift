@@ -15,6 +15,7 @@ private struct Chaos {
   private var generator: SplitMix64
   private let members: Int
   private var steps: [Scenario.Step] = []
+  /// The time of the next step. The initial delay lets the members join first.
   private var time = Duration.seconds(8)
   /// When the last fault is repaired.
   private var calmAt = Duration.zero
@@ -26,6 +27,8 @@ private struct Chaos {
   private static let maxGapMilliseconds: Int64 = 16_000
 
   init(seed: UInt64, members: Int) {
+    // The constant is "chaos" in ASCII. It makes this random sequence differ from the simulation's, which has the same
+    // seed.
     generator = SplitMix64(seed: seed ^ 0x6368_616f_73)
     self.members = members
     isLocal = Bool.random(using: &generator)
@@ -47,6 +50,7 @@ private struct Chaos {
     }
     time = max(time, calmAt)
     for calm in ["loss 0%", "reorder 0%", "duplicates 0%"] { add(calm) }
+    // Sort by time, keeping simultaneous steps in the order in which they were added.
     steps = steps.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map(\.element)
     let profile = isLocal ? Swim.Configuration.local : .lan
     return Scenario(
@@ -80,8 +84,8 @@ private struct Chaos {
     case 4: add("cut \(member) \(other)", then: "mend \(member) \(other)", after: duration)
     case 5: add("mute \(member) \(other)", then: "unmute \(member) \(other)", after: duration)
     case 6: add("crash half", then: "restart rest", after: duration)
-    // The seed members (0 to 2) keep their addresses. If they moved, a member that was down at the time could not
-    // rejoin.
+    // Members 0 to 2 keep their addresses, because all members join through them. If they moved, a member that was down
+    // at the time could not rejoin.
     case 7 where member > 2: add("crash \(member)", then: "restart \(member) elsewhere", after: duration)
     default: add("meta \(member) m\(steps.count)")
     }

@@ -28,6 +28,7 @@ package struct MembershipStatistics: Sendable, Equatable {
     package let median: Duration
     package let last: Duration
 
+    /// Returns nil if no member noticed the event.
     init?(_ times: [Duration]) {
       let sorted = times.sorted()
       guard let first = sorted.first, let last = sorted.last else { return nil }

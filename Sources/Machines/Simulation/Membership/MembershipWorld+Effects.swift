@@ -24,7 +24,7 @@ extension MembershipWorld {
     case .left:
       nodes[number].condition = .left
       trace.line(now, "\(nodes[number].name) is gone")
-      // The member no longer relays probes, which may change which members can legitimately be declared dead.
+      // A member that has left relays no probes, which may change which members can legitimately be declared dead.
       reviewExcuses()
     }
   }
@@ -39,6 +39,7 @@ extension MembershipWorld {
   // MARK: - Datagrams
 
   private mutating func send(_ messages: [Message], from: Int, to address: Swim.Address) {
+    // The injected bug `chatter` makes member 1 send each datagram 40 times.
     for _ in 0..<(fault == .chatter && from == 1 ? 40 : 1) { sendOnce(messages, from: from, to: address) }
   }
 
@@ -121,6 +122,7 @@ extension MembershipWorld {
     }
   }
 
+  /// The key of an exchange in the set of canceled exchanges.
   private func key(_ number: Int, _ life: Int, _ exchange: Swim.OutgoingExchange) -> [UInt64] {
     [UInt64(number), UInt64(life), exchange.number]
   }

@@ -10,6 +10,7 @@ extension MembershipWorld {
   /// The maximum duration of a suspicion, plus a margin for it to start and to be gossiped.
   var grace: Duration {
     let profile = scenario.profile
+    // The suspicion timeout grows with the logarithm of the cluster size, once there are more than 10 members.
     let scale = nodes.count > 10 ? 2 : 1
     return profile.probeInterval * (profile.suspicionMultiplier * profile.suspicionMaxTimeoutMultiplier * scale + 5)
   }

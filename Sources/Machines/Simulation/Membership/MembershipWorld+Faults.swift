@@ -13,14 +13,17 @@ extension MembershipWorld {
     nodes[number].life += 1
     nodes[number].wakeAt = nil
     nodes[number].backlog = []
+    // In a warm scenario, the first process keeps the machine that was preloaded with all members.
     if !scenario.isWarm || nodes[number].life > 1 {
       nodes[number].machine = machine(number, at: nodes[number].address, meta: nodes[number].meta)
       nodes[number].clock = VirtualClock(startedAt: now, keeping: nodes[number].clock)
     }
     feed(.start, to: number)
+    // All members join through the first three.
     feed(.join((0..<min(3, nodes.count)).map { VirtualNode.address($0) }), to: number)
   }
 
+  /// - Parameter withOthers: whether other members crash at the same time, which allows a later detection deadline.
   mutating func crash(_ number: Int, withOthers: Bool = false) {
     guard nodes[number].isUp else { return }
     nodes[number].condition = .crashed
@@ -29,6 +32,7 @@ extension MembershipWorld {
     recorder.crashed(number, nodes[number].life, at: now)
   }
 
+  /// Starts a member that is down, at a new address if `elsewhere` is true.
   mutating func restart(_ number: Int, elsewhere: Bool = false) {
     guard !nodes[number].isUp else { return }
     if elsewhere, nodes[number].moves < VirtualNode.maxMoves { nodes[number].moves += 1 }
@@ -77,6 +81,8 @@ extension MembershipWorld {
     heap.plan(.checkGone(number, life: nodes[number].life, .late), at: now + bound + grace)
   }
 
+  /// Checks that all members have noticed a crash or leave. Postpones an early check if another fault has occurred
+  /// since.
   mutating func checkGone(_ number: Int, _ deadline: CheckDeadline) {
     if case .early(let count, _) = deadline, count != disturbances { return planLateCheck(number) }
     let hasLeft = if case .early(_, isLeave: true) = deadline { true } else { false }
@@ -121,6 +127,7 @@ extension MembershipWorld {
   /// suspicion.
   private static let runDurations: [Duration] = [1, 4, 16, 64, 256, 1024].map { .milliseconds($0) }
 
+  /// Starts pausing a random share of the members repeatedly, never member 0. A share of 0 stops the pauses.
   mutating func startRepeatedPauses(_ pausing: Scenario.Pausing) {
     pausingRound += 1
     self.pausing = pausing.share > 0 ? pausing : nil

@@ -74,11 +74,13 @@ extension MembershipWorld {
     case .dead(let subject, let incarnation, let from):
       message = .dead(SuspectOrDead(incarnation: incarnation, node: name(subject), from: name(from)))
     }
+    // The sender's address belongs to no member.
     feed(.datagram([message], from: VirtualNode.address(nodes.count)), to: number)
   }
 
   // MARK: - Expectations
 
+  /// Checks that `observer`, or every running member if it is nil, sees `subject` in the given state.
   private mutating func expect(
     _ observer: Scenario.MemberReference?, _ subject: Int, _ state: Scenario.ExpectedState, _ text: String
   ) {
@@ -97,6 +99,7 @@ extension MembershipWorld {
   /// Writes the member's view of the cluster to the scenario's recorded output.
   private mutating func show(_ number: Int) {
     let node = nodes[number]
+    // The first entry is the member itself.
     let members = node.machine.members(at: node.clock.shown(at: now)).dropFirst()
       .sorted { VirtualNode.number(of: $0.name)! < VirtualNode.number(of: $1.name)! }
     let views = members.map { member in

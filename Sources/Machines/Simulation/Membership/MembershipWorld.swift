@@ -42,6 +42,7 @@ struct MembershipWorld {
 
   let seed: UInt64
   let scenario: Scenario
+  /// The bug that a test has injected, if any.
   let fault: PlantedFault?
   var generator: SplitMix64
   var network: VirtualNetwork
@@ -53,6 +54,7 @@ struct MembershipWorld {
   var letters: [Character: Int] = [:]
   /// The member numbers, in the order in which they are assigned to letters.
   var drawable: [Int]
+  /// The settings of the repeated pauses that are in effect, if any.
   var pausing: Scenario.Pausing?
   /// The number of `pausing` steps so far. Each replaces the previous one.
   var pausingRound = 0
@@ -61,6 +63,7 @@ struct MembershipWorld {
 
   /// The openers of the streams that await a response, by incoming exchange number.
   var openers: [UInt64: Opener] = [:]
+  /// The last number that was assigned to an incoming exchange.
   var lastIncoming: UInt64 = 0
   /// The canceled exchanges, each as member number, life and exchange number.
   var abandoned: Set<[UInt64]> = []
@@ -71,6 +74,7 @@ struct MembershipWorld {
   var snapshot: Swim?
   /// The number of trace lines before the first failure.
   private var firstFailure: Int?
+  /// A buffer that `feed` reuses, to avoid allocations.
   private var effects: [Swim.Effect] = []
 
   /// The members whose events are collected in `listenerEvents`. Used by the batch simulation, which embeds this world
@@ -94,6 +98,7 @@ struct MembershipWorld {
       let machine = machine(number, at: VirtualNode.address(number), meta: [])
       nodes.append(VirtualNode(number: number, machine: machine))
     }
+    // In a warm scenario, all members know each other from the start instead of joining.
     if scenario.isWarm {
       let everybody = nodes.map(\.machine.me)
       for index in nodes.indices { nodes[index].machine.preload(everybody) }
@@ -129,6 +134,7 @@ struct MembershipWorld {
     switch event {
     case .start(let number): start(number)
     case .wake(let number, let life):
+      // Skip a timer that has been rescheduled. A paused member's timer fires when the member resumes.
       guard nodes[number].life == life, nodes[number].wakeAt == now, nodes[number].condition == .running else { return }
       nodes[number].wakeAt = nil
       feed(.wake, to: number)
@@ -168,11 +174,13 @@ struct MembershipWorld {
     nodes[number].backlog.append(input)
   }
 
+  /// Counts an input from the network for the load checker, and passes it to the member's state machine.
   mutating func arrive(_ input: Swim.Input, at number: Int) {
     if case .datagram(let messages, _) = input { checkers.load.received(messages, number) }
     feed(input, to: number)
   }
 
+  /// Passes an input to a member's state machine, and performs the effects.
   mutating func feed(_ input: Swim.Input, to number: Int) {
     var effects = effects
     self.effects = []

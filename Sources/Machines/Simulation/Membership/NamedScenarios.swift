@@ -19,6 +19,8 @@ extension Scenario {
     }
   }
 
+  /// In these scripts, `a` and `b` are members that the seed chooses, `at` schedules an action, `by` asserts a state,
+  /// and `until` ends the run.
   private static let texts: [(name: String, text: String)] = [
     ("calm", "until 40s"),
     ("loss", "profile lan\nloss 5%\nlatency 1ms 40ms\nduplicates 2%\nat 110s loss 0%\nuntil 120s"),

@@ -13,6 +13,7 @@ package struct Report: SimulationReport {
   package let digest: UInt64
   package let statistics: MembershipStatistics
 
+  /// A shell command that reproduces the run. A scenario that was given as text is first written to a file.
   package var repeatCommand: String {
     let (before, name) =
       switch scenario.origin {

@@ -13,6 +13,7 @@ package struct Scenario: Sendable {
   package enum Action: Sendable {
     case crash(MemberReference)
     case crashHalf
+    /// Restarts a member, at a new address if `elsewhere` is true.
     case restart(MemberReference, elsewhere: Bool)
     /// Restarts all members that are down.
     case restartAllDown
@@ -20,11 +21,14 @@ package struct Scenario: Sendable {
     case pause(MemberReference)
     case resume(MemberReference)
     case pausing(Pausing)
+    /// Sets the member's metadata.
     case meta(MemberReference, String)
+    /// The probability that a packet is lost. The next two cases are probabilities too.
     case loss(Double)
     case duplicates(Double)
     case reorder(Double)
     case latency(ClosedRange<Duration>)
+    /// The maximum clock drift, as a fraction.
     case drift(Double)
     /// Drops all packets from the first member to the second.
     case cut(MemberReference, MemberReference)
@@ -33,6 +37,7 @@ package struct Scenario: Sendable {
     /// Drops datagrams from the first member to the second if the flag is true, and stops dropping them if it is false.
     case mute(MemberReference, MemberReference, Bool)
     case partition(PartitionSide)
+    /// Ends the partition.
     case heal
     /// Delivers a forged gossip message to the member.
     case inject(MemberReference, Rumor)
@@ -51,6 +56,7 @@ package struct Scenario: Sendable {
     case letter(Character)
   }
 
+  /// The members that a partition separates from all others.
   package enum PartitionSide: Sendable {
     case half
     case members([MemberReference])
@@ -86,6 +92,7 @@ package struct Scenario: Sendable {
   package enum Late: Sendable, Hashable {
     case noMembers
     case half
+    /// All members except the given number of lowest-numbered ones.
     case allBut(Int)
   }
 
@@ -99,6 +106,7 @@ package struct Scenario: Sendable {
 
   package var name: String
   package var origin = Origin.builtIn
+  /// The protocol's timing configuration.
   package var profile: Swim.Configuration
   package var steps: [Step]
   package var end: Duration

@@ -23,6 +23,7 @@ extension Scenario {
     case (_, 5...) where words[1] == "hears":
       guard let member = reference(words[0]), let rumor = rumor(Array(words.dropFirst(2))) else { return nil }
       return .inject(member, rumor)
+    // All remaining actions are either cluster-wide conditions or have only members as arguments.
     default: return condition(words) ?? memberAction(words)
     }
   }
@@ -48,6 +49,7 @@ extension Scenario {
     }
   }
 
+  /// Parses an assertion: `all see 3 dead` or `1 sees 3 dead`.
   private static func expectation(_ words: [String]) -> Action? {
     guard let subject = reference(words[2]), let state = states[words[3]] else { return nil }
     if words[0] == "all" { return .expect(observer: nil, subject: subject, state) }
@@ -83,6 +85,7 @@ extension Scenario {
     }
   }
 
+  /// Parses the two durations that follow the first word, as in `latency 1ms 20ms`.
   static func range(_ words: [String]) -> ClosedRange<Duration>? {
     guard let least = duration(words[1]), let most = duration(words[2]), least <= most else { return nil }
     return least...most
@@ -94,11 +97,13 @@ extension Scenario {
     return .letter(letter)
   }
 
+  /// Parses `5%` as 0.05.
   static func percentage(_ word: String) -> Double? {
     guard word.last == "%", let number = Double(word.dropLast()), 0...100 ~= number else { return nil }
     return number / 100
   }
 
+  /// Parses a duration such as `20ms` or `1.5s`.
   static func duration(_ word: String) -> Duration? {
     let number = word.hasSuffix("ms") ? Double(word.dropLast(2)) : word.last == "s" ? Double(word.dropLast()) : nil
     guard let number, 0...1e6 ~= number else { return nil }

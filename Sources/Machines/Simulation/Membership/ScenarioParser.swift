@@ -17,6 +17,7 @@ extension Scenario {
       }
     }
     guard end > .zero else { throw ScenarioError(line: line, reason: "`until` with a time is missing") }
+    // Sort by time, keeping simultaneous steps in the order of their lines.
     steps = steps.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map(\.element)
   }
 
@@ -33,6 +34,7 @@ extension Scenario {
       steps.append(Step(time: time, action: action, text: words.dropFirst(2).joined(separator: " ")))
     case (let word, _) where Self.settingKeywords.contains(word): return applySetting(words)
     default:
+      // A condition without a time, such as `loss 5%`, applies from the start.
       guard let action = Self.condition(words) else { return false }
       steps.append(Step(time: .zero, action: action, text: words.joined(separator: " ")))
     }

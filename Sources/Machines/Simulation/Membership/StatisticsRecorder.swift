@@ -14,13 +14,16 @@ struct StatisticsRecorder {
   /// A crash or metadata change, and how long each other member took to notice it.
   private struct TrackedChange {
     let node: Int
+    /// The life that crashed. Unused (0) for a metadata change.
     let life: Int
+    /// The new metadata. Unused (empty) for a crash.
     let meta: [UInt8]
     let began: Instant
     var noticed: [Duration] = []
   }
 
   private var begin = Instant.zero
+  /// Each member's traffic since `begin`. In contrast, `datagrams` and `bytes` cover the entire run.
   private var sent: [Sent]
   private(set) var datagrams = 0
   private(set) var bytes = 0
@@ -78,6 +81,7 @@ struct StatisticsRecorder {
 
   func statistics(at now: Instant, _ nodes: [VirtualNode], crashChecks: Int) -> MembershipStatistics {
     let seconds = (now - begin).inSeconds
+    // The lower bound prevents a division by zero.
     let memberSeconds = max(seconds * Double(nodes.count { $0.isUp }), 1e-9)
     func rate(_ part: (Sent) -> Int) -> Double { Double(sent.reduce(0) { $0 + part($1) }) / memberSeconds }
     let busiest = Double(sent.map(\.datagrams).max() ?? 0) / max(seconds, 1e-9)

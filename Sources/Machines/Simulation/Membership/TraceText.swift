@@ -13,6 +13,7 @@ extension Trace {
     note(time, "m\(from) > m\(to): \(messages.map(\.summary).joined(separator: ", "))")
   }
 
+  /// Records a summary of a message on a TCP stream, if the scenario records packets.
   mutating func stream(_ time: Instant, _ from: Int, _ to: Int, _ message: StreamMessage) {
     guard recorded == .packets else { return }
     note(time, "m\(from) => m\(to): \(message.summary)")

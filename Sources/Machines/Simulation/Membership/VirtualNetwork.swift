@@ -30,6 +30,7 @@ struct VirtualNetwork {
 
   init(members: Int) { sides = Array(repeating: false, count: members) }
 
+  /// Whether packets can travel in this direction, ignoring random loss and links that drop only datagrams.
   func passes(from: Int, to: Int) -> Bool {
     sides[from] == sides[to] && (cuts.isEmpty || !cuts.contains(Link(from: from, to: to)))
   }
@@ -46,6 +47,7 @@ struct VirtualNetwork {
     return sameSide(one, other) && links.allSatisfy { !cuts.contains($0) && !muted.contains($0) }
   }
 
+  /// Whether the network has no faults that can delay failure detection. Duplicates do not count.
   var isClean: Bool {
     loss == 0 && reordered == 0 && cuts.isEmpty && muted.isEmpty && !isPartitioned
   }

@@ -20,6 +20,7 @@ struct VirtualNode {
   var condition = Condition.waiting
   /// Incremented on each start, so that pending events of an earlier process can be dropped.
   var life = 0
+  /// When the state machine's timer fires, in the simulation's true time rather than on `clock`.
   var wakeAt: Instant?
   /// Unread inputs that have accumulated because the member was paused.
   var backlog: [Swim.Input] = []
@@ -59,6 +60,7 @@ struct VirtualNode {
   private static let block = 2_000_000
   /// The address of member 0, which is 10.0.0.1.
   private static let first = 0x0a00_0001
+  /// The limit on `moves`, which keeps addresses within 32 bits.
   static let maxMoves = 1000
 
   static func address(_ number: Int, moves: Int = 0) -> Swim.Address {

@@ -5,6 +5,10 @@ import Messages
 /// Runs the coordinator's work in the scaling benchmark, charges its real CPU time to the virtual clock, and performs
 /// the scheduler's effects on the simulated nodes.
 extension DispatchScaling {
+  /// Passes an input to the scheduler. The CPU time advances `busyUntil` (when the event loop is free again) and
+  /// `writtenUntil` (when the thread that writes results is free again).
+  ///
+  /// - Parameter isReport: whether the input is a node's load report, whose CPU time is counted separately.
   mutating func feed(_ input: Scheduler.Input, at now: Instant, isReport: Bool = false) {
     var effects: [Scheduler.Effect] = []
     let before = cpuTime()
@@ -41,6 +45,7 @@ extension DispatchScaling {
         line: line[...]
       ).write(into: &results)
     }
+    // The records are never read, so discard them every 64 KiB.
     if results.bytes.count > 1 << 16 { results.bytes.removeAll(keepingCapacity: true) }
   }
 
@@ -54,11 +59,13 @@ extension DispatchScaling {
       wakeAt = time
       heap.plan(.wake(time), at: time)
     case .batchEnded(let id, _):
+      // A probe is a single-task batch that measures latency.
       if let began = probes.removeValue(forKey: id) { noteProbe(began, endedAt: writtenUntil) }
     default: break
     }
   }
 
+  /// The result of every task: a JSON string of 100 bytes.
   private static let value = Array("\"\(String(repeating: "x", count: 98))\"".utf8)[...]
 
   /// Simulates the node: it runs the shard's tasks after its queued tasks, and streams each result when it is ready.

@@ -20,6 +20,7 @@ package struct DispatchScaling {
   static let work = Duration.milliseconds(1)
   /// The one-way latency between the coordinator and a node.
   static let latency = Duration.microseconds(250)
+  /// The number of concurrent tasks that each node advertises.
   static let capacity = 10_000
   static let probeInterval = Duration.milliseconds(20)
   /// How far the writing of results may lag before the coordinator's event loop waits for it.
@@ -47,6 +48,7 @@ package struct DispatchScaling {
   struct Node {
     let name: String
     let work: Duration
+    /// When the node will have finished its queued tasks.
     var freeAt = Instant.zero
     /// The number of tasks sent to the node whose results the coordinator has not read.
     var held = 0
@@ -59,16 +61,20 @@ package struct DispatchScaling {
   var generator = SplitMix64(seed: 1)
   var heap = EventHeap<Event>()
   var nodes: [Node] = []
+  /// The indexes in `nodes`, by node name.
   var numbers: [String: Int] = [:]
   var exchanges: [ShardID: Exchange] = [:]
   /// The coordinator's event loop is busy until this time.
   var busyUntil = Instant.zero
   /// The thread that writes results is busy until this time.
   var writtenUntil = Instant.zero
+  /// When the scheduler's timer is due. Other `wake` events are outdated.
   var wakeAt: Instant?
   /// The submission times of the unfinished probes.
   var probes: [UUIDv7: Instant] = [:]
+  /// The encoded journal records, which are produced only for their CPU cost.
   var results = RecordWriter()
+  /// The sequence number of the last result.
   var seq = 0
   var isMeasuring = false
   var statistics: ScalingStatistics
@@ -151,6 +157,7 @@ package struct DispatchScaling {
         name: nodes[number].name, capacity: Self.capacity, load: nodes[number].held, coordinators: 1,
         taskTypes: ["echo"])
       feed(.node(report), at: now, isReport: true)
+    // The batch has 1.5 times as many tasks as the nodes can finish during the run.
     case .submitLargeBatch: submit(count: nodes.count * Int((Self.duration / Self.work) * 1.5), at: now)
     case .probe:
       heap.plan(event, at: now + Self.probeInterval)

@@ -8,6 +8,7 @@ import Clockwork
 struct EventHeap<Event> {
   private struct Entry {
     let time: Instant
+    /// The insertion number, which breaks ties between equal times.
     let order: UInt64
     let event: Event
   }
@@ -17,6 +18,7 @@ struct EventHeap<Event> {
 
   var nextTime: Instant? { heap.first?.time }
 
+  /// Schedules an event.
   mutating func plan(_ event: Event, at time: Instant) {
     orders += 1
     heap.append(Entry(time: time, order: orders, event: event))

@@ -21,6 +21,7 @@ package protocol SimulationReport: Sendable {
   var repeatCommand: String { get }
 }
 
+/// The number of trace lines that a report shows before and after the first failure.
 private let linesBefore = 50
 private let linesAfter = 10
 private let maxFailuresShown = 40

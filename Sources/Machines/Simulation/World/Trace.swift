@@ -6,6 +6,7 @@ struct Trace {
   /// Whether `line` has any effect. False for runs with thousands of members.
   let isEnabled: Bool
   private(set) var lines: [String] = []
+  /// Starts as the FNV-1a offset basis.
   private(set) var digest: UInt64 = 0xcbf2_9ce4_8422_2325
 
   /// Selects what is also written to `record`.
@@ -15,6 +16,7 @@ struct Trace {
 
   init(isEnabled: Bool) { self.isEnabled = isEnabled }
 
+  /// Appends a timestamped line to the trace and mixes it into the digest.
   mutating func line(_ time: Instant, _ text: String) {
     guard isEnabled else { return }
     let line = "\(Self.text(time)) \(text)"

@@ -35,6 +35,7 @@ struct VirtualClock {
   func worldTime(of time: Instant) -> Instant {
     guard gain != 0 else { return base + (time - shownAtBase) }
     let wanted = (time - shownAtBase).inNanoseconds
+    // Inverts the drift formula. The loop then corrects the rounding error.
     var found = base + .nanoseconds(wanted - scaled(wanted, by: gain, over: 1_000_000 + gain))
     while shown(at: found) < time { found += .nanoseconds(1) }
     return found

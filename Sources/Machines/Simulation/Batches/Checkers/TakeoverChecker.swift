@@ -7,6 +7,7 @@ import Messages
 ///
 /// A life is a number that identifies one coordinator process, from its start to its exit.
 struct TakeoverChecker {
+  /// The first three violations. Later ones are dropped.
   private(set) var failures: [Finding] = []
   /// By life, the tasks that the process has sent or taken over. They are not checked, because the process has followed
   /// their attempts itself.

@@ -10,6 +10,7 @@ struct ThroughputChecker {
   /// The required rate in tasks per second. Nil disables the checker.
   private var minRate: Double?
   private var batches: Set<Int> = []
+  /// The time of the first submission.
   private var start: Instant?
   private var tasks = 0
   private var ended: Set<BatchTask> = []

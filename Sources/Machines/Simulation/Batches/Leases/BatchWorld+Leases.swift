@@ -6,7 +6,9 @@ import Messages
 /// key (such as a host). A coordinator's broker grants leases by long-polling each node, whose gate enforces the
 /// limits.
 ///
-/// A life is a number that identifies one process of a coordinator or node, from its start to its exit.
+/// A life is a number that identifies one process of a coordinator or node, from its start to its exit. A seat is a
+/// coordinator's index in the simulation. Adoption is a new coordinator process's collection of the leases that nodes
+/// already hold.
 extension BatchWorld {
   enum LeaseEvent {
     case timer(life: Int, VirtualBroker.Timer)
@@ -25,6 +27,7 @@ extension BatchWorld {
     }
   }
 
+  /// The interval at which TCP retransmits a poll or its response across a network partition.
   private static let retransmission = Duration.milliseconds(400)
   /// How long a poll is retransmitted. This exceeds the poll timeout, so nodes also receive polls that have already
   /// timed out.
@@ -73,14 +76,17 @@ extension BatchWorld {
     }
   }
 
+  /// Sends a poll to its node. A machine that is down never responds, whereas a dead process refuses the connection.
   private mutating func send(_ poll: LeasePoll) {
     heap.plan(.lease(.timesOut(poll)), at: now + GateLimits.poll * 2)
     guard !workers[poll.node].isHostGone else { return }
     guard workers[poll.node].isUp else { return end(poll, .failure(isRefused: true)) }
+    // `.unreached` is the random fault of a request that cannot connect.
     guard !happens(.unreached) else { return end(poll, .failure(isRefused: false)) }
     heap.plan(.lease(.arrives(poll, nodeLife: workers[poll.node].life, sentAt: now)), at: now + delay())
   }
 
+  /// Sends the poll's outcome back to the coordinator.
   private mutating func end(_ poll: LeasePoll, _ outcome: LeasePoll.Outcome) {
     heap.plan(.lease(.ends(poll, outcome)), at: now + delay())
   }
@@ -89,6 +95,7 @@ extension BatchWorld {
 
   private mutating func arrive(_ poll: LeasePoll, nodeLife: Int) {
     guard !workers[poll.node].isHostGone else { return }
+    // The poll fails if the node has restarted since, or runs an older release that has no leases.
     guard workers[poll.node].life == nodeLife, workers[poll.node].enforcesLimits else {
       return end(poll, .failure(isRefused: false))
     }
@@ -119,6 +126,7 @@ extension BatchWorld {
       case .wake(let due): plan(.gateWakes(owner: owner), on: node, at: max(now, due) + lag(of: node))
       case .holds(let poll): plan(.pollIsDue(poll), on: node, at: now + GateLimits.poll)
       case .respond(let poll, let message):
+        // `.breaks` is the random fault of a connection that breaks during the response.
         end(poll, happens(.breaks) ? .failure(isRefused: false) : .response(message))
       }
     }

@@ -10,8 +10,10 @@ import Messages
 /// All times are on the coordinator's own clock.
 struct VirtualBroker {
   enum Timer {
+    /// Wakes the `LeaseTable`.
     case table
     case poll(node: Int)
+    /// Ends the adoption, even if some nodes have not reported their leases.
     case adoption
   }
 
@@ -29,9 +31,13 @@ struct VirtualBroker {
 
   /// The state of the lease session with one node.
   private struct Link {
+    /// The `LeaseTable`'s handle for the session.
     var session: LeaseTable.Session
+    /// The session's ID in messages.
     var sessionID: Int
+    /// Whether the node is still in the cluster and supports leases. If not, an ended session is not reopened.
     var isMember = true
+    /// Numbers the orders and reports, and keeps each order until the node has acknowledged it.
     var stream = LeaseStream<LeaseOrder>()
     /// The highest `nodeTimestamp` received. Polls echo it to renew the node's leases.
     var stamp = 0
@@ -41,6 +47,7 @@ struct VirtualBroker {
     var failures = 0
     /// Consecutive refused connections.
     var refusals = 0
+    /// Whether a `Timer.poll` is pending.
     var hasTimer = false
   }
 
@@ -55,6 +62,7 @@ struct VirtualBroker {
   /// Nodes that adoption need not wait for: they have reported their leases, do not support leases, or have exited.
   private var adopted: Set<Int> = []
   private var hasAdoptionTimer = false
+  /// The last number that was assigned to a session or poll.
   private var lastID = 0
   private var outputs: [Output] = []
 
@@ -102,6 +110,7 @@ struct VirtualBroker {
   private mutating func open(_ node: Int, at now: Instant) {
     lastID += 1
     let session = update(at: now) { $0.open(node: node, at: now, into: &$1) }
+    // Including `life` keeps the ID distinct from those of earlier coordinator processes.
     var link = Link(session: session, sessionID: life << 32 | lastID)
     if let old = links[node] {
       link.failures = old.failures
@@ -118,6 +127,7 @@ struct VirtualBroker {
   private mutating func pollSoon(_ node: Int, at now: Instant) {
     guard let link = links[node], !link.hasTimer else { return }
     links[node]?.hasTimer = true
+    // In milliseconds: 50 after the first failure, doubling up to 1,000.
     let backoff = link.failures == 0 ? 0 : min(1_000, 50 << min(link.failures - 1, 8))
     outputs.append(.set(.poll(node: node), now + .milliseconds(backoff)))
   }
@@ -126,6 +136,7 @@ struct VirtualBroker {
     guard var link = links[node] else { return }
     defer { links[node] = link }
     link.hasTimer = false
+    // One poll stays pending at the node. A second one is allowed only to deliver orders, or to retry after a failure.
     guard link.polls.count < (link.stream.hasUnsentItems || link.failures > 0 ? 2 : 1) else { return }
     var message = LeaseMessage(session: link.sessionID)
     message.received = link.stream.received
@@ -137,6 +148,7 @@ struct VirtualBroker {
     outputs.append(.send(LeasePoll(life: life, id: lastID, node: node, message: message)))
   }
 
+  /// Handles the response to a poll, or its failure, and schedules the next poll.
   mutating func end(_ poll: LeasePoll, _ outcome: LeasePoll.Outcome, at now: Instant) {
     let node = poll.node
     guard var link = links[node], link.polls.remove(poll.id) != nil else { return }
@@ -153,6 +165,7 @@ struct VirtualBroker {
       adopted.insert(node)
       outputs.append(.synced(node: node))
     case .response:
+      // The node does not know the session, for example because it has restarted.
       links[node]?.failures += 1
       if !link.isMember { update(at: now) { $0.nodeEnded(node, at: now, into: &$1) } }
       reopen(node, at: now)
@@ -167,6 +180,7 @@ struct VirtualBroker {
     }
   }
 
+  /// Calls `body` with the table, then performs the table's effects.
   private mutating func update<Result>(
     at now: Instant, _ body: (inout LeaseTable, inout [LeaseTable.Effect]) -> Result
   ) -> Result {

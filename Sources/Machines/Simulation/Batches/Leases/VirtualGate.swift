@@ -2,16 +2,20 @@ import Clockwork
 import Gate
 import Messages
 
-/// Enforces one coordinator's rate and concurrency limits on a simulated node. It runs the production `HostGate`, and
-/// imitates `SharedGate` and `LeaseSession`, which connect that to the tasks and to the coordinator.
+/// Enforces one coordinator's rate and concurrency limits on a simulated node. It runs the production limiter,
+/// `HostGate`, and imitates the code around it (`SharedGate` and `LeaseSession`).
 ///
-/// A run (an attempt) makes a claim for a task or request, which is granted in two steps: admission, then start. Limits
-/// apply per key (such as a host), and the node needs the key's lease to grant claims. The coordinator sends lease
-/// orders in long polls, and the node responds with reports.
+/// A claim is the limiter's entry for one task or request of a run (an attempt). It is granted in two steps. Admission
+/// gives the claim a concurrency slot, and the start lets it proceed under the rate limit.
+///
+/// Limits apply per key, such as a host. The node grants claims only while it has the key's lease, which is the
+/// exclusive right to use those limits. The coordinator sends orders (such as lease grants) in long polls, and the node
+/// responds with reports (such as lease requests).
 struct VirtualGate {
   enum Output {
     /// The admission or start that the run was waiting for is granted.
     case granted(run: Int)
+    /// The caller must call `wake` at this time.
     case wake(Instant)
     case respond(LeasePoll, LeaseMessage)
     /// The response to this poll is delayed. The caller must call `endPoll` after `GateLimits.poll`.
@@ -23,6 +27,7 @@ struct VirtualGate {
   private var waiting: [Int: Int] = [:]
   /// The ID of the lease session with the coordinator, or 0 if there is none.
   private var session = 0
+  /// Numbers the reports and orders, and keeps each report until the coordinator has acknowledged it.
   private var stream = LeaseStream<LeaseReport>()
   private var outputs: [Output] = []
   /// The poll whose response is delayed until there is a report.
@@ -32,6 +37,7 @@ struct VirtualGate {
 
   // MARK: Claims
 
+  /// Creates a claim and requests its admission. If that is not granted at once, `Output.granted` follows later.
   mutating func enter(
     _ key: TaskKey, _ scope: Claim.Scope, _ terms: Claim.Terms, for run: Int, at now: Instant
   ) -> (claim: Claim, isGranted: Bool) {
@@ -40,7 +46,9 @@ struct VirtualGate {
     return (claim, isGranted(claim, for: run, by: effects, at: now))
   }
 
-  /// - Returns: whether the start is granted at once.
+  /// Requests the start of an admitted claim.
+  ///
+  /// - Returns: whether the start is granted at once. If not, `Output.granted` follows later.
   mutating func start(_ claim: Claim, for run: Int, at now: Instant) -> Bool {
     var effects: [HostGate.Effect] = []
     gate.start(claim, at: now, into: &effects)
@@ -49,7 +57,9 @@ struct VirtualGate {
 
   /// Releases a claim and records its outcome.
   ///
-  /// - Returns: whether the gate excuses the failure, so that it does not count against the task's attempts.
+  /// - Parameter url: identifies the requested URL, so that one broken page is not mistaken for an outage.
+  /// - Returns: whether the outcome is a failure caused by an outage of the host. Such a failure does not count against
+  ///   the task's attempts.
   mutating func leave(_ claim: Claim, _ outcome: HostOutcome, url: Int, at now: Instant) -> Bool {
     waiting[claim.id] = nil
     var isExcused = false
@@ -57,12 +67,14 @@ struct VirtualGate {
     return isExcused
   }
 
+  /// Delays the key's claims until `end`, as a `Retry-After` header requests.
   mutating func pause(_ key: TaskKey, until end: Instant, at now: Instant) {
     update(at: now) { $0.pause(key, until: end, at: now, into: &$1) }
   }
 
   func pausedUntil(_ key: TaskKey) -> Instant { gate.pausedUntil(key) }
 
+  /// The reason why claims for the key have to wait.
   func holdReason(_ key: TaskKey, at now: Instant) -> HoldReason { gate.holdReason(key, at: now) }
 
   mutating func drain(at now: Instant) { update(at: now) { $0.drain(at: now, into: &$1) } }
@@ -77,6 +89,8 @@ struct VirtualGate {
   /// Applies the orders in a poll. Responds at once if there are reports to deliver, and delays the response if not.
   mutating func take(_ poll: LeasePoll, at now: Instant) {
     let message = poll.message
+    // A new session has no node timestamp to echo yet, so an unknown session with a timestamp is one that this node has
+    // lost. Session 0 in the response makes the coordinator open a new one.
     guard message.session == session || message.nodeTimestamp == 0 else {
       return outputs.append(.respond(poll, LeaseMessage(session: 0)))
     }
@@ -89,6 +103,7 @@ struct VirtualGate {
     let orders = stream.accept(message.orders, from: message.offset, acknowledging: message.received)
     update(at: now) { gate, effects in
       for order in orders { gate.obey(order, at: now, into: &effects) }
+      // The coordinator echoes this node's latest timestamp, which renews all leases from that time.
       if message.nodeTimestamp > 0 {
         gate.renew(from: .zero + .milliseconds(message.nodeTimestamp), at: now, into: &effects)
       }
@@ -97,12 +112,14 @@ struct VirtualGate {
     if stream.isEmpty { outputs.append(.holds(poll)) } else { endPoll(at: now) }
   }
 
+  /// Responds to the delayed poll, if there is one.
   mutating func endPoll(at now: Instant) {
     guard let poll = poll.take() else { return }
     var message = LeaseMessage(session: session)
     message.received = stream.received
     message.offset = stream.offset
     message.reports = stream.nextItems()
+    // In milliseconds, and never 0, which means "no timestamp".
     message.nodeTimestamp = max(1, Int(now.nanoseconds / 1_000_000))
     outputs.append(.respond(poll, message))
   }
@@ -115,6 +132,7 @@ struct VirtualGate {
     perform(effects, at: now)
   }
 
+  /// Performs `effects`, and returns whether they grant the claim. If they do not, registers the run as waiting.
   private mutating func isGranted(_ claim: Claim, for run: Int, by effects: [HostGate.Effect], at now: Instant) -> Bool
   {
     perform(effects, at: now)

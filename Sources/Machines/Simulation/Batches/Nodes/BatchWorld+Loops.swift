@@ -10,18 +10,24 @@ import Messages
 extension BatchWorld {
   enum LoopEvent {
     // Events on the loops that run tasks.
+    /// The run continues with its next step.
     case proceeds(run: Int)
+    /// The gate granted what the run was waiting for, at the given time.
     case granted(run: Int, at: Instant)
+    /// The run has its external side effect.
     case acts(run: Int)
     // Events on the first loop.
+    /// The timer of a gate fires. `owner` identifies the gate's coordinator.
     case gateWakes(owner: Int)
     case polled(LeasePoll)
+    /// The node must respond to a poll that it has been delaying.
     case pollIsDue(LeasePoll)
     case startReportIsDue(shard: UUIDv7)
   }
 
   private static let longestLag = Duration.milliseconds(2)
 
+  /// Schedules an event on the node's current process. The event is dropped if that process exits first.
   mutating func plan(_ event: LoopEvent, on node: Int, at time: Instant) {
     heap.plan(.loop(node, life: workers[node].life, event), at: time)
   }

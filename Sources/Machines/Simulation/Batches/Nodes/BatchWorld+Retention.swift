@@ -5,7 +5,9 @@ import Clockwork
 /// tasks keep running for a grace period. Their results are then retained for a longer period, and finally the shard is
 /// discarded.
 extension BatchWorld {
+  /// How long the tasks of a shard without a reader keep running.
   private static let grace = Duration.seconds(60)
+  /// How long the results are retained after the grace period.
   private static let retention = Duration.seconds(3_600)
 
   /// Starts the grace period of a shard that has lost its reader.
@@ -23,6 +25,8 @@ extension BatchWorld {
     workers[node].shards[shard]?.isPastGrace = true
     plan(expiryOf: shard, on: node, after: Self.retention)
     guard !stored.open.isEmpty else { return }
+    // Return the unstarted tasks of all of this coordinator's unread shards first. Otherwise they would start in the
+    // capacity that the cancellation frees.
     let detached = Set(workers[node].shards.filter { $0.value.owner == stored.owner && $0.value.reader == nil }.keys)
     handBack(on: node) { detached.contains($0.shard) }
     cancelRuns(on: node) { $0.shard == shard }
@@ -38,6 +42,7 @@ extension BatchWorld {
   /// - Parameter isDone: whether the coordinator has confirmed that it no longer needs the shard.
   mutating func discardShard(_ shard: UUIDv7, on node: Int, isDone: Bool) {
     guard let stored = workers[node].shards.removeValue(forKey: shard) else { return }
+    // The node can no longer claim to remember every shard from before this one's acceptance.
     if !isDone { workers[node].knowsSince = max(workers[node].knowsSince, stored.takenAt) }
     cancelRuns(on: node) { $0.shard == shard }
   }

@@ -6,11 +6,15 @@ import Messages
 /// Advances a run (a simulated attempt) step by step, as `TaskPass`, `HopPermit` and the HTTP client do on a real node.
 ///
 /// The node's gate enforces rate and concurrency limits per key (such as a host). A task or request passes the gate in
-/// two steps: admission, then permission to start. A ticket tracks this progress. A run "acts" when it has an external
-/// side effect.
+/// two steps: admission, then permission to start. A ticket tracks this progress.
+///
+/// A run "acts" when it has an external side effect. A task's `route` lists the host of each of its requests.
+/// `run.hold` is the reason that the node reports for the run's current wait. `fault` is a bug that a test has injected
+/// on purpose.
 extension BatchWorld {
   /// Priority increase that puts the follow-up requests of running tasks ahead of all tasks that have sent nothing yet.
   private static let runningBoost = 1_000
+  /// The maximum duration of a DNS lookup that the random fault `.lookups` slows down.
   private static let slowLookup = Duration.seconds(3)
   private static let transitToHost = Duration.milliseconds(1)...Duration.milliseconds(5)
 
@@ -67,6 +71,7 @@ extension BatchWorld {
 
   // MARK: The gate
 
+  /// Requests admission at the gate and stores the ticket in the run. Returns whether the run may continue immediately.
   private mutating func admit(
     _ run: VirtualRun, _ key: TaskKey, _ scope: Claim.Scope,
     into ticket: ReferenceWritableKeyPath<VirtualRun, VirtualRun.Ticket?>
@@ -89,8 +94,11 @@ extension BatchWorld {
     guard var ticket = run[keyPath: path], !ticket.hasStarted, let limit = run.task.limit else { return true }
     defer { run[keyPath: path] = ticket }
     let validity = HostGate.startValidity(limit)
+    // Only a rate limit (which makes `validity` non-nil), or an adaptive limit on a request, can delay a start.
     ticket.hasStarted =
       fault == .startsUnchecked || validity == nil && !(limit.isAuto && ticket.claim.scope == .request)
+    // Use an earlier permission unless it has expired. The validity doubles each time, so that a loop that always lags
+    // still makes progress.
     if let grantedAt = ticket.startGrantedAt.take() {
       ticket.hasStarted = validity.map { now - grantedAt <= $0 * ticket.leniency } ?? true
       ticket.leniency *= 2
@@ -132,6 +140,7 @@ extension BatchWorld {
       return true
     }
     if !run.hasBegun { begin(run) }
+    // An attempt that is to fail without a side effect never sends its request.
     guard run.ending?.acts == true else {
       run.step = .finish
       resume(run, after: run.serviceTime)
@@ -150,6 +159,7 @@ extension BatchWorld {
   }
 
   mutating func reachHost(_ run: VirtualRun) {
+    // A request also arrives if its attempt was canceled in transit, in which case `isOpen` is false.
     let isOpen = workers[run.node].runs[run.number] != nil
     if run.responses == 0 { checkers.arrivals.taskArrived(run, isOpen: isOpen, at: now) }
     checkers.arrivals.requestArrived(run, isOpen: isOpen, at: now)
@@ -160,6 +170,7 @@ extension BatchWorld {
     if workers[run.node].runs[run.number] != nil { proceed(run) }
   }
 
+  /// Handles the response to the current request, or its timeout.
   private mutating func receive(_ run: VirtualRun) {
     if case .hang(var error) = run.ending {
       error.isExcused = endRequest(of: run, .timedOut)

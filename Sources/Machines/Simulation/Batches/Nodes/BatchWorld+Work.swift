@@ -6,11 +6,16 @@ import Messages
 /// its result. A run "acts" when it has an external side effect. A node whose `enforcesLimits` is false simulates an
 /// older release.
 extension BatchWorld {
+  /// How many times longer a straggler (a randomly slowed attempt) takes.
   private static let stragglerFactor = 30
+  /// The limit to which slowness can extend an attempt.
   private static let longestAttempt = Duration.seconds(20)
+  /// The duration of an attempt whose request gets no response.
   private static let timeout = Duration.seconds(1)
+  /// The duration of an attempt that fails because of the node defect `failsWork`.
   private static let quickFailure = Duration.milliseconds(1)
 
+  /// Queues a run for each task of a shard that the node has accepted.
   mutating func take(_ shard: Shard, _ id: UUIDv7, on node: Int) {
     guard let batch = batchNumbers[shard.batch] else { preconditionFailure("a shard of a batch that nobody submitted") }
     let owner = workers[node].shards[id]?.owner ?? 0
@@ -29,6 +34,7 @@ extension BatchWorld {
   /// Checks a concurrency limit for nodes of an older release, for which the coordinator must enforce the limit itself.
   private mutating func checkReleasedLimit(_ run: VirtualRun) {
     guard run.task.limit?.concurrency != nil, let life = coordinator?.life else { return }
+    // Count only the runs of shards that the current coordinator process has sent and is still reading.
     let awaited = workers.filter { !$0.enforcesLimits }.flatMap { worker in
       worker.runs.values.filter { worker.shards[$0.shard].map { $0.sentBy == life && $0.reader != nil } ?? false }
     }
@@ -60,12 +66,15 @@ extension BatchWorld {
     withStartReporter(of: run.shard, on: node) { $0.taskBegan(at: $1) }
     var duration = task.duration * workers[node].slowness
     if happens(.straggles) { duration = duration * Self.stragglerFactor }
+    // The duration is divided evenly among the task's requests (`route` has one host for each).
     run.serviceTime = min(duration, max(task.duration, Self.longestAttempt)) / max(1, task.route.count)
     if case .hang = run.ending { run.serviceTime = Self.timeout }
     if workers[node].defect == .failsWork, task.route.isEmpty { run.serviceTime = Self.quickFailure }
     checkers.suspension.began(run, on: workers[node], at: now)
   }
 
+  /// Chooses an attempt's outcome from the node's defect, if any, and the task's behavior. Once all faults have ended
+  /// (`isCalm`), there are no internal errors and no `Retry-After` headers.
   private mutating func ending(of task: VirtualTask, on node: Int) -> VirtualRun.Ending {
     if !isCalm, generator.happens(0.005) {
       return .unbegun(.virtual(.internal, retryable: true, acts: false, hasBegun: false))
@@ -84,6 +93,7 @@ extension BatchWorld {
     }
   }
 
+  /// Ends a run with the outcome that `begin` chose. A `.nodeDown` outcome crashes the node instead.
   mutating func finish(_ run: VirtualRun) {
     let outcome: AttemptResult.Outcome
     switch run.ending {
@@ -112,6 +122,7 @@ extension BatchWorld {
     let error = AttemptError(
       code: .rejected, json: Array("{\"code\":\"rejected\"}".utf8)[...], isRetryable: true, mayHaveActed: false,
       hasBegun: false)
+    // The injected bug `drainsInDoubt` reports that these unstarted tasks may have had side effects.
     let outcome = fault == .drainsInDoubt ? AttemptResult.Outcome.cancelled(mayHaveActed: true) : .error(error)
     for run in workers[node].sortedRuns where !run.hasBegun && matches(run) { end(run, outcome) }
     pickUpRuns(on: node)
@@ -122,6 +133,7 @@ extension BatchWorld {
     pickUpRuns(on: node)
   }
 
+  /// Removes a run from its node, and sends its result to the coordinator.
   private mutating func end(_ run: VirtualRun, _ outcome: AttemptResult.Outcome) {
     workers[run.node].remove(run)
     releaseSlots(of: run)
@@ -133,6 +145,7 @@ extension BatchWorld {
       index: run.index, outcome: outcome, startedMilliseconds: (began - run.arrivedAt).inMilliseconds,
       durationMilliseconds: run.beganAt.map { (now - $0).inMilliseconds } ?? 0,
       heldMilliseconds: max(.zero, began - (run.pickedUpAt ?? began)).inMilliseconds)
+    // In a crawl, a successful task reports child tasks to add to its batch.
     if case .ok = outcome { end.additions = additions(of: run) }
     sendResult(end, of: run.shard, on: run.node)
   }

@@ -8,7 +8,8 @@ import Messages
 /// This is a class because every step of the attempt mutates it.
 final class VirtualRun {
   /// What the attempt does next. The order is that of a real node; the steps from `admitRequest` to `receive` repeat
-  /// for each request.
+  /// for each request. The `admit` steps and `start` wait for the node's limiter. The `take` steps wait for a worker
+  /// process or a connection.
   enum Step {
     case admitTask, takeProcess
     case admitRequest, resolve, takeConnection, connect, start, receive
@@ -40,6 +41,7 @@ final class VirtualRun {
   /// Tracks a task or request at the gate (the node's rate and concurrency limiter), like `GateTicket` in production.
   /// After admission, the ticket also needs the gate's permission to start.
   struct Ticket {
+    /// The gate's entry for the task or request.
     let claim: Claim
     var hasStarted = false
     /// Whether the ticket is waiting for permission to start.
@@ -49,6 +51,7 @@ final class VirtualRun {
     var leniency = 1
   }
 
+  /// Unique within the simulation, and increasing in order of arrival.
   let number: Int
   let node: Int
   /// The ID by which the node knows the attempt's shard.
@@ -58,6 +61,7 @@ final class VirtualRun {
   let seat: Int
   /// That coordinator's identity, by which nodes recognize it across restarts.
   let owner: Int
+  /// The task's index in its batch.
   let index: Int
   let task: VirtualTask
   let arrivedAt: Instant

@@ -18,6 +18,7 @@ struct VirtualShard {
   /// That process's own ID for the shard.
   private(set) var name: ShardID
   let batch: UUIDv7
+  /// The indexes of the shard's tasks in their batch.
   let indexes: [Int]
   let takenAt: Instant
   /// The task indexes of the unfinished attempts.
@@ -57,6 +58,6 @@ struct VirtualShard {
     name = request.shard
   }
 
-  /// Whether the shard has had no reader since `round` had the given value.
+  /// Whether the shard has had no reader since `readerGeneration` had the given value.
   func isUnread(since round: Int) -> Bool { reader == nil && self.readerGeneration == round }
 }

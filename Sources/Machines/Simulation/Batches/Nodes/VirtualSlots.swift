@@ -8,6 +8,7 @@ struct VirtualSlots {
 
   /// For each kind, the runs that hold a slot, followed by the runs that wait for one.
   private var queues: [Kind: [Int]] = [:]
+  /// The number of worker processes by task type. Other types are unlimited.
   private let processes: [String: Int]
   private let connectionsPerHost: Int?
 
@@ -31,6 +32,7 @@ struct VirtualSlots {
   mutating func release(_ kind: Kind, of run: Int) -> Int? {
     guard let count = count(of: kind), let position = queues[kind]?.firstIndex(of: run) else { return nil }
     queues[kind]?.remove(at: position)
+    // If the run held a slot, the first waiting run has moved up into the last slot, at index `count - 1`.
     return position < count ? queues[kind]?.dropFirst(count - 1).first : nil
   }
 

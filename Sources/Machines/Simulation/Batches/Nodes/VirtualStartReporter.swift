@@ -11,6 +11,7 @@ struct VirtualStartReporter {
   private let isUrgent: Bool
   /// The unstarted tasks as known to the coordinator. Nil until the first report.
   private var reported: [HeldTask]?
+  /// When the next report is due, or `distantFuture` if none is scheduled.
   private var due = Instant.distantFuture
 
   init(isUrgent: Bool) { self.isUrgent = isUrgent }
@@ -43,6 +44,7 @@ struct VirtualStartReporter {
     return (exchange(&reported, with: held) != held, held.isEmpty ? nil : schedule(now + Self.interval))
   }
 
+  /// Moves the next report forward to `time` and returns that time. Returns nil if a report is due by then anyway.
   private mutating func schedule(_ time: Instant) -> Instant? {
     guard time < due else { return nil }
     due = time

@@ -7,11 +7,13 @@ import Messages
 /// A run is an attempt. A gate enforces one coordinator's rate and concurrency limits. A coordinator has a seat (its
 /// index in the simulation) and an identity (by which nodes recognize it across restarts).
 struct VirtualWorker {
+  /// The tag that advertises the download store, which every simulated node has.
   private static let storeTags = [NodeTag.store(VirtualTask.store).name: ""]
 
   let number: Int
   let name: String
   let capacity: Int
+  /// The task types that the node supports.
   let types: [String]
   /// The number of worker processes by task type, for types whose concurrency is limited separately from `capacity`.
   let workerSlots: [String: Int]
@@ -32,6 +34,7 @@ struct VirtualWorker {
   var cutRound = 0
   /// Whether the node rejects all shards with status 503.
   var isRefusing = false
+  /// A malfunction that makes the node's attempts fail.
   var defect: BatchScenario.Defect?
   var isDraining = false
   /// The factor by which this node's tasks and event loop delays take longer than normal.
@@ -45,15 +48,18 @@ struct VirtualWorker {
 
   /// The shards that the node currently stores, by ID.
   var shards: [UUIDv7: VirtualShard] = [:]
-  /// Every shard accepted since this time is still in `shards`, unless its coordinator has released it.
+  /// Every shard accepted after this time is still in `shards`, unless its coordinator has confirmed that it no longer
+  /// needs the shard.
   var knowsSince = Instant.zero
   /// Shards that the node has reported as unknown to a coordinator. They must not start if they arrive later.
   var denied: Set<UUIDv7> = []
+  /// The record of accepted shards, with which the node proves that a missing shard never arrived.
   var history = ShardHistory(id: 1)
   /// Every shard that this process has accepted. Used by the checkers.
   var taken: Set<UUIDv7> = []
   /// The gates, by coordinator identity.
   var gates: [Int: VirtualGate] = [:]
+  /// The worker processes and connections.
   var slots: VirtualSlots
   private(set) var runs: [Int: VirtualRun] = [:]
   /// The numbers of the runs that wait for capacity, by seat. The queues are served round-robin.
@@ -120,6 +126,7 @@ struct VirtualWorker {
 
   /// The outcome that the node's `defect` forces on an attempt of the task, or nil if the task is unaffected.
   func defectEnding(of task: VirtualTask, _ fault: PlantedBatchFault?) -> VirtualRun.Ending? {
+    // `failsWork` affects only tasks that make no requests. The other defects affect only tasks that make requests.
     guard let defect, task.route.isEmpty == (defect == .failsWork) else { return nil }
     switch defect {
     case .noRoute: return .error(.virtual(.connect, retryable: true, acts: false))
@@ -170,7 +177,7 @@ struct VirtualWorker {
     taken = []
   }
 
-  /// The status report that the node sends to the coordinator in `seat`.
+  /// The status report that the node sends to the coordinator in `seat`. `fault` is a bug that a test has injected.
   func report(_ availability: NodeReport.Availability, to seat: Int, _ fault: PlantedBatchFault?) -> NodeReport {
     let prefers = fault == .favorsFirstCoordinator && seat == 0
     var report = NodeReport(
@@ -181,6 +188,7 @@ struct VirtualWorker {
     )
     report.connectionsPerHost = connectionsPerHost
     if enforcesLimits { report.shardHistory = history.id }
+    // These two bugs are injected by omitting the process ID, by which a coordinator recognizes a restart.
     if fault != .forgivesDeaths, fault != .trustsGossip { report.process = UInt64(life) }
     report.tags = Self.storeTags
     report.tags[VirtualTask.siteTag] = site

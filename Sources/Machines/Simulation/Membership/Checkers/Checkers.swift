@@ -22,6 +22,7 @@ struct Checkers {
   /// Runs the periodic checks. Called every few seconds of simulated time.
   mutating func sample(_ nodes: [VirtualNode], over interval: Duration, at now: Instant) {
     for node in nodes where node.condition == .running {
+      // The first entry is the member itself.
       for member in node.machine.members(at: node.clock.shown(at: now)).dropFirst() {
         incarnations.saw(member, by: node)
       }

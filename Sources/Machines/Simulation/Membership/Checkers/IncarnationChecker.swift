@@ -27,6 +27,8 @@ struct IncarnationChecker {
     last[key] = member
   }
 
+  /// Whether the incarnation may start over. `since` is when a member entered its state, and a dead or departed member
+  /// may be forgotten after `gossipToTheDeadTime`.
   private func mayBeginAgain(_ last: Member, as member: Member) -> Bool {
     let gone = member.since - last.since
     switch last.state {

@@ -53,6 +53,7 @@ struct LoadChecker {
     }
   }
 
+  /// Checks each member's traffic in the window that has ended, and starts a new window.
   mutating func endWindow(of interval: Duration, _ nodes: [VirtualNode], at now: Instant) {
     for node in nodes {
       let window = windows[node.number]
@@ -71,6 +72,7 @@ struct LoadChecker {
     }
   }
 
+  /// The maximum number of datagrams that a member's own probes may send in a window.
   private func probes(_ interval: Duration) -> Int {
     let begun = Int(interval / profile.probeInterval * Self.clockMargin) + 1
     // Each probe may send a ping, the indirect ping requests, and a suspect message to the target.

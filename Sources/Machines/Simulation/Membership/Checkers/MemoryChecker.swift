@@ -17,6 +17,7 @@ struct MemoryChecker {
     // (indirect probes) at a time.
     expect(held.timers, atMost: 64 + 32 * members, "timers", node, now)
     expect(held.relays, atMost: 32 + 8 * members, "relays", node, now)
+    // An exchange is an open request on a TCP stream.
     expect(held.exchanges, atMost: 32 + members, "exchanges", node, now)
   }
 
