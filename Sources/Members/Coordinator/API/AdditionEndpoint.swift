@@ -15,12 +15,15 @@ import Net
 /// Guarded by: the loop's thread.
 final class AdditionEndpoint {
   private let registry: BatchRegistry
+  private let journal: Journal
   private let renderer: BatchRenderer
   private let admission: TaskAddition.Admission
   private let log: Log
 
-  init(registry: BatchRegistry, renderer: BatchRenderer, admission: TaskAddition.Admission, log: Log) {
+  init(registry: BatchRegistry, journal: Journal, renderer: BatchRenderer, admission: TaskAddition.Admission, log: Log)
+  {
     self.registry = registry
+    self.journal = journal
     self.renderer = renderer
     self.admission = admission
     self.log = log
@@ -39,7 +42,7 @@ final class AdditionEndpoint {
       }
     }
     guard intake.state == .open else { throw .closedBatch(batch) }
-    let target = OpenBatch(batch: batch, intake: intake, writer: registry.journal.writer, renderer: renderer)
+    let target = OpenBatch(batch: batch, intake: intake, writer: journal.writer, renderer: renderer)
     let addition = try TaskAddition(exchange, options, to: target, admission)
     if let key = options.scopedKey(of: exchange) { intake.reserve(key: key) }
     addition.start()
@@ -50,7 +53,7 @@ final class AdditionEndpoint {
     guard let intake = batch.intake else {
       return exchange.respond(json: renderer.bytes(of: batch))
     }
-    if let failure = registry.journal.engine.failure { throw .noSpace(failure) }
+    if let failure = journal.engine.failure { throw .noSpace(failure) }
     log.audit(.closeBatch, batch.id.text, by: exchange)
     intake.close { [renderer] problem in
       if let problem { return exchange.respond(problem) }

@@ -1,7 +1,6 @@
 import Batch
 import Clockwork
 import JSON
-import Loop
 import Messages
 
 /// Writes the parts of a batch's JSON status that do not depend on the coordinator's state. `BatchRenderer` writes the

@@ -11,15 +11,18 @@ import Net
 /// Guarded by: the loop's thread.
 final class BatchEndpoints {
   private let registry: BatchRegistry
+  private let journal: Journal
   private let controller: BatchController
   private let renderer: BatchRenderer
   private let taskRenderer: TaskRenderer
   private let log: Log
 
   init(
-    registry: BatchRegistry, controller: BatchController, renderer: BatchRenderer, taskRenderer: TaskRenderer, log: Log
+    registry: BatchRegistry, journal: Journal, controller: BatchController, renderer: BatchRenderer,
+    taskRenderer: TaskRenderer, log: Log
   ) {
     self.registry = registry
+    self.journal = journal
     self.controller = controller
     self.renderer = renderer
     self.taskRenderer = taskRenderer
@@ -92,7 +95,7 @@ final class BatchEndpoints {
     }
     guard batch.outcome == nil else { return try show(id, exchange) }
     log.audit(.cancelBatch, batch.id.text, by: exchange)
-    let cancellation = PendingCancellation(batch, registry.journal, renderer, exchange)
+    let cancellation = PendingCancellation(batch, journal, renderer, exchange)
     controller.cancel(batch) { cancellation.isDurable = true }
     cancellation.wait()
   }

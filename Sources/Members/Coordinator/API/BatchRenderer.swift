@@ -14,6 +14,7 @@ import Messages
 final class BatchRenderer {
   private let dispatcher: Dispatcher
   private let registry: BatchRegistry
+  private let journal: Journal
   private let nodes: NodeRegistry
   private let fencing: Fencing
   private let leases: LeaseBroker
@@ -21,11 +22,13 @@ final class BatchRenderer {
   private let loop: EventLoop
 
   init(
-    dispatcher: Dispatcher, registry: BatchRegistry, nodes: NodeRegistry, fencing: Fencing, leases: LeaseBroker,
+    dispatcher: Dispatcher, registry: BatchRegistry, journal: Journal, nodes: NodeRegistry, fencing: Fencing,
+    leases: LeaseBroker,
     keyNames: KeyNames, loop: EventLoop
   ) {
     self.dispatcher = dispatcher
     self.registry = registry
+    self.journal = journal
     self.nodes = nodes
     self.fencing = fencing
     self.leases = leases
@@ -113,7 +116,7 @@ final class BatchRenderer {
     if counts.error + counts.unknown > 0, let cause = batch.errors?.largest {
       writer.object("leading_error") { cause.writeCause(into: &$0) }
     }
-    guard let failure = registry.journal.engine.failure else { return }
+    guard let failure = journal.engine.failure else { return }
     writer.object("journal_error") {
       $0.member("code", failure.code)
       $0.member("message", failure.text)

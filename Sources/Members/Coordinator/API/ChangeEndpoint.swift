@@ -2,7 +2,6 @@ import Batch
 import Clockwork
 import HTTP
 import JSON
-import Loop
 import Messages
 import Net
 

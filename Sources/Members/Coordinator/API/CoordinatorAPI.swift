@@ -35,6 +35,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
 
   let endpoints: Endpoints
   private let registry: BatchRegistry
+  private let journal: Journal
   private let pools: PoolRegistry
   private let fencing: Fencing
   private let renderer: BatchRenderer
@@ -46,11 +47,13 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
   private(set) var isDraining = false
 
   init(
-    _ endpoints: Endpoints, registry: BatchRegistry, pools: PoolRegistry, fencing: Fencing, renderer: BatchRenderer,
+    _ endpoints: Endpoints, registry: BatchRegistry, journal: Journal, pools: PoolRegistry, fencing: Fencing,
+    renderer: BatchRenderer,
     log: Log
   ) {
     self.endpoints = endpoints
     self.registry = registry
+    self.journal = journal
     self.pools = pools
     self.fencing = fencing
     self.renderer = renderer
@@ -67,7 +70,6 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
 
   /// Called when the journal starts failing or recovers.
   func journalChanged() {
-    let journal = registry.journal
     if let failure = journal.engine.failure { journal.writer.refusePending(failure) }
     pools.journalChanged()
     endpoints.backups.journalChanged()

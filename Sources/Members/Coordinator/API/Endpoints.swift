@@ -39,13 +39,15 @@ struct Endpoints {
       controller: service.controller, secrets: service.secrets, fencing: fencing, journal: journal, log: log)
 
     batches = BatchEndpoints(
-      registry: registry, controller: service.controller, renderer: renderer, taskRenderer: taskRenderer, log: log)
+      registry: registry, journal: journal, controller: service.controller, renderer: renderer,
+      taskRenderer: taskRenderer, log: log)
     results = ResultEndpoints(
       dispatcher: dispatcher, registry: registry, keeper: keeper, fencing: fencing, renderer: renderer)
     submissions = SubmissionEndpoint(
       registry: registry, journal: journal, creator: service.creator, pools: service.pools, secrets: service.secrets,
       fencing: fencing, renderer: renderer, results: results, log: log)
-    additions = AdditionEndpoint(registry: registry, renderer: renderer, admission: admission, log: log)
+    additions = AdditionEndpoint(
+      registry: registry, journal: journal, renderer: renderer, admission: admission, log: log)
     changes = ChangeEndpoint(dispatcher: dispatcher, leases: service.leases, renderer: renderer, changer: changer)
     cancellations = CancellationEndpoint(
       dispatcher: dispatcher, keeper: keeper, renderer: renderer, taskRenderer: taskRenderer, log: log)
@@ -53,12 +55,14 @@ struct Endpoints {
     reports = ReportEndpoints(
       dispatcher: dispatcher, nodes: service.nodes, results: results, renderer: renderer, taskRenderer: taskRenderer,
       loop: loop)
-    pools = PoolEndpoints(service.pools, registry: registry, journal: journal, memoryBudget: memoryBudget, quota: quota)
+    pools = PoolEndpoints(
+      service.pools, registry: registry, journal: journal, memoryBudget: memoryBudget, quota: quota, log: log)
     queues = QueueEndpoints(
-      queues: service.queues, registry: registry, dispatcher: dispatcher, keeper: keeper, fencing: fencing,
+      queues: service.queues, registry: registry, journal: journal, dispatcher: dispatcher, keeper: keeper,
+      fencing: fencing,
       changer: changer, admission: admission, log: log)
     hosts = HostListing(dispatcher: dispatcher, keeper: keeper, names: service.keyNames, loop: loop)
-    backups = BackupEndpoint(directory: directory, registry: registry, pools: service.pools, log: log)
+    backups = BackupEndpoint(directory: directory, registry: registry, journal: journal, pools: service.pools, log: log)
     problems = ProblemWatch(
       queues: QueueProblems(queues: service.queues, registry: registry, quota: quota),
       tasks: TaskProblems(dispatcher: dispatcher, registry: registry, keeper: keeper, secrets: service.secrets),

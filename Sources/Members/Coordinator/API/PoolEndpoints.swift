@@ -2,6 +2,7 @@ import Batch
 import Clockwork
 import HTTP
 import JSON
+import Loop
 import Net
 
 /// Handles `/pools`, `/pools/{name}`, `/pools/{name}/items` and `/pools/{name}/close`.
@@ -19,16 +20,18 @@ final class PoolEndpoints {
   fileprivate let journal: Journal
   fileprivate let memoryBudget: RequestMemoryBudget
   fileprivate let quota: AdditionQuota
+  private let log: Log
 
   init(
     _ pools: PoolRegistry, registry: BatchRegistry, journal: Journal, memoryBudget: RequestMemoryBudget,
-    quota: AdditionQuota
+    quota: AdditionQuota, log: Log
   ) {
     self.pools = pools
     self.registry = registry
     self.journal = journal
     self.memoryBudget = memoryBudget
     self.quota = quota
+    self.log = log
   }
 
   private func find(_ name: String, _ exchange: HTTPExchange) throws(Problem) -> PoolRecord {
@@ -65,7 +68,7 @@ final class PoolEndpoints {
     guard batches.isEmpty, pool.claims == 0, pool.intake.isIdle else {
       throw .poolInUse(exchange.request.path, by: batches.map(\.text))
     }
-    pools.log.audit(.dropPool, pool.name, by: exchange)
+    log.audit(.dropPool, pool.name, by: exchange)
     pools.remove(pool) { exchange.respond(status: 204) }
   }
 
@@ -75,7 +78,7 @@ final class PoolEndpoints {
     if let batch = pools.batches(feeding: pool).first { throw .poolIsFed(pool.name, by: batch) }
     // A batch that is still being submitted will feed this pool.
     if pool.pendingProducerCount > 0 { throw .poolIsClaimed }
-    pools.log.audit(.closePool, pool.name, by: exchange)
+    log.audit(.closePool, pool.name, by: exchange)
     pool.intake.close { [pools] problem in
       if let problem { return exchange.respond(problem) }
       exchange.respond(json: PoolDocument.bytes(of: pool, pools))

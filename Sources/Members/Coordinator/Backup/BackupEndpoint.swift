@@ -13,15 +13,17 @@ final class BackupEndpoint {
   /// Nil for a journal in memory.
   private let directory: JournalDirectory?
   private let registry: BatchRegistry
+  private let journal: Journal
   /// The pools (named collections of input items for tasks), which the journal stores along with the batches.
   private let pools: PoolRegistry
   private let log: Log
   /// The requests whose backups are running.
   private var exchanges: [ObjectIdentifier: HTTPExchange] = [:]
 
-  init(directory: JournalDirectory?, registry: BatchRegistry, pools: PoolRegistry, log: Log) {
+  init(directory: JournalDirectory?, registry: BatchRegistry, journal: Journal, pools: PoolRegistry, log: Log) {
     self.directory = directory
     self.registry = registry
+    self.journal = journal
     self.pools = pools
     self.log = log
   }
@@ -47,7 +49,7 @@ final class BackupEndpoint {
   /// Aborts all running backups if journal writes are failing. The journal then truncates unacknowledged writes, and a
   /// backup's snapshot may include those bytes.
   func journalChanged() {
-    guard let failure = registry.journal.engine.failure else { return }
+    guard let failure = journal.engine.failure else { return }
     for exchange in Array(exchanges.values) { fail(exchange, failure.text) }
   }
 

@@ -1,7 +1,6 @@
 import Batch
 import Clockwork
 import JSON
-import Loop
 import Messages
 
 /// The response of `GET /batches/{id}/activity`, which the dashboard charts. It covers a batch's last 15 minutes in

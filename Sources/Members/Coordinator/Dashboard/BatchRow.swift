@@ -1,7 +1,6 @@
 import Batch
 import Clockwork
 import JSON
-import Loop
 import Messages
 
 /// Encodes one batch for the dashboard's list. A row has fewer fields than `GET /batches/{id}`, because each dashboard

@@ -1,6 +1,5 @@
 import Batch
 import Clockwork
-import Gossip
 import HTTP
 import Loop
 import Messages

@@ -1,4 +1,3 @@
-import Batch
 import Clockwork
 import JSON
 import Messages

@@ -29,8 +29,8 @@ enum DashboardFiles {
   /// Builds a report on a batch as a single HTML file that opens without a server.
   ///
   /// - Parameter data: unmodified API responses, as
-  ///   `{"at":TIME,"batch":…,"errors":…,"activity":…,"examples":{"INDEX":TASK}}`. Only `batch` is required. `examples` holds the first tasks that `errors`
-  ///   lists.
+  ///   `{"at":TIME,"batch":…,"errors":…,"activity":…,"examples":{"INDEX":TASK}}`. Only `batch` is required.
+  ///   `examples` holds the first tasks that `errors` lists.
   static func report(_ data: [UInt8]) -> [UInt8] {
     var page = Array(reportHead.utf8)
     for name in ["style.css", "parts.css", "batch.css"] { page += files[name] ?? [] }

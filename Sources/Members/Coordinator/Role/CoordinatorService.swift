@@ -40,9 +40,10 @@ final class CoordinatorService: @unchecked Sendable {
   let pools: PoolRegistry
   let queues: QueueRegistry
   private var retentionTimer: LoopTimer?
-  /// Lazy only because the endpoints need the other parts. The initializer creates it.
+  /// Lazy only because the endpoints need the other parts. `connectEvents` creates it during initialization.
   private lazy var api = CoordinatorAPI(
-    Endpoints(of: self, memory: memory, directory: directory), registry: registry, pools: pools, fencing: fencing,
+    Endpoints(of: self, memory: memory, directory: directory), registry: registry, journal: journal, pools: pools,
+    fencing: fencing,
     renderer: renderer, log: log)
   /// The memory budget, in bytes.
   private let memory: Int
@@ -99,7 +100,8 @@ final class CoordinatorService: @unchecked Sendable {
       controller: controller, transport: transport, loop: loop, log: log)
     journalEffects = JournalEffects(dispatcher: dispatcher, registry: registry, keeper: keeper, loop: loop)
     renderer = BatchRenderer(
-      dispatcher: dispatcher, registry: registry, nodes: nodes, fencing: fencing, leases: leases, keyNames: keyNames,
+      dispatcher: dispatcher, registry: registry, journal: journal, nodes: nodes, fencing: fencing, leases: leases,
+      keyNames: keyNames,
       loop: loop)
     callbacks = Callbacks(
       rules: rules, targets: targets, renderer: renderer, fencing: fencing, journal: journal, loop: loop, log: log)

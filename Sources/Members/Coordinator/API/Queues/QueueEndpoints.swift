@@ -20,6 +20,7 @@ final class QueueEndpoints {
 
   private let queues: QueueRegistry
   private let registry: BatchRegistry
+  private let journal: Journal
   private let dispatcher: Dispatcher
   private let keeper: ResultKeeper
   /// Reports whether another coordinator has taken over, in which case this one's data is stale.
@@ -29,11 +30,13 @@ final class QueueEndpoints {
   private let log: Log
 
   init(
-    queues: QueueRegistry, registry: BatchRegistry, dispatcher: Dispatcher, keeper: ResultKeeper, fencing: Fencing,
+    queues: QueueRegistry, registry: BatchRegistry, journal: Journal, dispatcher: Dispatcher, keeper: ResultKeeper,
+    fencing: Fencing,
     changer: BatchChanger, admission: TaskAddition.Admission, log: Log
   ) {
     self.queues = queues
     self.registry = registry
+    self.journal = journal
     self.dispatcher = dispatcher
     self.keeper = keeper
     self.fencing = fencing
@@ -181,12 +184,12 @@ final class QueueEndpoints {
   /// Cancels the queue's tasks that have not started, but keeps the queue.
   private func purge(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange)
-    try QueuePurge(of: queue, exchange, dispatcher: dispatcher, keeper: keeper, journal: registry.journal, log: log)
+    try QueuePurge(of: queue, exchange, dispatcher: dispatcher, keeper: keeper, journal: journal, log: log)
       .start()
   }
 
   private func removal(in queue: QueueRecord, _ exchange: HTTPExchange) throws(Problem) -> DeadLetterRemoval {
-    try DeadLetterRemoval(in: queue, exchange, journal: registry.journal, fencing: fencing, log: log)
+    try DeadLetterRemoval(in: queue, exchange, journal: journal, fencing: fencing, log: log)
   }
 
   private func results(of name: String, _ exchange: HTTPExchange) throws(Problem) {
