@@ -55,6 +55,9 @@ import Testing
   @Test("no file or directory has a catch-all name")
   func vagueNames() { expectNone(tree.files.flatMap(Words.vagueName)) }
 
+  @Test("sources and Swift tests use standard terms instead of paraphrases")
+  func paraphrases() { expectNone(tree.files.flatMap(Paraphrases.violations)) }
+
   @Test("unchecked concurrency and stored unsafe pointers have a comment that explains their safety")
   func guards() { expectNone(tree.swift.flatMap { Guards.unchecked($0) + Guards.pointers($0) }) }
 

@@ -1,12 +1,9 @@
 /// A style rule that allows only one assignment per statement, so that a reader need not pair two lists by counting.
 enum Statements {
-  /// The directories that the rule covers.
-  static let directories = ["Primitives", "Formats", "Protocols", "IO", "Members/Gossip", "Members/Role"]
-
   /// Reports assignments and declarations such as `(a, b) = (x, y)`. Destructuring a function's result is allowed, and
   /// so is a swap, in which a value reads a variable that is assigned earlier in the list.
   static func packedAssignment(_ file: TreeFile) -> [Violation] {
-    guard directories.contains(where: { file.path.hasPrefix("Sources/\($0)/") }), let code = file.swift?.code else {
+    guard file.path.hasPrefix("Sources/") || file.path.hasPrefix("Tests/"), let code = file.swift?.code else {
       return []
     }
     return code.indices.compactMap { index in
