@@ -38,7 +38,8 @@ private func checkTerm(_ bytes: [UInt8]) {
   require(JournalTerm(text: term.text) == term, "a term reads otherwise once written")
   let next = JournalTerm(identity: term.identity, after: term, now: Timestamp(milliseconds: 0), token: 1)
   require(next.epoch > term.epoch && next.descends(from: term.token), "the next term does not follow")
-  require(next.earlier.count <= JournalTerm.maxEarlierTerms && next.doubt == term.doubt, "the next term's history")
+  require(
+    next.previousTerms.count <= JournalTerm.maxPreviousTerms && next.doubt == term.doubt, "the next term's history")
 }
 
 /// A search skips records without verifying them. It must still return only intact records, and must miss none in an
@@ -51,7 +52,7 @@ private func checkSearch(_ log: [UInt8], _ scanned: Scanned) {
   while case let ranges = search.nextRanges, !ranges.isEmpty {
     _ = search.search(ranges: ranges.count) { Array(log[ranges[$0]]) }
   }
-  let found = search.found.compactMap(index)
+  let found = search.records.compactMap(index)
   require(found == wanted.filter(Set(found).contains), "a search finds a record twice, or one that is not wanted")
   let isIntact = scanned.corruptBytes == 0 && indexes == indexes.sorted() && indexes.count == scanned.records.count
   require(!isIntact || found == wanted, "a search misses a record of a sound log")
@@ -164,7 +165,7 @@ private func takeOver(_ recovery: BatchRecovery) {
   table.losses = recovery.losses.map {
     NodeLossReport(
       batch: manifest.id, node: $0.node, life: $0.life, at: .zero, trialSize: Int($0.trialSize), indexes: $0.indexes,
-      survived: $0.survivedSeconds)
+      survivedSeconds: $0.survivedSeconds)
   }
   let total = table.count
   var results = finishedTaskCount(recovery) + ends.count

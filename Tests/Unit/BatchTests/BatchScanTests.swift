@@ -30,8 +30,8 @@ import Testing
       return [Array(bytes[..<middle]), Array(bytes[middle...])]
     }
     for (tasks, results) in zip(Self.tasks, Self.results + [[]]) {
-      for piece in pieces(tasks) { scan.takeTasks(piece) }
-      for piece in pieces(results) { scan.takeResults(piece) }
+      for piece in pieces(tasks) { scan.feedTasks(piece) }
+      for piece in pieces(results) { scan.feedResults(piece) }
     }
     #expect(scan.isExact)
     let ends = (scan.endTasks(), scan.endResults())
@@ -44,8 +44,8 @@ import Testing
   @Test("a record that is read before its task makes the scan inexact, because a sent POST would be forgotten")
   func early() {
     var scan = BatchScan(noteLimit: 10)
-    scan.takeTasks(Self.tasks[0])
-    scan.takeResults(BatchRecoveryTests.bytes(.sent(shard: Self.shard, node: "n", indexes: [5])))
+    scan.feedTasks(Self.tasks[0])
+    scan.feedResults(BatchRecoveryTests.bytes(.sent(shard: Self.shard, node: "n", indexes: [5])))
     #expect(!scan.isExact)
   }
 }

@@ -53,7 +53,7 @@ import Testing
       return writer.bytes.dropFirst(RecordFrame.headerBytes)
     }
     var recovery = PoolRecovery()
-    let origin = ItemOrigin.results(of: name.segment, through: 90, workedAt: 5_000)
+    let origin = ItemOrigin.results(of: name.segment, through: 90, uptime: 5_000)
     recovery.applyItemRecord(payload(.itemsAccepted(total: 4, origin: origin.bytes[...])), at: 0)
     recovery.applyUseRecord(payload(.itemsSettled(settlements)))
     for each in [index, DeadLetterIndex(recovery, of: name)] {

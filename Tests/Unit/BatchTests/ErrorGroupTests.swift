@@ -71,7 +71,7 @@ import Testing
     var writer = JSONWriter()
     writer.array { found.write(into: &$0) }
     found.seal()
-    #expect(ErrorGroups(try JSONValue.parse(writer.bytes), others: 0) == found)
+    #expect(ErrorGroups(try JSONValue.parse(writer.bytes), ungroupedCount: 0) == found)
   }
 
   @Test("a frequent failure gets a group although rare ones came first and keep coming")
@@ -103,6 +103,6 @@ import Testing
     ])
     var writer = JSONWriter()
     writer.array { found.write(into: &$0) }
-    #expect(ErrorGroups(try JSONValue.parse(writer.bytes), others: 0) == found)
+    #expect(ErrorGroups(try JSONValue.parse(writer.bytes), ungroupedCount: 0) == found)
   }
 }

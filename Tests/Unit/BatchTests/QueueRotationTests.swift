@@ -32,13 +32,13 @@ import Testing
   @Test("a segment of each kind is created on demand, and the other kind's segment is used while none may be created")
   func onDemand() {
     #expect(rotation(head(), nil).step(for: .delayed) == .create(.delayed))
-    #expect(rotation(head(), nil).due(isPinned: false) == nil)
+    #expect(rotation(head(), nil).kindDueForRotation(isPinned: false) == nil)
     #expect(rotation(head(isPaused: true), nil).step(for: .delayed) == .add(to: .ordinary))
     #expect(rotation(head(), nil, unfinished: 100).step(for: .delayed) == .add(to: .ordinary))
     #expect(rotation(head(isPaused: true), head(tasks: 100_000)).step(for: .delayed) == .add(to: .delayed))
     // A coordinator of an earlier release has closed the ordinary segment.
-    #expect(rotation(nil, head()).due(isPinned: false) == .ordinary)
-    #expect(rotation(nil, head(isPaused: true)).due(isPinned: false) == nil)
+    #expect(rotation(nil, head()).kindDueForRotation(isPinned: false) == .ordinary)
+    #expect(rotation(nil, head(isPaused: true)).kindDueForRotation(isPinned: false) == nil)
     #expect(rotation(nil, head(isPaused: true)).step(for: .ordinary) == .add(to: .delayed))
     #expect(rotation(nil, nil, unfinished: 100).step(for: .delayed) == .refuse)
   }
@@ -47,10 +47,10 @@ import Testing
   func due() {
     let empty = head(tasks: 0, age: 86_400_000)
     let idle = head(tasks: 9, results: 9, bytes: 8 << 20)
-    #expect(rotation(empty, head(age: 86_400_000)).due(isPinned: false) == .delayed)
-    #expect(rotation(empty, empty).due(isPinned: true) == nil)
-    #expect([true, false].map(rotation(idle, head()).due) == [.ordinary, nil])
-    #expect(rotation(head(tasks: 9, results: 9, bytes: 1 << 20), head()).due(isPinned: true) == nil)
+    #expect(rotation(empty, head(age: 86_400_000)).kindDueForRotation(isPinned: false) == .delayed)
+    #expect(rotation(empty, empty).kindDueForRotation(isPinned: true) == nil)
+    #expect([true, false].map(rotation(idle, head()).kindDueForRotation) == [.ordinary, nil])
+    #expect(rotation(head(tasks: 9, results: 9, bytes: 1 << 20), head()).kindDueForRotation(isPinned: true) == nil)
   }
 
   @Test("added tasks go to the delayed segment only if all of them are delayed by at least ten minutes")

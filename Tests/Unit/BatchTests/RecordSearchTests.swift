@@ -46,7 +46,7 @@ import Testing
 
     /// The numbers of the items found. An item whose bytes differ from those written yields -1.
     func numbers(in search: RecordSearch) -> [Int] {
-      search.found.compactMap { record in
+      search.records.compactMap { record in
         guard case .item(let number, let bytes) = record, bytes.elementsEqual(items[Int(number)]) else { return -1 }
         return Int(number)
       }

@@ -15,7 +15,7 @@ import Testing
       var reads = RetentionQueue.Reads()
       reads.streams = streams
       batches[id] = RetentionQueue.Usage(bytes: bytes, reads: reads, awaitsCallback: awaitsCallback)
-      queue.noteEnd(of: id, at: time)
+      queue.recordEnd(of: id, at: time)
       return id
     }
 
@@ -26,7 +26,7 @@ import Testing
     }
 
     func expire(at now: Int64) -> [UUIDv7] {
-      let ids = queue.takeEnded(before: 5, count: 10, at: now) { batches[$0] }
+      let ids = queue.takeExpired(before: 5, count: 10, at: now) { batches[$0] }
       for id in ids { batches[id] = nil }
       return ids
     }
@@ -36,7 +36,7 @@ import Testing
   func order() {
     let store = Store()
     let ids = (1...3).map { store.end(at: $0, bytes: 10, awaitsCallback: $0 == 1) }
-    store.queue.noteSubmission(at: 4)
+    store.queue.recordSubmission(at: 4)
     #expect(store.decide(100) == .fits)
     #expect((0..<4).map { _ in store.decide(101) } == [.delete(ids[1]), .delete(ids[2]), .delete(ids[0]), .full])
   }
@@ -46,7 +46,7 @@ import Testing
     let store = Store()
     let id = store.end(at: 1, bytes: bytes)
     #expect(store.decide(bytes + 90) == .fits)
-    store.queue.noteSubmission(at: 11)
+    store.queue.recordSubmission(at: 11)
     #expect(store.decide(bytes + 100, at: RetentionQueue.sparedFor) == .fits)
     #expect(store.decide(bytes + 101, at: RetentionQueue.sparedFor) == .full)
     #expect(store.decide(bytes + 90, at: RetentionQueue.sparedFor + 1) == .delete(id))
@@ -65,7 +65,7 @@ import Testing
   func reader() {
     let store = Store()
     let ids = [1, 2, 3, 6].map { store.end(at: $0, bytes: 10, streams: $0 == 1 ? 1 : 0) }
-    store.queue.noteSubmission(at: 7)
+    store.queue.recordSubmission(at: 7)
     #expect(store.decide(120) == .delete(ids[1]))
     #expect(store.expire(at: 10) == [ids[2]])
     #expect(store.expire(at: RetentionQueue.sparedFor + 1) == [ids[0]])

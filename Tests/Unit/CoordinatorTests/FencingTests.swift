@@ -112,9 +112,9 @@ import Testing
     let ahead = JournalTerm(identity: "c", after: nil, now: Timestamp(milliseconds: 9_000_000_000_000), token: 1)
     try AtomicFile.write(Array(ahead.text.utf8), to: "\(directory.path)/term")
     let next = try file.advance(identity: "c")
-    #expect(try next.epoch == ahead.epoch + 1 && next.earlier.map(\.token) == [1] && file.load() == next)
+    #expect(try next.epoch == ahead.epoch + 1 && next.previousTerms.map(\.token) == [1] && file.load() == next)
     try AtomicFile.write([0xff, 0], to: "\(directory.path)/term")
-    #expect(try file.advance(identity: "c").earlier.isEmpty)
+    #expect(try file.advance(identity: "c").previousTerms.isEmpty)
     #expect(try TermFile(directory: "\(directory.path)/missing").advance(identity: "c").isUnsaved)
   }
 }

@@ -25,7 +25,7 @@ import Testing
     for (number, count) in zip(1..., taskCounts) {
       var manifest = BatchManifest(id: ids[number - 1], name: "q", createdAt: created)
       manifest.isOpen = true
-      manifest.queue = QueueMembership(queue: ids[0], name: "q", holdsResults: false, options: "")
+      manifest.queue = QueueMembership(queue: ids[0], name: "q", holdsResults: false, optionsDigest: "")
       manifest.queue?.number = number
       manifest.queue?.kind = delayed.contains(number) ? .delayed : .ordinary
       var tasks = TaskLog(manifest.id)

@@ -52,15 +52,17 @@ package struct BackupReader: Sendable {
       case .header:
         block += take(BackupFormat.blockBytes - block.count, of: &remaining)
         if block.count == BackupFormat.blockBytes, let name = try readHeader() { events.append(.member(name)) }
-      case .data(let left, let padding):
-        let data = take(left, of: &remaining)
+      case .data(let remainingCount, let padding):
+        let data = take(remainingCount, of: &remaining)
         updateChecksum(data)
         events.append(.data(data))
-        state = data.count < left ? .data(left: left - data.count, padding: padding) : Self.skipping(padding)
-      case .padding(let left):
-        let padding = take(left, of: &remaining)
+        state =
+          data.count < remainingCount
+          ? .data(left: remainingCount - data.count, padding: padding) : Self.skipping(padding)
+      case .padding(let remainingCount):
+        let padding = take(remainingCount, of: &remaining)
         updateChecksum(padding)
-        state = Self.skipping(left - padding.count)
+        state = Self.skipping(remainingCount - padding.count)
       case .trailer(let expected):
         guard expected.starts(with: remaining) else { throw .wrongChecksum }
         state = .trailer(expected: expected.dropFirst(take(remaining.count, of: &remaining).count))

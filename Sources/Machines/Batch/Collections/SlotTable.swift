@@ -14,7 +14,7 @@ struct SlotTable<ID: SlotID, Element: Sendable>: Sendable {
   /// The generation of each slot, which is odd while the slot is in use.
   private var generations: [UInt32] = []
   /// The empty slots, available for reuse.
-  private var free: [Int] = []
+  private var freeSlots: [Int] = []
   /// The placeholder in an empty slot.
   private let vacant: Element
 
@@ -27,7 +27,7 @@ struct SlotTable<ID: SlotID, Element: Sendable>: Sendable {
   var end: Int { elements.count }
 
   mutating func insert(_ element: consuming Element) -> ID {
-    let slot = free.popLast() ?? elements.count
+    let slot = freeSlots.popLast() ?? elements.count
     if slot == elements.count {
       elements.append(element)
       generations.append(1)
@@ -41,7 +41,7 @@ struct SlotTable<ID: SlotID, Element: Sendable>: Sendable {
   mutating func remove(_ id: ID) {
     self[id] = vacant
     generations[Int(id.slot)] &+= 1
-    free.append(Int(id.slot))
+    freeSlots.append(Int(id.slot))
   }
 
   /// The ID of the element in `slot`, or nil if the slot is empty.

@@ -41,7 +41,7 @@ struct ClaimBarrier: Sendable {
     return true
   }
 
-  mutating func noteClaim(of node: String) {
+  mutating func recordClaim(of node: String) {
     if isClosed { claimed.insert(node) }
   }
 

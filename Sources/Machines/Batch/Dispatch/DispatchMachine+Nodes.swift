@@ -40,12 +40,12 @@ extension DispatchMachine {
 
   /// Removes the node and emits `Effect.nodeForgotten`.
   mutating func endLeave(of name: String, into effects: inout [Effect]) {
-    forget(name, into: &effects)
+    removeNode(name, into: &effects)
     effects.append(.nodeForgotten(name))
   }
 
   /// Removes the node, requeues the tasks of its unsent shards, and reports it to the scheduler as gone.
-  mutating func forget(_ name: String, into effects: inout [Effect]) {
+  mutating func removeNode(_ name: String, into effects: inout [Effect]) {
     takeover.forget(name)
     guard nodes.removeValue(forKey: name) != nil else { return }
     withdrawUnsent(from: name, into: &effects)
@@ -75,13 +75,13 @@ extension DispatchMachine {
 
   // MARK: Detached shards
 
-  mutating func noteDetached(_ shard: ShardID, from node: String) {
+  mutating func markDetached(_ shard: ShardID, from node: String) {
     let isFirst = nodes[node]?.detached.isEmpty ?? false
     nodes[node]?.detached.insert(shard)
     if isFirst { reportNodeToScheduler(node) }
   }
 
-  mutating func noteAttached(_ shard: ShardID, to node: String) {
+  mutating func markAttached(_ shard: ShardID, to node: String) {
     guard nodes[node]?.detached.remove(shard) != nil, nodes[node]?.detached.isEmpty == true else { return }
     reportNodeToScheduler(node)
   }

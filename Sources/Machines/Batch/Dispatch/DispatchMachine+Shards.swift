@@ -21,42 +21,42 @@ extension DispatchMachine {
   /// Handles the tasks read from the journal. Fails those that cannot be sent, requeues those that do not fit in the
   /// request, and sends the others, after recording the intent if one is needed.
   mutating func handleRead(
-    _ reading: ShardReadResult, of id: ShardID, at now: Instant, into effects: inout [Effect]
+    _ readResult: ShardReadResult, of id: ShardID, at now: Instant, into effects: inout [Effect]
   ) {
     guard awaitsTasks(of: id), let shard = transfers[id]?.shard else { return }
     var entries = shard.entries
-    func refuse(_ indexes: [Int], _ error: @autoclosure () -> ArraySlice<UInt8>) {
+    func failTasks(_ indexes: [Int], _ error: @autoclosure () -> ArraySlice<UInt8>) {
       guard !indexes.isEmpty else { return }
-      let refused = Set(indexes)
+      let failed = Set(indexes)
       let error = error()
       notifyScheduler(.attempts(id, indexes.map { AttemptResult(index: $0, outcome: .lostTask(error)) }))
-      entries.removeAll { refused.contains(Int($0.index)) }
+      entries.removeAll { failed.contains(Int($0.index)) }
     }
-    refuse(reading.lost, AttemptError.internal(BatchRecovery.lostTaskMessage).json)
+    failTasks(readResult.lost, AttemptError.internal(BatchRecovery.lostTaskMessage).json)
     let missing = "the batch does not have the code that this task names; PUT /batches/{id}/code/{hash} stores it"
-    refuse(reading.withoutCode, TaskResult.error(.badArguments, missing))
+    failTasks(readResult.withoutCode, TaskResult.error(.badArguments, missing))
     // Either no task is left to send, or the journal cannot be read at the moment.
-    guard reading.count > 0 else {
+    guard readResult.count > 0 else {
       transfers[id] = nil
       if !entries.isEmpty { effects.append(.log(.withheld(shard))) }
       return notifyScheduler(.shardEnded(id, .withheld))
     }
-    if reading.count < entries.count {
+    if readResult.count < entries.count {
       // Reversed to preserve their order, because the scheduler puts each task back at the front of its queue.
-      let deferred = entries[reading.count...].reversed().map {
+      let deferred = entries[readResult.count...].reversed().map {
         AttemptResult(index: Int($0.index), outcome: .notBegun)
       }
       notifyScheduler(.attempts(id, deferred))
-      entries.removeSubrange(reading.count...)
+      entries.removeSubrange(readResult.count...)
     }
     transfers[id]?.shard.entries = entries
     transfers[id]?.shard.history = nodes[shard.node]?.report.shardHistory
-    transfers[id]?.wireID = reading.wireID
+    transfers[id]?.wireID = readResult.wireID
     guard omitCancelledTasks(id, into: &effects), let sent = transfers[id]?.shard else { return }
     let intents = sent.unrepeatable
     guard !intents.isEmpty else { return post(id, at: now, into: &effects) }
     transfers[id]?.phase = .recordingIntent
-    effects.append(.recordIntent(sent, wireID: reading.wireID, intents))
+    effects.append(.recordIntent(sent, wireID: readResult.wireID, intents))
   }
 
   mutating func post(_ id: ShardID, at now: Instant, into effects: inout [Effect]) {
@@ -64,7 +64,7 @@ extension DispatchMachine {
     else { return }
     transfers[id]?.phase = .posting
     transfers[id]?.sentAt = now
-    takeover.noteOwn(wireID)
+    takeover.recordOwnShard(wireID)
     notifyScheduler(.transmitted(id))
     let timeLeft = scheduler.firstDeadline(of: shard).map { max(.zero, $0 - now) }
     effects.append(.post(shard, wireID: wireID, beginWithin: timeLeft))
@@ -101,16 +101,16 @@ extension DispatchMachine {
   mutating func handleEvent(_ event: ShardEvent, of id: ShardID, at now: Instant, into effects: inout [Effect]) {
     guard transfers[id]?.hasActiveRequest == true else { return }
     switch event {
-    case .results(let ends):
-      transfers[id]?.recordResults(ends.count)
-      retractIntentsOfReturnedTasks(ends, of: id, into: &effects)
-      notifyScheduler(.attempts(id, ends))
+    case .results(let results):
+      transfers[id]?.recordResults(results.count)
+      retractIntentsOfReturnedTasks(results, of: id, into: &effects)
+      notifyScheduler(.attempts(id, results))
     case .held(let tasks):
       transfers[id]?.outage.reset()
       notifyScheduler(.held(id, tasks))
     case .alive: transfers[id]?.outage.reset()
     case .accepted(let number): handleAccepted(id, after: number, into: &effects)
-    case .unreadable(let index, let reason, let isCut):
+    case .unreadable(let index, let reason, let isTruncated):
       // An unreadable result fails only its own task, provided that the task can be identified.
       guard let index = index ?? scheduler.onlyTask(of: id) else {
         return abort(shard: id, .garbled, reason, into: &effects)
@@ -119,7 +119,7 @@ extension DispatchMachine {
       let error = AttemptError.internal(
         "the node's result could not be read: it is too long, too deeply nested, or not valid JSON")
       notifyScheduler(.attempts(id, [AttemptResult(index: index, outcome: .error(error))]))
-      guard isCut else { return }
+      guard isTruncated else { return }
       effects.append(.abortRequest(id))
       interrupt(id, reason, isRefused: false, at: now, into: &effects)
     case .malformed(let reason): abort(shard: id, .garbled, reason, into: &effects)
@@ -129,9 +129,9 @@ extension DispatchMachine {
 
   /// Retracts the intent for tasks that the node returned unstarted. No attempt is recorded for such tasks, so the
   /// journal would otherwise show that they may have run.
-  private func retractIntentsOfReturnedTasks(_ ends: [AttemptResult], of id: ShardID, into effects: inout [Effect]) {
-    guard ends.contains(where: \.wasHandedBack), let shard = transfers[id]?.shard else { return }
-    let returned = Set(ends.filter(\.wasHandedBack).map { UInt32(clamping: $0.index) })
+  private func retractIntentsOfReturnedTasks(_ results: [AttemptResult], of id: ShardID, into effects: inout [Effect]) {
+    guard results.contains(where: \.wasHandedBack), let shard = transfers[id]?.shard else { return }
+    let returned = Set(results.filter(\.wasHandedBack).map { UInt32(clamping: $0.index) })
     // Ignore a duplicate report, because the task may have been sent in another shard since the first one.
     let indexes = shard.unrepeatable.filter { returned.contains($0) && scheduler.isOutstanding(Int($0), in: id) }
     if !indexes.isEmpty { effects.append(.retractIntent(shard.batch, indexes)) }
@@ -149,7 +149,7 @@ extension DispatchMachine {
     guard transfers[id]?.outage.isLogged == true else { return }
     transfers[id]?.outage.isLogged = false
     effects.append(.log(.attached(shard)))
-    noteAttached(id, to: shard.node)
+    markAttached(id, to: shard.node)
   }
 
   /// Handles the end of the shard's HTTP request, by either ending the shard or scheduling a re-attach.
@@ -200,15 +200,15 @@ extension DispatchMachine {
     guard let shard = transfers[id]?.shard else { return }
     let hasLeft = nodes[shard.node]?.leavesBy != nil
     beginOutage(of: id, at: now)
-    guard let pause = transfers[id]?.outage.nextRetryDelay(at: now, isRefused: isRefused, isLast: hasLeft) else {
+    guard let delay = transfers[id]?.outage.nextRetryDelay(at: now, isRefused: isRefused, isLast: hasLeft) else {
       return end(id, hasLeft ? .left : isRefused ? .died : .broken, reason, into: &effects)
     }
-    transfers[id]?.phase = .waiting(until: now + pause)
-    timers.add(now + pause, .reattach(id))
+    transfers[id]?.phase = .waiting(until: now + delay)
+    timers.add(now + delay, .reattach(id))
     guard transfers[id]?.outage.isLogged == false else { return }
     transfers[id]?.outage.isLogged = true
     effects.append(.log(.detached(shard, reason: reason)))
-    noteDetached(id, from: shard.node)
+    markDetached(id, from: shard.node)
   }
 
   mutating func reattachIfDue(_ id: ShardID, at now: Instant, into effects: inout [Effect]) {
@@ -245,7 +245,7 @@ extension DispatchMachine {
     }
     if end.startedNoTasks { retractIntent(shard, into: &effects) }
     notifyScheduler(.shardEnded(id, end))
-    noteAttached(id, to: shard.node)
+    markAttached(id, to: shard.node)
     let isDeparted = nodes[shard.node]?.leavesBy != nil || awaitsReturn(of: shard.node)
     if isDeparted, !hasSentShards(shard.node) { endLeave(of: shard.node, into: &effects) }
   }

@@ -46,10 +46,10 @@ extension DispatchMachine {
   mutating func scheduleInquiryRetry(
     _ node: String, _ inquiry: Int, _ reason: String, at now: Instant, into effects: inout [Effect]
   ) {
-    guard takeover.isCurrent(inquiry, of: node), let pause = takeover.inquiryRetryDelay(node, grace: grace, at: now)
+    guard takeover.isCurrent(inquiry, of: node), let delay = takeover.inquiryRetryDelay(node, grace: grace, at: now)
     else { return }
     effects.append(.log(.listingFailed(node, reason: reason)))
-    timers.add(now + pause, .retryInquiry(node, inquiry: inquiry))
+    timers.add(now + delay, .retryInquiry(node, inquiry: inquiry))
   }
 
   mutating func retryInquiry(_ node: String, _ inquiry: Int, into effects: inout [Effect]) {
@@ -69,7 +69,7 @@ extension DispatchMachine {
     notifyScheduler(.resultStorageFull(true))
     defer { notifyScheduler(.resultStorageFull(isSendingSuspended)) }
     for batch in batches {
-      if !batch.ends.isEmpty { effects.append(.ended(batch.ends)) }
+      if !batch.recoveredResults.isEmpty { effects.append(.ended(batch.recoveredResults)) }
       notifyScheduler(.batchAdded(batch.id, batch.table))
       if !batch.change.isEmpty { notifyScheduler(.change(batch.id, batch.change)) }
       if batch.isPaused { notifyScheduler(.pause(batch.id, true)) }
@@ -84,7 +84,7 @@ extension DispatchMachine {
 
   /// Starts tracking a shard that an earlier coordinator sent, and re-attaches to it as soon as its node is known.
   mutating func adopt(_ shard: Shard, _ wireID: UUIDv7, into effects: inout [Effect]) {
-    takeover.noteOwn(wireID)
+    takeover.recordOwnShard(wireID)
     // The shard's entries list only the tasks whose results are still needed, so the node may have more results.
     let total = max(scheduler.taskCount(of: shard.batch) ?? 0, shard.entries.count)
     transfers[shard.id] = ShardTransfer(shard, wireID: wireID, maxResults: total)
@@ -101,7 +101,7 @@ extension DispatchMachine {
   }
 
   /// The adopted shards whose node has not been seen since this process started.
-  private var unseen: [ShardID] {
+  private var unseenShards: [ShardID] {
     transfers.filter { if case .unseen = $0.value.phase { true } else { false } }.keys.sorted { $0.slot < $1.slot }
   }
 
@@ -116,7 +116,7 @@ extension DispatchMachine {
     }
     takeover.end()
     var gone: Set<String> = []
-    for id in unseen {
+    for id in unseenShards {
       if let node = transfers.removeValue(forKey: id)?.shard.node { gone.insert(node) }
       notifyScheduler(.shardEnded(id, .broken))
     }

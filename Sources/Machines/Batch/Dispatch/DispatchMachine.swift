@@ -99,15 +99,15 @@ package struct DispatchMachine: Sendable {
     case .restored(let batch):
       intents.add(batch)
       takeover.add(batch)
-    case .keyPaused(let key, let left): notifyScheduler(.keyPaused(key, remaining: left))
-    case .keyPaced(let key, let left, let interval):
-      notifyScheduler(.keyPaced(key, remaining: left, interval: interval))
+    case .keyPaused(let key, let remaining): notifyScheduler(.keyPaused(key, remaining: remaining))
+    case .keyPaced(let key, let remaining, let interval):
+      notifyScheduler(.keyPaced(key, remaining: remaining, interval: interval))
     case .joined: beginTakeover(at: now, into: &effects)
     case .releaseRestoredBatches: releaseBatches(into: &effects)
     case .node(let report): updateNode(report, at: now, into: &effects)
     case .nodeLeft(let report): beginLeave(report, at: now, into: &effects)
     case .nodeUnreachable(let name): markUnreachable(name, at: now, into: &effects)
-    case .nodeGone(let name): forget(name, into: &effects)
+    case .nodeGone(let name): removeNode(name, into: &effects)
     case .shardsListed(let node, let inquiry, let shards):
       handleShardList(shards, retainedBy: node, inquiry, into: &effects)
     case .listingFailed(let node, let inquiry, let reason):
@@ -185,27 +185,27 @@ package struct DispatchMachine: Sendable {
   private mutating func drainSchedulerEffects(at now: Instant, into effects: inout [Effect]) {
     var schedulerEffects: [Scheduler.Effect] = []
     swap(&schedulerEffects, &self.schedulerEffects)
-    var ends: [TaskEnd] = []
+    var results: [TaskEnd] = []
     for effect in schedulerEffects {
-      if case .taskEnded(let end) = effect {
-        if let first = ends.first, first.batch != end.batch { Self.append(&ends, to: &effects) }
-        if ends.isEmpty { ends.reserveCapacity(min(schedulerEffects.count, 256)) }
-        ends.append(end)
+      if case .taskEnded(let result) = effect {
+        if let first = results.first, first.batch != result.batch { Self.append(&results, to: &effects) }
+        if results.isEmpty { results.reserveCapacity(min(schedulerEffects.count, 256)) }
+        results.append(result)
         continue
       }
-      Self.append(&ends, to: &effects)
+      Self.append(&results, to: &effects)
       perform(effect, at: now, into: &effects)
     }
-    Self.append(&ends, to: &effects)
+    Self.append(&results, to: &effects)
     schedulerEffects.removeAll(keepingCapacity: true)
     swap(&schedulerEffects, &self.schedulerEffects)
   }
 
   /// Emits the collected results as one effect, and empties the array.
-  private static func append(_ ends: inout [TaskEnd], to effects: inout [Effect]) {
-    guard !ends.isEmpty else { return }
-    effects.append(.ended(ends))
-    ends = []
+  private static func append(_ results: inout [TaskEnd], to effects: inout [Effect]) {
+    guard !results.isEmpty else { return }
+    effects.append(.ended(results))
+    results = []
   }
 
   private mutating func perform(_ effect: Scheduler.Effect, at now: Instant, into effects: inout [Effect]) {

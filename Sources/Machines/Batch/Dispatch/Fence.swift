@@ -152,9 +152,9 @@ package struct Fence: Sendable {
 
   private mutating func apply(_ input: Input, at now: Instant, into effects: inout [Effect]) {
     switch input {
-    case .nodeSeen(let name, let keepsClaims, let process):
-      guard nodes[name]?.supportsClaims != keepsClaims || nodes[name]?.process != process else { return }
-      nodes[name] = Node(supportsClaims: keepsClaims, process: process)
+    case .nodeSeen(let name, let supportsClaims, let process):
+      guard nodes[name]?.supportsClaims != supportsClaims || nodes[name]?.process != process else { return }
+      nodes[name] = Node(supportsClaims: supportsClaims, process: process)
       inspect(name, into: &effects)
     case .nodeGone(let name): nodes[name] = nil
     case .inspected(let name, let request, let record):
@@ -163,9 +163,9 @@ package struct Fence: Sendable {
     case .claimed(let name, let request, let isGranted):
       guard case .claiming(request)? = nodes[name]?.phase else { return }
       if isGranted { admit(name, hasObeyed: true, into: &effects) } else { backOff(name, at: now) }
-    case .obeyed(let name): if obedientNodes[name] == nil { noteObedience(of: name, process: nil) }
+    case .obeyed(let name): if obedientNodes[name] == nil { recordObedience(of: name, process: nil) }
     case .nodeRestarted(let name, let process):
-      if obedientNodes[name] != nil { noteObedience(of: name, process: process) }
+      if obedientNodes[name] != nil { recordObedience(of: name, process: process) }
     case .refused(let name, let holder): handleRefusal(by: name, holder)
     case .stored(let isDurable):
       guard isDurable else { return timers.add(now + Self.storeRetryDelay, .store) }
@@ -241,7 +241,7 @@ package struct Fence: Sendable {
       timers.add(now + Self.checkWait, .review)
     }
     // A journal that has never been used has nothing to compare.
-    let isNew = term.earlier.isEmpty && durableBytes.isEmpty
+    let isNew = term.previousTerms.isEmpty && durableBytes.isEmpty
     let isComplete = nodes.values.allSatisfy(\.isInspected) && expectedNodes?.allSatisfy { nodes[$0] != nil } ?? true
     guard isComplete || isNew || now >= checkDeadline ?? now, case let records = nodes.compactMapValues(\.record),
       !records.isEmpty
@@ -352,12 +352,12 @@ package struct Fence: Sendable {
 
   private mutating func admit(_ name: String, hasObeyed: Bool, into effects: inout [Effect]) {
     let process = nodes.removeValue(forKey: name)?.process
-    if hasObeyed { noteObedience(of: name, process: process) }
-    barrier.noteClaim(of: name)
+    if hasObeyed { recordObedience(of: name, process: process) }
+    barrier.recordClaim(of: name)
     effects.append(.admit(name))
   }
 
-  private mutating func noteObedience(of name: String, process: UInt64?) {
+  private mutating func recordObedience(of name: String, process: UInt64?) {
     if obedientNodes.count >= Self.maxObedientNodes, obedientNodes[name] == nil { obedientNodes = [:] }
     obedientNodes.updateValue(process, forKey: name)
   }

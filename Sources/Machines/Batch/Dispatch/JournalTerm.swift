@@ -13,7 +13,7 @@ package struct JournalTerm: Sendable, Equatable {
     package let token: UInt64
   }
 
-  static let maxEarlierTerms = 32
+  static let maxPreviousTerms = 32
   /// Caps an epoch that a node or a file reports, so that incrementing it cannot overflow.
   private static let maxEpoch = 1 << 60
 
@@ -25,9 +25,9 @@ package struct JournalTerm: Sendable, Equatable {
   /// the epoch is raised.
   package let token: UInt64
   /// The most recent previous terms, oldest first.
-  package private(set) var earlier: [PreviousTerm] = []
-  /// Epochs below this value are ignored when a node reports them, because their terms have been dropped from `earlier`
-  /// or overruled by an operator.
+  package private(set) var previousTerms: [PreviousTerm] = []
+  /// Epochs below this value are ignored when a node reports them, because their terms have been dropped from
+  /// `previousTerms` or overruled by an operator.
   package private(set) var horizon = 0
   /// The data comes from a backup, and its unfinished batches have not been paused yet.
   package var isRestored = false
@@ -57,10 +57,10 @@ package struct JournalTerm: Sendable, Equatable {
     isImported = previous.isImported
     doubt = previous.doubt
     mayBeCopy = previous.mayBeCopy
-    earlier = previous.earlier + [PreviousTerm(epoch: previous.epoch, token: previous.token)]
-    guard earlier.count > Self.maxEarlierTerms else { return }
-    earlier.removeFirst(earlier.count - Self.maxEarlierTerms)
-    horizon = max(horizon, earlier[0].epoch)
+    previousTerms = previous.previousTerms + [PreviousTerm(epoch: previous.epoch, token: previous.token)]
+    guard previousTerms.count > Self.maxPreviousTerms else { return }
+    previousTerms.removeFirst(previousTerms.count - Self.maxPreviousTerms)
+    horizon = max(horizon, previousTerms[0].epoch)
   }
 
   /// A term for an in-memory journal, or for a coordinator whose only node starts and stops with it.
@@ -74,7 +74,7 @@ package struct JournalTerm: Sendable, Equatable {
   var mayHaveTwin: Bool { !isElected || isImported }
 
   /// Whether the token belongs to this term or to one of its predecessors.
-  func descends(from token: UInt64) -> Bool { token == self.token || earlier.contains { $0.token == token } }
+  func descends(from token: UInt64) -> Bool { token == self.token || previousTerms.contains { $0.token == token } }
 
   mutating func raise(above other: Int) { epoch = max(epoch, min(other, Self.maxEpoch) + 1) }
 
@@ -97,7 +97,7 @@ package struct JournalTerm: Sendable, Equatable {
       if mayBeCopy { object.member("may_be_copy", true) }
       doubt.write(into: &object)
       object.array("earlier") { list in
-        for term in earlier { list.object { Self.write(term.epoch, term.token, into: &$0) } }
+        for term in previousTerms { list.object { Self.write(term.epoch, term.token, into: &$0) } }
       }
     }.text
   }
@@ -109,7 +109,7 @@ package struct JournalTerm: Sendable, Equatable {
     self.identity = identity
     epoch = own.epoch
     token = own.token
-    earlier = list.suffix(Self.maxEarlierTerms).compactMap(Self.read)
+    previousTerms = list.suffix(Self.maxPreviousTerms).compactMap(Self.read)
     horizon = value["horizon"]?.int ?? 0
     isRestored = value["restored"]?.bool ?? false
     isImported = value["imported"]?.bool ?? false

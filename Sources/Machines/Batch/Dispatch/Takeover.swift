@@ -44,7 +44,7 @@ package struct Takeover: Sendable {
     let id: UUIDv7
     let table: TaskTable
     /// Results that recovery has already determined, without the scheduler.
-    let ends: [TaskEnd]
+    let recoveredResults: [TaskEnd]
     let isCancelled: Bool
     let isPaused: Bool
     let change: BatchChange
@@ -147,7 +147,7 @@ package struct Takeover: Sendable {
   }
 
   /// Records that this process has sent or re-attached to the shard.
-  mutating func noteOwn(_ shard: UUIDv7) { if isInProgress { ownShards.insert(shard) } }
+  mutating func recordOwnShard(_ shard: UUIDv7) { if isInProgress { ownShards.insert(shard) } }
 
   mutating func awaitNode(_ node: String, for shard: ShardID) { shardsAwaitingNode[node, default: []].append(shard) }
 
@@ -223,7 +223,7 @@ package struct Takeover: Sendable {
       table.isOpen = batch.recovery.isOpen
       table.losses = batch.losses
       return ReleasedBatch(
-        id: batch.id, table: table, ends: ends, isCancelled: entry.isCancelled, isPaused: entry.isPaused,
+        id: batch.id, table: table, recoveredResults: ends, isCancelled: entry.isCancelled, isPaused: entry.isPaused,
         change: entry.change, additions: entry.additions, settledParents: entry.settledParents,
         isClosed: batch.recovery.isOpen && !entry.isOpen)
     }

@@ -45,7 +45,7 @@ struct Frontier: Sendable {
   /// accepted or dropped as a whole.
   ///
   /// - Returns: false for a duplicate.
-  mutating func takeSubmitted(_ key: OnceKey) -> Bool { keys.insert(key) }
+  mutating func acceptSubmitted(_ key: OnceKey) -> Bool { keys.insert(key) }
 
   mutating func commit(_ update: Update) {
     for key in [update.acceptedKeys, update.derivedKeys].joined() {
@@ -60,7 +60,7 @@ struct Frontier: Sendable {
   /// Forgets all offers that are not committed.
   mutating func rollBack() { stagedKeys = [] }
 
-  func hasTaken(_ key: OnceKey) -> Bool { keys.contains(key) }
+  func hasAccepted(_ key: OnceKey) -> Bool { keys.contains(key) }
 
   /// Whether the site has reached its quota.
   func hasExhausted(_ quota: SiteQuota) -> Bool { SiteSlots(quota).isFull(given: keys.contains) }
@@ -78,7 +78,7 @@ struct Frontier: Sendable {
   /// Stages the task's key, if it has one.
   ///
   /// - Returns: false for a duplicate.
-  mutating func take(_ key: OnceKey?, staging update: inout Update) -> Bool {
+  mutating func accept(_ key: OnceKey?, staging update: inout Update) -> Bool {
     guard let key else { return true }
     guard !keys.contains(key), stagedKeys.insert(key).inserted else { return false }
     update.acceptedKeys.append(key)
@@ -89,7 +89,7 @@ struct Frontier: Sendable {
   ///
   /// - Parameter fits: whether the batch has capacity for another task.
   /// - Returns: whether the child was accepted.
-  mutating func takeChild(
+  mutating func acceptChild(
     _ key: OnceKey?, quota: Int?, siteQuota: SiteQuota?, fits: Bool, staging update: inout Update
   ) -> Bool {
     let slots = siteQuota.map(SiteSlots.init)
@@ -103,7 +103,7 @@ struct Frontier: Sendable {
       skip(key, for: SiteQuota.skipReason, staging: &update)
       return false
     }
-    guard take(key, staging: &update) else { return false }
+    guard accept(key, staging: &update) else { return false }
     if let slot = slots?.nextKey(given: contains) { stage(slot, in: &update) }
     update.growth?.added += 1
     if quota != nil { update.growth?.quotaUsed += 1 }

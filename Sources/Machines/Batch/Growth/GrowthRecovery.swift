@@ -25,25 +25,25 @@ struct GrowthRecovery: Sendable {
 
   var pending: [PendingAdditions] { Array(queues.joined()) }
 
-  mutating func take(keys: some Sequence<OnceKey>) {
+  mutating func apply(keys: some Sequence<OnceKey>) {
     guard !hasAcceptance else { return staged.restore(keys) }
     // The keys of the initial submission are not staged. There may be millions, and the batch is discarded anyway if no
     // `accepted` record follows.
-    for key in keys { _ = frontier.takeSubmitted(key) }
+    for key in keys { _ = frontier.acceptSubmitted(key) }
   }
 
   /// - Returns: false if the record is malformed.
-  mutating func take(growth json: ArraySlice<UInt8>) -> Bool {
+  mutating func apply(growth json: ArraySlice<UInt8>) -> Bool {
     staged.growth = (try? JSONValue.parse(json)).flatMap(BatchGrowth.init)
     return staged.growth != nil
   }
 
-  mutating func take(context json: ArraySlice<UInt8>) -> Bool {
+  mutating func apply(context json: ArraySlice<UInt8>) -> Bool {
     staged.context = (try? JSONValue.parse(json, depthLimit: Expansion.depthLimit))?.detached
     return staged.context != nil
   }
 
-  mutating func take(_ code: ShippedCode) { staged.code.append(code) }
+  mutating func apply(_ code: ShippedCode) { staged.code.append(code) }
 
   /// Handles an `accepted` record, which commits the staged changes.
   mutating func accept() {
@@ -62,7 +62,7 @@ struct GrowthRecovery: Sendable {
   ///
   /// - Parameter seq: the `seq` of the last result before the record.
   /// - Returns: false if the record is malformed.
-  mutating func take(revocation json: ArraySlice<UInt8>, after seq: Int) -> Bool {
+  mutating func apply(revocation json: ArraySlice<UInt8>, after seq: Int) -> Bool {
     guard let revoked = (try? JSONValue.parse(json)).flatMap(BatchGrowth.init) else { return false }
     // If the counts differ, the task log's counts were written after the revocation, and refer to the new results.
     if revoked == frontier.growth { rewind(to: seq) }
@@ -83,7 +83,7 @@ struct GrowthRecovery: Sendable {
   }
 
   /// Queues the result if it has children that are not in the task log yet.
-  mutating func take(_ result: JournalRecord.ResultRecord) {
+  mutating func apply(_ result: JournalRecord.ResultRecord) {
     guard !result.additions.isEmpty else { return }
     let seq = Int(result.seq)
     let isBreadthFirst = TaskAdditions.isBreadthFirst(result.additions)

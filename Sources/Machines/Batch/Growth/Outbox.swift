@@ -62,20 +62,22 @@ struct Outbox {
   /// most links of a page lead to known pages, or to a site that has reached its quota.
   ///
   /// - Returns: the JSON to include in the result's record, or nil if nothing is new.
-  mutating func add(_ additions: TaskAdditions, of end: TaskEnd, seq: Int, _ frontier: borrowing Frontier) -> [UInt8]? {
+  mutating func add(_ additions: TaskAdditions, of result: TaskEnd, seq: Int, _ frontier: borrowing Frontier)
+    -> [UInt8]?
+  {
     var children = [ChildTask]()
     var reserved = [OnceKey]()
     // The keys of children whose site has reached its quota.
-    var surplus: [OnceKey] = []
+    var overQuota: [OnceKey] = []
     for child in additions.children {
       if let quota = child.siteQuota, quota.replaced != nil {
         // The target of a redirect frees one unit of its site's quota even if it is a duplicate, and later children of
         // the site may use that unit.
         if reserve(quota.site, for: additions) { reserved.append(quota.site) }
       } else if let key = child.once {
-        if frontier.hasTaken(key) || isQueued(key, before: additions) { continue }
+        if frontier.hasAccepted(key) || isQueued(key, before: additions) { continue }
         if let quota = child.siteQuota, frontier.hasExhausted(quota), !isQueued(quota.site, before: additions) {
-          surplus.append(key)
+          overQuota.append(key)
           continue
         }
         if reserve(key, for: additions) { reserved.append(key) }
@@ -83,7 +85,7 @@ struct Outbox {
       children.append(child)
     }
     var skipped: [TaskAdditions.Skipped] = []
-    for group in additions.skipped + (surplus.isEmpty ? [] : [.init(reason: SiteQuota.skipReason, keys: surplus)]) {
+    for group in additions.skipped + (overQuota.isEmpty ? [] : [.init(reason: SiteQuota.skipReason, keys: overQuota)]) {
       let unseen = frontier.unseen(among: group.keys)
       if !unseen.isEmpty { skipped.append(TaskAdditions.Skipped(reason: group.reason, keys: unseen)) }
     }
@@ -96,7 +98,7 @@ struct Outbox {
     new.write(into: &writer)
     append(
       PendingAdditions(
-        seq: seq, parent: end.index, byteCount: writer.bytes.count + end.detail.byteCount,
+        seq: seq, parent: result.index, byteCount: writer.bytes.count + result.detail.byteCount,
         isBreadthFirst: new.isBreadthFirst, keys: reserved))
     return writer.bytes
   }

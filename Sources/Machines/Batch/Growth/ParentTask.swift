@@ -69,13 +69,13 @@ struct ParentTask {
   }
 
   private static func members(of object: JSONValue, depth: Int) -> [Member] {
-    var found: [Member] = []
+    var parsed: [Member] = []
     object.forEachMember { key, value in
       let isMerged = depth > 1 && value.kind == .object
-      found.append(
+      parsed.append(
         Member(name: key, value: value, members: isMerged ? members(of: value, depth: depth - 1) : nil))
     }
-    return found
+    return parsed
   }
 
   /// Writes the members of the merged object.

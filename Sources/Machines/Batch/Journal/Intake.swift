@@ -39,7 +39,7 @@ struct Intake<Log: IntakeLog> {
     fileprivate var mark: LogWriter.Mark?
 
     /// The index of the offer's first task or item.
-    var first: Int { mark?.total ?? 0 }
+    var firstIndex: Int { mark?.total ?? 0 }
   }
 
   private(set) var log: Log
@@ -119,7 +119,7 @@ struct Intake<Log: IntakeLog> {
         return output.emit(.yield(log.writer.log.owner))
       }
       // Release the reserved capacity that the offer did not use, such as that of dropped duplicates.
-      offered -= entries[written].reserved - (log.writer.total - entries[written].first)
+      offered -= entries[written].reserved - (log.writer.total - entries[written].firstIndex)
       written = written + 1
       position = 0
       commit(then: .settleOffer, into: &output)
@@ -152,7 +152,7 @@ struct Intake<Log: IntakeLog> {
     let bytes = log.writer.truncate(to: mark)
     log.didTruncate(to: mark)
     offered = mark.total
-    let erasure = output.erasure(for: refused, .storeFailed, then: retry)
+    let erasure = output.registerErasure(for: refused, .storeFailed, then: retry)
     output.emit(.truncate(log.writer.log, bytes: bytes, total: mark.total, erasure))
   }
 }

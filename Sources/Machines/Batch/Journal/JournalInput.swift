@@ -171,7 +171,7 @@ extension JournalMachine {
     /// The number of bytes that the lines keep allocated.
     package let byteCount: Int
     /// For each task, what happens to the pool items that it took. Empty for a batch without pools.
-    package let itemsEnds: [(index: Int, end: ItemOutcome)]
+    package let itemOutcomes: [(index: Int, end: ItemOutcome)]
   }
 
   package struct Limits: Sendable {

@@ -115,7 +115,7 @@ package struct JournalMachine {
     case .erased(let erasure): output.complete(erasure)
     case .resume(let id): batches[id]?.resume(into: &output) ?? pools[id]?.resume(into: &output)
     case .flush(let id): update(id) { $0.flush(into: &$1) }
-    case .encoded(let encoded): update(encoded.chunk.log.owner) { $0.take(encoded, into: &$1) }
+    case .encoded(let encoded): update(encoded.chunk.log.owner) { $0.appendEncoded(encoded, into: &$1) }
     case .delivered(let id, let seq): batches[id]?.delivered(through: seq, into: &output)
     case .expanded(let id, let offer, let added): batches[id]?.addChildren(offer, at: added, into: &output)
     case .concluded(let id, let outcome): batches[id]?.end(outcome, into: &output)
@@ -153,7 +153,7 @@ package struct JournalMachine {
   private mutating func rollBack() {
     for (id, pending) in exchange(&submissions, with: [:]).sorted(by: { $0.key < $1.key }) {
       output.abandonCommits(of: LogID(id, .tasks))
-      output.emit(.drop(id, output.erasure(for: [pending.request], .storeFailed)))
+      output.emit(.drop(id, output.registerErasure(for: [pending.request], .storeFailed)))
     }
     for id in batches.keys.sorted() { batches[id]?.rollBack(into: &output) }
     for id in pools.keys.sorted() { pools[id]?.rollBack(into: &output) }
@@ -233,7 +233,7 @@ package struct JournalMachine {
     output.abandonCommits(of: LogID(id, .items))
     delivered[id] = nil
     for offer in pools.removeValue(forKey: id)?.requests ?? [] { output.emit(.acknowledge(offer, .closed)) }
-    output.emit(.drop(id, output.erasure(for: [request], nil)))
+    output.emit(.drop(id, output.registerErasure(for: [request], nil)))
   }
 
   private mutating func settleItems(of id: UUIDv7) {

@@ -78,7 +78,7 @@ struct JournalOutput {
 
   /// Registers an erasure. When it completes, each request gets its response, which is a rejection if `refusal` is set.
   /// Then `last` is emitted.
-  mutating func erasure(
+  mutating func registerErasure(
     for requests: [JournalMachine.Request], _ refusal: JournalMachine.Refusal?, then last: JournalMachine.Effect? = nil
   ) -> JournalMachine.Erasure {
     lastNumber += 1

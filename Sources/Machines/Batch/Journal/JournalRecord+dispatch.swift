@@ -21,6 +21,6 @@ extension JournalRecord {
     self = .lost(
       LossRecord(
         node: loss.node, life: loss.life, at: time.milliseconds, trialSize: UInt32(clamping: loss.trialSize),
-        indexes: loss.indexes, survivedSeconds: loss.survived))
+        indexes: loss.indexes, survivedSeconds: loss.survivedSeconds))
   }
 }

@@ -101,7 +101,7 @@ struct JournaledBatch {
     if let staged = entry.offer.take() {
       // Only an offer of child tasks has a cursor, which marks the last parent result that the offer covers.
       let cursor = staged.offer.cursor
-      schedule(staged, from: entry.first, at: time, into: &output)
+      schedule(staged, from: entry.firstIndex, at: time, into: &output)
       if let cursor { output.emit(.schedule(.parentsSettled(id, count: outbox.settle(through: cursor)))) }
     } else {
       output.emit(.schedule(.batchClosed(id)))
@@ -204,7 +204,7 @@ struct JournaledBatch {
 
   mutating func flush(into output: inout JournalOutput) { results.flush(into: &output) }
 
-  mutating func take(_ encoded: ResultRecords.Encoded, into output: inout JournalOutput) {
+  mutating func appendEncoded(_ encoded: ResultRecords.Encoded, into output: inout JournalOutput) {
     results.appendEncoded(encoded, into: &output)
   }
 
@@ -254,9 +254,9 @@ struct JournaledBatch {
   }
 
   mutating func prerequisiteCommitted(into output: inout JournalOutput) {
-    guard case .ending(let outcome, let left) = stage else { return }
-    stage = .ending(outcome, prerequisites: left - 1)
-    guard left == 1 else { return }
+    guard case .ending(let outcome, let remaining) = stage else { return }
+    stage = .ending(outcome, prerequisites: remaining - 1)
+    guard remaining == 1 else { return }
     let log = LogID(id, .ended)
     output.emit(.create(log))
     output.append(LogChunk(log: log, bytes: EndedBatch.record(manifest, outcome)))

@@ -42,7 +42,7 @@ package struct LogChunk: Sendable {
 /// `SparseIndex` is a sparse index from the numbers of a log's records to their byte offsets.
 extension SparseIndex {
   /// Indexes a chunk that was appended to the log at `offset`.
-  package mutating func note(_ chunk: LogChunk, at offset: Int) {
+  package mutating func addSamples(_ chunk: LogChunk, at offset: Int) {
     for sample in chunk.offsets { add(sample.number, at: offset + sample.offset) }
   }
 }

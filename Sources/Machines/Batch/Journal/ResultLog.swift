@@ -123,7 +123,7 @@ struct ResultLog {
     output.append(encoded.chunk)
     let results = JournalMachine.PublishedResults(
       lines: encoded.lines, through: lastSeq, counts: group.counts, byteCount: encoded.chunk.bytes.count,
-      itemsEnds: usesItems ? group.ends.map { ($0.index, ItemOutcome($0)) } : [])
+      itemOutcomes: usesItems ? group.ends.map { ($0.index, ItemOutcome($0)) } : [])
     output.commit(writer.log, then: .publish(results))
     output.didAppend(group)
     for step in entry.steps { commit(then: step, into: &output) }

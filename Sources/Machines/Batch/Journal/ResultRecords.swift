@@ -33,9 +33,9 @@ package struct ResultGroup: Sendable {
     guard exchange(&hasAdditions, with: false) else { return 0 }
     var dropped = 0
     for position in ends.indices {
-      guard let found = ends[position].additions else { continue }
+      guard let pending = ends[position].additions else { continue }
       ends[position] = ends[position].withoutAdditions
-      let json = transform(found, ends[position], position)
+      let json = transform(pending, ends[position], position)
       additions[ends[position].index] = json
       byteCount += json?.count ?? 0
       if json == nil { dropped += 1 }
@@ -62,7 +62,7 @@ package struct TaskEcho: Sendable {
     self.meta = meta
   }
 
-  package var count: Int { id.count + meta.count }
+  package var byteCount: Int { id.count + meta.count }
 
   fileprivate func write(_ end: TaskEnd, seq: Int, created: Timestamp, into bytes: inout [UInt8]) {
     TaskResult.write(end, seq: seq, id: id[...], meta: meta[...], created: created, into: &bytes)
@@ -108,7 +108,7 @@ package struct ResultRecords: Sendable {
     let ends = group.ends
     // Reserve the full size up front, to avoid copying as the array grows.
     var records = RecordWriter()
-    records.bytes.reserveCapacity(echoes.reduce(group.byteCount) { $0 + $1.count } + envelopeBytes)
+    records.bytes.reserveCapacity(echoes.reduce(group.byteCount) { $0 + $1.byteCount } + envelopeBytes)
     var offsets = [SparseIndex.Entry]()
     var ranges = [Range<Int>]()
     ranges.reserveCapacity(ends.count)

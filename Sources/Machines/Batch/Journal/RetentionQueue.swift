@@ -77,9 +77,9 @@ package struct RetentionQueue: Sendable {
     self.headroom = headroom
   }
 
-  package mutating func noteSubmission(at now: Int64) { submittedAt = max(submittedAt, now) }
+  package mutating func recordSubmission(at now: Int64) { submittedAt = max(submittedAt, now) }
 
-  package mutating func noteEnd(of id: UUIDv7, at time: Int64) { queue.insert(Entry(endedAt: time, id: id)) }
+  package mutating func recordEnd(of id: UUIDv7, at time: Int64) { queue.insert(Entry(endedAt: time, id: id)) }
 
   /// Removes the entries of batches that were already deleted by other means.
   package mutating func compact(keeping exists: (UUIDv7) -> Bool) {
@@ -109,7 +109,7 @@ package struct RetentionQueue: Sendable {
   }
 
   /// Returns up to `count` batches that finished before `time`. The caller must delete them.
-  package mutating func takeEnded(before time: Int64, count: Int, at now: Int64, _ lookup: Lookup) -> [UUIDv7] {
+  package mutating func takeExpired(before time: Int64, count: Int, at now: Int64, _ lookup: Lookup) -> [UUIDv7] {
     func isDue(_ entry: Entry) -> Bool {
       guard entry.endedAt < time, let usage = lookup(entry.id), !usage.awaitsCallback else { return false }
       return usage.reads.streams == 0 || entry.idleTime(usage, at: now) >= Self.sparedFor

@@ -55,7 +55,7 @@ package struct TaskLog: IntakeLog {
   ///
   /// - Returns: a chunk for the caller to append to the stored log, if the buffer is full.
   package mutating func append(_ spec: TaskSpec) -> LogChunk? {
-    if let key = spec.once, !frontier.takeSubmitted(key) {
+    if let key = spec.once, !frontier.acceptSubmitted(key) {
       duplicates += 1
       return nil
     }
@@ -82,7 +82,7 @@ package struct TaskLog: IntakeLog {
     let record = JournalRecord.TaskRecord(
       index: UInt32(writer.total), lane: lane(of: spec.traits), attempts: UInt16(clamping: spec.attempts),
       isRepeatable: spec.isRepeatable, followsType: spec.followsType, isRefused: isRefused,
-      concernsCoordinator: spec.hasCoordinatorFields, forbidsHedging: spec.forbidsHedging, once: once,
+      hasCoordinatorFields: spec.hasCoordinatorFields, forbidsHedging: spec.forbidsHedging, once: once,
       id: spec.id?.bytes ?? [], bytes: spec.bytes)
     writer.appendNumbered { record.write(into: &$0) }
     return writer.takeFullChunk()
@@ -148,12 +148,12 @@ package struct TaskLog: IntakeLog {
       return nil
     case .task(let spec, let once, let quota, let siteQuota, let refusal):
       let position = staged.table.count
-      let isTaken =
+      let isAccepted =
         staged.offer.cursor == nil
-        ? frontier.take(once, staging: &staged.update)
-        : frontier.takeChild(
+        ? frontier.accept(once, staging: &staged.update)
+        : frontier.acceptChild(
           once, quota: quota, siteQuota: siteQuota, fits: position < staged.capacity, staging: &staged.update)
-      guard isTaken else { return nil }
+      guard isAccepted else { return nil }
       staged.table.append(spec)
       if let refusal {
         staged.refusals.append((position, refusal))

@@ -8,9 +8,9 @@ package enum ItemOrigin: Sendable, Equatable {
   case call(BatchManifest.Addition)
   /// The values or failures among a batch's results, up to the sequence number `through`.
   ///
-  /// `workedAt` is when the items were added, in milliseconds on a clock that advances only while a coordinator runs.
+  /// `uptime` is when the items were added, in milliseconds on a clock that advances only while a coordinator runs.
   /// It is set only for dead letters (copies of a queue's failed tasks), because they expire.
-  case results(of: UUIDv7, through: Int, workedAt: Int64? = nil)
+  case results(of: UUIDv7, through: Int, uptime: Int64? = nil)
 
   /// Decodes an origin. Returns nil for a request that had no idempotency key.
   package init?(_ bytes: ArraySlice<UInt8>) {
@@ -19,7 +19,7 @@ package enum ItemOrigin: Sendable, Equatable {
     } else if !bytes.isEmpty, let json = try? JSONValue.parse(bytes), let seq = json["through"]?.int,
       let batch = json["results_of"]?.string.flatMap({ UUIDv7($0) })
     {
-      self = .results(of: batch, through: seq, workedAt: json["worked_ms"]?.integer(as: Int64.self))
+      self = .results(of: batch, through: seq, uptime: json["worked_ms"]?.integer(as: Int64.self))
     } else {
       return nil
     }
@@ -28,12 +28,12 @@ package enum ItemOrigin: Sendable, Equatable {
   package var bytes: [UInt8] {
     switch self {
     case .call(let addition): return addition.bytes
-    case .results(let batch, let seq, let workedAt):
+    case .results(let batch, let seq, let uptime):
       var writer = JSONWriter()
       writer.object {
         $0.member("results_of", batch.text)
         $0.member("through", seq)
-        if let workedAt { $0.member("worked_ms", workedAt) }
+        if let uptime { $0.member("worked_ms", uptime) }
       }
       return writer.bytes
     }

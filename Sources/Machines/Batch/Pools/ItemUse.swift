@@ -48,12 +48,12 @@ package enum ItemOutcome: UInt8, Sendable {
   /// the task itself, so the same items would only fail again.
   private static let undeliveredCodes: Set<ErrorCode> = [.connect, .dns, .tls, .rejected, .lost, .unknownTask]
 
-  package init(_ end: TaskEnd) {
-    guard !end.mayHaveActed else {
+  package init(_ result: TaskEnd) {
+    guard !result.mayHaveActed else {
       self = .used
       return
     }
-    switch (end.status, end.detail) {
+    switch (result.status, result.detail) {
     case (.cancelled, _): self = .unsent
     case (.error, .failure(let code, _)): self = Self.undeliveredCodes.contains(code) ? .failed : .used
     case (.error, .error(let json)):
@@ -67,22 +67,22 @@ package enum ItemOutcome: UInt8, Sendable {
 /// A finished use of an item, and its outcome.
 package struct ItemSettlement: Sendable, Equatable {
   package var use: ItemUse
-  package var end: ItemOutcome
+  package var outcome: ItemOutcome
 
-  package init(_ use: ItemUse, _ end: ItemOutcome) {
+  package init(_ use: ItemUse, _ outcome: ItemOutcome) {
     self.use = use
-    self.end = end
+    self.outcome = outcome
   }
 
   static let byteCount = ItemUse.byteCount + 1
 
   init(_ reader: inout RecordReader) {
     use = ItemUse(&reader)
-    end = ItemOutcome(rawValue: reader.uint8()) ?? .used
+    outcome = ItemOutcome(rawValue: reader.uint8()) ?? .used
   }
 
   func write(into writer: inout RecordWriter) {
     use.write(into: &writer)
-    writer.uint8(end.rawValue)
+    writer.uint8(outcome.rawValue)
   }
 }

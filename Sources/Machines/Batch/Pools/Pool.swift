@@ -53,7 +53,7 @@ package struct Pool: Sendable {
 
   /// The number of items that have yet to become tasks. It is 0 for a reusable pool, because a batch's other pools
   /// determine its number of tasks.
-  package var pending: Int { isLent ? 0 : free + uncommitted }
+  package var pending: Int { isReusable ? 0 : free + uncommitted }
 
   /// Whether no item can ever be taken again. A pool with leased items is not exhausted, because they may be returned.
   package var isExhausted: Bool {
@@ -62,7 +62,7 @@ package struct Pool: Sendable {
     return free == 0 && leased == 0
   }
 
-  package var isLent: Bool { if case .lent = use { true } else { false } }
+  package var isReusable: Bool { if case .lent = use { true } else { false } }
 
   mutating func add(_ itemCount: Int) {
     if case .lent = use {
@@ -96,7 +96,7 @@ package struct Pool: Sendable {
   /// use cannot be mistaken for the next use.
   mutating func rollBack(_ item: ItemUse) {
     uncommitted -= 1
-    guard !isLent else { return putBack(item.item) }
+    guard !isReusable else { return endLoan(item.item) }
     leased -= 1
     guard item.use < PoolLimits.maxUses else {
       failed += 1
@@ -108,20 +108,20 @@ package struct Pool: Sendable {
   /// Ends a lease.
   ///
   /// - Returns: whether the outcome must be written to the journal.
-  mutating func settle(_ item: ItemUse, _ end: ItemOutcome) -> Bool {
-    guard !isLent else {
-      putBack(item.item)
+  mutating func settle(_ item: ItemUse, _ outcome: ItemOutcome) -> Bool {
+    guard !isReusable else {
+      endLoan(item.item)
       return false
     }
     leased -= 1
-    applyOutcome(item, end)
+    applyOutcome(item, outcome)
     return true
   }
 
   /// Applies the outcome of a use, without changing `leased`.
-  mutating func applyOutcome(_ item: ItemUse, _ end: ItemOutcome) {
+  mutating func applyOutcome(_ item: ItemUse, _ outcome: ItemOutcome) {
     var item = item
-    switch end {
+    switch outcome {
     case .used:
       used += 1
       return
@@ -136,7 +136,7 @@ package struct Pool: Sendable {
     returnedItems.append(item)
   }
 
-  private mutating func putBack(_ item: UInt32) {
+  private mutating func endLoan(_ item: UInt32) {
     leased -= 1
     guard case .lent(let maxLoans) = use else { return }
     loans[Int(item)] -= 1

@@ -86,11 +86,11 @@ package struct PoolMachine: Sendable {
   }
 
   /// Whether tasks are still being created for the batch.
-  package func isTaking(_ batch: UUIDv7) -> Bool { number(batch).map { takers[$0]?.isTaking ?? false } ?? false }
+  package func isTaking(_ batch: UUIDv7) -> Bool { takerNumber(batch).map { takers[$0]?.isTaking ?? false } ?? false }
 
   /// The batch's pools that currently have no free item.
   package func emptyPools(of batch: UUIDv7) -> [UUIDv7] {
-    guard let taker = number(batch).flatMap({ takers[$0] }), taker.isTaking else { return [] }
+    guard let taker = takerNumber(batch).flatMap({ takers[$0] }), taker.isTaking else { return [] }
     return taker.pools.filter { pools[$0].map { $0.free == 0 } ?? true }
   }
 
@@ -101,7 +101,7 @@ package struct PoolMachine: Sendable {
     switch input {
     case .poolAdded(let id, let pool):
       pools[id] = pool
-      touch(id)
+      markChanged(id)
     case .use(let id, let use): change(id, into: &effects) { $0.use = use }
     case .itemsAdded(let id, let count): change(id, into: &effects) { $0.add(count) }
     case .poolClosed(let id): change(id, into: &effects) { $0.isClosed = true }
@@ -109,22 +109,22 @@ package struct PoolMachine: Sendable {
     case .batchAdded(let id, let pools): add(id, pools)
     case .restored(let id, let tasks): restoreLeases(id, tasks)
     case .credit(let id, let credit):
-      guard let number = number(id) else { break }
+      guard let number = takerNumber(id) else { break }
       takers[number]?.credit = credit
       takersToCheck.insert(number)
     case .tasksCommitted(let id, let first, let tasks): lease(tasks, to: id, from: first)
     case .tasksRolledBack(let id, let tasks): rollBack(id, tasks)
     case .ended(let id, let ends): settle(id, ends, into: &effects)
-    case .stopped(let id): if let number = number(id) { stop(number) }
+    case .stopped(let id): if let number = takerNumber(id) { stop(number) }
     case .batchEnded(let id): remove(id, into: &effects)
     }
-    endExhausted(into: &effects)
+    stopExhaustedBatches(into: &effects)
     createTasks(into: &effects)
   }
 
-  private func number(_ batch: UUIDv7) -> Int? { takerNumbers[batch] }
+  private func takerNumber(_ batch: UUIDv7) -> Int? { takerNumbers[batch] }
 
-  private mutating func touch(_ pool: UUIDv7) {
+  private mutating func markChanged(_ pool: UUIDv7) {
     takersToCheck.formUnion(pools[pool]?.takers ?? [])
     changedPools.insert(pool)
   }
@@ -132,7 +132,7 @@ package struct PoolMachine: Sendable {
   private mutating func change(_ id: UUIDv7, into effects: inout [Effect], _ body: (inout Pool) -> Void) {
     guard pools[id] != nil else { return effects.append(.ignored) }
     body(&pools[id]!)
-    touch(id)
+    markChanged(id)
   }
 
   // MARK: Batches
@@ -153,7 +153,7 @@ package struct PoolMachine: Sendable {
   }
 
   private mutating func remove(_ id: UUIDv7, into effects: inout [Effect]) {
-    guard let number = number(id), let taker = takers[number] else { return }
+    guard let number = takerNumber(id), let taker = takers[number] else { return }
     // A batch with a corrupt log may have ended without reporting the end of every task.
     settle(id, taker.leases.keys.sorted().map { ($0, .used) }, into: &effects)
     stop(number)
@@ -162,10 +162,10 @@ package struct PoolMachine: Sendable {
   }
 
   private mutating func restoreLeases(_ id: UUIDv7, _ tasks: [(index: Int, items: [ItemUse])]) {
-    guard let number = number(id), let sources = takers[number]?.pools else { return }
+    guard let number = takerNumber(id), let sources = takers[number]?.pools else { return }
     for (index, items) in tasks where items.count == sources.count {
       takers[number]?.leases[index] = items
-      for (item, source) in zip(items, sources) where item != .none && pools[source]?.isLent == true {
+      for (item, source) in zip(items, sources) where item != .none && pools[source]?.isReusable == true {
         pools[source]?.restoreLoan(item.item)
       }
     }
@@ -174,35 +174,36 @@ package struct PoolMachine: Sendable {
   // MARK: Items
 
   private mutating func lease(_ tasks: [[ItemUse]], to id: UUIDv7, from first: Int) {
-    guard let number = number(id), let sources = takers[number]?.pools else { return }
+    guard let number = takerNumber(id), let sources = takers[number]?.pools else { return }
     for (offset, items) in tasks.enumerated() { takers[number]?.leases[first + offset] = items }
     for source in sources { pools[source]?.uncommitted -= tasks.count }
     changedPools.formUnion(sources)
   }
 
   private mutating func rollBack(_ id: UUIDv7, _ tasks: [[ItemUse]]) {
-    guard let number = number(id), let sources = takers[number]?.pools else { return }
+    guard let number = takerNumber(id), let sources = takers[number]?.pools else { return }
     for (item, source) in tasks.lazy.flatMap({ zip($0, sources) }) { pools[source]?.rollBack(item) }
-    for source in sources { touch(source) }
+    for source in sources { markChanged(source) }
   }
 
-  private mutating func settle(_ id: UUIDv7, _ ends: [(index: Int, end: ItemOutcome)], into effects: inout [Effect]) {
-    guard let number = number(id), let sources = takers[number]?.pools else { return }
+  private mutating func settle(_ id: UUIDv7, _ outcomes: [(index: Int, end: ItemOutcome)], into effects: inout [Effect])
+  {
+    guard let number = takerNumber(id), let sources = takers[number]?.pools else { return }
     var settled = sources.map { _ in [ItemSettlement]() }
-    for (index, end) in ends {
+    for (index, outcome) in outcomes {
       guard let items = takers[number]?.leases.removeValue(forKey: index) else { continue }
       for (offset, item) in items.enumerated() where item != .none {
-        guard pools[sources[offset]]?.settle(item, end) == true else { continue }
-        settled[offset].append(ItemSettlement(item, end))
+        guard pools[sources[offset]]?.settle(item, outcome) == true else { continue }
+        settled[offset].append(ItemSettlement(item, outcome))
       }
     }
     for (source, settlements) in zip(sources, settled) {
       if !settlements.isEmpty { effects.append(.settled(source, settlements)) }
-      touch(source)
+      markChanged(source)
     }
   }
 
-  private mutating func endExhausted(into effects: inout [Effect]) {
+  private mutating func stopExhaustedBatches(into effects: inout [Effect]) {
     for number in takersToCheck.sorted() {
       guard let taker = takers[number] else { continue }
       // A pool that is missing because its log is unreadable counts as exhausted.
@@ -229,19 +230,19 @@ package struct PoolMachine: Sendable {
     takersToCheck.removeAll()
     guard !rotation.isEmpty else { return }
     let all = rotation
-    var made: [Int: [[ItemUse]]] = [:]
+    var created: [Int: [[ItemUse]]] = [:]
     while !rotation.isEmpty {
       rotation.removeAll { number in
         guard canCreateTask(number), let sources = takers[number]?.pools else { return true }
         served += 1
         takers[number]?.servedAt = served
         takers[number]?.credit -= 1
-        made[number, default: []].append(sources.map { pools[$0]!.take() })
+        created[number, default: []].append(sources.map { pools[$0]!.take() })
         return false
       }
     }
     for number in all {
-      if let tasks = made[number], let id = takers[number]?.id { effects.append(.createTasks(id, tasks)) }
+      if let tasks = created[number], let id = takers[number]?.id { effects.append(.createTasks(id, tasks)) }
     }
   }
 }

@@ -68,9 +68,9 @@ package struct PoolRecovery: Sendable {
       committedEnd = end
       switch ItemOrigin(bytes) {
       case .call(let addition)?: additions.append(addition)
-      case .results(let batch, let seq, let workedAt)?:
+      case .results(let batch, let seq, let uptime)?:
         resultsThrough[batch] = seq
-        resultsAddedAt = workedAt
+        resultsAddedAt = uptime
       case nil: break
       }
     case .poolClosed?:
@@ -89,7 +89,7 @@ package struct PoolRecovery: Sendable {
   /// Applies one record of the log of uses.
   package mutating func applyUseRecord(_ payload: ArraySlice<UInt8>) {
     guard case .itemsSettled(let settlements)? = JournalRecord(payload) else { return }
-    for settlement in settlements { _ = apply(settlement.use, settlement.end) }
+    for settlement in settlements { _ = apply(settlement.use, settlement.outcome) }
   }
 
   package mutating func endUses(_ scanner: RecordScanner) {
@@ -104,15 +104,15 @@ package struct PoolRecovery: Sendable {
 
   /// Applies a use that a running batch has recorded. A batch's log is not recovered once the batch has ended, so an
   /// outcome that the pool's own log lacks is added to `unwritten`.
-  package mutating func applyBatchUse(_ use: ItemUse, _ end: ItemOutcome?) {
-    guard apply(use, end), let end else { return }
-    unwritten.append(ItemSettlement(use, end))
+  package mutating func applyBatchUse(_ use: ItemUse, _ outcome: ItemOutcome?) {
+    guard apply(use, outcome), let outcome else { return }
+    unwritten.append(ItemSettlement(use, outcome))
   }
 
-  /// Applies a use of an item. `end` is nil if the use has not ended.
+  /// Applies a use of an item. `outcome` is nil if the use has not ended.
   ///
   /// - Returns: whether the use changed the item's state.
-  private mutating func apply(_ use: ItemUse, _ end: ItemOutcome?) -> Bool {
+  private mutating func apply(_ use: ItemUse, _ outcome: ItemOutcome?) -> Bool {
     let index = Int(use.item)
     // The use number is 0 for a reusable item, whose uses are not tracked.
     guard use.use > 0, index < max(written, count) else { return false }
@@ -122,11 +122,11 @@ package struct PoolRecovery: Sendable {
     else { return false }
     items[index].use = use.use
     items[index].failures = use.failures
-    switch end {
+    switch outcome {
     case nil: items[index].state = State.leased.rawValue
     case .used?: items[index].state = State.used.rawValue
     case .unsent?, .failed?:
-      if end == .failed { items[index].failures += 1 }
+      if outcome == .failed { items[index].failures += 1 }
       items[index].state = State.returned.rawValue
       returned += 1
     }
@@ -142,7 +142,7 @@ package struct PoolRecovery: Sendable {
   }
 
   /// The outcome of the item's latest use, with `failed` reported as `unsent`. Nil if the item is unused or leased.
-  func end(of item: Int) -> ItemOutcome? {
+  func outcome(of item: Int) -> ItemOutcome? {
     switch item < items.count ? State(rawValue: items[item].state) : nil {
     case .used?: .used
     case .returned?: .unsent
@@ -154,7 +154,7 @@ package struct PoolRecovery: Sendable {
   package func pool() -> Pool {
     var pool = Pool(manifest?.use ?? .undecided)
     pool.isClosed = isClosed
-    guard !pool.isLent else {
+    guard !pool.isReusable else {
       pool.add(count)
       return pool
     }

@@ -13,7 +13,7 @@ package struct RestoredPools: Sendable {
   ///   - allBatchesAreReadable: whether every batch was readable.
   package init(_ pools: [PoolRecovery], takenBy batches: [BatchRecovery], allBatchesAreReadable: Bool) {
     for pool in pools { if let id = pool.manifest?.id { byID[id] = pool } }
-    for batch in batches { batch.forEachItemUse { pool, use, end in byID[pool]?.applyBatchUse(use, end) } }
+    for batch in batches { batch.forEachItemUse { pool, use, outcome in byID[pool]?.applyBatchUse(use, outcome) } }
     for id in byID.keys.sorted() {
       let lost = batches.compactMap { $0.maxLostUses(of: id) }
       guard !lost.isEmpty || !allBatchesAreReadable else { continue }
@@ -48,9 +48,9 @@ extension BatchRecovery {
   fileprivate func forEachItemUse(_ body: (UUIDv7, ItemUse, ItemOutcome?) -> Void) {
     guard let sources = manifest?.poolJoin?.sources else { return }
     for index in seqs.indices {
-      let end = seqs[index] == 0 ? nil : itemOutcomes[UInt32(index)] ?? .used
+      let outcome = seqs[index] == 0 ? nil : itemOutcomes[UInt32(index)] ?? .used
       for (sourceIndex, source) in sources.enumerated() {
-        body(source.pool, takenItems[index * sources.count + sourceIndex], end)
+        body(source.pool, takenItems[index * sources.count + sourceIndex], outcome)
       }
     }
   }

@@ -34,7 +34,7 @@ package struct QueueChain: Sendable {
     /// Whether the segment holds ordinary tasks or tasks with a long delay. Each kind has its own newest segment.
     package let kind: SegmentKind
     /// The last `seq` that is durable.
-    package fileprivate(set) var results = 0
+    package fileprivate(set) var resultCount = 0
     /// Nil while the segment is unfinished.
     package fileprivate(set) var end: End?
     fileprivate var isAcknowledged = false
@@ -130,7 +130,7 @@ package struct QueueChain: Sendable {
     rotatedAt[kind] = now
   }
 
-  package mutating func publish(_ number: Int, results: Int) { update(number) { $0.results = results } }
+  package mutating func publish(_ number: Int, results: Int) { update(number) { $0.resultCount = results } }
 
   package mutating func finish(_ number: Int, _ end: End) {
     unfinished.removeAll { $0 == number }
@@ -144,8 +144,8 @@ package struct QueueChain: Sendable {
     if newestNumbers[segment.kind] == number {
       newestNumbers[segment.kind] = segments.last { $0.kind == segment.kind }?.number
     }
-    count(segment, sign: -1)
-    deleted.append((number, segment.results))
+    adjustTotals(segment, sign: -1)
+    deleted.append((number, segment.resultCount))
     if deleted.count > Self.maxRememberedDeletions { deleted.removeFirst() }
   }
 
@@ -165,7 +165,7 @@ package struct QueueChain: Sendable {
 
   /// Whether the unfinished segments alone exceed the limit on unacknowledged bytes, so that no acknowledgement can
   /// help.
-  package func isPinned(unfinishedBytes: Int) -> Bool {
+  package func unfinishedExceedLimit(unfinishedBytes: Int) -> Bool {
     holdsResults && unfinishedBytes > limits.maxUnacknowledgedBytes
   }
 
@@ -181,7 +181,9 @@ package struct QueueChain: Sendable {
   package func verification(of cursor: QueueCursor) -> (marks: [Mark], verified: QueueCursor) {
     guard cursor.generation != generation else { return ([], cursor) }
     let marks = cursor.positions.compactMap { position -> Mark? in
-      guard let segment = self[position.number], position.seq > 0, position.seq <= segment.results else { return nil }
+      guard let segment = self[position.number], position.seq > 0, position.seq <= segment.resultCount else {
+        return nil
+      }
       return Mark(segment: segment.id, seq: position.seq, fingerprint: position.resultFingerprint)
     }
     var verified = cursor
@@ -193,7 +195,7 @@ package struct QueueChain: Sendable {
   ///
   /// - Returns: the results to read next; nil if there are none yet.
   package func nextRead(_ cursor: inout QueueCursor) throws(CursorError) -> Read? {
-    try checkOrigin(of: cursor)
+    try validate(of: cursor)
     // `positions` lists the partly read segments, and `next` is the first segment that the cursor has not started.
     // `skipped` counts the segments from `next` on that were already deleted when the consumer started, so a different
     // count means that unread results were deleted since.
@@ -205,7 +207,7 @@ package struct QueueChain: Sendable {
       // A gap in the numbers consists of deleted segments, which the cursor now passes.
       cursor.skipped -= segment.number - cursor.next
       cursor.next = segment.number + 1
-      cursor.previous = QueueCursor.fingerprint(of: segment.id)
+      cursor.previousSegmentFingerprint = QueueCursor.fingerprint(of: segment.id)
       let position = QueueCursor.Position(number: segment.number)
       if !isExhausted(position) { cursor.positions.append(position) }
       if let read = unread(position) { return read }
@@ -221,24 +223,24 @@ package struct QueueChain: Sendable {
   }
 
   private func unread(_ position: QueueCursor.Position) -> Read? {
-    guard let segment = self[position.number], position.seq < segment.results else { return nil }
-    return Read(segment: segment.id, after: position.seq, through: segment.results, number: segment.number)
+    guard let segment = self[position.number], position.seq < segment.resultCount else { return nil }
+    return Read(segment: segment.id, after: position.seq, through: segment.resultCount, number: segment.number)
   }
 
   /// Whether the position is at the last result of a finished or deleted segment.
   private func isExhausted(_ position: QueueCursor.Position) -> Bool {
-    self[position.number].map { $0.end != nil && $0.results == position.seq }
+    self[position.number].map { $0.end != nil && $0.resultCount == position.seq }
       ?? deleted.contains { $0 == (position.number, position.seq) }
   }
 
   /// Throws unless this chain could have produced the cursor. The cursor must name this queue, agree on the last
   /// segment that it started, not be ahead of the stored segments or results, and not treat an unfinished segment as
   /// fully read.
-  private func checkOrigin(of cursor: QueueCursor) throws(CursorError) {
+  private func validate(of cursor: QueueCursor) throws(CursorError) {
     let listed = Set(cursor.positions.map(\.number))
     guard cursor.queue == QueueCursor.fingerprint(of: id), cursor.next - 1 <= segments.last?.number ?? 0,
-      self[cursor.next - 1].map({ QueueCursor.fingerprint(of: $0.id) == cursor.previous }) ?? true,
-      cursor.positions.allSatisfy({ $0.seq <= self[$0.number]?.results ?? .max }),
+      self[cursor.next - 1].map({ QueueCursor.fingerprint(of: $0.id) == cursor.previousSegmentFingerprint }) ?? true,
+      cursor.positions.allSatisfy({ $0.seq <= self[$0.number]?.resultCount ?? .max }),
       unfinished.allSatisfy({ $0 >= cursor.next || listed.contains($0) })
     else { throw .foreign }
   }
@@ -259,7 +261,7 @@ package struct QueueChain: Sendable {
 
   /// Marks the segments that the cursor has read completely as acknowledged.
   package mutating func acknowledge(_ cursor: QueueCursor) throws(CursorError) {
-    try checkOrigin(of: cursor)
+    try validate(of: cursor)
     for index in acknowledged(by: cursor) { update(at: index) { $0.isAcknowledged = true } }
   }
 
@@ -328,13 +330,13 @@ package struct QueueChain: Sendable {
   }
 
   private mutating func update(at index: Int, _ change: (inout Segment) -> Void) {
-    count(segments[index], sign: -1)
+    adjustTotals(segments[index], sign: -1)
     change(&segments[index])
-    count(segments[index], sign: 1)
+    adjustTotals(segments[index], sign: 1)
   }
 
   /// Adds a finished segment to the totals (`sign` 1), or subtracts it (`sign` -1).
-  private mutating func count(_ segment: Segment, sign: Int) {
+  private mutating func adjustTotals(_ segment: Segment, sign: Int) {
     guard let end = segment.end else { return }
     if sign > 0 { finished.counts.add(end.counts) } else { finished.counts.subtract(end.counts) }
     finished.bytes += sign * end.bytes

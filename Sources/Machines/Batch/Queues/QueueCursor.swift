@@ -19,7 +19,7 @@ package struct QueueCursor: Sendable, Equatable {
   }
 
   /// The valid segment numbers. The upper bound keeps sums from overflowing.
-  static let numbers = 1...1 << 60
+  static let segmentNumberRange = 1...1 << 60
   private static let maxBytes = 8 << 10
 
   /// The fingerprint of the queue's ID.
@@ -30,7 +30,7 @@ package struct QueueCursor: Sendable, Equatable {
   var next = 1
   /// The fingerprint of the ID of the segment before `next`. It detects that a different batch got the same segment
   /// number after a backup was restored.
-  var previous = 0
+  var previousSegmentFingerprint = 0
   /// The number of segments from `next` on that were already deleted when the consumer started.
   var skipped = 0
   /// Sorted by segment number.
@@ -53,7 +53,8 @@ package struct QueueCursor: Sendable, Equatable {
   /// otherwise acknowledge the segments whose positions were cut off.
   package var text: String {
     let numbers =
-      [queue, generation, next, previous, skipped] + positions.flatMap { [$0.number, $0.seq, $0.resultFingerprint] }
+      [queue, generation, next, previousSegmentFingerprint, skipped]
+      + positions.flatMap { [$0.number, $0.seq, $0.resultFingerprint] }
     let body = numbers.map { String($0, radix: 36) }.joined(separator: ".")
     return "\(body).\(String(CRC32C.checksum(Array(body.utf8)[...]), radix: 36))"
   }
@@ -63,12 +64,12 @@ package struct QueueCursor: Sendable, Equatable {
     guard text.utf8.count <= Self.maxBytes else { return nil }
     let fields = text.split(separator: ".").dropLast().compactMap { Int($0, radix: 36) }
     guard fields.count >= 5, (fields.count - 5).isMultiple(of: 3),
-      fields.allSatisfy({ (0...Self.numbers.upperBound).contains($0) })
+      fields.allSatisfy({ (0...Self.segmentNumberRange.upperBound).contains($0) })
     else { return nil }
     queue = fields[0]
     generation = fields[1]
     next = fields[2]
-    previous = fields[3]
+    previousSegmentFingerprint = fields[3]
     skipped = fields[4]
     positions = stride(from: 5, to: fields.count, by: 3).map {
       Position(number: fields[$0], seq: fields[$0 + 1], resultFingerprint: fields[$0 + 2])

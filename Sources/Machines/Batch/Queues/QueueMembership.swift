@@ -11,7 +11,7 @@ package struct QueueMembership: Sendable, Equatable {
   /// Whether results are retained until a consumer acknowledges them.
   package let holdsResults: Bool
   /// A digest of the options that the queue was created with, some of which may have been changed since.
-  package let options: String
+  package let optionsDigest: String
   /// Segments are numbered from 1.
   package var number = 1
   /// Whether the segment is for ordinary or delayed tasks. Older releases ignore this field, and keep only the
@@ -21,19 +21,19 @@ package struct QueueMembership: Sendable, Equatable {
   /// previous segment.
   package var source: Int?
 
-  package init(queue: UUIDv7, name: String, holdsResults: Bool, options: String) {
+  package init(queue: UUIDv7, name: String, holdsResults: Bool, optionsDigest: String) {
     self.queue = queue
     self.name = name
     self.holdsResults = holdsResults
-    self.options = options
+    self.optionsDigest = optionsDigest
   }
 
   init?(_ json: JSONValue) {
     guard let queue = json["id"]?.string.flatMap({ UUIDv7($0) }), let name = json["name"]?.string,
-      let number = json["segment"]?.int, QueueCursor.numbers.contains(number)
+      let number = json["segment"]?.int, QueueCursor.segmentNumberRange.contains(number)
     else { return nil }
     self.init(
-      queue: queue, name: name, holdsResults: json["hold"]?.bool ?? false, options: json["options"]?.string ?? "")
+      queue: queue, name: name, holdsResults: json["hold"]?.bool ?? false, optionsDigest: json["options"]?.string ?? "")
     self.number = number
     if json["delayed"]?.bool == true { kind = .delayed }
     source = json["source"]?.int
@@ -46,6 +46,6 @@ package struct QueueMembership: Sendable, Equatable {
     if holdsResults { object.member("hold", true) }
     if kind == .delayed { object.member("delayed", true) }
     object.member("source", ifPresent: source)
-    object.member("options", options)
+    object.member("options", optionsDigest)
   }
 }

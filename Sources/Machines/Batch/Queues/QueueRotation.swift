@@ -55,7 +55,7 @@ package struct QueueRotation: Sendable {
   ///
   /// - Parameter isPinned: whether the unfinished segments alone exceed the queue's limit on unacknowledged bytes. The
   ///   queue then refuses new tasks, so its open segment would never fill up.
-  package func due(isPinned: Bool) -> SegmentKind? {
+  package func kindDueForRotation(isPinned: Bool) -> SegmentKind? {
     SegmentKind.allCases.first { kind in
       // A missing ordinary segment is created in advance. A delayed segment is created only when tasks need it.
       guard let head = heads[kind] else { return kind == .ordinary && step(for: kind) == .create(kind) }

@@ -143,9 +143,9 @@ package struct BatchManifest: Sendable, Equatable {
     owner = json["owner"]?.string
     trace = json[TraceParent.field]?.string.flatMap { TraceParent($0) }
     retry = json["retry_of"]?.string.flatMap { UUIDv7($0) }.map { old in
-      func words(_ name: String) -> [String] { json[name]?.elements?.compactMap(\.string) ?? [] }
+      func strings(_ name: String) -> [String] { json[name]?.elements?.compactMap(\.string) ?? [] }
       return Retry(
-        of: old, statuses: words("retry_status"), codes: words("retry_code"), hosts: words("retry_host"),
+        of: old, statuses: strings("retry_status"), codes: strings("retry_code"), hosts: strings("retry_host"),
         results: json["retry_results"]?.int ?? 0)
     }
     retryLinks = json["retry_links"]?.elements?.compactMap(RetryLink.init) ?? []
@@ -202,8 +202,8 @@ package struct BatchManifest: Sendable, Equatable {
 
 extension BatchManifest.Digest {
   fileprivate init?(_ json: JSONValue) {
-    guard let words = json.elements, words.count == 3, let first = words[0].string.flatMap({ UInt64($0) }),
-      let second = words[1].string.flatMap({ UInt64($0) }), let count = words[2].int
+    guard let fields = json.elements, fields.count == 3, let first = fields[0].string.flatMap({ UInt64($0) }),
+      let second = fields[1].string.flatMap({ UInt64($0) }), let count = fields[2].int
     else { return nil }
     self.init(first: first, second: second, count: count)
   }

@@ -9,7 +9,7 @@ package struct BatchOutcome: Sendable, Equatable {
   package var finishedAt: Timestamp
   /// The total time for which coordinators had run on this journal when the batch ended, in milliseconds. This clock
   /// stops during downtime. It is 0 if the first release wrote the record.
-  package var workedAt: Int64
+  package var uptimeAtEnd: Int64
   /// The sequence number of the last result.
   package var resultCount: Int
   /// The number of results from each node.
@@ -34,11 +34,11 @@ package struct BatchOutcome: Sendable, Equatable {
 
   package init(
     progress: BatchProgress, finishedAt: Timestamp, resultCount: Int, nodeCounts: [String: Int], durations: Histogram,
-    workedAt: Int64 = 0, corruptionReport: String? = nil, errors: ErrorGroups? = nil,
+    uptimeAtEnd: Int64 = 0, corruptionReport: String? = nil, errors: ErrorGroups? = nil,
     change: BatchChange = BatchChange(),
     pauses: StoredPauses = StoredPauses()
   ) {
-    self.workedAt = workedAt
+    self.uptimeAtEnd = uptimeAtEnd
     self.errors = errors
     self.change = change
     self.pauses = pauses
@@ -75,8 +75,8 @@ package struct BatchOutcome: Sendable, Equatable {
       progress: progress, finishedAt: Timestamp(milliseconds: Int64(finished)), resultCount: resultCount,
       nodeCounts: nodes,
       durations: Histogram(buckets: buckets, maximum: UInt64(max(0, json["longest"]?.int ?? 0))),
-      workedAt: Int64(json["worked_ms"]?.int ?? 0), corruptionReport: json["damage"]?.string,
-      errors: json["errors"].map { ErrorGroups($0, others: json["other_errors"]?.int ?? 0) },
+      uptimeAtEnd: Int64(json["worked_ms"]?.int ?? 0), corruptionReport: json["damage"]?.string,
+      errors: json["errors"].map { ErrorGroups($0, ungroupedCount: json["other_errors"]?.int ?? 0) },
       change: json["change"].flatMap { try? BatchChange($0) } ?? BatchChange(), pauses: StoredPauses(json["pauses"]))
     warnings = WarningCounts(in: json)
     responses = ResponseCounts(in: json)
@@ -85,7 +85,7 @@ package struct BatchOutcome: Sendable, Equatable {
 
   package func write(into writer: inout JSONWriter) {
     writer.member("finished_ms", finishedAt.milliseconds)
-    writer.member("worked_ms", workedAt)
+    writer.member("worked_ms", uptimeAtEnd)
     writer.member("results", resultCount)
     for state in Self.finalStates { writer.member(state.name, progress.counts[state]) }
     writer.member("retried", progress.retried)

@@ -24,7 +24,7 @@ extension BatchRecovery {
     table.paces = paces.sorted { $0.key.hash < $1.key.hash }.map {
       ($0.key, manifest?.age(at: $0.value.until) ?? 0, .milliseconds($0.value.interval))
     }
-    var ends = endsOfLostTasks(batch, &table) + endsOfRefusedTasks(batch, &table)
+    var results = failLostTasks(batch, &table) + failInvalidTasks(batch, &table)
     // A task may appear in several shards, and only the latest shard has its current state. For a non-repeatable task,
     // the journal names that shard. An earlier shard could report that the task never ran, while it is in fact running.
     table.adopted = heldShards.sorted { $0.wireID > $1.wireID }.compactMap { shard in
@@ -35,8 +35,8 @@ extension BatchRecovery {
       }
       return shard.indexes.isEmpty ? nil : shard
     }
-    ends += settleSent(batch, &table, listed: Set(heldShards.map(\.wireID)), history, hasReported)
-    return (table, ends)
+    results += resolveSentTasks(batch, &table, listed: Set(heldShards.map(\.wireID)), history, hasReported)
+    return (table, results)
   }
 
   /// In a batch that builds its tasks from pools of input items, marks each unfinished task that may have been sent, so
@@ -53,7 +53,7 @@ extension BatchRecovery {
   package static let lostTaskMessage = "the journal has lost this task: its record is corrupt; submit it again"
 
   /// Fails the unfinished tasks whose journal record is corrupt.
-  private func endsOfLostTasks(_ batch: UUIDv7, _ table: inout TaskTable) -> [TaskEnd] {
+  private func failLostTasks(_ batch: UUIDv7, _ table: inout TaskTable) -> [TaskEnd] {
     return lostTasks.filter { seqs[$0] == 0 }.map { index in
       table.restore(index, as: .error, attempts: 0)
       return TaskEnd(
@@ -62,12 +62,12 @@ extension BatchRecovery {
   }
 
   /// Fails the tasks that were recorded as invalid, but whose error results were not yet durable.
-  private func endsOfRefusedTasks(_ batch: UUIDv7, _ table: inout TaskTable) -> [TaskEnd] {
+  private func failInvalidTasks(_ batch: UUIDv7, _ table: inout TaskTable) -> [TaskEnd] {
     let message =
       manifest?.poolJoin == nil
       ? "another task added this one, and it is not a valid task"
       : "the template cannot be filled in with the task's items, or the result is not a valid task"
-    return refusedTasks.filter { seqs[$0] == 0 }.map { index in
+    return invalidTasks.filter { seqs[$0] == 0 }.map { index in
       table.restore(index, as: .error, attempts: 0)
       return TaskEnd(batch: batch, index: index, status: .error, detail: .failure(.badArguments, message: message))
     }
@@ -76,18 +76,18 @@ extension BatchRecovery {
   /// Resolves the non-repeatable tasks that were sent, but are in no shard that a node has listed. Such a task ends as
   /// `unknown`, with two exceptions: its node has not reported yet, or the node may be able to prove that the shard
   /// never arrived. In those cases the shard is adopted, so that the coordinator requests it from the node.
-  private func settleSent(
+  private func resolveSentTasks(
     _ batch: UUIDv7, _ table: inout TaskTable, listed: Set<UUIDv7>, _ history: (String) -> UInt64?,
     _ hasReported: (String) -> Bool
   ) -> [TaskEnd] {
     let heldTasks = Set(table.adopted.flatMap(\.indexes))
-    var ends: [TaskEnd] = []
+    var results: [TaskEnd] = []
     var unconfirmed: [Sent: [UInt32]] = [:]
     for (index, sent) in sent.sorted(by: { $0.key < $1.key }) where !heldTasks.contains(index) {
       // The node can prove non-delivery only with the shard history that it had when the shard was sent. If its current
       // history is unknown, assume that it is the same.
-      let mayBeProven = sent.history.map { $0 == history(sent.node) ?? $0 } ?? false
-      guard hasReported(sent.node), !mayBeProven || listed.contains(sent.shard) else {
+      let mayProveNonDelivery = sent.history.map { $0 == history(sent.node) ?? $0 } ?? false
+      guard hasReported(sent.node), !mayProveNonDelivery || listed.contains(sent.shard) else {
         unconfirmed[sent, default: []].append(index)
         continue
       }
@@ -96,7 +96,7 @@ extension BatchRecovery {
       let message =
         "Ignareo restarted and lost track of the attempt while the task may have executed, "
         + "and it is not repeatable; resend it if that is safe"
-      ends.append(
+      results.append(
         TaskEnd(
           batch: batch, index: Int(index), status: .unknown, detail: .failure(.lost, message: message),
           node: sent.node, attempts: attempts, arrivalMilliseconds: table.arrivals[Int(index)]))
@@ -104,6 +104,6 @@ extension BatchRecovery {
     for (sent, indexes) in unconfirmed.sorted(by: { $0.key.shard < $1.key.shard }) {
       table.adopted.append(AdoptedShard(wireID: sent.shard, node: sent.node, indexes: indexes))
     }
-    return ends
+    return results
   }
 }

@@ -91,7 +91,7 @@ package struct BatchRecovery: Sendable {
   /// only if that part of the log is corrupt, because the corrupt bytes may have held another `accepted` record.
   package private(set) var maxLostTailTasks = 0
   /// Invalid tasks, which were built from unsuitable pool items or added by a result.
-  package private(set) var refusedTasks: [Int] = []
+  package private(set) var invalidTasks: [Int] = []
   /// Recovers the state of the child tasks that results add.
   private(set) var growth = GrowthRecovery()
   /// Human-readable descriptions of lost data. Empty if nothing was lost.
@@ -122,10 +122,10 @@ package struct BatchRecovery: Sendable {
     case .task(let task)?: add(task, at: offset, bytes: RecordFrame.headerBytes + payload.count)
     case .accepted(let total, let json)?: accept(total, json, through: offset + RecordFrame.headerBytes + payload.count)
     case .taken(let first, let width, let items)?: appendTakenItems(items, width, from: Int(first))
-    case .keys(let keys)?: growth.take(keys: keys)
-    case .context(let json)?: if !growth.take(context: json) { invalidRecordCount += 1 }
-    case .growth(let json)?: if !growth.take(growth: json) { invalidRecordCount += 1 }
-    case .code(let code)?: growth.take(code)
+    case .keys(let keys)?: growth.apply(keys: keys)
+    case .context(let json)?: if !growth.apply(context: json) { invalidRecordCount += 1 }
+    case .growth(let json)?: if !growth.apply(growth: json) { invalidRecordCount += 1 }
+    case .code(let code)?: growth.apply(code)
     case .closed?:
       isClosed = true
       committedEnd = offset + RecordFrame.headerBytes + payload.count
@@ -144,20 +144,20 @@ package struct BatchRecovery: Sendable {
     fill(upTo: Int(task.index))
     taskOffsets.add(Int(task.index), at: offset)
     expectedResults.append(ExpectedResults.Size(taskBytes: bytes))
-    if let key = task.once { growth.take(keys: CollectionOfOne(key)) }
-    if task.isRefused { refusedTasks.append(table.count) }
+    if let key = task.once { growth.apply(keys: CollectionOfOne(key)) }
+    if task.isRefused { invalidTasks.append(table.count) }
     table.append(
       traits, attempts: Int(task.attempts), repeatable: task.isRepeatable, followsType: task.followsType)
     if task.forbidsHedging { table.forbidHedging(table.count - 1) }
   }
 
   /// Appends the pool items of the tasks from `first` on. Earlier tasks whose `taken` record is lost get placeholders.
-  private mutating func appendTakenItems(_ items: [ItemUse], _ width: Int, from first: Int) {
-    guard width > 0, takenItems.count <= first * width else {
+  private mutating func appendTakenItems(_ items: [ItemUse], _ itemsPerTask: Int, from first: Int) {
+    guard itemsPerTask > 0, takenItems.count <= first * itemsPerTask else {
       invalidRecordCount += 1
       return
     }
-    takenItems += repeatElement(.none, count: first * width - takenItems.count)
+    takenItems += repeatElement(.none, count: first * itemsPerTask - takenItems.count)
     takenItems += items
   }
 
@@ -196,7 +196,7 @@ package struct BatchRecovery: Sendable {
     table.truncate(to: committedTaskCount)
     expectedResults.truncate(to: committedTaskCount)
     lostTasks.removeAll { $0 >= committedTaskCount }
-    refusedTasks.removeAll { $0 >= committedTaskCount }
+    invalidTasks.removeAll { $0 >= committedTaskCount }
     taskOffsets.truncate(at: committedEnd)
   }
 
@@ -213,8 +213,8 @@ package struct BatchRecovery: Sendable {
     }
     seqs.removeLast(seqs.count - table.count)
     // Trim or pad `takenItems` to exactly one entry per task and pool.
-    guard let width = manifest?.poolJoin?.sources.count else { return }
-    let count = table.count * width
+    guard let itemsPerTask = manifest?.poolJoin?.sources.count else { return }
+    let count = table.count * itemsPerTask
     if takenItems.count > count { takenItems.removeLast(takenItems.count - count) }
     takenItems += repeatElement(.none, count: count - takenItems.count)
   }
@@ -225,7 +225,7 @@ package struct BatchRecovery: Sendable {
     switch JournalRecord(payload) {
     case .node(let number, let name)?:
       nodeNames[number] = name
-      noteNode(number)
+      reserveNodeNumber(number)
     case .result(let result)?: add(result, at: offset, bytes: RecordFrame.headerBytes + payload.count)
     case .attempt(let index, let attempts, let detail)?:
       if isAccepted(index), seqs[index] == 0 { addAttempt(of: index, counted: attempts, Array(detail)) }
@@ -249,13 +249,13 @@ package struct BatchRecovery: Sendable {
       // A pending operator decision implies a pause. The pause has its own record after this one, which may be lost.
       if later.doubt?.decision == .pending { isPaused = true }
     case .lost(let loss)?: losses.append(loss)
-    case .growth(let json)?: if !growth.take(revocation: json, after: resultCount) { invalidRecordCount += 1 }
+    case .growth(let json)?: if !growth.apply(revocation: json, after: resultCount) { invalidRecordCount += 1 }
     case .paused(let index, let until)?:
       guard isAccepted(Int(index)) else { return }
       pauses[index] = until
       if let key = table.target(of: Int(index)).key { keyPauses.add(key, until: Timestamp(milliseconds: until)) }
     case .paced(let index, let until, let interval)?:
-      guard isAccepted(Int(index)), let key = table.target(of: Int(index)).subject else { return }
+      guard isAccepted(Int(index)), let key = table.target(of: Int(index)).effectiveKey else { return }
       paces[key] = (until, interval)
       keyPauses.add(key, until: Timestamp(milliseconds: until), interval: .milliseconds(interval))
     default: invalidRecordCount += 1
@@ -296,26 +296,28 @@ package struct BatchRecovery: Sendable {
     seqs[index] = result.seq
     expectedResults.finish(CollectionOfOne(result.index), recordBytes: bytes)
     sent[result.index] = nil
-    growth.take(result)
+    growth.apply(result)
     if !reportedShards.isEmpty { reportedShards[result.index] = nil }
     if result.itemOutcome != .used { itemOutcomes[result.index] = result.itemOutcome }
     table.restore(index, as: result.status, attempts: result.attempts)
-    if result.status != .ok { noteFailure(result) }
+    if result.status != .ok { recordFailure(result) }
     warnings.add(ofResult: result.line)
     responses.add(result)
     guard let number = result.node else { return }
-    noteNode(number)
+    reserveNodeNumber(number)
     nodeCounts[name(ofNode: number, in: result), default: 0] += 1
     if result.attempts > 0 { durations.record(result.durationMicroseconds) }
   }
 
-  private mutating func noteFailure(_ result: JournalRecord.ResultRecord) {
+  private mutating func recordFailure(_ result: JournalRecord.ResultRecord) {
     guard errors.count < Self.maxParsedErrors else { return errors.addUngrouped() }
     guard let line = try? JSONValue.parse(result.line), let manifest else { return }
     errors.add(result: line, of: manifest.createdAt)
   }
 
-  private mutating func noteNode(_ number: UInt16) { nextNode = max(nextNode, number == .max ? .max : number + 1) }
+  private mutating func reserveNodeNumber(_ number: UInt16) {
+    nextNode = max(nextNode, number == .max ? .max : number + 1)
+  }
 
   /// The node's name. If the record with the name is lost, the name is read from the result's JSON line.
   private mutating func name(ofNode number: UInt16, in result: JournalRecord.ResultRecord) -> String {

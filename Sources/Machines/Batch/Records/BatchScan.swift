@@ -23,17 +23,17 @@ package struct BatchScan: Sendable {
     !recovery.hasSkippedRecords && tasks.scanner.corruptBytes == 0 && results.scanner.corruptBytes == 0
   }
 
-  package mutating func takeTasks(_ piece: [UInt8]) {
-    tasks.bytes += piece.count
-    _ = tasks.scanner.feed(piece) {
+  package mutating func feedTasks(_ chunk: [UInt8]) {
+    tasks.bytes += chunk.count
+    _ = tasks.scanner.feed(chunk) {
       recovery.applyTaskRecord($1, at: $0)
       return true
     }
   }
 
-  package mutating func takeResults(_ piece: [UInt8]) {
-    results.bytes += piece.count
-    _ = results.scanner.feed(piece) {
+  package mutating func feedResults(_ chunk: [UInt8]) {
+    results.bytes += chunk.count
+    _ = results.scanner.feed(chunk) {
       recovery.applyResultRecord($1, at: $0)
       return true
     }
@@ -65,9 +65,9 @@ extension BatchRecovery {
   /// Recovers a batch from logs that are in memory.
   package init(tasks: [UInt8], results: [UInt8], noteLimit: Int) {
     var scan = BatchScan(noteLimit: noteLimit)
-    scan.takeTasks(tasks)
+    scan.feedTasks(tasks)
     _ = scan.endTasks()
-    scan.takeResults(results)
+    scan.feedResults(results)
     _ = scan.endResults()
     self = scan.recovery
   }

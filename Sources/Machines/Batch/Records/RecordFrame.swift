@@ -42,10 +42,10 @@ package enum RecordFrame {
     let available = bytes.count - position
     guard available >= headerBytes else {
       // A partial header is valid as long as it matches the start of the marker.
-      let isBeginning = (0..<min(4, available)).allSatisfy {
+      let startsWithMarker = (0..<min(4, available)).allSatisfy {
         bytes[position + $0] == UInt8(marker >> UInt32(8 * $0) & 0xff)
       }
-      return isBeginning ? .incomplete : .corrupt
+      return startsWithMarker ? .incomplete : .corrupt
     }
     func word(_ offset: Int) -> UInt32 {
       UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: position + offset, as: UInt32.self))

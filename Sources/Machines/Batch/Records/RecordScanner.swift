@@ -69,14 +69,14 @@ package struct RecordScanner {
     var wantsMore = true
     var pendingChecksum = RecordFrame.PartialChecksum()
     scanning: while wantsMore, position < bytes.count {
-      let before = position == next ? partialChecksum : RecordFrame.PartialChecksum()
-      switch bytes.withUnsafeBytes({ RecordFrame.read($0, at: position, partialChecksum: before) }) {
+      let earlierChecksum = position == next ? partialChecksum : RecordFrame.PartialChecksum()
+      switch bytes.withUnsafeBytes({ RecordFrame.read($0, at: position, partialChecksum: earlierChecksum) }) {
       case .record(let payload):
         endCorruptRange(at: offset + position)
         wantsMore = record(offset + position, bytes[payload])
         position = payload.upperBound
       case .incomplete where !isLast:
-        pendingChecksum = bytes.withUnsafeBytes { RecordFrame.extendChecksum($0, at: position, before) }
+        pendingChecksum = bytes.withUnsafeBytes { RecordFrame.extendChecksum($0, at: position, earlierChecksum) }
         break scanning
       case .incomplete:
         let mayBeTorn = !bytes.withUnsafeBytes { RecordFrame.hasOnlyCorruptLength($0, at: position) }

@@ -39,7 +39,7 @@ package struct RecordSearch: Sendable {
   private var scanner = RecordScanner()
   private var foundBytes = 0
   /// The records found so far, in ascending order. A record that is corrupt or does not exist is omitted.
-  package private(set) var found: [JournalRecord] = []
+  package private(set) var records: [JournalRecord] = []
   /// The number and offset of the record that follows the last record found.
   package private(set) var end: SparseIndex.Entry?
 
@@ -52,7 +52,7 @@ package struct RecordSearch: Sendable {
     self.wanted = wanted
     self.byteLimit = byteLimit
     reads = Self.plan(spans)
-    found.reserveCapacity(wanted.count)
+    records.reserveCapacity(wanted.count)
   }
 
   /// An estimate of the search's peak memory use: the records that it may find, plus the bytes of one step.
@@ -77,10 +77,10 @@ package struct RecordSearch: Sendable {
       }
     }
     guard merged.contains(where: { $0.range.count > RecordLimits.maxStepBytes }) else { return merged }
-    return merged.flatMap(pieces)
+    return merged.flatMap(split)
   }
 
-  private static func pieces(of read: Read) -> [Read] {
+  private static func split(of read: Read) -> [Read] {
     stride(from: read.range.lowerBound, to: read.range.upperBound, by: RecordLimits.maxStepBytes).map { start in
       let range = read.range[start...].prefix(RecordLimits.maxStepBytes)
       return Read(
@@ -129,7 +129,7 @@ package struct RecordSearch: Sendable {
     guard let (payloads, next) = bytes.withUnsafeBytes({ locate(in: $0, upTo: read.wantedEnd) }),
       let last = payloads.last
     else { return false }
-    let countBefore = found.count
+    let countBefore = records.count
     let payloadBytes = payloads.reduce(0) { $0 + $1.count }
     // A record retains its buffer, so if the records fill less than half of the range, they are copied to a smaller
     // buffer.
@@ -142,10 +142,10 @@ package struct RecordSearch: Sendable {
     var offset = 0
     for payload in payloads {
       guard let record = JournalRecord(buffer[isSparse ? offset..<offset + payload.count : payload]) else {
-        found.removeSubrange(countBefore...)
+        records.removeSubrange(countBefore...)
         return false
       }
-      found.append(record)
+      records.append(record)
       offset += payload.count
     }
     nextWanted = next
@@ -200,7 +200,7 @@ package struct RecordSearch: Sendable {
     guard let number = payload.withUnsafeBytes({ number($0) }) else { return true }
     while nextWanted < wantedEnd, wanted[nextWanted] < number { nextWanted += 1 }
     if nextWanted < wantedEnd, wanted[nextWanted] == number, let record = JournalRecord(payload) {
-      found.append(record)
+      records.append(record)
       foundBytes += payload.count
       while nextWanted < wantedEnd, wanted[nextWanted] == number { nextWanted += 1 }
       end = SparseIndex.Entry(number: number + 1, offset: offset + RecordFrame.headerBytes + payload.count)

@@ -13,9 +13,10 @@ package struct RecordWriter {
     }
     body(&self)
     // Fill in the header: the marker, the length at offset 8, and the checksum at offset 4.
-    put(RecordFrame.marker, at: start)
-    put(UInt32(bytes.count - start - RecordFrame.headerBytes), at: start + 8)
-    put(bytes.withUnsafeBytes { CRC32C.checksum(UnsafeRawBufferPointer(rebasing: $0[(start + 8)...])) }, at: start + 4)
+    overwrite(RecordFrame.marker, at: start)
+    overwrite(UInt32(bytes.count - start - RecordFrame.headerBytes), at: start + 8)
+    overwrite(
+      bytes.withUnsafeBytes { CRC32C.checksum(UnsafeRawBufferPointer(rebasing: $0[(start + 8)...])) }, at: start + 4)
   }
 
   mutating func uint8(_ value: UInt8) { bytes.append(value) }
@@ -36,7 +37,7 @@ package struct RecordWriter {
     bytes += utf8
   }
 
-  private mutating func put(_ value: UInt32, at offset: Int) {
+  private mutating func overwrite(_ value: UInt32, at offset: Int) {
     bytes.withUnsafeMutableBytes {
       $0.storeBytes(of: value.littleEndian, toByteOffset: offset, as: UInt32.self)
     }
@@ -80,17 +81,17 @@ struct RecordReader {
   mutating func text() -> String { String(decoding: bytes(Int(uint16())), as: UTF8.self) }
 
   mutating func bytes(_ count: Int) -> ArraySlice<UInt8> {
-    guard let start = step(over: count) else { return [] }
+    guard let start = advance(over: count) else { return [] }
     return payload[payload.startIndex + start..<payload.startIndex + position]
   }
 
   private mutating func number<Number: FixedWidthInteger & BitwiseCopyable>() -> Number {
-    guard let start = step(over: MemoryLayout<Number>.size) else { return 0 }
+    guard let start = advance(over: MemoryLayout<Number>.size) else { return 0 }
     return Number(littleEndian: payload.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: start, as: Number.self) })
   }
 
   /// - Returns: the offset of the skipped bytes, or nil if the payload is too short.
-  private mutating func step(over count: Int) -> Int? {
+  private mutating func advance(over count: Int) -> Int? {
     isTruncated = isTruncated || count > payload.count - position
     guard !isTruncated else { return nil }
     position += count

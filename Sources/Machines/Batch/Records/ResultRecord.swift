@@ -39,7 +39,7 @@ extension JournalRecord {
 extension JournalRecord.ResultRecord {
   /// The flag in the status byte that marks a record with additions. The low five bits hold the `TaskState`, and the
   /// top two bits hold the `ItemOutcome`.
-  private static let hasAdditions: UInt8 = 0x20
+  private static let additionsFlag: UInt8 = 0x20
 
   init?(_ reader: inout RecordReader) {
     let seq = reader.uint32()
@@ -50,7 +50,7 @@ extension JournalRecord.ResultRecord {
     let duration = reader.uint64()
     guard let state = TaskState(rawValue: status & 0x1f), state.hasEnded, let items = ItemOutcome(rawValue: status >> 6)
     else { return nil }
-    let additions = status & Self.hasAdditions != 0 ? reader.bytes(Int(reader.uint32())) : []
+    let additions = status & Self.additionsFlag != 0 ? reader.bytes(Int(reader.uint32())) : []
     self.init(
       seq: seq, index: index, status: state, node: node == .max ? nil : node, attempts: attempts,
       durationMicroseconds: duration, itemOutcome: items, additions: additions, line: reader.remaining)
@@ -63,7 +63,7 @@ extension JournalRecord.ResultRecord {
       var fields = PackedIntegers()
       fields.add(seq as UInt32)
       fields.add(index as UInt32)
-      fields.add(status.rawValue | itemOutcome.rawValue << 6 | (additions.isEmpty ? 0 : Self.hasAdditions) as UInt8)
+      fields.add(status.rawValue | itemOutcome.rawValue << 6 | (additions.isEmpty ? 0 : Self.additionsFlag) as UInt8)
       fields.add(node ?? UInt16.max)
       fields.add(attempts as UInt16)
       fields.add(durationMicroseconds as UInt64)

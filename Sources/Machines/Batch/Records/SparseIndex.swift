@@ -28,8 +28,8 @@ package struct SparseIndex: Sendable {
   }
 
   /// The last entry at or before the record, or the start of the log if there is none.
-  package func before(_ number: Int) -> Entry {
-    let next = partition(number)
+  package func entry(_ number: Int) -> Entry {
+    let next = partitionPoint(number)
     guard next > 0 else { return Entry(number: 0, offset: 0) }
     return Entry(number: Int(numbers[next - 1]), offset: Int(offsets[next - 1]))
   }
@@ -39,22 +39,22 @@ package struct SparseIndex: Sendable {
   /// - Parameter end: the number of records, and the length of the log.
   package func estimatedOffset(of number: Int, end: Entry) -> Int {
     guard number < end.number else { return end.offset }
-    let start = before(number)
-    let next = partition(number)
+    let start = entry(number)
+    let next = partitionPoint(number)
     let stop = next < numbers.count ? Entry(number: Int(numbers[next]), offset: Int(offsets[next])) : end
     return start.offset + (stop.offset - start.offset) * (number - start.number) / (stop.number - start.number)
   }
 
   /// For each wanted record, the byte range that contains it. `wanted` must ascend, and `end` is the length of the log.
   ///
-  /// - Parameter known: a record position from an earlier read, which may be closer than the nearest entry.
-  package func spans(of wanted: [Int], from known: Entry?, to end: Int) -> [Range<Int>] {
+  /// - Parameter hint: a record position from an earlier read, which may be closer than the nearest entry.
+  package func spans(of wanted: [Int], from hint: Entry?, to end: Int) -> [Range<Int>] {
     var next = 0
     return wanted.map { number in
       // Nearby records often lie between the same two entries, which saves a binary search.
-      if next == 0 || next < numbers.count && Int(numbers[next]) <= number { next = partition(number) }
+      if next == 0 || next < numbers.count && Int(numbers[next]) <= number { next = partitionPoint(number) }
       var start = next == 0 ? 0 : Int(offsets[next - 1])
-      if let known, known.number <= number { start = max(start, known.offset) }
+      if let hint, hint.number <= number { start = max(start, hint.offset) }
       return start..<max(start, next < numbers.count ? Int(offsets[next]) : end)
     }
   }
@@ -68,7 +68,7 @@ package struct SparseIndex: Sendable {
   }
 
   /// The number of entries whose record number is at most `number`.
-  private func partition(_ number: Int) -> Int {
+  private func partitionPoint(_ number: Int) -> Int {
     var low = 0
     var high = numbers.count
     while low < high {

@@ -15,7 +15,7 @@ extension JournalRecord {
     /// Whether the task is invalid, and so is never sent. Such a task was built from a template or added by a result.
     package var isRefused: Bool
     /// Whether `bytes` has JSON members that only the coordinator uses, and that are removed before sending.
-    package var concernsCoordinator: Bool
+    package var hasCoordinatorFields: Bool
     /// Whether the scheduler must not send a duplicate of the task to another node when the task is slow.
     package var forbidsHedging: Bool
     /// The task's deduplication key.
@@ -27,12 +27,12 @@ extension JournalRecord {
 
     package init(
       index: UInt32, lane: UInt32, attempts: UInt16, isRepeatable: Bool, followsType: Bool = false,
-      isRefused: Bool = false, concernsCoordinator: Bool = false, forbidsHedging: Bool = false, once: OnceKey? = nil,
+      isRefused: Bool = false, hasCoordinatorFields: Bool = false, forbidsHedging: Bool = false, once: OnceKey? = nil,
       id: ArraySlice<UInt8>, bytes: ArraySlice<UInt8>
     ) {
       self.followsType = followsType
       self.isRefused = isRefused
-      self.concernsCoordinator = concernsCoordinator
+      self.hasCoordinatorFields = hasCoordinatorFields
       self.index = index
       self.lane = lane
       self.attempts = attempts
@@ -56,7 +56,7 @@ extension JournalRecord.TaskRecord {
     let id = reader.bytes(Int(reader.uint32()))
     self.init(
       index: index, lane: lane, attempts: attempts, isRepeatable: flags & 1 != 0, followsType: flags & 4 != 0,
-      isRefused: flags & 2 != 0, concernsCoordinator: flags & 8 != 0, forbidsHedging: flags & 16 != 0, once: once,
+      isRefused: flags & 2 != 0, hasCoordinatorFields: flags & 8 != 0, forbidsHedging: flags & 16 != 0, once: once,
       id: id, bytes: reader.remaining)
   }
 
@@ -66,9 +66,9 @@ extension JournalRecord.TaskRecord {
       fields.add(index as UInt32)
       fields.add(lane as UInt32)
       fields.add(attempts as UInt16)
-      let flags = (isRepeatable ? 1 : 0) | (isRefused ? 2 : 0) | (followsType ? 4 : 0) as UInt8
-      let more = (concernsCoordinator ? 8 : 0) | (forbidsHedging ? 16 : 0) | (once == nil ? 0 : 32) as UInt8
-      fields.add(flags | more)
+      let lowFlags = (isRepeatable ? 1 : 0) | (isRefused ? 2 : 0) | (followsType ? 4 : 0) as UInt8
+      let highFlags = (hasCoordinatorFields ? 8 : 0) | (forbidsHedging ? 16 : 0) | (once == nil ? 0 : 32) as UInt8
+      fields.add(lowFlags | highFlags)
       if let once { fields.add(once.hash as UInt64) }
       fields.add(UInt32(id.count))
       fields.append(to: &$0.bytes)

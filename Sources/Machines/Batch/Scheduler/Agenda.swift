@@ -25,7 +25,7 @@ struct Agenda: Sendable {
     case hasSuspects(BatchID)
     /// The shard went to a node of an older release, which does not acknowledge shards. Its tasks count as started if
     /// the node reports nothing within a timeout.
-    case awaitsSilence(ShardID)
+    case awaitsStartReport(ShardID)
     /// A `Retry-After` from this node has paused the key.
     case keyPaused(TaskKey, by: NodeID)
     /// The node is suspended or its store has failed, so some of its tasks now prefer other nodes.
@@ -95,7 +95,7 @@ enum SchedulerTimer: Sendable {
   /// Continue dispatching to the nodes that were postponed.
   case dispatch
   /// Count the tasks of unacknowledged shards on older nodes as started.
-  case silence
+  case startReportTimeout
   /// Look for tasks that have waited on a node for too long and should be moved.
   case review
 }

@@ -131,7 +131,7 @@ struct Ledger: Sendable {
   /// because with a million hosts the counters would use more memory than the batch.
   mutating func countQueued(_ tasks: Int, in ref: LaneRef) {
     let lane = batches[ref.batch].lanes[ref.lane.offset]
-    guard tasks != 0, ref.lane.offset < SchedulerLimits.maxLanesCounted, let subject = lane.target.subject else {
+    guard tasks != 0, ref.lane.offset < SchedulerLimits.maxLanesCounted, let subject = lane.target.effectiveKey else {
       return
     }
     let key = keys.open(subject)
@@ -210,8 +210,8 @@ struct Ledger: Sendable {
     }
     let node = shards[shard].node
     nodes[node].shardOpened(tasks: entries.count, at: now)
-    shards[shard].fill(entries, windowUse: nodes[node].window.unacknowledged)
-    if !shards[shard].hasGate { agenda.add(.awaitsSilence(shard)) }
+    shards[shard].fill(entries, unacknowledgedTasks: nodes[node].window.unacknowledged)
+    if !shards[shard].hasGate { agenda.add(.awaitsStartReport(shard)) }
     return Shard(id: shard, node: nodes[node].name, batch: batches[shards[shard].batch].id, entries: entries)
   }
 
@@ -238,7 +238,7 @@ struct Ledger: Sendable {
       interval >= SchedulerLimits.minJournaledInterval, let start = keys[key].limiter.lastStart
     {
       let pause = KeyPause(
-        batch: batches[batch].id, index: Int(last.index), key: profile.target.subject, until: start + interval,
+        batch: batches[batch].id, index: Int(last.index), key: profile.target.effectiveKey, until: start + interval,
         interval: interval)
       effects.append(.keyPaused(pause))
     }
@@ -286,7 +286,7 @@ struct Ledger: Sendable {
   /// Refunds the rate limit charge of a task that its node's gate never started.
   mutating func refund(_ index: Int, of shard: ShardID) {
     let profile = profile(of: lane(of: index, in: shards[shard].batch))
-    guard shards[shard].hasGate, let limit = profile.limit, let key = profile.target.subject.flatMap(keys.id(of:))
+    guard shards[shard].hasGate, let limit = profile.limit, let key = profile.target.effectiveKey.flatMap(keys.id(of:))
     else {
       return
     }
@@ -306,16 +306,18 @@ struct Ledger: Sendable {
 
   // MARK: Failed attempts
 
-  mutating func reportFailure(_ index: Int, of shard: ShardID, _ end: AttemptResult?, _ error: ArraySlice<UInt8>) {
-    let failed = FailedAttempt(index, of: shard, attempt: nil, end, error, self)
+  mutating func reportFailure(
+    _ index: Int, of shard: ShardID, _ attemptResult: AttemptResult?, _ error: ArraySlice<UInt8>
+  ) {
+    let failed = FailedAttempt(index, of: shard, attempt: nil, attemptResult, error, self)
     effects.append(.attemptFailed(failed))
   }
 
   /// Like `reportFailure`, but also increments the batch's `retried` count.
   mutating func reportRetry(
-    _ index: Int, of shard: ShardID, attempt: Int? = nil, _ end: AttemptResult?, _ error: ArraySlice<UInt8>
+    _ index: Int, of shard: ShardID, attempt: Int? = nil, _ attemptResult: AttemptResult?, _ error: ArraySlice<UInt8>
   ) {
-    let failed = FailedAttempt(index, of: shard, attempt: attempt, end, error, self)
+    let failed = FailedAttempt(index, of: shard, attempt: attempt, attemptResult, error, self)
     batches[shards[shard].batch].countRetry()
     effects.append(.attemptFailed(failed))
   }
@@ -324,33 +326,35 @@ struct Ledger: Sendable {
 
   /// Ends a task that was released from the shard.
   mutating func finish(
-    _ index: Int, of shard: ShardID, _ status: TaskState, _ detail: TaskEnd.Detail, _ end: AttemptResult?
+    _ index: Int, of shard: ShardID, _ status: TaskState, _ detail: TaskEnd.Detail, _ attemptResult: AttemptResult?
   ) {
     batches[shards[shard].batch].move(index, to: status)
-    effects.append(.taskEnded(result(index, of: shard, status, detail, end)))
+    effects.append(.taskEnded(result(index, of: shard, status, detail, attemptResult)))
   }
 
   /// Builds a task's final result.
   ///
   /// - Parameter uncounted: attempts that the task has made, but that `TaskSlot.attempts` does not include.
   @inline(__always) func result(
-    _ index: Int, of shard: ShardID, _ status: TaskState, _ detail: TaskEnd.Detail, _ end: AttemptResult?,
+    _ index: Int, of shard: ShardID, _ status: TaskState, _ detail: TaskEnd.Detail, _ attemptResult: AttemptResult?,
     uncounted: Int = 0
   ) -> TaskEnd {
     // Field by field, because a copy of the shard would retain its entries.
     let batch = shards[shard].batch
     let node = shards[shard].node
-    let origin = shards[shard].origin
+    let shardSentAt = shards[shard].timeOrigin
     let task = batches[batch].tasks[index]
     let arrival = batches[batch].arrivals[index]
     return TaskEnd(
       batch: batches[batch].id, index: index, status: status, detail: detail,
-      node: end?.isLostTask == true ? nil : nodes[node].name, attempts: Int(task.attempts) + uncounted,
+      node: attemptResult?.isLostTask == true ? nil : nodes[node].name, attempts: Int(task.attempts) + uncounted,
       mayHaveActed: task.mayHaveActed, arrivalMilliseconds: arrival,
-      queuedMilliseconds: (origin - batches[batch].instant(arrival)).inMilliseconds + (end?.startedMilliseconds ?? 0),
-      durationMilliseconds: end?.durationMilliseconds ?? (now - origin).inMilliseconds,
-      target: batches[batch].lanes[task.lane.offset].target, lateMilliseconds: end?.lateMilliseconds,
-      additions: status == .ok ? end?.additions : nil, worker: end?.worker, warnings: end?.warnings)
+      queuedMilliseconds: (shardSentAt - batches[batch].instant(arrival)).inMilliseconds
+        + (attemptResult?.startedMilliseconds ?? 0),
+      durationMilliseconds: attemptResult?.durationMilliseconds ?? (now - shardSentAt).inMilliseconds,
+      target: batches[batch].lanes[task.lane.offset].target, lateMilliseconds: attemptResult?.lateMilliseconds,
+      additions: status == .ok ? attemptResult?.additions : nil, worker: attemptResult?.worker,
+      warnings: attemptResult?.warnings)
   }
 
   /// Emits the withheld error results of tasks that were denied access, except for tasks that have ended in the
@@ -410,8 +414,8 @@ struct Ledger: Sendable {
   ///
   /// - Parameter earliest: postpones the timer, so that the event loop can run between two slices of due tasks.
   mutating func arm(_ kind: BatchSchedule.Kind, of batch: BatchID, notBefore earliest: Instant = .zero) {
-    let origin = batches[batch].addedAt
-    guard let due = batches[batch].schedule[kind].arm(origin: origin, notBefore: earliest) else { return }
+    let addedAt = batches[batch].addedAt
+    guard let due = batches[batch].schedule[kind].arm(origin: addedAt, notBefore: earliest) else { return }
     timers.add(due, .scheduled(batch, kind))
   }
 

@@ -28,7 +28,7 @@ package struct Scheduler: Sendable {
   private var hedger = Hedger()
   private var quarantine = Quarantine()
   /// Whether there is no space left to store results. While true, no new shards are sent.
-  private var isFull = false
+  private var isResultStorageFull = false
   /// Whether `Recaller` should look for held tasks to move.
   private var isReviewDue = false
 
@@ -55,7 +55,7 @@ package struct Scheduler: Sendable {
     }
     handleEvents()
     planner.route(&ledger)
-    if !isFull {
+    if !isResultStorageFull {
       quarantine.sendTrials(&ledger)
       for batch in planner.dispatch(&ledger) { hedger.watch(batch, &ledger) }
     } else {
@@ -63,8 +63,8 @@ package struct Scheduler: Sendable {
     }
     // Hedging and recalls use spare capacity, so they wait until dispatch has served all nodes.
     if !planner.isInRound {
-      hedger.sendCopies(isFull: isFull, &ledger)
-      if exchange(&isReviewDue, with: false) { recaller.review(mayMove: !isFull, &ledger) }
+      hedger.sendCopies(isFull: isResultStorageFull, &ledger)
+      if exchange(&isReviewDue, with: false) { recaller.review(mayMove: !isResultStorageFull, &ledger) }
     }
     handleEvents()
     starts.arm(&ledger)
@@ -81,27 +81,27 @@ package struct Scheduler: Sendable {
     switch consume input {
     case .batchAdded(let id, let table): add(id, table)
     case .tasksAdded(let id, let part):
-      guard let batch = find(id) else { return }
+      guard let batch = findBatch(id) else { return }
       guard ledger.batches[batch].mayGrow else { return ledger.effects.append(.ignored(.closedBatch(id))) }
       BatchControl.addTasks(part, to: batch, &ledger)
       if ledger.batches.isActive(batch) { abandon(batch) }
     case .parentsSettled(let id, let count):
-      guard let batch = find(id) else { return }
+      guard let batch = findBatch(id) else { return }
       ledger.batches[batch].countParents(-count)
       ledger.endIfDone(batch)
     case .batchClosed(let id):
-      guard let batch = find(id) else { return }
+      guard let batch = findBatch(id) else { return }
       ledger.batches[batch].close()
       ledger.endIfDone(batch)
-    case .cancel(let id): if let batch = findActive(id) { BatchControl.cancel(batch, &ledger) }
+    case .cancel(let id): if let batch = findActiveBatch(id) { BatchControl.cancel(batch, &ledger) }
     case .cancelTasks(let id, let request):
-      if let batch = findActive(id) { request.apply(to: batch, recaller, &ledger) }
+      if let batch = findActiveBatch(id) { request.apply(to: batch, recaller, &ledger) }
     case .pause(let id, let isPaused):
-      guard let batch = findActive(id) else { return }
+      guard let batch = findActiveBatch(id) else { return }
       if !isPaused { settlement.resumeStores(of: batch, &ledger) }
       setPaused(isPaused, batch)
     case .change(let id, let change):
-      guard let batch = findActive(id) else { return }
+      guard let batch = findActiveBatch(id) else { return }
       BatchControl.change(batch, change, &ledger)
       // `doubt` is set if another coordinator may have run some of the batch's tasks.
       if let doubt = change.doubt { ledger.batches[batch].abandonment = Abandonment(doubt) }
@@ -111,14 +111,15 @@ package struct Scheduler: Sendable {
     case .nodeGone(let name): removeNode(name)
     case .transmitted(let shard): if ledger.shards.contains(shard) { ledger.shards[shard].transmitted(at: ledger.now) }
     case .held(let shard, let tasks): applyStartReport(tasks, of: shard)
-    case .attempts(let shard, let ends): settle(ends, of: shard)
+    case .attempts(let shard, let results): settle(results, of: shard)
     case .shardEnded(let shard, let end): close(shard, end)
     case .shardStranded(let shard): if ledger.shards.contains(shard) { settlement.strand(shard, &ledger) }
-    case .keyPaused(let key, let left): ledger.pause(key, until: ledger.now + left)
-    case .keyPaced(let key, let left, let interval): ledger.restorePace(of: key, until: ledger.now + left, interval)
+    case .keyPaused(let key, let remaining): ledger.pause(key, until: ledger.now + remaining)
+    case .keyPaced(let key, let remaining, let interval):
+      ledger.restorePace(of: key, until: ledger.now + remaining, interval)
     case .resultStorageFull(let isFull):
       // Continue only if the storage was full and no longer is.
-      guard exchange(&self.isFull, with: isFull), !isFull else { return }
+      guard exchange(&self.isResultStorageFull, with: isFull), !isFull else { return }
       ledger.agenda.touchAllNodes()
       hedger.unblock(&ledger)
     case .wake: break
@@ -138,13 +139,13 @@ package struct Scheduler: Sendable {
       case .stragglers(let batch): hedger.timerFired(for: batch)
       case .key(let key): if ledger.keys.contains(key) { ledger.keys.markChanged(key) }
       case .node(let node): if ledger.nodes.contains(node) { ledger.recheck(node) }
-      case .failedStore(let store, let node): settlement.review(store, on: node, &ledger)
+      case .failedStore(let store, let node): settlement.failedStoreTimerFired(store, on: node, &ledger)
       case .suspendedNode(let node): suspender.timerFired(for: node, &ledger)
       case .review: isReviewDue = true
       case .routing: planner.resumeRouting()
       case .dispatch: planner.resumeDispatch(&ledger)
       // This timer only wakes the scheduler. The timeouts are handled below.
-      case .silence: break
+      case .startReportTimeout: break
       }
     }
     for batch in starts.expireReportTimeouts(&ledger) { hedger.watch(batch, &ledger) }
@@ -165,7 +166,7 @@ package struct Scheduler: Sendable {
       case .retired: break
       case .hasLosses(let batch): quarantine.watchLosses(of: batch)
       case .hasSuspects(let batch): quarantine.add(batch)
-      case .awaitsSilence(let shard): starts.startReportTimeout(of: shard, ledger)
+      case .awaitsStartReport(let shard): starts.startReportTimeout(of: shard, ledger)
       case .keyPaused(let key, let node): recaller.keyPaused(key, by: node, &ledger)
       case .lastBatchEnded(let constraint, let errors):
         suspender.lastBatchEnded(with: constraint, errors: errors, ledger)
@@ -179,14 +180,14 @@ package struct Scheduler: Sendable {
 
   // MARK: Batches
 
-  private mutating func find(_ id: UUIDv7) -> BatchID? {
+  private mutating func findBatch(_ id: UUIDv7) -> BatchID? {
     if let batch = ledger.batches.id(of: id) { return batch }
     ledger.effects.append(.ignored(.unknownBatch(id)))
     return nil
   }
 
-  private mutating func findActive(_ id: UUIDv7) -> BatchID? {
-    guard let batch = find(id), !ledger.batches[batch].isCancelled else { return nil }
+  private mutating func findActiveBatch(_ id: UUIDv7) -> BatchID? {
+    guard let batch = findBatch(id), !ledger.batches[batch].isCancelled else { return nil }
     return batch
   }
 
@@ -255,15 +256,15 @@ package struct Scheduler: Sendable {
   }
 
   private mutating func applyOutlierChanges() {
-    var vacated: Set<NodeID> = []
+    var nodesToEvacuate: Set<NodeID> = []
     for change in ledger.outliers.drainChanges() {
       switch change {
       case .moved(let host, let node):
         // The host was routed away from the node, so recall the host's tasks that still wait there.
         let backlog = ledger.keys.id(of: host.key).map { ledger.keys[$0].backlog(on: node, port: host.port) }
-        if backlog?.occupancy.held ?? 0 > 0 { vacated.insert(node) }
+        if backlog?.occupancy.held ?? 0 > 0 { nodesToEvacuate.insert(node) }
       case .ejected(let node):
-        vacated.insert(node)
+        nodesToEvacuate.insert(node)
         ledger.agenda.add(.nodesChanged(opened: false))
         ledger.effects.append(.nodeEjected(EjectedNode(node, ledger)))
       case .accusedOfHangs(let node, let hangs): suspender.suspendForHangs(node, hangs, &ledger)
@@ -273,7 +274,7 @@ package struct Scheduler: Sendable {
         ledger.effects.append(.nodeRestored(ledger.nodes[node].name))
       }
     }
-    if !vacated.isEmpty { recaller.evacuate(vacated, &ledger) }
+    if !nodesToEvacuate.isEmpty { recaller.evacuate(nodesToEvacuate, &ledger) }
   }
 
   // MARK: Shards
@@ -285,16 +286,16 @@ package struct Scheduler: Sendable {
     hedger.watch(ledger.shards[shard].batch, &ledger)
   }
 
-  private mutating func settle(_ ends: [AttemptResult], of shard: ShardID) {
+  private mutating func settle(_ results: [AttemptResult], of shard: ShardID) {
     guard ledger.shards.contains(shard) else { return ledger.effects.append(.ignored(.unknownShard)) }
     let batch = ledger.shards[shard].batch
     let node = ledger.shards[shard].node
-    if let reason = settlement.settle(ends, of: shard, &suspender, &ledger), !ledger.batches[batch].isPaused {
+    if let reason = settlement.settle(results, of: shard, &suspender, &ledger), !ledger.batches[batch].isPaused {
       setPaused(true, batch)
       ledger.effects.append(.batchAutoPaused(ledger.batches[batch].id, reason: reason))
     }
     // A node sends no acknowledgement for a shard that finishes before the acknowledgement is due.
-    if ledger.shards[shard].remaining == 0, ends.last?.isComplete == true { starts.apply([], to: shard, &ledger) }
+    if ledger.shards[shard].remaining == 0, results.last?.isComplete == true { starts.apply([], to: shard, &ledger) }
     if ledger.nodes[node].hasWorkers { recaller.scheduleReview(&ledger) }
     hedger.watch(batch, &ledger)
     ledger.endIfDone(batch)

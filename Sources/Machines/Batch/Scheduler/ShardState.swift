@@ -44,7 +44,7 @@ struct ShardState: Sendable {
 
   var isAcknowledged: Bool { unacknowledgedAtSend == nil }
   /// The instant that the times in the node's results are relative to.
-  var origin: Instant { originallySentAt ?? sentAt }
+  var timeOrigin: Instant { originallySentAt ?? sentAt }
 
   /// The most recent start time among the tasks that have started.
   var latestStart: Instant { max(sentAt, latestDelayedStart) }
@@ -60,10 +60,10 @@ struct ShardState: Sendable {
     }
   }
 
-  mutating func fill(_ entries: [Shard.Entry], windowUse: Int) {
+  mutating func fill(_ entries: [Shard.Entry], unacknowledgedTasks: Int) {
     self.entries = entries
     remaining = entries.count
-    self.unacknowledgedAtSend = windowUse
+    self.unacknowledgedAtSend = unacknowledgedTasks
   }
 
   mutating func adopt(sentAt: Instant) {

@@ -128,8 +128,8 @@ package struct ErrorGroups: Sendable, Equatable {
       code: source.code, host: source.host, httpStatus: source.httpStatus, message: message, count: 1, firstAt: time,
       lastAt: time, nodes: node.map { [$0] } ?? [], examples: [index])
     count += 1
-    if let known = indexes[kind] ?? indexes[kind.acrossHosts] ?? mergeHosts(for: kind) {
-      groups[known].absorb(single)
+    if let existing = indexes[kind] ?? indexes[kind.acrossHosts] ?? mergeHosts(for: kind) {
+      groups[existing].absorb(single)
     } else {
       insert(single, as: kind)
     }
@@ -184,8 +184,8 @@ package struct ErrorGroups: Sendable, Equatable {
   /// merged group. Otherwise returns nil.
   private mutating func mergeHosts(for kind: Kind) -> Int? {
     guard let host = kind.source.host else { return nil }
-    let cause = kind.acrossHosts
-    let members = slots.indices.filter { slots[$0].kind.acrossHosts == cause }
+    let mergedKind = kind.acrossHosts
+    let members = slots.indices.filter { slots[$0].kind.acrossHosts == mergedKind }
     guard Set(members.compactMap { groups[$0].host } + [host]).count > Self.maxSeparateHosts else { return nil }
     let first = members[0]
     var merged = groups[first]
@@ -194,7 +194,7 @@ package struct ErrorGroups: Sendable, Equatable {
     merged.count = 0
     for index in members { merged.absorb(groups[index]) }
     groups[first] = merged
-    slots[first].kind = cause
+    slots[first].kind = mergedKind
     for index in members.dropFirst().reversed() {
       groups.remove(at: index)
       slots.remove(at: index)
@@ -251,9 +251,9 @@ package struct ErrorGroups: Sendable, Equatable {
 // MARK: Journal encoding
 
 extension ErrorGroups {
-  /// - Parameter others: the number of failures that are not in any group.
-  package init(_ json: JSONValue, others: Int) {
-    self.ungroupedCount = max(0, others)
+  /// - Parameter ungroupedCount: the number of failures that are not in any group.
+  package init(_ json: JSONValue, ungroupedCount: Int) {
+    self.ungroupedCount = max(0, ungroupedCount)
     for group in (json.elements ?? []).prefix(Self.maxGroups) {
       let message = group["message"]?.string ?? ""
       groups.append(

@@ -56,5 +56,5 @@ package struct TaskTarget: Equatable, Sendable {
   package var host: TaskKey? { hostHash == 0 ? nil : TaskKey(hash: hostHash) }
   var hasCustomKey: Bool { keyHash != 0 && keyHash != hostHash }
   /// The key by which the task is rate-limited, routed and listed: its declared key, or else its host.
-  package var subject: TaskKey? { key ?? host }
+  package var effectiveKey: TaskKey? { key ?? host }
 }

@@ -11,7 +11,7 @@ package struct HostSpread: Sendable, Equatable {
   /// The number of distinct hosts.
   package private(set) var count = 0
   /// The hashes of the hosts that were counted.
-  private var seen: Set<Int> = []
+  private var hostHashes: Set<Int> = []
   /// Approximate error counts of the most frequent hosts (the Space-Saving algorithm). When the list is full, a new
   /// host replaces the entry with the lowest weight and inherits that weight, so frequent hosts stay in the list.
   private var tracked: [(host: String, weight: Int)] = []
@@ -28,7 +28,7 @@ package struct HostSpread: Sendable, Equatable {
   package var top: [String] { tracked.sorted { $0.weight > $1.weight }.prefix(Self.maxTopHosts).map(\.host) }
 
   mutating func add(_ host: String, times: Int) {
-    if count < Self.maxCountedHosts, seen.insert(host.hashValue).inserted { count += 1 }
+    if count < Self.maxCountedHosts, hostHashes.insert(host.hashValue).inserted { count += 1 }
     if let index = tracked.firstIndex(where: { $0.host == host }) {
       tracked[index].weight += times
     } else if tracked.count < Self.maxTrackedHosts {
@@ -40,7 +40,7 @@ package struct HostSpread: Sendable, Equatable {
 
   /// Frees the state that is needed only for counting. Call this once no more hosts will be added.
   mutating func seal() {
-    seen = []
+    hostHashes = []
     tracked = top.map { ($0, 0) }
   }
 

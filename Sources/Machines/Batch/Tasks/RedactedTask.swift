@@ -99,8 +99,8 @@ package struct RedactedTask: Sendable {
 
   /// Masks the credentials in a proxy address. Proxy lists use either an unescaped `user:password@host:port` or
   /// `host:port:user:password`.
-  private mutating func redactProxy(_ written: String) -> String {
-    let bytes = Array(written.utf8)
+  private mutating func redactProxy(_ address: String) -> String {
+    let bytes = Array(address.utf8)
     let start = bytes.firstRange(of: Array("://".utf8))?.upperBound ?? 0
     // Skip the colons inside a bracketed IPv6 address.
     let afterAddress = bytes[start...].lastIndex(of: UInt8(ascii: "]")) ?? start
@@ -108,7 +108,7 @@ package struct RedactedTask: Sendable {
     let credentials =
       bytes[start...].lastIndex(of: UInt8(ascii: "@")).map { start..<$0 }
       ?? (colons.count > 1 ? colons[1] + 1..<bytes.count : nil)
-    guard let credentials, !credentials.isEmpty else { return redactText(written) }
+    guard let credentials, !credentials.isEmpty else { return redactText(address) }
     registerCredential(String(decoding: bytes[credentials], as: UTF8.self))
     return Redactor.masking([credentials], in: bytes)
   }

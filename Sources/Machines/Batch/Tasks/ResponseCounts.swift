@@ -29,8 +29,8 @@ package struct ResponseCounts: Equatable, Sendable {
     setupCount = document["setup_results"]?.int ?? 0
   }
 
-  package mutating func add(_ end: TaskEnd) {
-    switch end.detail {
+  package mutating func add(_ outcome: TaskEnd) {
+    switch outcome.detail {
     case .value(let value): add(value: value)
     case .error(let error): add(error: JSONValue(trusted: error))
     case .none, .failure: break

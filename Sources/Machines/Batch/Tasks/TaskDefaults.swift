@@ -42,8 +42,8 @@ enum TaskDefaults {
     var present: [String] = []
     own.forEachMember { key, value in if !isAbsent(key, value) { present.append(key.string) } }
     let missing = (defaults.members ?? []).filter { !present.contains($0.key.string) }
-    let overlaps = nullIsAbsent && present.contains("args") && defaults["args"] != nil
-    guard !missing.isEmpty || overlaps else { return nil }
+    let bothHaveArgs = nullIsAbsent && present.contains("args") && defaults["args"] != nil
+    guard !missing.isEmpty || bothHaveArgs else { return nil }
     return JSONValue.object { writer in
       for member in missing {
         writer.key(member.key.string)

@@ -7,40 +7,40 @@ package enum TaskResult {
   /// Appends the result line, including its line break.
   ///
   /// - Parameters:
-  ///   - end: the task's final outcome.
+  ///   - outcome: the task's final outcome.
   ///   - seq: the position of the result among the batch's results, starting at 1.
   ///   - id: an encoded JSON string.
   ///   - meta: any encoded JSON value.
   ///   - created: when the batch was created.
   package static func write(
-    _ end: TaskEnd, seq: Int, id: ArraySlice<UInt8>?, meta: ArraySlice<UInt8>? = nil, created: Timestamp,
+    _ outcome: TaskEnd, seq: Int, id: ArraySlice<UInt8>?, meta: ArraySlice<UInt8>? = nil, created: Timestamp,
     into bytes: inout [UInt8]
   ) {
     var writer = JSONWriter(appendingTo: exchange(&bytes, with: []))
     writer.object {
       $0.member("seq", seq)
-      $0.member("index", end.index)
+      $0.member("index", outcome.index)
       if let id, !id.isEmpty { $0.member("id", raw: id) }
       if let meta, !meta.isEmpty { $0.member("meta", raw: meta) }
-      $0.member("status", end.status.name)
-      writeDetail(end.detail, into: &$0)
-      if let node = end.node { $0.member("node", node) }
-      $0.member("attempts", end.attempts)
-      if end.node != nil { $0.member("started_at", start(of: end, created).rfc3339) }
-      if end.arrivalMilliseconds > 0 { $0.member("arrival_ms", Int(end.arrivalMilliseconds)) }
-      $0.member("queued_ms", rounded(end.queuedMilliseconds))
-      $0.member("duration_ms", rounded(end.durationMilliseconds))
-      if let late = end.lateMilliseconds { $0.member("late_ms", rounded(late)) }
-      end.worker?.write(into: &$0)
-      end.warnings?.write(into: &$0)
+      $0.member("status", outcome.status.name)
+      writeDetail(outcome.detail, into: &$0)
+      if let node = outcome.node { $0.member("node", node) }
+      $0.member("attempts", outcome.attempts)
+      if outcome.node != nil { $0.member("started_at", start(of: outcome, created).rfc3339) }
+      if outcome.arrivalMilliseconds > 0 { $0.member("arrival_ms", Int(outcome.arrivalMilliseconds)) }
+      $0.member("queued_ms", rounded(outcome.queuedMilliseconds))
+      $0.member("duration_ms", rounded(outcome.durationMilliseconds))
+      if let late = outcome.lateMilliseconds { $0.member("late_ms", rounded(late)) }
+      outcome.worker?.write(into: &$0)
+      outcome.warnings?.write(into: &$0)
     }
     writer.endLine()
     bytes = writer.bytes
   }
 
   /// The time from the batch's creation to the start of the task's last attempt, in milliseconds.
-  package static func startOffset(of end: TaskEnd) -> Double {
-    Double(end.arrivalMilliseconds) + rounded(end.queuedMilliseconds)
+  package static func startOffset(of outcome: TaskEnd) -> Double {
+    Double(outcome.arrivalMilliseconds) + rounded(outcome.queuedMilliseconds)
   }
 
   /// Computes the start offset from the members of a result line. Older releases omit `arrival_ms` and include that
@@ -50,20 +50,20 @@ package enum TaskResult {
   }
 
   /// When the last attempt began.
-  private static func start(of end: TaskEnd, _ created: Timestamp) -> Timestamp {
-    Timestamp(milliseconds: created.milliseconds + Int64(min(startOffset(of: end), 1e15)))
+  private static func start(of outcome: TaskEnd, _ created: Timestamp) -> Timestamp {
+    Timestamp(milliseconds: created.milliseconds + Int64(min(startOffset(of: outcome), 1e15)))
   }
 
   /// Returns the task's error object and the time of the failure, or nil if the task has no error.
-  package static func failure(of end: TaskEnd, created: Timestamp) -> (error: JSONValue, at: Timestamp)? {
+  package static func failure(of outcome: TaskEnd, created: Timestamp) -> (error: JSONValue, at: Timestamp)? {
     let bytes: ArraySlice<UInt8>
-    switch end.detail {
+    switch outcome.detail {
     case .error(let error): bytes = error
     case .failure(let code, let message): bytes = error(code, message)
     case .none, .value: return nil
     }
-    let begun = start(of: end, created).milliseconds
-    let at = Timestamp(milliseconds: begun + Int64(min(rounded(end.durationMilliseconds), 1e15)))
+    let begun = start(of: outcome, created).milliseconds
+    let at = Timestamp(milliseconds: begun + Int64(min(rounded(outcome.durationMilliseconds), 1e15)))
     return (JSONValue(trusted: bytes), at)
   }
 

@@ -17,16 +17,16 @@ struct TaskSlot: Sendable {
     self.lane = lane
     packed = UInt32(min(attemptsAllowed, UInt16(Self.attemptsMask))) << 10
     if isRepeatable { packed |= Self.repeatableBit }
-    if followsType { packed |= Self.typeBit }
+    if followsType { packed |= Self.followsTypeBit }
   }
 
   private static let attemptsMask: UInt32 = 1 << 10 - 1
   private static let repeatableBit: UInt32 = 1 << 23
   private static let hedgedBit: UInt32 = 1 << 24
   private static let lossesBit: UInt32 = 1 << 25
-  private static let actedBit: UInt32 = 1 << 26
-  private static let copiedBit: UInt32 = 1 << 27
-  private static let typeBit: UInt32 = 1 << 28
+  private static let mayHaveActedBit: UInt32 = 1 << 26
+  private static let wasHedgedBit: UInt32 = 1 << 27
+  private static let followsTypeBit: UInt32 = 1 << 28
   private static let failedBit: UInt32 = 1 << 29
   private static let overdueBit: UInt32 = 1 << 30
   private static let noHedgingBit: UInt32 = 1 << 31
@@ -95,7 +95,7 @@ struct TaskSlot: Sendable {
   var isRepeatable: Bool { self[Self.repeatableBit] }
 
   /// Whether `isRepeatable` is taken from the task's type, because the submitter did not specify it.
-  var followsType: Bool { self[Self.typeBit] }
+  var followsType: Bool { self[Self.followsTypeBit] }
 
   /// Sets `isRepeatable` from the task's type. Has no effect unless `followsType` is true.
   mutating func inheritRepeatability(typeIsRepeatable: Bool) {
@@ -116,8 +116,8 @@ struct TaskSlot: Sendable {
 
   /// Whether a second copy has been started during the current attempt.
   var wasHedged: Bool {
-    get { self[Self.copiedBit] }
-    set { self[Self.copiedBit] = newValue }
+    get { self[Self.wasHedgedBit] }
+    set { self[Self.wasHedgedBit] = newValue }
   }
 
   /// Whether a second copy must not be started. This is set if the task's arguments forbid it, or if an attempt has
@@ -141,7 +141,7 @@ struct TaskSlot: Sendable {
 
   /// Whether a finished attempt of the task may have had side effects.
   var mayHaveActed: Bool {
-    get { self[Self.actedBit] }
-    set { self[Self.actedBit] = newValue }
+    get { self[Self.mayHaveActedBit] }
+    set { self[Self.mayHaveActedBit] = newValue }
   }
 }

@@ -57,10 +57,10 @@ package struct TaskCounts: Equatable, Sendable {
     for state in TaskState.allCases { add(state, -others[state]) }
   }
 
-  /// Counts the finished tasks in `ends` as still running, because their results are not visible to clients yet.
-  package mutating func showAsRunning(_ ends: TaskCounts) {
-    subtract(ends)
-    running += ends.total
+  /// Counts the finished tasks in `finished` as still running, because their results are not visible to clients yet.
+  package mutating func showAsRunning(_ finished: TaskCounts) {
+    subtract(finished)
+    running += finished.total
   }
 
   /// Counts `number` of the running tasks as queued, because their nodes have not started them.

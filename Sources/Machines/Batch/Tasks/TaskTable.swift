@@ -188,8 +188,8 @@ package struct TaskTable: Sendable {
   private mutating func lane(_ identity: Lane.Identity) -> UInt32 {
     if let latestLane, lanes[Int(latestLane)].identity == identity { return latestLane }
     let number: UInt32
-    if let known = laneIndex.number(hash: identity.hash, where: { lanes[Int($0)].identity == identity }) {
-      number = known
+    if let existing = laneIndex.number(hash: identity.hash, where: { lanes[Int($0)].identity == identity }) {
+      number = existing
     } else {
       number = UInt32(lanes.count)
       lanes.append(Lane(identity))

@@ -86,7 +86,7 @@ extension BatchWorld {
       return nil
     }
     var scan = BatchScan(noteLimit: 100)
-    for piece in halves(of: tasks) { scan.takeTasks(piece) }
+    for piece in halves(of: tasks) { scan.feedTasks(piece) }
     let tasksEnd = scan.endTasks()
     guard let manifest = scan.recovery.manifest else {
       disk.remove(id)
@@ -94,7 +94,7 @@ extension BatchWorld {
     }
     reopenLog(log(.tasks), tasksEnd)
     let results = disk.bytes(of: log(.results)) ?? []
-    for piece in halves(of: results) { scan.takeResults(piece) }
+    for piece in halves(of: results) { scan.feedResults(piece) }
     reopenLog(log(.results), scan.endResults())
     let recovery = scan.recovery
     if !recovery.corruptionReports.isEmpty {
@@ -137,7 +137,7 @@ extension BatchWorld {
     let losses = recovery.losses.map {
       NodeLossReport(
         batch: id, node: $0.node, life: $0.life, at: time, trialSize: Int($0.trialSize), indexes: $0.indexes,
-        survived: $0.survivedSeconds)
+        survivedSeconds: $0.survivedSeconds)
     }
     return RestoredBatch(
       id: id, recovery: recovery, acceptedAt: Instant(nanoseconds: time.nanoseconds - age.inNanoseconds),

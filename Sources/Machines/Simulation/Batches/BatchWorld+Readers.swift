@@ -43,7 +43,7 @@ extension BatchWorld {
       coordinator?.batches[id]?.grow(by: tasks.indexes.count)
     case .results(let results):
       show(results.lines, of: id)
-      if !results.itemsEnds.isEmpty { feedPools(.ended(id, results.itemsEnds)) }
+      if !results.itemOutcomes.isEmpty { feedPools(.ended(id, results.itemOutcomes)) }
     case .end(let outcome):
       coordinator?.batches[id]?.growth = outcome.growth
       finished(id, outcome.progress)

@@ -16,7 +16,8 @@ enum PoolDocument {
   static func write(_ pool: PoolRecord, _ pools: PoolRegistry, into writer: inout JSONWriter) {
     let state = pools.state(of: pool)
     assert(
-      state.isLent || state.count == state.free + state.leased + state.used + state.failed, "\(pool.name): \(state)")
+      state.isReusable || state.count == state.free + state.leased + state.used + state.failed, "\(pool.name): \(state)"
+    )
     writer.object {
       $0.member("name", pool.name)
       $0.member("state", state.isClosed ? "closed" : "open")

@@ -134,7 +134,7 @@ final class BatchRecord {
     responses = stored.responses
     change = stored.change
     outcome = Outcome(
-      progress: stored.progress, finishedAt: stored.finishedAt, workedAt: stored.workedAt, growth: stored.growth)
+      progress: stored.progress, finishedAt: stored.finishedAt, workedAt: stored.uptimeAtEnd, growth: stored.growth)
     statistics.forgetActivity()
     callback = batch.callback ?? callback
   }
@@ -225,7 +225,7 @@ final class BatchRecord {
     let sinceCreation = Duration.milliseconds(max(0, min(loss.at &- createdAt.milliseconds, 1 << 50)))
     return NodeLossReport(
       batch: id, node: loss.node, life: loss.life, at: createdInstant + sinceCreation, trialSize: Int(loss.trialSize),
-      indexes: loss.indexes, survived: loss.survivedSeconds)
+      indexes: loss.indexes, survivedSeconds: loss.survivedSeconds)
   }
 
   /// The batch's final state in the form that the journal stores.
@@ -234,7 +234,7 @@ final class BatchRecord {
   func storedOutcome(_ progress: BatchProgress, at time: Timestamp, worked: Int64) -> BatchOutcome {
     var outcome = BatchOutcome(
       progress: progress, finishedAt: time, resultCount: journal.resultCount, nodeCounts: statistics.nodeCounts,
-      durations: durations, workedAt: worked, corruptionReport: corruption, errors: errors, change: change,
+      durations: durations, uptimeAtEnd: worked, corruptionReport: corruption, errors: errors, change: change,
       pauses: pauses)
     outcome.warnings = warnings
     outcome.responses = responses

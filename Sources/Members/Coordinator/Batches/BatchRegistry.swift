@@ -126,7 +126,7 @@ final class BatchRegistry {
       noteRestored(batch.id, endedAt: outcome.workedAt)
       cache(batch)
     } else {
-      retention.noteSubmission(at: worked.now)
+      retention.recordSubmission(at: worked.now)
       unended[batch.id] = batch
     }
   }
@@ -148,8 +148,8 @@ final class BatchRegistry {
   /// since.
   private func noteRestored(_ id: UUIDv7, endedAt: Int64) {
     worked.advance(past: endedAt)
-    retention.noteSubmission(at: min(endedAt, worked.now) - 1)
-    if !pinned.contains(id) { retention.noteEnd(of: id, at: endedAt) }
+    retention.recordSubmission(at: min(endedAt, worked.now) - 1)
+    if !pinned.contains(id) { retention.recordEnd(of: id, at: endedAt) }
   }
 
   private func insertID(_ id: UUIDv7) {
@@ -215,7 +215,7 @@ final class BatchRegistry {
 
   func noteEnded(_ batch: BatchRecord) {
     unended[batch.id] = nil
-    if !pinned.contains(batch.id) { retention.noteEnd(of: batch.id, at: endTime(of: batch.id) ?? worked.now) }
+    if !pinned.contains(batch.id) { retention.recordEnd(of: batch.id, at: endTime(of: batch.id) ?? worked.now) }
     cache(batch)
     queues?.batchEnded(batch)
   }
@@ -226,7 +226,7 @@ final class BatchRegistry {
   func pin(_ id: UUIDv7) { pinned.insert(id) }
 
   func unpin(_ id: UUIDv7) {
-    if pinned.remove(id) != nil, let time = endTime(of: id) { retention.noteEnd(of: id, at: time) }
+    if pinned.remove(id) != nil, let time = endTime(of: id) { retention.recordEnd(of: id, at: time) }
   }
 
   /// Keeps a finished batch in memory, and evicts the least recently used ones.
@@ -360,7 +360,7 @@ final class BatchRegistry {
   @discardableResult func dropOld() -> Bool {
     let now = worked.now
     let oldest = now - retentionPolicy.age.inNanoseconds / 1_000_000
-    let expired = retention.takeEnded(before: oldest, count: CoordinatorLimits.maxDeletionsPerTurn, at: now, usage)
+    let expired = retention.takeExpired(before: oldest, count: CoordinatorLimits.maxDeletionsPerTurn, at: now, usage)
     for id in expired { remove(id) }
     var dropped = expired.count
     logDropped(dropped, "they are older than --keep allows")

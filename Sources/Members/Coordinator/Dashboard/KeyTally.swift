@@ -33,7 +33,7 @@ struct KeyTally {
   /// Records the last attempt of each task that has ended. `target.subject` is the task's rate limit key.
   mutating func note(_ ends: [TaskEnd], at now: Instant) {
     for end in ends {
-      guard let key = end.target.subject, end.node != nil, end.attempts > 0 else { continue }
+      guard let key = end.target.effectiveKey, end.node != nil, end.attempts > 0 else { continue }
       let bucket = CoarseHistogram.bucket(ofFine: Histogram.bucket(of: end.durationMicroseconds))
       record(inBucket: bucket, at: key, by: end.index, of: end.batch, now)
     }
@@ -42,7 +42,7 @@ struct KeyTally {
   /// Records a failed attempt that will be retried.
   mutating func note(_ failed: FailedAttempt, _ source: ErrorSource) {
     // An attempt that was lost with its node is no evidence about the host.
-    guard let key = failed.target.subject, source.code != "lost" else { return }
+    guard let key = failed.target.effectiveKey, source.code != "lost" else { return }
     let bucket = CoarseHistogram.bucket(of: failed.endedAt - failed.startedAt)
     record(inBucket: bucket, at: key, by: failed.index, of: failed.batch, failed.endedAt)
     noteFailure(at: key, status: source.httpStatus, failed.endedAt)

@@ -154,7 +154,9 @@ final class ResultKeeper {
     keys.note(group.ends, at: now)
     batch.note(group.ends, group.counts, at: now) { end, source in
       tally.note(source, of: BatchLabel(batch), at: now)
-      if end.attempts > 0, let key = end.target.subject { keys.noteFailure(at: key, status: source.httpStatus, now) }
+      if end.attempts > 0, let key = end.target.effectiveKey {
+        keys.noteFailure(at: key, status: source.httpStatus, now)
+      }
     }
   }
 
@@ -163,7 +165,7 @@ final class ResultKeeper {
     if batch.isFollowed { recent.add(results.lines, bytes: results.byteCount, of: batch.id) }
     batch.publish(results.through, results.counts, at: loop.now)
     // Report to the feeder, which builds tasks from pool items, what becomes of the items that these tasks took.
-    if !results.itemsEnds.isEmpty { batch.feeder?.ended(results.itemsEnds) }
+    if !results.itemOutcomes.isEmpty { batch.feeder?.ended(results.itemOutcomes) }
   }
 
   /// Records the batch's outcome in the journal, after its results have been delivered to its output pool (a stored
@@ -181,7 +183,7 @@ final class ResultKeeper {
     endingBatches -= 1
     ids.forget(batch.id)
     batch.journal.ended()
-    batch.finish(outcome.progress, at: outcome.finishedAt, worked: outcome.workedAt, growth: outcome.growth)
+    batch.finish(outcome.progress, at: outcome.finishedAt, worked: outcome.uptimeAtEnd, growth: outcome.growth)
     onEnded(batch)
     let counts = outcome.progress.counts
     tally.noteEnd(of: BatchLabel(batch), counts, at: loop.now)

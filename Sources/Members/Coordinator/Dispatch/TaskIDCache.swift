@@ -28,7 +28,7 @@ final class TaskIDCache {
       if case .success(let read) = read, batch.outcome == nil {
         var known = ids.removeValue(forKey: batch.id) ?? [:]
         for (index, id) in zip(indexes, read.ids) where byteCount < limit {
-          if known.updateValue(id, forKey: index) == nil { byteCount += Self.entryBytes + id.count }
+          if known.updateValue(id, forKey: index) == nil { byteCount += Self.entryBytes + id.byteCount }
         }
         ids[batch.id] = known
       }
@@ -50,11 +50,11 @@ final class TaskIDCache {
     found.reserveCapacity(ends.count)
     for end in ends { if let echo = known.removeValue(forKey: end.index) { found.append(echo) } }
     if !known.isEmpty { ids[batch] = known }
-    for id in found { byteCount -= Self.entryBytes + id.count }
+    for id in found { byteCount -= Self.entryBytes + id.byteCount }
     return found.count == ends.count ? found : nil
   }
 
   func forget(_ batch: UUIDv7) {
-    for id in (ids.removeValue(forKey: batch) ?? [:]).values { byteCount -= Self.entryBytes + id.count }
+    for id in (ids.removeValue(forKey: batch) ?? [:]).values { byteCount -= Self.entryBytes + id.byteCount }
   }
 }

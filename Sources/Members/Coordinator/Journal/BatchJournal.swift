@@ -137,7 +137,7 @@ final class BatchJournal: LogIndex {
     updateAccount(storing: chunk.bytes.count)
     if chunk.log.kind == .tasks {
       taskCount = chunk.total
-      taskOffsets.note(chunk, at: offset)
+      taskOffsets.addSamples(chunk, at: offset)
     }
     // `indexes` lists the task of each result in the chunk, and `total` is the `seq` of the chunk's last result.
     guard !chunk.indexes.isEmpty else { return }
@@ -149,7 +149,7 @@ final class BatchJournal: LogIndex {
       precondition(seqs[Int(task)] == 0, "a second result for task \(task)")
       seqs[Int(task)] = UInt32(seq)
     }
-    offsets.note(chunk, at: offset)
+    offsets.addSamples(chunk, at: offset)
     index = .known(seqs: seqs, offsets: offsets)
     resultCount = chunk.total
   }

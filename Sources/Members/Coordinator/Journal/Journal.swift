@@ -187,7 +187,7 @@ struct JournalTask: Sendable {
     isRefused = record.isRefused
     id = record.id.isEmpty ? nil : record.id
     bytes = record.bytes
-    concernsCoordinator = record.concernsCoordinator
+    concernsCoordinator = record.hasCoordinatorFields
   }
 
   /// The client-supplied `meta` value as JSON; nil if it is absent or null.

@@ -49,7 +49,7 @@ final class RecordFetch<Value: Sendable>: @unchecked Sendable {
 
   private func nextStep() -> Step {
     let ranges = search.nextRanges
-    return ranges.isEmpty ? .end(.success(make((search.found, search.isTruncated)))) : .read(ranges)
+    return ranges.isEmpty ? .end(.success(make((search.records, search.isTruncated)))) : .read(ranges)
   }
 
   private func perform(_ step: Step, _ then: @escaping (Result<Value, UnreadableLog>) -> Void) {

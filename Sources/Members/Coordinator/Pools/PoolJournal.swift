@@ -29,7 +29,7 @@ final class PoolJournal: LogIndex {
   var byteCount: Int { engine.end(of: items) + engine.end(of: LogID(id, .uses)) }
 
   func appended(_ chunk: LogChunk, at offset: Int) {
-    offsets.note(chunk, at: offset)
+    offsets.addSamples(chunk, at: offset)
     account.footprint.stored += chunk.bytes.count
   }
 

@@ -9,7 +9,7 @@ extension PoolRegistry {
   /// batch takes from it, adds to it or is about to.
   func isUsedUp(_ pool: PoolRecord) -> Bool {
     let state = state(of: pool)
-    return state.isExhausted && !state.isLent && pool.claims == 0 && pool.intake.isIdle && batches(of: pool).isEmpty
+    return state.isExhausted && !state.isReusable && pool.claims == 0 && pool.intake.isIdle && batches(of: pool).isEmpty
       && batches(feeding: pool).isEmpty
   }
 

@@ -45,8 +45,9 @@ struct QueueProblems {
   /// Returns why the queue rejects new tasks, or nil if it has no reason of its own to do so.
   private func shortage(of queue: QueueRecord, at now: Instant) -> Shortage? {
     if queue.exceedsShare {
-      // `isPinned` means that the unfinished segments alone exceed the limit, so acknowledging results cannot help.
-      return queue.chain.isPinned(unfinishedBytes: queue.unfinishedBytes) ? .unfinished : .unacknowledged
+      // `unfinishedExceedLimit` means that the unfinished segments alone exceed the limit, so acknowledging results
+      // cannot help.
+      return queue.chain.unfinishedExceedLimit(unfinishedBytes: queue.unfinishedBytes) ? .unfinished : .unacknowledged
     }
     if queue.lacksSegment { return .segments }
     return quota.admits(queue.backpressure.expectedRequest(at: now), heldBytes: queue.heldBytes) ? nil : .storage

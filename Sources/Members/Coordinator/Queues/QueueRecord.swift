@@ -144,7 +144,7 @@ final class QueueRecord: BatchFollower {
   }
 
   func batchDidChange(_ segment: BatchRecord) {
-    guard let number = segment.manifest.queue?.number, chain[number]?.results != segment.resultCount else { return }
+    guard let number = segment.manifest.queue?.number, chain[number]?.resultCount != segment.resultCount else { return }
     chain.publish(number, results: segment.resultCount)
     notifyConsumers()
     // Only closed segments can be freed. Without a rotation, a consumer could read every result and still free no space
@@ -219,8 +219,8 @@ final class QueueRecord: BatchFollower {
 
   func rotateIfDue() {
     // Pinned here means that the unfinished segments alone exceed the size limit for unacknowledged results.
-    let isPinned = chain.holdsResults && chain.isPinned(unfinishedBytes: unfinishedBytes)
-    if let kind = rotationState.due(isPinned: isPinned) { rotate(kind) }
+    let isPinned = chain.holdsResults && chain.unfinishedExceedLimit(unfinishedBytes: unfinishedBytes)
+    if let kind = rotationState.kindDueForRotation(isPinned: isPinned) { rotate(kind) }
   }
 
   /// Starts a rotation. Additions of tasks that are in progress finish in the old segment, because its log is closed

@@ -82,7 +82,7 @@ final class QueueRegistry {
     creations[name] = creation
     creation.wait { completion(true, $0) }
     factory.create(
-      configuration, membership: { QueueMembership(queue: $0, name: name, holdsResults: holds, options: options) }
+      configuration, membership: { QueueMembership(queue: $0, name: name, holdsResults: holds, optionsDigest: options) }
     ) {
       [self] created in
       creations[name] = nil
@@ -192,7 +192,7 @@ final class QueueRegistry {
   func updateDeadLetters(of batch: UUIDv7, _ then: @escaping () -> Void = {}) {
     guard let queue = queue(withDeadLettersOf: batch) else { return then() }
     copier.trackRetries(of: batch, owner: queue.owner)
-    copier.update(batch, through: locate(batch)?.segment.results ?? 0) { _ in then() }
+    copier.update(batch, through: locate(batch)?.segment.resultCount ?? 0) { _ in then() }
   }
 
   private func reportDropped(_ count: Int, of name: DeadLetterLogName, _ cause: String) {

@@ -183,7 +183,7 @@ import Testing
     bench.respond()
     bench.commit(.results)
     #expect(bench.takeEvents() == ["publish tasks 1..<3", "schedule tasksAdded", "acknowledge", "publish results [1]"])
-    #expect(bench.recover(batch).seqs == [0, 0, 1] && bench.recover(batch).refusedTasks == [2])
+    #expect(bench.recover(batch).seqs == [0, 0, 1] && bench.recover(batch).invalidTasks == [2])
   }
 
   @Test("a batch's end is written after its results, their delivery and its item uses are durable")
@@ -223,10 +223,10 @@ import Testing
     var bytes = [UInt8]()
     for number in 0..<3_000 {
       guard let chunk = log.append(JournalBench.task("t\(number)")) else { continue }
-      index.note(chunk, at: bytes.count)
+      index.addSamples(chunk, at: bytes.count)
       bytes += chunk.bytes
     }
-    let entry = index.before(2_000)
+    let entry = index.entry(2_000)
     #expect(JournalBench.names(in: Array(bytes[entry.offset...])).first == "t\(entry.number)")
     #expect((1_500...2_000).contains(entry.number))
   }

@@ -25,7 +25,7 @@ package struct DeadLetterIndex: Sendable {
   package init(_ recovery: PoolRecovery, of name: DeadLetterLogName) {
     append(recovery.count, through: recovery.resultsThrough[name.segment] ?? 0, at: recovery.resultsAddedAt ?? 0)
     for item in 0..<recovery.count {
-      if let end = recovery.end(of: item) { settle(item, as: end == .used ? .retried : .dismissed) }
+      if let outcome = recovery.outcome(of: item) { settle(item, as: outcome == .used ? .retried : .dismissed) }
     }
   }
 

@@ -25,9 +25,9 @@ package struct DeadLetterKey: Sendable, Equatable {
     guard lines.count == 3, lines[0] == Self.firstLine, let segment = UUIDv7(lines[1]) else { return nil }
     var items: [Int] = []
     for run in lines[2].split(separator: ",") {
-      let ends = run.split(separator: "-").map { UInt32($0).map(Int.init) }
+      let bounds = run.split(separator: "-").map { UInt32($0).map(Int.init) }
       // Ranges must ascend without overlapping, and contain at most `maxItems` items in total.
-      guard ends.count <= 2, let first = ends.first ?? nil, let last = ends.last ?? nil, first > items.last ?? -1,
+      guard bounds.count <= 2, let first = bounds.first ?? nil, let last = bounds.last ?? nil, first > items.last ?? -1,
         (first..<first + Self.maxItems - items.count).contains(last)
       else { return nil }
       items += first...last
@@ -45,8 +45,8 @@ package struct DeadLetterKey: Sendable, Equatable {
         runs.append(item...item)
       }
     }
-    let words = runs.map { $0.count == 1 ? "\($0.lowerBound)" : "\($0.lowerBound)-\($0.upperBound)" }
-    return "\(Self.firstLine)\n\(segment.text)\n\(words.joined(separator: ","))"
+    let ranges = runs.map { $0.count == 1 ? "\($0.lowerBound)" : "\($0.lowerBound)-\($0.upperBound)" }
+    return "\(Self.firstLine)\n\(segment.text)\n\(ranges.joined(separator: ","))"
   }
 
   /// The key in the form that the journal stores. The body digest is empty, because no request is ever compared with

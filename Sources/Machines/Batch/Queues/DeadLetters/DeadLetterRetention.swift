@@ -39,11 +39,12 @@ package struct DeadLetterRetention: Sendable {
 
   /// - Precondition: the log has not been inserted already.
   package mutating func insert(_ log: DeadLetterLogName, bytes: Int, copiedAt: Int64) {
-    var share = logsByQueue.removeValue(forKey: log.queue) ?? QueueLogs()
-    let previous = share.logs.lastIndex { ($0.copiedAt, $0.segment) < (copiedAt, log.segment) }
-    share.logs.insert(Entry(segment: log.segment, bytes: bytes, copiedAt: copiedAt), at: previous.map { $0 + 1 } ?? 0)
-    share.bytes += bytes
-    logsByQueue[log.queue] = share
+    var queueLogs = logsByQueue.removeValue(forKey: log.queue) ?? QueueLogs()
+    let previous = queueLogs.logs.lastIndex { ($0.copiedAt, $0.segment) < (copiedAt, log.segment) }
+    queueLogs.logs.insert(
+      Entry(segment: log.segment, bytes: bytes, copiedAt: copiedAt), at: previous.map { $0 + 1 } ?? 0)
+    queueLogs.bytes += bytes
+    logsByQueue[log.queue] = queueLogs
     self.bytes += bytes
     count += 1
   }
@@ -61,8 +62,8 @@ package struct DeadLetterRetention: Sendable {
   /// The used fraction of the size limit or the count limit, whichever is higher, and the queue that would lose a log
   /// at that limit. Nil if there are no logs.
   package var usage: (share: Double, queue: UUIDv7)? {
-    let share = max(Double(bytes) / Double(max(1, byteLimit)), Double(count) / Double(Self.maxLogs))
-    return largest.map { (share, $0.key) }
+    let fraction = max(Double(bytes) / Double(max(1, byteLimit)), Double(count) / Double(Self.maxLogs))
+    return largest.map { (fraction, $0.key) }
   }
 
   private var largest: (key: UUIDv7, value: QueueLogs)? {
@@ -75,11 +76,11 @@ package struct DeadLetterRetention: Sendable {
     let oldest = logsByQueue.lazy.filter { !exemptQueues.contains($0.key) }.min {
       ($0.value.logs[0].copiedAt, $0.key) < ($1.value.logs[0].copiedAt, $1.key)
     }
-    if let (queue, share) = oldest, now - share.logs[0].copiedAt > ageLimit {
-      return (DeadLetterLogName(queue: queue, segment: share.logs[0].segment), .age)
+    if let (queue, queueLogs) = oldest, now - queueLogs.logs[0].copiedAt > ageLimit {
+      return (DeadLetterLogName(queue: queue, segment: queueLogs.logs[0].segment), .age)
     }
     guard count > Self.maxLogs || bytes > byteLimit else { return nil }
-    guard let (queue, share) = largest, !exemptQueues.contains(queue) else { return nil }
-    return (DeadLetterLogName(queue: queue, segment: share.logs[0].segment), .size)
+    guard let (queue, queueLogs) = largest, !exemptQueues.contains(queue) else { return nil }
+    return (DeadLetterLogName(queue: queue, segment: queueLogs.logs[0].segment), .size)
   }
 }

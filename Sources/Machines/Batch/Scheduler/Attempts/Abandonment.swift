@@ -91,10 +91,10 @@ struct Abandonment: Sendable {
     let attempts = Int(ledger.batches[batch].tasks[index].attempts)
     let arrival = ledger.batches[batch].arrivals[index]
     ledger.batches[batch].move(index, to: .unknown)
-    let end = TaskEnd(
+    let result = TaskEnd(
       batch: ledger.batches[batch].id, index: index, status: .unknown, detail: .failure(.lost, message: message),
       attempts: attempts, mayHaveActed: true, arrivalMilliseconds: arrival,
       queuedMilliseconds: (ledger.now - ledger.batches[batch].instant(arrival)).inMilliseconds)
-    ledger.effects.append(.taskEnded(end))
+    ledger.effects.append(.taskEnded(result))
   }
 }

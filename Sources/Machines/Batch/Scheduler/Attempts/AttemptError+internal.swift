@@ -72,8 +72,8 @@ extension AttemptError {
     // `may_have_executed` is normally only for tasks that are not repeatable (safe to run twice). A POST with an
     // idempotency key is repeatable, but a client may resubmit a corrected version only if no attempt had side effects,
     // so the field is added in that case too. Such a POST is recognized by `forbidsHedging`.
-    let isUntouched = task.forbidsHedging && !task.mayHaveActed && !mayHaveActed
-    var members = task.isRepeatable && !isUntouched ? "" : ",\"may_have_executed\":\(mayHaveActed)"
+    let isUnexecutedWrite = task.forbidsHedging && !task.mayHaveActed && !mayHaveActed
+    var members = task.isRepeatable && !isUnexecutedWrite ? "" : ",\"may_have_executed\":\(mayHaveActed)"
     if task.attempts + 1 < task.attemptsAllowed, !isRetryable || !task.isRepeatable && mayHaveActed {
       members += ",\"not_retried\":\"\(isRetryable ? "not_repeatable" : "not_retryable")\""
     }

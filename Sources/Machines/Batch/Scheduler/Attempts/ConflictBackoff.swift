@@ -16,8 +16,9 @@ package enum ConflictBackoff {
   ///
   /// - Parameter task: the task's state before this attempt was recorded.
   @inline(__always)
-  static func delay(for end: borrowing AttemptResult, of task: TaskSlot) -> Duration? {
-    guard task.mayHaveActed, task.isRepeatable, case .error(let error) = end.outcome, error.code == .httpStatus,
+  static func delay(for attemptResult: borrowing AttemptResult, of task: TaskSlot) -> Duration? {
+    guard task.mayHaveActed, task.isRepeatable, case .error(let error) = attemptResult.outcome,
+      error.code == .httpStatus,
       JSONValue(trusted: error.json)["http"]?["status"]?.int == 409
     else { return nil }
     return delay(afterAttempts: Int(task.attempts) + 1)

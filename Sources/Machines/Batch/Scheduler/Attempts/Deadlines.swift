@@ -19,7 +19,7 @@ enum Deadlines {
   }
 
   /// Returns the earliest deadline among a shard's tasks.
-  static func first(of shard: Shard, _ ledger: borrowing Ledger) -> Instant? {
+  static func earliest(of shard: Shard, _ ledger: borrowing Ledger) -> Instant? {
     guard let batch = ledger.batches.id(of: shard.batch),
       case let ranges = ledger.batches[batch].schedule.deadlinesByIndex,
       !ranges.isEmpty, let first = shard.entries.compactMap({ ranges.due(of: $0.index) }).min()
@@ -31,14 +31,14 @@ enum Deadlines {
   ///
   /// - Returns: whether the task was ended.
   static func finishIfOverdue(
-    _ index: Int, of shard: ShardID, mayHaveActed: Bool, _ end: AttemptResult?, _ ledger: inout Ledger
+    _ index: Int, of shard: ShardID, mayHaveActed: Bool, _ attemptResult: AttemptResult?, _ ledger: inout Ledger
   ) -> Bool {
     let batch = ledger.shards[shard].batch
     guard ledger.batches[batch].tasks[index].isOverdue, !ledger.batches[batch].isCancelled else { return false }
     if mayHaveActed { ledger.batches[batch].countAttempt(of: index) }
     // `.always` means that a client canceled the task, rather than that its deadline expired.
     guard ledger.batches[batch].cancellation(of: index) != .always else {
-      ledger.finish(index, of: shard, .cancelled, .none, end)
+      ledger.finish(index, of: shard, .cancelled, .none, attemptResult)
       return true
     }
     let (status, when): (TaskState, String) =
@@ -47,7 +47,8 @@ enum Deadlines {
       case (false, true): (.unknown, "while it ran: it may have executed, and it is not repeatable")
       case (false, false): (.cancelled, "before it started")
       }
-    ledger.finish(index, of: shard, status, .failure(.deadline, message: "its deadline_s expired \(when)"), end)
+    ledger.finish(
+      index, of: shard, status, .failure(.deadline, message: "its deadline_s expired \(when)"), attemptResult)
     return true
   }
 

@@ -20,11 +20,12 @@ package struct FailedAttempt: Sendable {
   /// - Parameter attempt: the attempt's number, if the task's attempt count already includes it. Nil means the next
   ///   number.
   init(
-    _ index: Int, of shard: ShardID, attempt: Int?, _ end: AttemptResult?, _ error: ArraySlice<UInt8>,
+    _ index: Int, of shard: ShardID, attempt: Int?, _ attemptResult: AttemptResult?, _ error: ArraySlice<UInt8>,
     _ ledger: borrowing Ledger
   ) {
     let batch = ledger.shards[shard].batch
-    let started = ledger.shards[shard].origin + Duration(secondsClamped: (end?.startedMilliseconds ?? 0) / 1e3)
+    let started =
+      ledger.shards[shard].timeOrigin + Duration(secondsClamped: (attemptResult?.startedMilliseconds ?? 0) / 1e3)
     self.shard = shard
     self.batch = ledger.batches[batch].id
     self.index = index

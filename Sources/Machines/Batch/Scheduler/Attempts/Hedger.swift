@@ -21,7 +21,7 @@ struct Hedger: Sendable {
   }
 
   /// Batches to scan after dispatch.
-  private var due: [BatchID] = []
+  private var batchesToScan: [BatchID] = []
   /// Batches for which the last scan found no node that could take a copy.
   private var blocked: Set<BatchID> = []
   /// The total number of copies sent.
@@ -40,7 +40,7 @@ struct Hedger: Sendable {
     arm(batch, ledger.shards[oldest].sentAt + hedgeDelay, &ledger)
   }
 
-  mutating func timerFired(for batch: BatchID) { due.append(batch) }
+  mutating func timerFired(for batch: BatchID) { batchesToScan.append(batch) }
 
   mutating func forget(_ batch: BatchID) { if !blocked.isEmpty { blocked.remove(batch) } }
 
@@ -57,7 +57,7 @@ struct Hedger: Sendable {
   ///
   /// - Parameter isFull: whether the storage for results is full, in which case nothing is sent.
   mutating func sendCopies(isFull: Bool, _ ledger: inout Ledger) {
-    for batch in exchange(&due, with: []) where ledger.batches.contains(batch) {
+    for batch in exchange(&batchesToScan, with: []) where ledger.batches.contains(batch) {
       ledger.batches[batch].stragglers.timerFired()
       guard ledger.batches[batch].mayHedge, !ledger.batches[batch].isSuspended else { continue }
       scan(batch, isFull ? [] : destinations(ledger), &ledger)
@@ -90,10 +90,10 @@ struct Hedger: Sendable {
           // Try the shard's next task only if another node still has credit.
           if destinations.contains(where: { $0.credit > 0 && $0.node != node }) { continue } else { break }
         }
-        let copies = destinations[chosen].shard ?? ledger.openShard(of: batch, on: destinations[chosen].node)
-        ledger.assign(copyOf: entry, to: copies)
+        let copyShard = destinations[chosen].shard ?? ledger.openShard(of: batch, on: destinations[chosen].node)
+        ledger.assign(copyOf: entry, to: copyShard)
         destinations[chosen].entries.append(entry)
-        destinations[chosen].shard = copies
+        destinations[chosen].shard = copyShard
         destinations[chosen].credit -= 1
       }
     }
@@ -117,14 +117,14 @@ struct Hedger: Sendable {
 
   /// Returns the nodes with the most credit, not counting the part that is reserved for small batches.
   private func destinations(_ ledger: borrowing Ledger) -> [Destination] {
-    var found: [Destination] = []
+    var destinations: [Destination] = []
     for node in ledger.nodes.ids where ledger.nodes[node].acceptsShards(at: ledger.now) {
       let credit = ledger.nodes[node].credit - ledger.nodes[node].reserve
-      if credit > 0 { found.append(Destination(node: node, credit: min(credit, SchedulerLimits.maxShardTasks))) }
+      if credit > 0 { destinations.append(Destination(node: node, credit: min(credit, SchedulerLimits.maxShardTasks))) }
     }
     // Sort by descending credit, and then by ascending slot.
-    found.sort { ($0.credit, $1.node.slot) > ($1.credit, $0.node.slot) }
-    return Array(found.prefix(SchedulerLimits.maxHedgeDestinations))
+    destinations.sort { ($0.credit, $1.node.slot) > ($1.credit, $0.node.slot) }
+    return Array(destinations.prefix(SchedulerLimits.maxHedgeDestinations))
   }
 
   /// Returns the offset of the destination with the most credit that may run the task, other than the shard's own node.

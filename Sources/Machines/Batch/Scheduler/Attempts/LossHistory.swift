@@ -20,10 +20,11 @@ package struct NodeLossReport: Sendable {
   package let trialSize: Int
   package let indexes: [UInt32]
   /// The number of seconds for which the node is known to have stayed alive after these tasks started.
-  package let survived: UInt32
+  package let survivedSeconds: UInt32
 
   package init(
-    batch: UUIDv7, node: String, life: UInt64, at: Instant, trialSize: Int, indexes: [UInt32], survived: UInt32 = 0
+    batch: UUIDv7, node: String, life: UInt64, at: Instant, trialSize: Int, indexes: [UInt32],
+    survivedSeconds: UInt32 = 0
   ) {
     self.batch = batch
     self.node = node
@@ -31,7 +32,7 @@ package struct NodeLossReport: Sendable {
     self.at = at
     self.trialSize = trialSize
     self.indexes = indexes
-    self.survived = survived
+    self.survivedSeconds = survivedSeconds
   }
 }
 
@@ -65,15 +66,16 @@ struct LossHistory: Sendable {
   ///
   /// - Parameter trialSize: the number of suspects in the trial, including this task; nil if the task was not in a
   ///   trial.
-  mutating func record(_ index: Int, _ loss: NodeLoss, survived: UInt32, trialSize: Int?) {
-    let process = Process(node: loss.node, tag: ProcessTag(life: loss.life))
+  mutating func record(_ index: Int, _ loss: NodeLoss, survivedSeconds: UInt32, trialSize: Int?) {
+    let process = Process(node: loss.node, tag: ProcessTag(incarnation: loss.life))
     // Each incarnation of a node is stored as one loss, which its tasks share.
     let offset = activeLossOffsets[process]?.last { losses[Int($0)].life == loss.life } ?? UInt32(losses.count)
     if offset == losses.count {
       losses.append(loss)
       activeLossOffsets[process, default: []].append(offset)
     }
-    records[UInt32(index), default: TaskLosses()].add(.init(loss: offset, survived: survived), trialSize: trialSize)
+    records[UInt32(index), default: TaskLosses()].add(
+      .init(loss: offset, survivedSeconds: survivedSeconds), trialSize: trialSize)
   }
 
   /// Removes the losses of a node process that turned out to be alive. The caller must update the queue of suspects.
@@ -108,9 +110,9 @@ struct LossHistory: Sendable {
 
   /// Returns the maximum number of suspects in this task's trial.
   ///
-  /// - Parameter share: the trial size at which all waiting suspects would get a trial immediately.
-  func maxTrialSize(of index: Int, share: Int) -> Int {
-    self[index]?.maxTrialSize(strict: trialSize, share: share) ?? 1
+  /// - Parameter evenShare: the trial size at which all waiting suspects would get a trial immediately.
+  func maxTrialSize(of index: Int, evenShare: Int) -> Int {
+    self[index]?.maxTrialSize(strict: trialSize, evenShare: evenShare) ?? 1
   }
 
   mutating func clearQueue() { waiting = FIFO() }
@@ -120,13 +122,13 @@ struct LossHistory: Sendable {
   /// - Returns: the given indexes that were in the queue.
   @discardableResult
   mutating func dequeue(_ indexes: Set<UInt32>) -> Set<UInt32> {
-    var found: Set<UInt32> = []
+    var removed: Set<UInt32> = []
     waiting.removeAll { index in
-      if indexes.contains(index) { found.insert(index) }
+      if indexes.contains(index) { removed.insert(index) }
       return indexes.contains(index)
     }
     if waiting.isEmpty { trialSize = 1 }
-    return found
+    return removed
   }
 
   /// Lists the last three nodes that went down with a task, and when, for use in an error message.
@@ -134,7 +136,7 @@ struct LossHistory: Sendable {
     guard let record = self[index] else { return "" }
     return record.entries.suffix(3).map { entry in
       let loss = losses[Int(entry.loss)]
-      let age = entry.isLate ? ", about \(entry.survived) s into the task" : ""
+      let age = entry.isLate ? ", about \(entry.survivedSeconds) s into the task" : ""
       return "\(loss.node) (\(TaskResult.rounded((now - loss.at).inSeconds)) s ago\(age))"
     }.joined(separator: ", ")
   }

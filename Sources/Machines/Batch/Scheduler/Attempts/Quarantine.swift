@@ -20,19 +20,21 @@ import Messages
 /// alone in a trial on it.
 struct Quarantine: Sendable {
   /// Batches with suspects that wait for a trial.
-  private var batches: [BatchID] = []
+  private var batchesWithSuspects: [BatchID] = []
 
   /// Batches with losses that may be retracted.
-  private var affected: [BatchID] = []
+  private var batchesWithLosses: [BatchID] = []
 
-  mutating func add(_ batch: BatchID) { if !batches.contains(batch) { batches.append(batch) } }
+  mutating func add(_ batch: BatchID) { if !batchesWithSuspects.contains(batch) { batchesWithSuspects.append(batch) } }
 
-  mutating func watchLosses(of batch: BatchID) { if !affected.contains(batch) { affected.append(batch) } }
+  mutating func watchLosses(of batch: BatchID) {
+    if !batchesWithLosses.contains(batch) { batchesWithLosses.append(batch) }
+  }
 
   /// Retracts the losses of a node process that has just sent a report, and so is alive.
   mutating func retractLosses(_ node: String, _ process: ProcessTag, _ ledger: inout Ledger) {
-    affected.removeAll { !ledger.batches.isActive($0) || ledger.batches[$0].losses.isEmpty }
-    for batch in affected {
+    batchesWithLosses.removeAll { !ledger.batches.isActive($0) || ledger.batches[$0].losses.isEmpty }
+    for batch in batchesWithLosses {
       let tasks = ledger.batches[batch].retractLosses(of: node, process)
       guard !tasks.isEmpty else { continue }
       for index in tasks {
@@ -46,7 +48,8 @@ struct Quarantine: Sendable {
       for index in released.sorted(by: >) { ledger.enqueue(Int(index), in: batch, atFront: true) }
       // The journal records a retraction as a loss without tasks.
       let retraction = NodeLossReport(
-        batch: ledger.batches[batch].id, node: node, life: process.life(counted: 0), at: ledger.now, trialSize: 0,
+        batch: ledger.batches[batch].id, node: node, life: process.incarnation(counted: 0), at: ledger.now,
+        trialSize: 0,
         indexes: [])
       ledger.effects.append(.nodeLost(retraction))
     }
@@ -62,21 +65,22 @@ struct Quarantine: Sendable {
   static func restore(_ reports: [NodeLossReport], in batch: inout BatchState) {
     for report in reports {
       // A report without tasks is a retraction.
-      if report.indexes.isEmpty { _ = batch.retractLosses(of: report.node, ProcessTag(life: report.life)) }
+      if report.indexes.isEmpty { _ = batch.retractLosses(of: report.node, ProcessTag(incarnation: report.life)) }
       let loss = NodeLoss(node: report.node, life: report.life, at: report.at)
       for index in report.indexes.map(Int.init) where batch.tasks.indices.contains(index) {
         guard batch.tasks[index].isRepeatable, !batch.tasks[index].state.hasEnded else { continue }
         batch.recordLoss(
-          of: index, loss, survived: report.survived, trialSize: report.trialSize == 0 ? nil : report.trialSize)
+          of: index, loss, survivedSeconds: report.survivedSeconds,
+          trialSize: report.trialSize == 0 ? nil : report.trialSize)
       }
     }
   }
 
   /// Sends a trial to each node that is not running one.
   mutating func sendTrials(_ ledger: inout Ledger) {
-    guard !batches.isEmpty else { return }
-    batches.removeAll { !ledger.batches.contains($0) || ledger.batches[$0].losses.waiting.isEmpty }
-    for batch in batches where !ledger.batches[batch].isSuspended {
+    guard !batchesWithSuspects.isEmpty else { return }
+    batchesWithSuspects.removeAll { !ledger.batches.contains($0) || ledger.batches[$0].losses.waiting.isEmpty }
+    for batch in batchesWithSuspects where !ledger.batches[batch].isSuspended {
       let free = ledger.nodes.ids.filter {
         !isRunningTrial($0, ledger) && ledger.nodes[$0].acceptsShards(at: ledger.now)
       }
@@ -86,8 +90,8 @@ struct Quarantine: Sendable {
       }
       for (served, node) in sorted.enumerated() {
         // The waiting suspects divided by the remaining nodes, rounded up.
-        let share = (ledger.batches[batch].losses.waiting.count - 1) / (sorted.count - served) + 1
-        sendTrial(of: batch, to: node, share: share, &ledger)
+        let evenShare = (ledger.batches[batch].losses.waiting.count - 1) / (sorted.count - served) + 1
+        sendTrial(of: batch, to: node, evenShare: evenShare, &ledger)
       }
     }
   }
@@ -101,25 +105,25 @@ struct Quarantine: Sendable {
     return ledger.shards[trial].unstarted > 0 || survival < crashes.trialLength
   }
 
-  private func sendTrial(of batch: BatchID, to node: NodeID, share: Int, _ ledger: inout Ledger) {
+  private func sendTrial(of batch: BatchID, to node: NodeID, evenShare: Int, _ ledger: inout Ledger) {
     let shard = ledger.openShard(of: batch, on: node)
     var entries = [Shard.Entry]()
     var size = min(ledger.nodes[node].credit, SchedulerLimits.maxShardTasks)
-    var length = Duration.zero
+    var duration = Duration.zero
     for _ in 0..<min(ledger.batches[batch].losses.waiting.count, SchedulerLimits.maxSuspectsExamined) {
       guard entries.count < size, let index = ledger.batches[batch].losses.waiting.first.map(Int.init) else { break }
-      let maxTrialSize = ledger.batches[batch].losses.maxTrialSize(of: index, share: share)
+      let maxTrialSize = ledger.batches[batch].losses.maxTrialSize(of: index, evenShare: evenShare)
       guard maxTrialSize > entries.count, canRunTrial(index, of: batch, on: node, &ledger) else {
         ledger.batches[batch].losses.rotate()
         continue
       }
       size = min(size, maxTrialSize)
-      length = max(length, ledger.batches[batch].losses[index]?.trialLength ?? .zero)
+      duration = max(duration, ledger.batches[batch].losses[index]?.trialDuration ?? .zero)
       ledger.batches[batch].losses.dequeueFirst()
       entries.append(ledger.assign(suspect: index, to: shard))
     }
     guard let sent = ledger.commit(shard, entries) else { return }
-    ledger.nodes[node].crashes.beginTrial(shard, lasting: length)
+    ledger.nodes[node].crashes.beginTrial(shard, lasting: duration)
     ledger.effects.append(.send(sent))
   }
 
@@ -150,7 +154,7 @@ struct Crash {
   init(of shard: ShardID, isConfirmed: Bool, _ ledger: borrowing Ledger) {
     let node = ledger.shards[shard].node
     let crashes = ledger.nodes[node].crashes
-    let life = ledger.shards[shard].process?.life(counted: crashes.life) ?? crashes.life
+    let life = ledger.shards[shard].process?.incarnation(counted: crashes.incarnation) ?? crashes.incarnation
     self.shard = shard
     loss = NodeLoss(node: ledger.nodes[node].name, life: life, at: ledger.now)
     trialSize = crashes.trial == shard ? ledger.shards[shard].remaining : nil
@@ -170,7 +174,7 @@ struct Crash {
     guard task.isRepeatable, !ledger.batches[batch].isCancelled else { return false }
     let wasTriedAlone = ledger.batches[batch].losses[index]?.wasTriedAlone ?? false
     let survived = task.stage == .started ? survival(of: index, ledger) : 0
-    ledger.batches[batch].recordLoss(of: index, loss, survived: survived, trialSize: trialSize)
+    ledger.batches[batch].recordLoss(of: index, loss, survivedSeconds: survived, trialSize: trialSize)
     tasks[survived, default: []].append(UInt32(index))
     // The task was hedged, and its other copy keeps running. Count it as a task with losses on that copy's node.
     if task.shardSlot != shard.slot, !task.hasLosses {
@@ -195,7 +199,7 @@ struct Crash {
     for (survived, indexes) in tasks.sorted(by: { $0.key < $1.key }) {
       let report = NodeLossReport(
         batch: ledger.batches[ledger.shards[shard].batch].id, node: loss.node, life: loss.life, at: loss.at,
-        trialSize: trialSize ?? 0, indexes: indexes, survived: survived)
+        trialSize: trialSize ?? 0, indexes: indexes, survivedSeconds: survived)
       ledger.effects.append(.nodeLost(report))
     }
     ledger.agenda.add(.hasLosses(ledger.shards[shard].batch))

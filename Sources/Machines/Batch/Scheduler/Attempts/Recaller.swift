@@ -18,7 +18,7 @@ import Messages
 /// node.
 struct Recaller: Sendable {
   /// Shards with tasks that wait for a worker or a connection.
-  private var queued: Set<ShardID> = []
+  private var shardsWithQueuedTasks: Set<ShardID> = []
   private var isReviewPending = false
 
   // MARK: Pauses
@@ -39,7 +39,7 @@ struct Recaller: Sendable {
     }
     recall(tasks, from: shard, &ledger)
     guard held.contains(where: { $0.reason == .capacity || $0.reason == .connection }) else { return }
-    queued.insert(shard)
+    shardsWithQueuedTasks.insert(shard)
     scheduleReview(&ledger)
   }
 
@@ -51,14 +51,14 @@ struct Recaller: Sendable {
   /// - Parameter source: the node that received the `Retry-After`. Its gate delays HTTP tasks without a recall.
   func keyPaused(_ key: TaskKey, by source: NodeID, _ ledger: inout Ledger) {
     guard let id = ledger.keys.id(of: key), ledger.keys.activity(of: id).occupancy.held > 0 else { return }
-    let isLocal = ledger.keys[id].isConfined(
+    let isOnlyOnSource = ledger.keys[id].isConfined(
       to: source, outstanding: ledger.keys.activity(of: id).occupancy.outstanding)
-    if isLocal, ledger.nodes.contains(source), ledger.nodes[source].report.enforcesLimits { return }
+    if isOnlyOnSource, ledger.nodes.contains(source), ledger.nodes[source].report.enforcesLimits { return }
     for shard in ledger.shards.ids where ledger.shards[shard].unstarted > 0 {
-      let hasPause = ledger.shards[shard].node == source && ledger.shards[shard].hasGate
+      let gateKnowsPause = ledger.shards[shard].node == source && ledger.shards[shard].hasGate
       let tasks = ledger.outstanding(in: shard).filter {
         let target = ledger.target(of: $0, in: ledger.shards[shard].batch)
-        return target.key == key && !(hasPause && target.host != nil)
+        return target.key == key && !(gateKnowsPause && target.host != nil)
       }
       recall(tasks, from: shard, &ledger)
     }
@@ -96,7 +96,7 @@ struct Recaller: Sendable {
 
   /// Call this when slots may have become free. One review covers all calls that are made before its timer fires.
   mutating func scheduleReview(_ ledger: inout Ledger) {
-    guard !isReviewPending, !queued.isEmpty else { return }
+    guard !isReviewPending, !shardsWithQueuedTasks.isEmpty else { return }
     isReviewPending = true
     ledger.timers.add(ledger.now + SchedulerLimits.maxHoldTime, .review)
   }
@@ -107,9 +107,9 @@ struct Recaller: Sendable {
     isReviewPending = false
     // Both are computed on first use, and count down as tasks are recalled.
     var surplus = [Resource: Int]()
-    var free = [Demand: Int]()
-    let shards = queued.filter { ledger.shards.contains($0) && ledger.shards[$0].unstarted > 0 }
-    queued = shards
+    var freeSlots = [Demand: Int]()
+    let shards = shardsWithQueuedTasks.filter { ledger.shards.contains($0) && ledger.shards[$0].unstarted > 0 }
+    shardsWithQueuedTasks = shards
     // Visit the newest shard first, because its tasks would be the last to start.
     for shard in shards.sorted(by: { (ledger.shards[$0].sentAt, $0.slot) > (ledger.shards[$1].sentAt, $1.slot) }) {
       let batch = ledger.shards[shard].batch
@@ -123,8 +123,8 @@ struct Recaller: Sendable {
         scheduleReview(&ledger)
       }
       guard mayMove, !ledger.batches[batch].isSuspended else { continue }
-      let left = waiting.filter { !ledger.shards[shard].isRecalled($0) }
-      recall(movable(left, of: shard, &free, &ledger), from: shard, &ledger)
+      let notRecalled = waiting.filter { !ledger.shards[shard].isRecalled($0) }
+      recall(movable(notRecalled, of: shard, &freeSlots, &ledger), from: shard, &ledger)
     }
   }
 
@@ -157,10 +157,10 @@ struct Recaller: Sendable {
       guard !ledger.nodes[profile.type].isFlow else { return false }
       let resource = Resource(
         node: node, name: profile.target.host ?? ledger.nodes[profile.type].name, port: profile.port)
-      let left =
+      let excess =
         surplus[resource] ?? shedSurplus(of: resource, isHost: profile.target.host != nil, after: wait, &ledger)
-      surplus[resource] = left - 1
-      return left > 0
+      surplus[resource] = excess - 1
+      return excess > 0
     }.reversed()
   }
 
@@ -175,7 +175,7 @@ struct Recaller: Sendable {
   }
 
   /// Returns the tasks that wait for a worker process and that another node could start at once.
-  private func movable(_ waiting: [Int], of shard: ShardID, _ free: inout [Demand: Int], _ ledger: inout Ledger)
+  private func movable(_ waiting: [Int], of shard: ShardID, _ freeSlots: inout [Demand: Int], _ ledger: inout Ledger)
     -> [Int]
   {
     let batch = ledger.shards[shard].batch
@@ -189,17 +189,17 @@ struct Recaller: Sendable {
       let program = SuspensionScope.program(batch, type: ledger.nodes[profile.type].constraint.type)
       let demand = Demand(type: profile.type, batch: ledger.suspensions.count(for: program) > 0 ? batch : .none)
       // The number of tasks that the eligible nodes could start at once.
-      let left =
-        free[demand]
+      let available =
+        freeSlots[demand]
         ?? ledger.nodes[profile.type].nodes.filter {
           ledger.nodes[$0].acceptsShards(at: ledger.now)
             && NodePreference(profile.type, of: batch, ledger).permits($0, ledger)
         }
         .reduce(0) { $0 + max(0, min(ledger.nodes[$1].credit, ledger.nodes[$1].freeWorkerSlots(for: name))) }
-      free[demand] = left - 1
+      freeSlots[demand] = available - 1
       // Keep the node from being sent more tasks than its workers can start.
-      if left > 0 { ledger.nodes[node].refuseQueue(ofWorker: name) }
-      return left > 0
+      if available > 0 { ledger.nodes[node].refuseQueue(ofWorker: name) }
+      return available > 0
     }
   }
 

@@ -15,7 +15,7 @@ import Messages
 struct Settlement: Sendable {
   /// An override from the `OutlierDetector`, which finds nodes that cannot reach hosts, of whether a failure counts as
   /// an attempt.
-  private typealias Ruling = OutlierDetector.AttemptOverride
+  private typealias AttemptOverride = OutlierDetector.AttemptOverride
 
   /// The reason why an attempt was lost. `inherited` means that an earlier coordinator sent the attempt.
   private enum LossCause {
@@ -48,7 +48,7 @@ struct Settlement: Sendable {
 
   mutating func resumeStores(of batch: BatchID, _ ledger: inout Ledger) { storeDetours.resume(batch, &ledger) }
 
-  func review(_ store: String, on node: NodeID, _ ledger: inout Ledger) {
+  func failedStoreTimerFired(_ store: String, on node: NodeID, _ ledger: inout Ledger) {
     storeDetours.timerFired(for: store, on: node, &ledger)
   }
 
@@ -57,44 +57,49 @@ struct Settlement: Sendable {
   /// Handles the attempt results that a node has sent for a shard.
   ///
   /// - Returns: the reason to pause the shard's batch; nil if the batch continues.
-  mutating func settle(_ ends: [AttemptResult], of shard: ShardID, _ suspender: inout Suspender, _ ledger: inout Ledger)
+  mutating func settle(
+    _ results: [AttemptResult], of shard: ShardID, _ suspender: inout Suspender, _ ledger: inout Ledger
+  )
     -> String?
   {
     let batch = ledger.shards[shard].batch
     let node = ledger.shards[shard].node
     var attempts = 0
     var lastMilliseconds = Double?.none
-    for end in ends {
-      guard ledger.isOutstanding(end.index, in: shard) else {
-        let isOwn = ledger.shards[shard].entries.contains { Int($0.index) == end.index }
-        ledger.effects.append(.ignored(isOwn ? .lateResult(index: end.index) : .foreignIndex(end.index)))
+    for result in results {
+      guard ledger.isOutstanding(result.index, in: shard) else {
+        let isOwn = ledger.shards[shard].entries.contains { Int($0.index) == result.index }
+        ledger.effects.append(.ignored(isOwn ? .lateResult(index: result.index) : .foreignIndex(result.index)))
         continue
       }
       // `evidence` is what the result shows about the node's health. The `Suspender` uses it to suspend broken nodes.
-      let isComplete = end.isComplete
-      let evidence = suspender.evidence(in: end, of: shard, ledger)
+      let isComplete = result.isComplete
+      let evidence = suspender.evidence(in: result, of: shard, ledger)
       let isSample = isComplete && evidence.map { suspender.shouldIgnoreDuration($0, ledger) } != true
       ledger.release(
-        end.index, from: shard, milliseconds: isSample ? end.durationMilliseconds : nil, isFailure: end.isError)
+        result.index, from: shard, milliseconds: isSample ? result.durationMilliseconds : nil, isFailure: result.isError
+      )
       if let evidence { suspender.record(evidence, &ledger) }
       if isComplete {
         // A probe is a shard that tests whether a node that was taken out of service works again.
         if ledger.shards[shard].isProbe { ledger.outliers.probeEnded(on: node, hasRun: true, at: ledger.now) }
-        ledger.batches[batch].stragglers.record(end)
-        lastMilliseconds = end.startedMilliseconds + end.durationMilliseconds
+        ledger.batches[batch].stragglers.record(result)
+        lastMilliseconds = result.startedMilliseconds + result.durationMilliseconds
       }
-      if isComplete || end.isCancelled { attempts += 1 }
-      conflictDelay = ConflictBackoff.delay(for: end, of: ledger.batches[batch].tasks[end.index])
-      if end.mayHaveActed { ledger.batches[batch].markActed(end.index) }
-      let ruling = RequestAttempt(end, of: shard, ledger).flatMap { ledger.outliers.record($0, at: ledger.now) }
-      if case .error(let error) = end.outcome, let store = error.failedStore {
+      if isComplete || result.isCancelled { attempts += 1 }
+      conflictDelay = ConflictBackoff.delay(for: result, of: ledger.batches[batch].tasks[result.index])
+      if result.mayHaveActed { ledger.batches[batch].markActed(result.index) }
+      let attemptOverride = RequestAttempt(result, of: shard, ledger).flatMap {
+        ledger.outliers.record($0, at: ledger.now)
+      }
+      if case .error(let error) = result.outcome, let store = error.failedStore {
         storeDetours.recordFailure(of: store, error, on: node, &ledger)
       }
-      if ledger.batches[batch].tasks[end.index].isHedged, !settleCopy(end, of: shard, &ledger) { continue }
-      if let evidence, Declines.shouldRetryElsewhere(evidence, ledger), requeueDeclined(end, of: shard, &ledger) {
+      if ledger.batches[batch].tasks[result.index].isHedged, !settleCopy(result, of: shard, &ledger) { continue }
+      if let evidence, Declines.shouldRetryElsewhere(evidence, ledger), requeueDeclined(result, of: shard, &ledger) {
         continue
       }
-      settle(end, ruling, of: shard, &ledger)
+      settle(result, attemptOverride, of: shard, &ledger)
     }
     if attempts > 0 {
       // Estimate the network round trip as the shard's age minus the time that the last attempt spent on the node.
@@ -107,64 +112,68 @@ struct Settlement: Sendable {
     return stopRules.takeReason()
   }
 
-  private mutating func settle(_ end: AttemptResult, _ ruling: Ruling?, of shard: ShardID, _ ledger: inout Ledger) {
+  private mutating func settle(
+    _ result: AttemptResult, _ attemptOverride: AttemptOverride?, of shard: ShardID, _ ledger: inout Ledger
+  ) {
     let batch = ledger.shards[shard].batch
-    switch end.outcome {
+    switch result.outcome {
     case .ok(let value):
       stopRules.endDenials(in: batch, &ledger)
       // A flow (a multi-step task) also uses up attempts by retrying its steps.
-      ledger.batches[batch].countAttempt(of: end.index, 1 + end.stepRetries)
+      ledger.batches[batch].countAttempt(of: result.index, 1 + result.stepRetries)
       // The batch must not end before this result's child tasks have been added.
-      if end.additions != nil { ledger.batches[batch].countParents(1) }
-      ledger.finish(end.index, of: shard, .ok, .value(value), end)
-    case .error(let error) where !error.hasBegun: handleRefusal(end, error, of: shard, &ledger)
-    case .error(let error) where error.isWorkerStartFailure && workerDetours.requeue(end, error, of: shard, &ledger):
+      if result.additions != nil { ledger.batches[batch].countParents(1) }
+      ledger.finish(result.index, of: shard, .ok, .value(value), result)
+    case .error(let error) where !error.hasBegun: handleRefusal(result, error, of: shard, &ledger)
+    case .error(let error) where error.isWorkerStartFailure && workerDetours.requeue(result, error, of: shard, &ledger):
       break
-    case .error(let error): fail(end, error, ruling, of: shard, &ledger)
-    case .notBegun: requeueUnstarted(end.index, of: shard, nil, &ledger)
-    case .lostTask(let error): ledger.finish(end.index, of: shard, .error, .error(error), end)
+    case .error(let error): fail(result, error, attemptOverride, of: shard, &ledger)
+    case .notBegun: requeueUnstarted(result.index, of: shard, nil, &ledger)
+    case .lostTask(let error): ledger.finish(result.index, of: shard, .error, .error(error), result)
     case .cancelled(let mayHaveActed):
       if ledger.batches[batch].isCancelled {
-        if mayHaveActed || !ledger.batches[batch].tasks[end.index].isHeld {
-          ledger.batches[batch].countAttempt(of: end.index)
+        if mayHaveActed || !ledger.batches[batch].tasks[result.index].isHeld {
+          ledger.batches[batch].countAttempt(of: result.index)
         } else {
-          ledger.refund(end.index, of: shard)
+          ledger.refund(result.index, of: shard)
         }
-        ledger.finish(end.index, of: shard, .cancelled, .none, end)
-      } else if !Deadlines.finishIfOverdue(end.index, of: shard, mayHaveActed: mayHaveActed, end, &ledger) {
+        ledger.finish(result.index, of: shard, .cancelled, .none, result)
+      } else if !Deadlines.finishIfOverdue(result.index, of: shard, mayHaveActed: mayHaveActed, result, &ledger) {
         // The coordinator did not request the cancellation, so the node must be shutting down.
-        lose(end.index, of: shard, .cancelledByNode, mayHaveActed: mayHaveActed, &ledger)
+        lose(result.index, of: shard, .cancelledByNode, mayHaveActed: mayHaveActed, &ledger)
       }
     }
   }
 
   private mutating func fail(
-    _ end: AttemptResult, _ error: AttemptError, _ ruling: Ruling?, of shard: ShardID, _ ledger: inout Ledger
+    _ result: AttemptResult, _ error: AttemptError, _ attemptOverride: AttemptOverride?, of shard: ShardID,
+    _ ledger: inout Ledger
   ) {
     let batch = ledger.shards[shard].batch
-    let index = end.index
+    let index = result.index
     applyRetryAfter(error.retryAfter, of: index, in: shard, &ledger)
-    if keepWithoutCountingAttempt(end, error, of: shard, &ledger) { return }
+    if keepWithoutCountingAttempt(result, error, of: shard, &ledger) { return }
     // A final HTTP error that was not withheld above ends the batch's streak of access denials (`stop_after`).
     if error.code == .httpStatus, !error.isRetryable { stopRules.endDenials(in: batch, &ledger) }
-    ledger.batches[batch].countAttempt(of: index, end.stepRetries)
+    ledger.batches[batch].countAttempt(of: index, result.stepRetries)
     let task = ledger.batches[batch].tasks[index]
     let mayRepeat =
       (error.isRetryable || error.isExcused || conflictDelay != nil)
       && (task.isRepeatable || !error.mayHaveActed && !task.isOverdue) && !ledger.batches[batch].isCancelled
     // For a task with an adaptive limit, failures during an outage of its host are excused, unless another node has
     // already excused the task (`excuseSpent`). A failure on an ejected node is excused once per task.
-    let isOutage = ruling == .hostOutage || (error.isExcused && ruling != .excuseSpent)
+    let isOutage = attemptOverride == .hostOutage || (error.isExcused && attemptOverride != .excuseSpent)
     let isExcused =
-      mayRepeat && (isOutage || ruling == .ejectedNode && ledger.batches[batch].claimRefund(for: index, upTo: 1))
+      mayRepeat
+      && (isOutage || attemptOverride == .ejectedNode && ledger.batches[batch].claimRefund(for: index, upTo: 1))
     if !isExcused { ledger.batches[batch].countAttempt(of: index) }
     guard isExcused || mayRepeat && task.attempts + 1 < task.attemptsAllowed else {
       let status = error.isOutcomeUnknown && !task.isRepeatable ? TaskState.unknown : .error
-      return ledger.finish(index, of: shard, status, .error(error.resultJSON(for: task)), end)
+      return ledger.finish(index, of: shard, status, .error(error.resultJSON(for: task)), result)
     }
-    if Deadlines.finishIfOverdue(index, of: shard, mayHaveActed: false, end, &ledger) { return }
-    ledger.reportRetry(index, of: shard, attempt: Int(task.attempts) + 1, end, error.json)
-    ledger.batches[batch].allowCopy(of: index)
+    if Deadlines.finishIfOverdue(index, of: shard, mayHaveActed: false, result, &ledger) { return }
+    ledger.reportRetry(index, of: shard, attempt: Int(task.attempts) + 1, result, error.json)
+    ledger.batches[batch].allowHedgingAgain(of: index)
     if error.code == .timeout { ledger.batches[batch].forbidHedging(index) }
     backOff(index, in: batch, after: error.retryAfter ?? conflictDelay ?? .zero, &ledger)
   }
@@ -174,15 +183,15 @@ struct Settlement: Sendable {
   ///
   /// - Returns: whether the task was kept.
   private mutating func keepWithoutCountingAttempt(
-    _ end: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger
+    _ result: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger
   )
     -> Bool
   {
-    guard let store = error.failedStore else { return stopRules.holdBack(end, error, of: shard, &ledger) }
-    return switch storeDetours.detour(end, error, from: store, of: shard, &ledger) {
+    guard let store = error.failedStore else { return stopRules.holdBack(result, error, of: shard, &ledger) }
+    return switch storeDetours.detour(result, error, from: store, of: shard, &ledger) {
     case .requeued: true
     case .failed: false
-    case .exhausted(let reason): stopRules.holdBack(end, error, text: reason, of: shard, &ledger)
+    case .exhausted(let reason): stopRules.holdBack(result, error, pauseReason: reason, of: shard, &ledger)
     }
   }
 
@@ -213,32 +222,33 @@ struct Settlement: Sendable {
   // MARK: Tasks that did not start
 
   /// Handles a task that the node refused or returned without starting it.
-  private func handleRefusal(_ end: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) {
+  private func handleRefusal(_ result: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger)
+  {
     let batch = ledger.shards[shard].batch
-    guard !ledger.batches[batch].isCancelled else { return requeueUnstarted(end.index, of: shard, nil, &ledger) }
+    guard !ledger.batches[batch].isCancelled else { return requeueUnstarted(result.index, of: shard, nil, &ledger) }
     // Returning a task is not the node's fault if the task was recalled, may have reached its deadline, or may have
     // been given its first limit by a change to the batch.
     let isExpected =
-      ledger.shards[shard].endRecall(of: end.index) || !ledger.batches[batch].schedule.deadlinesByIndex.isEmpty
+      ledger.shards[shard].endRecall(of: result.index) || !ledger.batches[batch].schedule.deadlinesByIndex.isEmpty
       || ledger.batches[batch].hasChangedLimits && ledger.shards[shard].hasGate
-    if !(isExpected && end.wasHandedBack) { blameNode(for: error, end.index, of: shard, &ledger) }
-    if !end.wasHandedBack, !ledger.batches[batch].tasks[end.index].isOverdue {
-      ledger.reportRetry(end.index, of: shard, end, error.json)
+    if !(isExpected && result.wasHandedBack) { blameNode(for: error, result.index, of: shard, &ledger) }
+    if !result.wasHandedBack, !ledger.batches[batch].tasks[result.index].isOverdue {
+      ledger.reportRetry(result.index, of: shard, result, error.json)
     }
-    requeueUnstarted(end.index, of: shard, end, &ledger)
+    requeueUnstarted(result.index, of: shard, result, &ledger)
   }
 
   /// Queues a task again after its node failed to load the task's uploaded code.
   ///
   /// - Returns: false if the task has to fail with the node's error.
-  private func requeueDeclined(_ end: AttemptResult, of shard: ShardID, _ ledger: inout Ledger) -> Bool {
+  private func requeueDeclined(_ result: AttemptResult, of shard: ShardID, _ ledger: inout Ledger) -> Bool {
     let batch = ledger.shards[shard].batch
-    guard case .error(let error) = end.outcome, !ledger.batches[batch].isCancelled,
-      !ledger.batches[batch].tasks[end.index].isOverdue,
-      ledger.batches[batch].claimRefund(for: end.index, upTo: SuspensionLimits.maxDeclinesPerTask)
+    guard case .error(let error) = result.outcome, !ledger.batches[batch].isCancelled,
+      !ledger.batches[batch].tasks[result.index].isOverdue,
+      ledger.batches[batch].claimRefund(for: result.index, upTo: SuspensionLimits.maxDeclinesPerTask)
     else { return false }
-    ledger.reportRetry(end.index, of: shard, end, error.json)
-    requeueUnstarted(end.index, of: shard, end, &ledger)
+    ledger.reportRetry(result.index, of: shard, result, error.json)
+    requeueUnstarted(result.index, of: shard, result, &ledger)
     return true
   }
 
@@ -255,12 +265,12 @@ struct Settlement: Sendable {
   }
 
   /// Requeues a task that did not start, unless it is canceled or overdue, and refunds its rate limit charge.
-  private func requeueUnstarted(_ index: Int, of shard: ShardID, _ end: AttemptResult?, _ ledger: inout Ledger) {
+  private func requeueUnstarted(_ index: Int, of shard: ShardID, _ result: AttemptResult?, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     ledger.refund(index, of: shard)
     if ledger.batches[batch].isCancelled || ledger.batches[batch].cancellation(of: index) != nil {
       ledger.finish(index, of: shard, .cancelled, .none, nil)
-    } else if !Deadlines.finishIfOverdue(index, of: shard, mayHaveActed: false, end, &ledger) {
+    } else if !Deadlines.finishIfOverdue(index, of: shard, mayHaveActed: false, result, &ledger) {
       ledger.requeue(index, in: batch, atFront: true)
     }
   }
@@ -270,19 +280,19 @@ struct Settlement: Sendable {
   /// Handles the end of one copy of a hedged task.
   ///
   /// - Returns: whether the copy's outcome is the outcome of the task's attempt.
-  private func settleCopy(_ end: AttemptResult, of shard: ShardID, _ ledger: inout Ledger) -> Bool {
+  private func settleCopy(_ result: AttemptResult, of shard: ShardID, _ ledger: inout Ledger) -> Bool {
     let batch = ledger.shards[shard].batch
-    ledger.batches[batch].dropCopy(of: end.index, in: shard)
-    switch end.outcome {
+    ledger.batches[batch].dropCopy(of: result.index, in: shard)
+    switch result.outcome {
     case .error(let error) where !error.hasBegun || error.isRetryable || error.isDecline:
-      if !error.hasBegun { blameNode(for: error, end.index, of: shard, &ledger) }
-      if error.code == .timeout { ledger.batches[batch].forbidHedging(end.index) }
-      applyRetryAfter(error.retryAfter, of: end.index, in: shard, &ledger)
-      if !end.wasHandedBack { ledger.reportFailure(end.index, of: shard, end, error.json) }
+      if !error.hasBegun { blameNode(for: error, result.index, of: shard, &ledger) }
+      if error.code == .timeout { ledger.batches[batch].forbidHedging(result.index) }
+      applyRetryAfter(error.retryAfter, of: result.index, in: shard, &ledger)
+      if !result.wasHandedBack { ledger.reportFailure(result.index, of: shard, result, error.json) }
       return false
     case .ok, .error:
       // This copy decides the attempt, so cancel the other copy.
-      ledger.abandon(end.index, in: ledger.shard(of: ledger.batches[batch].tasks[end.index]))
+      ledger.abandon(result.index, in: ledger.shard(of: ledger.batches[batch].tasks[result.index]))
       return true
     case .cancelled, .notBegun, .lostTask: return false
     }

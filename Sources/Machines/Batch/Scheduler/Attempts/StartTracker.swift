@@ -64,6 +64,6 @@ struct StartTracker: Sendable {
     guard needsTimer, timerDue.map({ $0 <= ledger.now }) ?? true, let shard = awaitingReport.first else { return }
     let sentAt = ledger.shards.contains(shard) ? ledger.shards[shard].sentAt : ledger.now
     timerDue = sentAt + SchedulerLimits.startReportTimeout
-    ledger.timers.add(sentAt + SchedulerLimits.startReportTimeout, .silence)
+    ledger.timers.add(sentAt + SchedulerLimits.startReportTimeout, .startReportTimeout)
   }
 }

@@ -14,28 +14,30 @@ struct StopRules: Sendable {
   /// Keeps a failed task for another run, without counting an attempt, if the cause of the failure may affect the whole
   /// batch.
   ///
-  /// - Parameter text: the reason to report for a pause, if the error's message is not sufficient.
+  /// - Parameter pauseReason: the reason to report for a pause, if the error's message is not sufficient.
   /// - Returns: false if the caller has to handle the failure as usual.
   mutating func holdBack(
-    _ end: AttemptResult, _ error: AttemptError, text: String? = nil, of shard: ShardID, _ ledger: inout Ledger
+    _ attemptResult: AttemptResult, _ error: AttemptError, pauseReason: String? = nil, of shard: ShardID,
+    _ ledger: inout Ledger
   ) -> Bool {
     let batch = ledger.shards[shard].batch
-    let index = end.index
+    let index = attemptResult.index
     let task = ledger.batches[batch].tasks[index]
     guard error.isAccessDenied || error.pausesBatch, !ledger.batches[batch].isCancelled else { return false }
-    if error.pausesBatch { reason = reason ?? text ?? error.message }
+    if error.pausesBatch { reason = reason ?? pauseReason ?? error.message }
     // Denials are counted only if all tasks go to one host.
     guard task.isRepeatable || !error.mayHaveActed, !task.isOverdue,
       error.pausesBatch || ledger.batches[batch].denials.threshold > 0 && ledger.batches[batch].targetsOneHost()
     else { return false }
-    ledger.reportFailure(index, of: shard, end, error.json)
+    ledger.reportFailure(index, of: shard, attemptResult, error.json)
     // If the batch is paused or about to pause, the task runs again after the batch is resumed.
     guard reason == nil, !ledger.batches[batch].isPaused else {
       ledger.requeue(index, in: batch, atFront: true)
       return true
     }
     let result = ledger.result(
-      index, of: shard, .error, .error(error.resultJSON(for: task)), end, uncounted: 1 + end.stepRetries)
+      index, of: shard, .error, .error(error.resultJSON(for: task)), attemptResult,
+      uncounted: 1 + attemptResult.stepRetries)
     ledger.batches[batch].withhold(index)
     if ledger.batches[batch].denials.add(result) { stop(batch, deniedWith: error, &ledger) }
     return true

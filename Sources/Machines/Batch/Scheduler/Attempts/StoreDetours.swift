@@ -32,13 +32,13 @@ struct StoreDetours: Sendable {
 
   /// Queues the task for another node if possible. Call `recordFailure` first.
   mutating func detour(
-    _ end: AttemptResult, _ error: AttemptError, from store: String, of shard: ShardID, _ ledger: inout Ledger
+    _ attemptResult: AttemptResult, _ error: AttemptError, from store: String, of shard: ShardID, _ ledger: inout Ledger
   ) -> Verdict {
     let batch = ledger.shards[shard].batch
     let node = ledger.shards[shard].node
-    let task = ledger.batches[batch].tasks[end.index]
+    let task = ledger.batches[batch].tasks[attemptResult.index]
     let profile = ledger.batches[batch].profile(of: task.lane)
-    for name in tried.add(node, for: end.index, in: batch, ledger).sorted() {
+    for name in tried.add(node, for: attemptResult.index, in: batch, ledger).sorted() {
       if let id = ledger.nodes.id(of: name) { renew(store, on: id, &ledger) }
     }
     // Pause the batch if the task may have had side effects and must not run twice, because the node would otherwise
@@ -49,8 +49,8 @@ struct StoreDetours: Sendable {
         .hasWorkingNode
     else { return .exhausted(stopReason(error, store, on: node, profile.type, ledger)) }
     guard !task.isOverdue, !ledger.batches[batch].isCancelled else { return .failed }
-    ledger.reportRetry(end.index, of: shard, end, error.json)
-    ledger.requeue(end.index, in: batch, atFront: true)
+    ledger.reportRetry(attemptResult.index, of: shard, attemptResult, error.json)
+    ledger.requeue(attemptResult.index, in: batch, atFront: true)
     return .requeued
   }
 

@@ -9,7 +9,7 @@ struct StragglerWatch: Sendable {
   /// The shard that runs each task's second copy, by task index.
   private(set) var copies: [Int: ShardID] = [:]
   /// The total number of copies sent.
-  private(set) var hedged = 0
+  private(set) var totalCopies = 0
   /// Whether a timer is set for the next scan for stragglers.
   private(set) var isArmed = false
   private var scannedAt: Instant?
@@ -20,9 +20,9 @@ struct StragglerWatch: Sendable {
     return max(SchedulerLimits.minHedgeDelay, .microseconds(Int64(p99)) * SchedulerLimits.hedgeFactor)
   }
 
-  mutating func record(_ end: AttemptResult) {
+  mutating func record(_ result: AttemptResult) {
     // The clamp keeps an absurd time from a node from overflowing the conversion.
-    times.record(UInt64(max(0, min((end.startedMilliseconds + end.durationMilliseconds) * 1_000, 1e15))))
+    times.record(UInt64(max(0, min((result.startedMilliseconds + result.durationMilliseconds) * 1_000, 1e15))))
   }
 
   /// - Returns: the time for which the caller must set a timer; nil if a timer is already set.
@@ -40,7 +40,7 @@ struct StragglerWatch: Sendable {
 
   mutating func addCopy(of index: Int, in shard: ShardID) {
     copies[index] = shard
-    hedged += 1
+    totalCopies += 1
   }
 
   mutating func removeCopy(of index: Int) -> ShardID? { copies.removeValue(forKey: index) }

@@ -13,16 +13,16 @@ struct TaskLosses: Sendable {
     /// The offset of the loss in the batch's `LossHistory`.
     let loss: UInt32
     /// The number of seconds for which the node is known to have stayed alive after the task started.
-    let survived: UInt32
-    /// Whether the task has since run much longer than `survived` on another node.
+    let survivedSeconds: UInt32
+    /// Whether the task has since run much longer than `survivedSeconds` on another node.
     fileprivate var isOutlived = false
 
-    init(loss: UInt32, survived: UInt32) {
+    init(loss: UInt32, survivedSeconds: UInt32) {
       self.loss = loss
-      self.survived = survived
+      self.survivedSeconds = survivedSeconds
     }
 
-    var isLate: Bool { survived >= SchedulerLimits.lateLossSeconds }
+    var isLate: Bool { survivedSeconds >= SchedulerLimits.lateLossSeconds }
     fileprivate var weight: Int { (isLate ? 1 : 2) - (isOutlived ? 1 : 0) }
   }
 
@@ -37,8 +37,8 @@ struct TaskLosses: Sendable {
   var isSufficientToReject: Bool { weight >= SchedulerLimits.rejectionWeight }
 
   /// How long a node must stay alive after the task has started to show that the task did not cause these losses.
-  var trialLength: Duration {
-    .seconds(entries.lazy.map(\.survived).max() ?? 0) * SchedulerLimits.survivalFactor
+  var trialDuration: Duration {
+    .seconds(entries.lazy.map(\.survivedSeconds).max() ?? 0) * SchedulerLimits.survivalFactor
       + .seconds(SchedulerLimits.lateLossSeconds)
   }
 
@@ -49,11 +49,11 @@ struct TaskLosses: Sendable {
   ///
   /// - Parameters:
   ///   - strict: the trial size for suspects with early losses.
-  ///   - share: the trial size at which all waiting suspects would get a trial immediately.
-  func maxTrialSize(strict: Int, share: Int) -> Int {
+  ///   - evenShare: the trial size at which all waiting suspects would get a trial immediately.
+  func maxTrialSize(strict: Int, evenShare: Int) -> Int {
     // True if the early losses that still have their full weight of 2 would alone make the task a suspect.
     let isLikelyCause = entries.count { $0.weight > 1 } * 2 >= SchedulerLimits.suspectWeight
-    return min(isLikelyCause ? strict : share, Int(trialSizeLimit))
+    return min(isLikelyCause ? strict : evenShare, Int(trialSizeLimit))
   }
 
   /// Adds a loss, unless it is already recorded.
@@ -63,7 +63,7 @@ struct TaskLosses: Sendable {
   mutating func add(_ entry: Entry, trialSize: Int?) {
     guard !entries.contains(where: { $0.loss == entry.loss }) else { return }
     for index in entries.indices
-    where entry.isLate && entries[index].survived <= entry.survived / SchedulerLimits.survivalFactor {
+    where entry.isLate && entries[index].survivedSeconds <= entry.survivedSeconds / SchedulerLimits.survivalFactor {
       entries[index].isOutlived = true
     }
     entries.removeAll { $0.weight == 0 }

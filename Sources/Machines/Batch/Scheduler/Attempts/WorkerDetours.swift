@@ -11,27 +11,28 @@ struct WorkerDetours: Sendable {
   ///
   /// - Returns: false if the task has to fail instead, for example because it has tried every node that supports its
   ///   type.
-  mutating func requeue(_ end: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) -> Bool
-  {
+  mutating func requeue(
+    _ attemptResult: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger
+  ) -> Bool {
     let batch = ledger.shards[shard].batch
     let node = ledger.shards[shard].node
-    let task = ledger.batches[batch].tasks[end.index]
+    let task = ledger.batches[batch].tasks[attemptResult.index]
     let type = ledger.batches[batch].type(of: task.lane)
     let name = ledger.nodes[type].constraint.type
     guard ledger.nodes[node].report.workerSlots[name] != nil, !ledger.batches[batch].isCancelled, !task.isOverdue else {
       return false
     }
-    let names = tried.add(node, for: end.index, in: batch, ledger)
+    let names = tried.add(node, for: attemptResult.index, in: batch, ledger)
     let hasOther = ledger.nodes.ids.contains {
       !names.contains(ledger.nodes[$0].name) && ledger.nodes[$0].hasType(name)
     }
     guard hasOther else {
-      tried.forget(end.index, in: batch)
+      tried.forget(attemptResult.index, in: batch)
       return false
     }
     ledger.withdraw(type, from: node)
-    ledger.reportRetry(end.index, of: shard, end, error.json)
-    ledger.requeue(end.index, in: batch, atFront: true)
+    ledger.reportRetry(attemptResult.index, of: shard, attemptResult, error.json)
+    ledger.requeue(attemptResult.index, in: batch, atFront: true)
     return true
   }
 }

@@ -38,8 +38,8 @@ enum BatchControl {
 
   /// Reconnects to a shard that an earlier coordinator sent. If its node is not known yet, a placeholder node is added.
   private static func adopt(_ adopted: AdoptedShard, of batch: BatchID, _ ledger: inout Ledger) {
-    let unseen = NodeReport(name: adopted.node, availability: .suspect, capacity: 0, taskTypes: [])
-    let shard = ledger.openShard(of: batch, on: ledger.nodes.id(of: adopted.node) ?? ledger.addNode(unseen))
+    let placeholder = NodeReport(name: adopted.node, availability: .suspect, capacity: 0, taskTypes: [])
+    let shard = ledger.openShard(of: batch, on: ledger.nodes.id(of: adopted.node) ?? ledger.addNode(placeholder))
     // Both IDs are UUIDv7 values, which contain their creation time.
     let age = Duration.milliseconds(adopted.wireID.time.milliseconds - ledger.batches[batch].id.time.milliseconds)
     ledger.shards[shard].adopt(sentAt: min(ledger.now, ledger.batches[batch].addedAt + max(.zero, age)))
@@ -47,14 +47,15 @@ enum BatchControl {
     if let shard = ledger.commit(shard, entries) { ledger.effects.append(.attach(shard, wireID: adopted.wireID)) }
   }
 
-  static func addTasks(_ part: consuming TaskTable, to batch: BatchID, _ ledger: inout Ledger) {
+  static func addTasks(_ newTasks: consuming TaskTable, to batch: BatchID, _ ledger: inout Ledger) {
     let first = ledger.batches[batch].tasks.count
-    precondition(first + part.count <= SchedulerLimits.maxTasksPerBatch, "\(part.count) more tasks are too many")
-    let types = part.constraints.map { constraint in
-      if let known = ledger.nodes.id(of: constraint), ledger.batches[batch].uses(known) { return known }
+    precondition(
+      first + newTasks.count <= SchedulerLimits.maxTasksPerBatch, "\(newTasks.count) more tasks are too many")
+    let types = newTasks.constraints.map { constraint in
+      if let existing = ledger.nodes.id(of: constraint), ledger.batches[batch].uses(existing) { return existing }
       return ledger.nodes.retain(constraint)
     }
-    ledger.batches[batch].append(part, types: types, at: ledger.now)
+    ledger.batches[batch].append(newTasks, types: types, at: ledger.now)
     // A canceled batch can still get children from a task that finished before the cancellation. Cancel the children
     // too, so that they have results and a retry of the batch can run them.
     guard !ledger.batches[batch].isCancelled else { return cancelSlice(of: batch, &ledger) }
@@ -96,7 +97,7 @@ enum BatchControl {
     for shard in ledger.shards.running(of: batch) {
       for index in ledger.outstanding(in: shard) {
         let profile = ledger.profile(of: ledger.lane(of: index, in: batch))
-        guard let subject = profile.target.subject, changed[subject] ?? changed[BatchState.wildcardKey] != nil,
+        guard let subject = profile.target.effectiveKey, changed[subject] ?? changed[BatchState.wildcardKey] != nil,
           let limit = profile.limit
         else { continue }
         let transition = Transition(tasks: step, from: nil, to: ledger.batches[batch].tasks[index].stage)

@@ -136,7 +136,7 @@ struct BatchState: Sendable {
     let type = types[Int(kind.type)].type
     let changedLimits = changedLimits
     var limit = kind.limit
-    if !changedLimits.isEmpty, let subject = lane.target.subject {
+    if !changedLimits.isEmpty, let subject = lane.target.effectiveKey {
       limit = changedLimits[subject] ?? changedLimits[Self.wildcardKey] ?? limit
     }
     return LaneProfile(
@@ -205,22 +205,22 @@ struct BatchState: Sendable {
 
   /// Adds tasks. The caller must link the queued ones into their lanes.
   ///
-  /// - Parameter partTypes: the type IDs of `part.constraints`, in the same order.
-  mutating func append(_ part: borrowing TaskTable, types partTypes: [TypeID], at now: Instant) {
+  /// - Parameter partTypes: the type IDs of `newTasks.constraints`, in the same order.
+  mutating func append(_ newTasks: borrowing TaskTable, types partTypes: [TypeID], at now: Instant) {
     var laneLookup = laneLookup.take() ?? LaneLookup(types: types.map(\.type))
     let typeNumbers = partTypes.map { laneLookup.number(of: $0, in: &types) }
-    let kindNumbers = part.kinds.map {
+    let kindNumbers = newTasks.kinds.map {
       laneLookup.number(
         of: LaneKind(type: typeNumbers[Int($0.type)], priority: $0.priority, limit: $0.limit), in: &kinds)
     }
-    let laneIDs = part.lanes.map {
+    let laneIDs = newTasks.lanes.map {
       laneLookup.lane(Lane.Identity(target: $0.target, port: $0.port, kind: kindNumbers[Int($0.kind)]), in: &lanes)
     }
     self.laneLookup = laneLookup
-    let age = age(at: part.acceptedAt ?? now)
+    let age = age(at: newTasks.acceptedAt ?? now)
     arrivals.add(from: tasks.count, at: age)
-    schedule.add(part, from: tasks.count, later: age)
-    for task in part.slots {
+    schedule.add(newTasks, from: tasks.count, later: age)
+    for task in newTasks.slots {
       let task = task.moved(to: laneIDs[task.lane.offset], later: age)
       tasks.append(task)
       count(task)
@@ -313,7 +313,7 @@ struct BatchState: Sendable {
   mutating func forbidHedging(_ index: Int) { tasks[index].forbidsHedging = true }
   /// Records that the task expired or was canceled while on a node, so that it is not sent again.
   mutating func markOverdue(_ index: Int) { tasks[index].isOverdue = true }
-  mutating func allowCopy(of index: Int) { tasks[index].wasHedged = false }
+  mutating func allowHedgingAgain(of index: Int) { tasks[index].wasHedged = false }
 
   /// Records that a failed attempt is not counted.
   ///
@@ -328,9 +328,9 @@ struct BatchState: Sendable {
     cancellations[index] = condition
   }
 
-  mutating func recordLoss(of index: Int, _ loss: NodeLoss, survived: UInt32, trialSize: Int?) {
+  mutating func recordLoss(of index: Int, _ loss: NodeLoss, survivedSeconds: UInt32, trialSize: Int?) {
     tasks[index].hasLosses = true
-    losses.record(index, loss, survived: survived, trialSize: trialSize)
+    losses.record(index, loss, survivedSeconds: survivedSeconds, trialSize: trialSize)
   }
 
   /// Removes the losses of a node process that turned out to be alive.

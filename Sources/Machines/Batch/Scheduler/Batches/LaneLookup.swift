@@ -35,8 +35,8 @@ struct LaneLookup: Sendable {
   }
 
   mutating func lane(_ identity: Lane.Identity, in lanes: inout [Lane]) -> LaneID {
-    if let known = laneIndex.number(hash: identity.hash, where: { lanes[Int($0)].identity == identity }) {
-      return LaneID(known)
+    if let existing = laneIndex.number(hash: identity.hash, where: { lanes[Int($0)].identity == identity }) {
+      return LaneID(existing)
     }
     lanes.append(Lane(identity))
     laneIndex.insert(UInt32(lanes.count - 1), hash: identity.hash) { lanes[Int($0)].identity.hash }

@@ -3,16 +3,16 @@ import Clockwork
 /// A min-heap of a batch's tasks by due time, with one timer for all of them. Each element is a range of consecutive
 /// task indexes that have the same due time.
 struct TimedTasks: Sendable {
-  private var parts = MinHeap<DueRanges.Part>()
+  private var ranges = MinHeap<DueRanges.Part>()
   private(set) var count = 0
   /// When the current timer is due. Timers cannot be cancelled, so replaced ones still fire.
   private var timer: Instant?
 
   /// The earliest due time, in milliseconds after the batch was accepted.
-  var first: Int64? { parts.first?.due }
+  var firstDue: Int64? { ranges.first?.due }
 
   mutating func insert(_ part: DueRanges.Part) {
-    parts.insert(part)
+    ranges.insert(part)
     count += Int(part.end - part.first)
   }
 
@@ -24,8 +24,8 @@ struct TimedTasks: Sendable {
   /// - Returns: the time for which the caller must set a timer; nil if there are no tasks or the current timer fires
   ///   early enough.
   mutating func arm(origin: Instant, notBefore earliest: Instant) -> Instant? {
-    guard let first else { return nil }
-    let due = max(earliest, origin + .milliseconds(first))
+    guard let firstDue else { return nil }
+    let due = max(earliest, origin + .milliseconds(firstDue))
     if let timer, timer <= due { return nil }
     timer = due
     return due
@@ -41,14 +41,14 @@ struct TimedTasks: Sendable {
     self.timer = nil
     var fired = [DueRanges.Part]()
     var remaining = SchedulerLimits.timedSlice
-    while remaining > 0, var part = parts.first, part.due <= age {
+    while remaining > 0, var part = ranges.first, part.due <= age {
       var due = part
       due.end = part.first + min(part.end - part.first, UInt32(remaining))
       fired.append(due)
       count -= Int(due.end - due.first)
       remaining -= Int(due.end - due.first)
       part.first = due.end
-      if part.first == part.end { _ = parts.removeFirst() } else { parts.replaceFirst(with: part) }
+      if part.first == part.end { _ = ranges.removeFirst() } else { ranges.replaceFirst(with: part) }
     }
     return fired
   }

@@ -71,37 +71,37 @@ struct KeyLimiter: Sendable {
   ///
   /// - Returns: the number of tasks. If it is 0 only because of the rate, `retryAt` is when to try again.
   func credit(_ limit: TaskLimit, waiting: Int, _ lookahead: Lookahead, at now: Instant) -> (Int, retryAt: Instant?) {
-    let share = limitStates.first { $0.limit == limit } ?? LimitState(limit: limit, lastStart: lastStart)
+    let state = limitStates.first { $0.limit == limit } ?? LimitState(limit: limit, lastStart: lastStart)
     // How many seconds ahead of the rate schedule tasks may be sent.
     var credit = Int.max
     var horizon = 0.0
     // The smallest number of tasks that is worth sending.
-    var group = 1
+    var minGroupSize = 1
     switch lookahead {
     case .none:
-      credit = freeSlots(of: share)
+      credit = freeSlots(of: state)
       if let rate = limit.ratePerSecond {
         // Allow a small burst. The first task of the burst needs no horizon, which is why 1 is subtracted.
         horizon = max(0, (rate * SchedulerLimits.limitBurst.inSeconds).rounded(.down) - 1) / rate
       }
     case .gate(let pace, let queue):
-      credit = Self.queueCredit(of: share, seconds: queue, waiting: waiting, at: now)
+      credit = Self.queueCredit(of: state, seconds: queue, waiting: waiting, at: now)
       horizon = pace
-      group = max(1, min(waiting, credit, Int((limit.ratePerSecond ?? 0) * pace / 2)))
+      minGroupSize = max(1, min(waiting, credit, Int((limit.ratePerSecond ?? 0) * pace / 2)))
     }
     guard credit > 0 else { return (0, nil) }
     guard let rate = limit.ratePerSecond else { return (credit, nil) }
     let highest = highestRate(besides: rate, at: now)
     var retryAt: Instant?
     // Two schedules must allow the tasks: that of this limit, and that of the whole key at its highest rate.
-    for (due, rate) in [(share.due, rate), (Self.due(after: lastStart, rate: highest), highest)] {
+    for (due, rate) in [(state.due, rate), (Self.due(after: lastStart, rate: highest), highest)] {
       // The number of starts that fall within the horizon. The 1e-6 absorbs rounding errors.
       let starts = (horizon - (max(due, now) - now).inSeconds) * rate + 1 + 1e-6
       credit = min(credit, Int(max(0, min(starts, 1e9))))
-      guard starts < Double(group) else { continue }
+      guard starts < Double(minGroupSize) else { continue }
       // The time at which the last start of a full group comes within the horizon.
-      let opens = due + Self.seconds(Double(group - 1) / rate - horizon)
-      retryAt = max(retryAt ?? opens, opens, now + .nanoseconds(1))
+      let groupFitsAt = due + Self.seconds(Double(minGroupSize - 1) / rate - horizon)
+      retryAt = max(retryAt ?? groupFitsAt, groupFitsAt, now + .nanoseconds(1))
     }
     return retryAt == nil ? (credit, nil) : (0, retryAt)
   }
@@ -114,23 +114,23 @@ struct KeyLimiter: Sendable {
 
   /// Returns how many more tasks the concurrency limits allow: the state's own limit, and the highest limit in use,
   /// which applies to all of the key's tasks together.
-  private func freeSlots(of share: LimitState) -> Int {
-    guard let own = share.limit.concurrency else { return .max }
+  private func freeSlots(of state: LimitState) -> Int {
+    guard let own = state.limit.concurrency else { return .max }
     var highest = own
     var outstanding = 0
     for other in limitStates where other.occupancy.outstanding > 0 {
       highest = max(highest, other.limit.concurrency ?? .max)
       outstanding += other.occupancy.outstanding
     }
-    return min(own - share.occupancy.outstanding, highest - outstanding)
+    return min(own - state.occupancy.outstanding, highest - outstanding)
   }
 
   /// Returns how many more tasks fit in the gate's queue. The queue is sized by the reported start rate, which can be
   /// far below the nominal limit because of a slow host, an adaptive limit, or the later requests of a multi-request
   /// task (a flow).
-  private static func queueCredit(of share: LimitState, seconds: Double, waiting: Int, at now: Instant) -> Int {
-    let limit = share.limit
-    let floor =
+  private static func queueCredit(of state: LimitState, seconds: Double, waiting: Int, at now: Instant) -> Int {
+    let limit = state.limit
+    let minSize =
       if limit.isAuto {
         max(2, SchedulerLimits.adaptiveQueuePerSecond * seconds)
       } else if let slots = limit.concurrency {
@@ -139,9 +139,9 @@ struct KeyLimiter: Sendable {
       } else {
         (limit.ratePerSecond ?? 0) * seconds + 2
       }
-    let size = Int(min(max(floor, share.startRate(at: now) * seconds), Double(SchedulerLimits.maxGateQueueLength)))
-    let credit = size - share.occupancy.unstarted
-    let freeSlots = limit.isAuto ? 0 : (limit.concurrency ?? 0) - share.occupancy.outstanding
+    let size = Int(min(max(minSize, state.startRate(at: now) * seconds), Double(SchedulerLimits.maxGateQueueLength)))
+    let credit = size - state.occupancy.unstarted
+    let freeSlots = limit.isAuto ? 0 : (limit.concurrency ?? 0) - state.occupancy.outstanding
     // Unless a slot is free, wait until half of the queue is free or all waiting tasks fit.
     return freeSlots > 0 || credit >= min(waiting, max(1, size / 2)) ? max(credit, freeSlots) : 0
   }
@@ -210,10 +210,10 @@ struct KeyLimiter: Sendable {
 
   /// Returns the maximum of `rate`, the rates that are in use, and the rate under which the last task was sent.
   private func highestRate(besides rate: Double, at now: Instant) -> Double {
-    limitStates.reduce(rate) { highest, share in
-      guard let other = share.limit.ratePerSecond, other > highest else { return highest }
+    limitStates.reduce(rate) { highest, state in
+      guard let other = state.limit.ratePerSecond, other > highest else { return highest }
       // A rate is in use until shortly after it would have allowed its next start.
-      return share.lastStart == lastStart || share.due + SchedulerLimits.rateRetention > now ? other : highest
+      return state.lastStart == lastStart || state.due + SchedulerLimits.rateRetention > now ? other : highest
     }
   }
 

@@ -33,7 +33,7 @@ struct KeyState: Sendable {
   /// limit.
   private(set) var leaseHolder = NodeID.none
   /// When the key's wakeup timer is due.
-  private var alarm = Instant.distantFuture
+  private var wakeupAt = Instant.distantFuture
   /// Whether the key is in `KeyTable`'s list of changed keys.
   private var isChanged = false
   /// The number of the `SchedulerLimits.refillInterval` period in which a refill of the gate's queue was postponed. It
@@ -127,20 +127,20 @@ struct KeyState: Sendable {
   ///
   /// - Returns: the time until which rate-limited lanes can wait; nil if they must be woken now.
   mutating func postponeRefill(at now: Instant) -> Instant? {
-    let grid = SchedulerLimits.refillInterval.inNanoseconds
-    let period = UInt16(truncatingIfNeeded: now.nanoseconds / grid)
-    let due = Instant(nanoseconds: (now.nanoseconds / grid + 1) * grid)
-    let waits =
+    let interval = SchedulerLimits.refillInterval.inNanoseconds
+    let period = UInt16(truncatingIfNeeded: now.nanoseconds / interval)
+    let due = Instant(nanoseconds: (now.nanoseconds / interval + 1) * interval)
+    let canPostpone =
       (refillPeriod == nil || refillPeriod == period)
       && limiter.hasQueue(for: due - now + SchedulerLimits.maxHeldReportAge)
-    refillPeriod = waits ? period : nil
-    return waits ? due : nil
+    refillPeriod = canPostpone ? period : nil
+    return canPostpone ? due : nil
   }
 
   /// - Returns: whether the caller must set a timer, because no pending timer fires by `due`.
   mutating func setAlarm(_ due: Instant, at now: Instant) -> Bool {
-    guard due < alarm || alarm <= now else { return false }
-    alarm = due
+    guard due < wakeupAt || wakeupAt <= now else { return false }
+    wakeupAt = due
     return true
   }
 }
@@ -167,11 +167,11 @@ struct WaitQueue: Sendable {
 
   mutating func append(_ ref: LaneRef, kind: UInt32, port: UInt16) {
     // Search only the most recent groups. Missing an older match is harmless, because it only splits a group in two.
-    let known = groups.indices.suffix(SchedulerLimits.maxGroupsPerWake).last {
+    let match = groups.indices.suffix(SchedulerLimits.maxGroupsPerWake).last {
       groups[$0].batch == ref.batch && groups[$0].kind == kind && groups[$0].port == port
     }
-    if known == nil { groups.append(Group(batch: ref.batch, kind: kind, port: port)) }
-    groups[known ?? groups.count - 1].lanes.append(ref.lane)
+    if match == nil { groups.append(Group(batch: ref.batch, kind: kind, port: port)) }
+    groups[match ?? groups.count - 1].lanes.append(ref.lane)
   }
 
   mutating func append(_ group: Group) { if !group.lanes.isEmpty { groups.append(group) } }

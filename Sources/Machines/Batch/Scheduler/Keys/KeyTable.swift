@@ -35,7 +35,7 @@ struct KeyTable: Sendable {
   private var changed: [KeyID] = []
   private var debts: [TaskKey: RateDebt] = [:]
   /// The time by which all of `debts` have expired.
-  private var debtsSettled = Instant.zero
+  private var debtsExpireAt = Instant.zero
   /// The size of `debts` at which expired entries are next removed.
   private var nextSweep = SchedulerLimits.debtsPerSweep
 
@@ -85,7 +85,7 @@ struct KeyTable: Sendable {
   mutating func apply(
     _ transition: Transition, _ profile: LaneProfile, on node: NodeID, hasGate: Bool, at now: Instant
   ) -> KeyID? {
-    guard let subject = profile.target.subject else { return nil }
+    guard let subject = profile.target.effectiveKey else { return nil }
     let id = open(subject)
     activity[Int(id.slot)].occupancy.apply(transition)
     states[id].apply(transition, profile.limit, on: node, hasGate: hasGate, at: now)
@@ -134,7 +134,7 @@ struct KeyTable: Sendable {
 
   // MARK: Debts
 
-  mutating func expireDebts(at now: Instant) { if !debts.isEmpty, debtsSettled <= now { debts = [:] } }
+  mutating func expireDebts(at now: Instant) { if !debts.isEmpty, debtsExpireAt <= now { debts = [:] } }
 
   /// Adds a debt, and removes expired debts whenever their number has doubled. That is cheaper than a timer for each
   /// key.
@@ -144,6 +144,6 @@ struct KeyTable: Sendable {
       nextSweep = debts.count * 2 + SchedulerLimits.debtsPerSweep
     }
     debts[key] = debt
-    debtsSettled = max(debtsSettled, debt.settledAt)
+    debtsExpireAt = max(debtsExpireAt, debt.settledAt)
   }
 }

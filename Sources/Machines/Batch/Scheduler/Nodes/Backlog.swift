@@ -35,7 +35,7 @@ struct Backlog: Sendable {
   ///   - trustsReports: also allow a queue if the slots should be full but the node reports that nothing waits.
   func credit(slots: Int, initialQueue: Int, trustsReports: Bool = false) -> Int {
     guard acceptsQueue else { return max(0, slots - active) }
-    let queue = Self.queue(slots: slots, seconds: averageSeconds, initial: initialQueue)
+    let queue = Self.targetQueueLength(slots: slots, seconds: averageSeconds, initial: initialQueue)
     // Reported queue length: the tasks that have not started, except those that wait at the rate limiter.
     let credit = max(slots + queue - active, trustsReports ? queue - (occupancy.unstarted - occupancy.gated) : 0)
     // Wait until half of the queue is free, because refilling it task by task would cost one HTTP request per task.
@@ -48,7 +48,7 @@ struct Backlog: Sendable {
   /// - Returns: how many tasks to take back from the node; 0 if there are too few to justify a request.
   mutating func shedSurplus(slots: Int, initialQueue: Int, after wait: Duration) -> Int {
     let revised = max(averageSeconds, Float(wait.inSeconds))
-    let wanted = max(Self.queue(slots: slots, seconds: revised, initial: 0), initialQueue)
+    let wanted = max(Self.targetQueueLength(slots: slots, seconds: revised, initial: 0), initialQueue)
     guard active - slots > 2 * wanted else { return 0 }
     averageSeconds = revised
     return active - slots - wanted
@@ -56,7 +56,7 @@ struct Backlog: Sendable {
 
   /// Call this when the resource gets new work after an idle period. It discards an average that ended with a failure,
   /// because quick failures would give a broken node a long queue.
-  mutating func jobBegan() { if lastAttemptFailed, occupancy.outstanding == 0 { averageSeconds = -1 } }
+  mutating func resumeAfterIdle() { if lastAttemptFailed, occupancy.outstanding == 0 { averageSeconds = -1 } }
 
   mutating func refuseQueue() { acceptsQueue = false }
 
@@ -65,7 +65,7 @@ struct Backlog: Sendable {
   /// - Parameters:
   ///   - seconds: the average attempt duration; negative if it is unknown.
   ///   - initial: the length to use while the duration is unknown.
-  private static func queue(slots: Int, seconds: Float, initial: Int) -> Int {
+  private static func targetQueueLength(slots: Int, seconds: Float, initial: Int) -> Int {
     let bySpeed = Double(slots) * SchedulerLimits.targetShardDuration.inSeconds / Double(max(seconds, 1e-4))
     return max(1, slots / SchedulerLimits.slotsPerQueuedTask, seconds < 0 ? initial : Int(min(bySpeed, 1e6)))
   }

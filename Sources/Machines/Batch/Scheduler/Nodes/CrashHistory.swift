@@ -7,7 +7,7 @@ import Clockwork
 struct CrashHistory: Sendable {
   /// The node's incarnation number. It changes when the scheduler detects that a new process has taken over the node's
   /// name.
-  private(set) var life: UInt64
+  private(set) var incarnation: UInt64
   /// When a shard first showed that the node's latest process had died.
   private var diedAt: Instant?
   /// The most recent trial that was sent to the node.
@@ -24,7 +24,7 @@ struct CrashHistory: Sendable {
   /// The value of `marked` when a shard's connection broke; nil again once a shard has finished normally.
   private var markedWhenBroken: Int?
 
-  init(life: UInt64) { self.life = life }
+  init(incarnation: UInt64) { self.incarnation = incarnation }
 
   /// How many marked tasks the node had when it went down.
   var markedAtCrash: Int { markedWhenBroken ?? marked }
@@ -53,28 +53,28 @@ struct CrashHistory: Sendable {
 
   /// Records how a shard ended, which may reveal a crash or a restart.
   ///
-  /// - Parameter lastLife: the last incarnation number that was assigned to any node.
-  mutating func record(_ end: ShardEnd, sentAt: Instant, at now: Instant, lastLife: inout UInt64) {
+  /// - Parameter lastIncarnation: the last incarnation number that was assigned to any node.
+  mutating func record(_ end: ShardEnd, sentAt: Instant, at now: Instant, lastIncarnation: inout UInt64) {
     switch end {
     case .died:
       // A shard that was sent after the process had died went to another process.
       if let diedAt, sentAt >= diedAt {
-        beginLife(after: &lastLife)
+        beginIncarnation(after: &lastIncarnation)
         self.diedAt = now
       }
       diedAt = diedAt ?? now
       recordBrokenShard()
     case .broken, .garbled: recordBrokenShard()
     // The node became unreachable after one of its shards broke, so assume that its process has ended.
-    case .notSent where markedWhenBroken != nil: beginLife(after: &lastLife)
+    case .notSent where markedWhenBroken != nil: beginIncarnation(after: &lastIncarnation)
     case .finished: markedWhenBroken = nil
     case .left, .notSent, .refused, .withheld, .recalled: break
     }
   }
 
-  private mutating func beginLife(after lastLife: inout UInt64) {
-    lastLife += 1
-    life = lastLife
+  private mutating func beginIncarnation(after lastIncarnation: inout UInt64) {
+    lastIncarnation += 1
+    incarnation = lastIncarnation
     markedWhenBroken = nil
   }
 }

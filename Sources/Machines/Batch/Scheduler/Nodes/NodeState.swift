@@ -52,17 +52,17 @@ struct NodeState: Sendable {
   /// State for delaying a small shard until the node has credit for a larger one.
   var linger = Linger()
 
-  init(_ report: NodeReport, life: UInt64) {
+  init(_ report: NodeReport, incarnation: UInt64) {
     name = report.name
     seed = TaskKey(report.name.utf8).hash
     self.report = report
-    crashes = CrashHistory(life: life)
+    crashes = CrashHistory(incarnation: incarnation)
     process = report.process.map(ProcessTag.init(process:))
     updateWorkers()
   }
 
   /// The placeholder for unused slots in the table of nodes.
-  static let vacant = NodeState(NodeReport(name: "", capacity: 0, taskTypes: []), life: 0)
+  static let vacant = NodeState(NodeReport(name: "", capacity: 0, taskTypes: []), incarnation: 0)
 
   // MARK: Credit
 
@@ -111,14 +111,14 @@ struct NodeState: Sendable {
   /// which frees credit for a larger shard.
   var minShardSize: Int {
     let size = shardSize
-    let awaited = credit < freeCapacity ? min(size - size / 4, SchedulerLimits.efficientShardTasks) : 1
-    return min(size, max(awaited, windowSize / 16))
+    let minForWindow = credit < freeCapacity ? min(size - size / 4, SchedulerLimits.efficientShardTasks) : 1
+    return min(size, max(minForWindow, windowSize / 16))
   }
 
   // MARK: Reports
 
   mutating func update(_ new: NodeReport, at now: Instant) {
-    let hasOtherWorkers = new.workerSlots != report.workerSlots
+    let workersChanged = new.workerSlots != report.workerSlots
     report = new
     withdrawnTypes = []
     if let reporter = new.process.map(ProcessTag.init(process:)) {
@@ -127,10 +127,10 @@ struct NodeState: Sendable {
     }
     // The node's count includes this coordinator if this coordinator has tasks there.
     otherCoordinators = max(0, new.coordinators - (outstanding > 0 ? 1 : 0))
-    let seen = max(0, new.load - outstanding)
-    foreignLoad = min(seen, latestForeignLoad)
-    latestForeignLoad = seen
-    if hasOtherWorkers { updateWorkers() }
+    let reportedForeignLoad = max(0, new.load - outstanding)
+    foreignLoad = min(reportedForeignLoad, latestForeignLoad)
+    latestForeignLoad = reportedForeignLoad
+    if workersChanged { updateWorkers() }
   }
 
   /// Whether the node has advertised the type, even if the type is currently withdrawn.
@@ -190,47 +190,48 @@ struct NodeState: Sendable {
 
   var hasWorkers: Bool { !workers.isEmpty }
 
-  func isWorker(_ type: TaskKey) -> Bool { worker(type) != nil }
+  func isWorker(_ type: TaskKey) -> Bool { workerIndex(type) != nil }
 
   /// Returns how many more tasks of the type the worker processes may be sent; `Int.max` if the type does not run in
   /// worker processes. This is inlined, because a call would copy the node's state for every queue of tasks that is
   /// examined.
   @inline(__always)
   func workerCredit(for type: TaskKey) -> Int {
-    worker(type).map { workers[$0].backlog.credit(slots: workers[$0].slots, initialQueue: workers[$0].slots) } ?? .max
+    workerIndex(type).map { workers[$0].backlog.credit(slots: workers[$0].slots, initialQueue: workers[$0].slots) }
+      ?? .max
   }
 
   /// How many tasks of the type would start at once.
   func freeWorkerSlots(for type: TaskKey) -> Int {
-    worker(type).map { workers[$0].slots - workers[$0].backlog.active } ?? .max
+    workerIndex(type).map { workers[$0].slots - workers[$0].backlog.active } ?? .max
   }
 
   mutating func apply(_ transition: Transition, toWorker type: TaskKey) {
-    guard let index = worker(type) else { return }
+    guard let index = workerIndex(type) else { return }
     workers[index].backlog.apply(transition)
     if transition.from != nil { linger.recheck() }
   }
 
   mutating func shedSurplus(ofWorker type: TaskKey, after wait: Duration) -> Int {
-    guard let index = worker(type), case let slots = workers[index].slots else { return 0 }
+    guard let index = workerIndex(type), case let slots = workers[index].slots else { return 0 }
     return workers[index].backlog.shedSurplus(slots: slots, initialQueue: slots, after: wait)
   }
 
-  mutating func jobBegan(onWorker type: TaskKey) {
-    if let index = worker(type) { workers[index].backlog.jobBegan() }
+  mutating func resumeAfterIdle(onWorker type: TaskKey) {
+    if let index = workerIndex(type) { workers[index].backlog.resumeAfterIdle() }
   }
 
   mutating func refuseQueue(ofWorker type: TaskKey) {
-    if let index = worker(type) { workers[index].backlog.refuseQueue() }
+    if let index = workerIndex(type) { workers[index].backlog.refuseQueue() }
   }
 
   @inline(__always)
-  private func worker(_ type: TaskKey) -> Int? { workers.firstIndex { $0.type == type } }
+  private func workerIndex(_ type: TaskKey) -> Int? { workers.firstIndex { $0.type == type } }
 
   private mutating func updateWorkers() {
     workers = report.workerSlots.map { name, slots in
       let type = TaskKey(name.utf8)
-      return Worker(type: type, slots: slots, backlog: worker(type).map { workers[$0].backlog } ?? Backlog())
+      return Worker(type: type, slots: slots, backlog: workerIndex(type).map { workers[$0].backlog } ?? Backlog())
     }
   }
 }

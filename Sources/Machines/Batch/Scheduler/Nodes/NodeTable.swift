@@ -45,12 +45,12 @@ struct NodeTable: Sendable {
   private var typesOfNode: [[TypeID]] = []
   /// The last incarnation number that was assigned. A node gets a new number when it joins or is found to have
   /// restarted.
-  private var lastLife: UInt64
+  private var lastIncarnation: UInt64
 
   /// Incarnation numbers start at a random value, so that new ones do not collide with those in the journal.
   init(seed: UInt64) {
-    var lives = SplitMix64(seed: ~seed)
-    lastLife = lives.next() >> 1
+    var generator = SplitMix64(seed: ~seed)
+    lastIncarnation = generator.next() >> 1
   }
 
   var typeIDs: [TypeID] { types.ids }
@@ -83,8 +83,8 @@ struct NodeTable: Sendable {
   // MARK: Nodes
 
   mutating func add(_ report: NodeReport) -> NodeID {
-    lastLife += 1
-    let node = states.insert(NodeState(report, life: lastLife))
+    lastIncarnation += 1
+    let node = states.insert(NodeState(report, incarnation: lastIncarnation))
     if Int(node.slot) == typesOfNode.count { typesOfNode.append([]) }
     byName[report.name] = node
     ids.append(node)
@@ -96,9 +96,9 @@ struct NodeTable: Sendable {
   mutating func update(_ node: NodeID, _ report: NodeReport, at now: Instant) -> Bool {
     let old = states[node].report
     states[node].update(report, at: now)
-    let hasOtherTypes = old.taskTypes != report.taskTypes || old.tags != report.tags
-    if hasOtherTypes || old.repeatableTypes != report.repeatableTypes { match(node) }
-    return hasOtherTypes || old.availability != report.availability || old.enforcesLimits != report.enforcesLimits
+    let typesChanged = old.taskTypes != report.taskTypes || old.tags != report.tags
+    if typesChanged || old.repeatableTypes != report.repeatableTypes { match(node) }
+    return typesChanged || old.availability != report.availability || old.enforcesLimits != report.enforcesLimits
       || old.connectionsPerHost != report.connectionsPerHost
   }
 
@@ -120,7 +120,7 @@ struct NodeTable: Sendable {
 
   /// Records how a shard ended, which may reveal that the node has restarted.
   mutating func record(_ end: ShardEnd, of node: NodeID, sentAt: Instant, at now: Instant) {
-    states[node].crashes.record(end, sentAt: sentAt, at: now, lastLife: &lastLife)
+    states[node].crashes.record(end, sentAt: sentAt, at: now, lastIncarnation: &lastIncarnation)
   }
 
   // MARK: Types
@@ -152,7 +152,7 @@ struct NodeTable: Sendable {
     byConstraint[constraint] = type
     for node in ids where constraint.isMet(by: states[node].report) {
       link(node, type)
-      states[node].jobBegan(onWorker: types[type].name)
+      states[node].resumeAfterIdle(onWorker: types[type].name)
     }
     updateRepeatable(type)
     return type

@@ -12,9 +12,9 @@ struct ProcessTag: Hashable, Sendable {
   init(process: UInt64) { bits = process << Self.countBits }
 
   /// Extracts the tag from an incarnation number.
-  init(life: UInt64) { bits = (life >> Self.countBits) << Self.countBits }
+  init(incarnation: UInt64) { bits = (incarnation >> Self.countBits) << Self.countBits }
 
   /// Combines the tag with the scheduler's own incarnation counter. The counter is needed because a process may die
   /// before it has reported its ID.
-  func life(counted count: UInt64) -> UInt64 { bits | count & (1 << Self.countBits - 1) }
+  func incarnation(counted count: UInt64) -> UInt64 { bits | count & (1 << Self.countBits - 1) }
 }

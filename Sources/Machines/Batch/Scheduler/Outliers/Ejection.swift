@@ -16,7 +16,7 @@ struct Ejection: Sendable {
     nextProbe = now + OutlierLimits.firstProbeDelay
   }
 
-  mutating func prove() { isProven = true }
+  mutating func markProven() { isProven = true }
 
   mutating func probeSent(at now: Instant) {
     isProbing = true

@@ -16,7 +16,7 @@ struct FailureStreak: Sendable {
   /// The most recent failure is last.
   private var entries: [Entry] = []
   /// When the earliest failed attempt began.
-  private var since = Instant.distantFuture
+  private var startedAt = Instant.distantFuture
   /// Whether a peer has received a response from any host since the streak began.
   private var hasPeerSuccess = false
 
@@ -49,14 +49,14 @@ struct FailureStreak: Sendable {
     let earlier = entries.firstIndex { $0.host == host }.map { entries.remove(at: $0).failures } ?? 0
     if entries.count == OutlierLimits.maxHostsPerStreak { entries.removeFirst() }
     entries.append(Entry(host: host, failures: earlier + 1, peers: peers))
-    since = min(since, beganAt)
+    startedAt = min(startedAt, beganAt)
   }
 
   mutating func record(_ peers: PeerOutcome, on host: HostAddress) {
     if let index = entries.firstIndex(where: { $0.host == host }) { entries[index].peers = peers }
   }
 
-  mutating func recordPeerSuccess(at time: Instant) { if time >= since { hasPeerSuccess = true } }
+  mutating func recordPeerSuccess(at time: Instant) { if time >= startedAt { hasPeerSuccess = true } }
 
   mutating func forget(_ host: HostAddress) {
     entries.removeAll { $0.host == host }

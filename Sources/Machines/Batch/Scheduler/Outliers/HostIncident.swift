@@ -48,10 +48,10 @@ struct HostIncident: Sendable {
   }
 
   mutating func recordResponse(_ attempt: RequestAttempt, at now: Instant) -> Conclusion {
-    let hasFailed = failedNodes.contains(attempt.node)
+    let nodeHasFailed = failedNodes.contains(attempt.node)
     // Ignore requests that predate the failure, because a server that is shutting down still completes the requests
     // that it has accepted.
-    guard (hasFailed ? attempt.beganAt : attempt.dispatchedAt) >= firstFailure else { return .inconclusive }
+    guard (nodeHasFailed ? attempt.beganAt : attempt.dispatchedAt) >= firstFailure else { return .inconclusive }
     // The rerouting ends if the avoided node itself reaches the host.
     if move?.avoided == attempt.node { move = nil } else { move?.recordSuccess(at: now) }
     guard !failedNodes.isEmpty else { return .inconclusive }
@@ -60,7 +60,7 @@ struct HostIncident: Sendable {
     let isTimely =
       wasReachedByPeer || attempt.isRetry || attempt.dispatchedAt - lastFailure <= OutlierLimits.witnessWindow
     // If a node that failed now reaches the host, the host must have been down.
-    wasReachedByPeer = isTimely && !hasFailed
+    wasReachedByPeer = isTimely && !nodeHasFailed
     if wasReachedByPeer { return .nodesAtFault(failedNodes) }
     recoveredAt = attempt.beganAt
     return .hostWasDown(exchange(&failedNodes, with: []))

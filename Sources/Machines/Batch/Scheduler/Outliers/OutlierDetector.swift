@@ -42,7 +42,7 @@ struct OutlierDetector: Sendable {
     /// When the node last received a response from any host.
     var respondedAt: Instant?
     /// The node's latest DNS, connect or TLS failure.
-    var failure: AttemptError?
+    var lastFailure: AttemptError?
     var failedAt = Instant.zero
     var restoredAt = Instant.zero
   }
@@ -69,9 +69,9 @@ struct OutlierDetector: Sendable {
 
   // MARK: Reading
 
-  func isEjected(_ node: NodeID) -> Bool { ejection(of: node) != nil }
+  func isEjected(_ node: NodeID) -> Bool { ejectionIndex(of: node) != nil }
 
-  func lastFailure(of node: NodeID) -> AttemptError? { self[node].failure }
+  func lastFailure(of node: NodeID) -> AttemptError? { self[node].lastFailure }
 
   /// Summarizes the node's hangs. Returns nil unless they prove that the node is the cause.
   func hangs(of node: NodeID) -> FailureSummary? { self[node].hangs.isConclusive ? self[node].hangs.summary : nil }
@@ -89,7 +89,7 @@ struct OutlierDetector: Sendable {
 
   private func contains(_ node: NodeID) -> Bool { self[node].id == node }
 
-  private func ejection(of node: NodeID) -> Int? { ejections.firstIndex { $0.node == node } }
+  private func ejectionIndex(of node: NodeID) -> Int? { ejections.firstIndex { $0.node == node } }
 
   /// Returns the record of the host's recent failures, or nil if there is none or it is obsolete. Obsolete records are
   /// filtered out here, because there are too many to scan whenever a node leaves or is restored.
@@ -125,11 +125,11 @@ struct OutlierDetector: Sendable {
   }
 
   mutating func probeSent(to node: NodeID, at now: Instant) {
-    if let index = ejection(of: node) { ejections[index].probeSent(at: now) }
+    if let index = ejectionIndex(of: node) { ejections[index].probeSent(at: now) }
   }
 
   mutating func probeEnded(on node: NodeID, hasRun: Bool, at now: Instant) {
-    if let index = ejection(of: node) { ejections[index].probeEnded(hasRun: hasRun, at: now) }
+    if let index = ejectionIndex(of: node) { ejections[index].probeEnded(hasRun: hasRun, at: now) }
   }
 
   // MARK: Evidence
@@ -140,7 +140,7 @@ struct OutlierDetector: Sendable {
       return nil
     }
     if attempt.isHang { return recordHang(attempt, failure, at: now) }
-    self[attempt.node].failure = failure
+    self[attempt.node].lastFailure = failure
     self[attempt.node].failedAt = now
     if let host = attempt.host {
       var incident = incident(of: host, at: now) ?? HostIncident(at: now)
@@ -253,20 +253,20 @@ struct OutlierDetector: Sendable {
   /// Applies `change` to the node's streak, then ejects or restores the node if the streak justifies it.
   private mutating func update(_ node: NodeID, at now: Instant, _ change: (inout FailureStreak) -> Void) {
     // Once an ejection is proven (a peer has reached a host that the node could not), the streak is frozen.
-    guard contains(node), ejection(of: node).map({ ejections[$0].isProven }) != true else { return }
+    guard contains(node), ejectionIndex(of: node).map({ ejections[$0].isProven }) != true else { return }
     change(&self[node].streak)
     if ejectsNodes, !isEjected(node), ejections.count < nodeCount / 2, self[node].streak.justifiesEjection {
       ejections.append(Ejection(of: node, at: now))
       changes.append(.ejected(node))
     }
-    guard let index = ejection(of: node) else { return }
-    if self[node].streak.hasHostReachedByPeer { ejections[index].prove() }
+    guard let index = ejectionIndex(of: node) else { return }
+    if self[node].streak.hasHostReachedByPeer { ejections[index].markProven() }
     if self[node].streak.peersFailedOnAllHosts { restore(node, at: now) }
   }
 
   private mutating func restore(_ node: NodeID, at now: Instant) {
     if !self[node].streak.isEmpty { self[node].streak = FailureStreak() }
-    guard let index = ejection(of: node) else { return }
+    guard let index = ejectionIndex(of: node) else { return }
     ejections.remove(at: index)
     self[node].restoredAt = now
     changes.append(.restored(node))

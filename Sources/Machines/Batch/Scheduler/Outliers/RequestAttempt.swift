@@ -25,14 +25,14 @@ struct RequestAttempt: Sendable {
   var isUnsent: Bool { failure?.mayHaveActed == false }
 
   /// Returns nil if the attempt says nothing about reachability, or if there is no other node to compare with.
-  init?(_ end: AttemptResult, of shard: ShardID, _ ledger: borrowing Ledger) {
+  init?(_ result: AttemptResult, of shard: ShardID, _ ledger: borrowing Ledger) {
     guard ledger.nodes.ids.count > 1 else { return nil }
     let batch = ledger.shards[shard].batch
-    let task = ledger.batches[batch].tasks[end.index]
+    let task = ledger.batches[batch].tasks[result.index]
     var isFlow: Bool { ledger.nodes[ledger.batches[batch].type(of: task.lane)].isFlow }
     host = ledger.batches[batch].lanes[task.lane.offset].host
     guard host != nil || isFlow else { return nil }
-    switch end.outcome {
+    switch result.outcome {
     case .ok: failure = nil
     case .error(let error) where error.isResponse: failure = nil
     case .error(let error) where error.isConnectFailure: failure = error
@@ -46,17 +46,17 @@ struct RequestAttempt: Sendable {
     // A gate excuses the first failure of any URL. Treating that as an outage would give a hanging URL a free attempt
     // on the next node too, so ignore this hang and wait for the outcome of the retry.
     if isHang, failure?.isExcused == true, task.isRepeatable, !task.hasFailed, !isHostDown { return nil }
-    let origin = ledger.shards[shard].origin
+    let sentAt = ledger.shards[shard].timeOrigin
     let now = ledger.now
     func instant(_ milliseconds: Double) -> Instant {
-      min(now, Instant(nanoseconds: origin.nanoseconds + Int64(min(max(0, milliseconds), 1e12) * 1e6)))
+      min(now, Instant(nanoseconds: sentAt.nanoseconds + Int64(min(max(0, milliseconds), 1e12) * 1e6)))
     }
     // A node reports the time of a DNS lookup as a wait before the attempt.
-    beganAt = instant(end.startedMilliseconds - (failure?.code == .dns ? end.heldMilliseconds : 0))
-    endedAt = instant(end.startedMilliseconds + end.durationMilliseconds)
+    beganAt = instant(result.startedMilliseconds - (failure?.code == .dns ? result.heldMilliseconds : 0))
+    endedAt = instant(result.startedMilliseconds + result.durationMilliseconds)
     node = ledger.shards[shard].node
     isRetry = task.hasFailed
-    dispatchedAt = origin
+    dispatchedAt = sentAt
   }
 }
 

@@ -36,23 +36,23 @@ struct Admission {
   /// Whether the tasks are flows, which make several requests each.
   private let isFlow: Bool
   /// The ID of the tasks' key, or of their host if they have no key. Nil if the key table has no such entry.
-  private let subjectID: KeyID?
+  private let effectiveKeyID: KeyID?
   private let hostID: KeyID?
 
   /// - Parameter waiting: the number of tasks that could be sent together, starting with the task at `index`.
   init(_ index: Int, in batch: BatchID, waiting: Int, _ ledger: borrowing Ledger) {
     let task = ledger.batches[batch].tasks[index]
     let profile = ledger.batches[batch].profile(of: task.lane)
-    let subjectID = profile.target.subject.flatMap { ledger.keys.id(of: $0) }
+    let effectiveKeyID = profile.target.effectiveKey.flatMap { ledger.keys.id(of: $0) }
     self.profile = profile
     self.waitingCount = waiting
-    self.subjectID = subjectID
+    self.effectiveKeyID = effectiveKeyID
     isRepeatable = task.followsType ? ledger.nodes[profile.type].isRepeatable : task.isRepeatable
     isFlow = ledger.nodes[profile.type].isFlow
     let host = ledger.batches[batch].lanes[task.lane.offset].host
     preference = NodePreference(
       profile.type, of: batch, target: profile.target, host: host, needsGate: profile.needsGate, ledger)
-    hostID = profile.target.host.flatMap { $0 == profile.target.subject ? subjectID : ledger.keys.id(of: $0) }
+    hostID = profile.target.host.flatMap { $0 == profile.target.effectiveKey ? effectiveKeyID : ledger.keys.id(of: $0) }
   }
 
   /// Returns nil if the lane is empty.
@@ -70,10 +70,12 @@ struct Admission {
 
   /// The node that holds the key's lease, provided that some of the key's tasks are outstanding.
   func leaseHolder(_ ledger: borrowing Ledger) -> NodeID? {
-    guard profile.limit != nil, let subjectID, ledger.keys.activity(of: subjectID).occupancy.outstanding > 0 else {
+    guard profile.limit != nil, let effectiveKeyID, ledger.keys.activity(of: effectiveKeyID).occupancy.outstanding > 0
+    else {
       return nil
     }
-    return ledger.nodes.contains(ledger.keys[subjectID].leaseHolder) ? ledger.keys[subjectID].leaseHolder : nil
+    return ledger.nodes.contains(ledger.keys[effectiveKeyID].leaseHolder)
+      ? ledger.keys[effectiveKeyID].leaseHolder : nil
   }
 
   func permits(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
@@ -109,14 +111,17 @@ struct Admission {
   /// - Parameter sendsAhead: whether the task may wait on the node. Pass false if it is useful only when it starts
   ///   immediately.
   func verdict(on node: NodeID, sendsAhead: Bool = true, _ ledger: borrowing Ledger) -> Verdict {
-    guard let subject = profile.target.subject else { return .send(.max) }
+    guard let effectiveKey = profile.target.effectiveKey else { return .send(.max) }
     // The key is paused by a `Retry-After` response.
-    if profile.target.key != nil, let subjectID, case let end = ledger.keys[subjectID].pausedUntil, end > ledger.now {
-      return .wait(Obstacle(key: subject, reason: .backoff, until: end))
+    if profile.target.key != nil, let effectiveKeyID, case let end = ledger.keys[effectiveKeyID].pausedUntil,
+      end > ledger.now
+    {
+      return .wait(Obstacle(key: effectiveKey, reason: .backoff, until: end))
     }
-    let (byLimit, retryAt) = limitCredit(of: subject, on: node, sendsAhead: sendsAhead, ledger)
+    let (byLimit, retryAt) = limitCredit(of: effectiveKey, on: node, sendsAhead: sendsAhead, ledger)
     guard byLimit > 0 else {
-      return .wait(Obstacle(key: subject, reason: holdReason(of: subjectID, ledger) ?? .limit, until: retryAt))
+      return .wait(
+        Obstacle(key: effectiveKey, reason: holdReason(of: effectiveKeyID, ledger) ?? .limit, until: retryAt))
     }
     guard let host = profile.target.host else { return .send(byLimit) }
     let backlog = hostID.map { ledger.keys[$0].backlog(on: node, port: profile.port) } ?? Backlog()
@@ -139,20 +144,21 @@ struct Admission {
   }
 
   private func limitCredit(
-    of subject: TaskKey, on node: NodeID, sendsAhead: Bool, _ ledger: borrowing Ledger
+    of effectiveKey: TaskKey, on node: NodeID, sendsAhead: Bool, _ ledger: borrowing Ledger
   ) -> (Int, retryAt: Instant?) {
     guard let limit = profile.limit else { return (.max, nil) }
     // A gate can enforce the limit only if none of the key's tasks are on nodes that lack a gate.
     let isGated =
-      ledger.nodes[node].report.enforcesLimits && subjectID.map { ledger.keys[$0].ungatedTaskCount == 0 } ?? true
+      ledger.nodes[node].report.enforcesLimits && effectiveKeyID.map { ledger.keys[$0].ungatedTaskCount == 0 } ?? true
     var lookahead = Lookahead.none
     if isGated, sendsAhead {
       lookahead = !isRepeatable ? .unrepeatable : ledger.nodes[node].isCrowded ? .crowded : .repeatable
-    } else if let subjectID, ledger.keys.activity(of: subjectID).occupancy.gated > 0 {
+    } else if let effectiveKeyID, ledger.keys.activity(of: effectiveKeyID).occupancy.gated > 0 {
       // Tasks that already wait at a gate are about to use up the limit.
       return (0, nil)
     }
-    return ledger.keys.limiter(of: subject, subjectID).credit(limit, waiting: waitingCount, lookahead, at: ledger.now)
+    return ledger.keys.limiter(of: effectiveKey, effectiveKeyID).credit(
+      limit, waiting: waitingCount, lookahead, at: ledger.now)
   }
 
   private func connectionCredit(_ backlog: Backlog, slots: Int, hasGate: Bool) -> Int {

@@ -15,10 +15,10 @@ struct BatchShares: Sendable {
 
   /// Uses water-filling: small nodes are filled to capacity, and the other nodes share the remaining tasks equally.
   init(ready: Int, capacities: [Int]) {
-    guard capacities.reduce(0, +) > ready, let least = capacities.min() else { return }
+    guard capacities.reduce(0, +) > ready, let minCapacity = capacities.min() else { return }
     var remainingTasks = ready
     var nodeCount = capacities.count
-    if least * nodeCount < remainingTasks {
+    if minCapacity * nodeCount < remainingTasks {
       for capacity in capacities.sorted() {
         guard capacity * nodeCount <= remainingTasks else { break }
         remainingTasks -= capacity
@@ -34,7 +34,7 @@ struct BatchShares: Sendable {
   /// Returns how many more tasks the node may get in this round, or nil if there is no limit.
   mutating func share(of node: NodeID, capacity: Int) -> Int? {
     guard var share = equalShare else { return nil }
-    if let left = remainingShares[node] { return left }
+    if let remaining = remainingShares[node] { return remaining }
     if capacity > share, extra > 0 {
       share = share + 1
       extra = extra - 1

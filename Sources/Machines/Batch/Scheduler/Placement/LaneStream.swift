@@ -19,13 +19,13 @@ struct LaneStream: Sendable {
 
   var all: [LaneID] { levels.flatMap(\.lanes) }
 
-  mutating func append(_ lane: LaneID, priority: Int8, hasKey: Bool) {
+  mutating func append(_ lane: LaneID, priority: Int8, hasCustomKey: Bool) {
     let level = levels.firstIndex { $0.priority <= priority } ?? levels.count
     if level == levels.count || levels[level].priority != priority {
       levels.insert(Level(priority: priority), at: level)
     }
     levels[level].lanes.append(lane)
-    hasCustomKeys = hasCustomKeys || hasKey
+    hasCustomKeys = hasCustomKeys || hasCustomKey
   }
 
   mutating func removeFirst() {

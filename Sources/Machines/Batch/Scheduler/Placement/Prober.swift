@@ -50,25 +50,25 @@ enum Prober {
       !ledger.outliers.shouldWithholdTasks(from: node, canProbe: scope == .http, at: ledger.now)
     else { return nil }
     let candidates = queues.queues(at: .none) + (scope == .http ? queues.homeQueues : [])
-    let found = lane(for: node, among: candidates, of: scope.batch, &queues, ledger) { batch, admission in
+    let candidate = lane(for: node, among: candidates, of: scope.batch, &queues, ledger) { batch, admission in
       ledger.suspension(of: node, for: admission.profile.type, admission.profile.target, in: batch) == scope
     }
     // A batch-scoped suspension means that the node could not load the batch's program. Do not probe while a task that
     // was requeued for that reason is still queued. The probe might use another function of the batch and restore the
     // node, which would then fail on the requeued task again.
-    return found.flatMap { scope.batch != nil && ledger.batches[$0.batch].hasQueuedRefund ? nil : $0 }
+    return candidate.flatMap { scope.batch != nil && ledger.batches[$0.batch].hasQueuedRefund ? nil : $0 }
   }
 
   /// Finds a lane whose first task can serve as a probe. Tasks that have started before are skipped, because they may
   /// have used their one free retry, and a failed probe would then cost them an attempt.
   ///
-  /// - Parameter only: the batch to take the task from, or nil for the next batch in each queue.
+  /// - Parameter onlyBatch: the batch to take the task from, or nil for the next batch in each queue.
   private static func lane(
-    for node: NodeID, among candidates: [QueueID], of only: BatchID? = nil, _ queues: inout RunQueues,
+    for node: NodeID, among candidates: [QueueID], of onlyBatch: BatchID? = nil, _ queues: inout RunQueues,
     _ ledger: borrowing Ledger, where isWanted: (BatchID, Admission) -> Bool
   ) -> LaneRef? {
     for queue in candidates {
-      guard let batch = only ?? queues.next(in: queue, ledger.batches)?.batch,
+      guard let batch = onlyBatch ?? queues.next(in: queue, ledger.batches)?.batch,
         let lane = queues.first(of: batch, in: queue)?.lane, !ledger.batches[batch].isSuspended,
         let index = ledger.batches[batch].firstTask(in: lane), !ledger.batches[batch].tasks[index].hasStarted,
         case let admission = Admission(index, in: batch, waiting: 1, ledger), isWanted(batch, admission),

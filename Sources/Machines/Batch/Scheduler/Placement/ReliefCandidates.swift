@@ -14,7 +14,7 @@ struct ReliefCandidates: Sendable {
   }
 
   /// Adds the nodes that the planner is examining as possible helpers.
-  mutating func addHelpers(_ touched: NodeSet) { helpers.formUnion(touched) }
+  mutating func addHelpers(_ nodes: NodeSet) { helpers.formUnion(nodes) }
 
   /// Call this for a node that still has queued tasks after the planner has sent it all that it can take.
   mutating func addHome(_ node: NodeID) { homes.insert(node) }

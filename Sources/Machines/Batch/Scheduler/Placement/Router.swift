@@ -38,8 +38,8 @@ struct Router: Sendable {
       guard ledger.batches.isActive(batch), !ledger.batches[batch].lanes.isEmpty else { return }
       // The change gives all of the batch's lanes the same priority, so any lane will do.
       queues.setPriority(ledger.batches[batch].priority(of: LaneID(0)), of: batch)
-    case .limitsChanged(let batch): retry(batch, &ledger)
-    case .hasLosses, .hasSuspects, .awaitsSilence, .keyPaused, .demoted, .lastBatchEnded: break
+    case .limitsChanged(let batch): rerouteUnroutable(batch, &ledger)
+    case .hasLosses, .hasSuspects, .awaitsStartReport, .keyPaused, .demoted, .lastBatchEnded: break
     }
   }
 
@@ -82,7 +82,7 @@ struct Router: Sendable {
   private mutating func route(_ ref: LaneRef, _ ledger: borrowing Ledger) -> Route? {
     guard let admission = Admission(ref, ledger) else { return nil }
     let type = admission.profile.type
-    guard !admission.runsAnywhere, let subject = admission.profile.target.subject else {
+    guard !admission.runsAnywhere, let subject = admission.profile.target.effectiveKey else {
       return .queue(QueueID(type: type, home: .none), credit: .max)
     }
     func isEligible(_ node: NodeID) -> Bool {
@@ -139,9 +139,10 @@ struct Router: Sendable {
   }
 
   private mutating func append(_ ref: LaneRef, to queue: QueueID, _ ledger: inout Ledger) {
-    let hasKey = ledger.batches[ref.batch].lanes[ref.lane.offset].target.hasCustomKey
+    let hasCustomKey = ledger.batches[ref.batch].lanes[ref.lane.offset].target.hasCustomKey
     ledger.batches[ref.batch].setState(.ready, of: ref.lane)
-    queues.append(ref, to: queue, priority: ledger.batches[ref.batch].priority(of: ref.lane), hasKey: hasKey)
+    queues.append(
+      ref, to: queue, priority: ledger.batches[ref.batch].priority(of: ref.lane), hasCustomKey: hasCustomKey)
   }
 
   // MARK: Waiting for a key
@@ -157,14 +158,14 @@ struct Router: Sendable {
   /// which then share the key's credit fairly.
   private mutating func wakeWaiters(of key: KeyID, _ ledger: inout Ledger) {
     // Non-nil if the node has enough rate-limited tasks queued, so that such lanes can stay parked until then.
-    let refill = ledger.keys[key].postponeRefill(at: ledger.now)
+    let refillAt = ledger.keys[key].postponeRefill(at: ledger.now)
     let groups = ledger.keys[key].waiters.removeFirst(SchedulerLimits.maxGroupsPerWake)
     var isIncomplete = !ledger.keys[key].waiters.isEmpty
     for var group in groups where ledger.batches.isActive(group.batch) {
-      if let refill, let lane = group.lanes.first,
+      if let refillAt, let lane = group.lanes.first,
         ledger.batches[group.batch].profile(of: lane).limit?.ratePerSecond != nil
       {
-        ledger.wake(key, at: refill)
+        ledger.wake(key, at: refillAt)
       } else if wake(&group, at: key, &ledger) {
         isIncomplete = true
       }
@@ -178,7 +179,7 @@ struct Router: Sendable {
   ///
   /// - Returns: whether the credit ran out before all of the group's lanes were examined.
   private mutating func wake(_ group: inout WaitQueue.Group, at key: KeyID, _ ledger: inout Ledger) -> Bool {
-    var woken = 0
+    var wokenTaskCount = 0
     while let lane = group.lanes.first {
       let ref = LaneRef(batch: group.batch, lane: lane)
       let route = route(ref, ledger)
@@ -187,8 +188,8 @@ struct Router: Sendable {
         return false
       }
       if case .queue(_, let credit) = route {
-        guard woken < credit else { return true }
-        woken += Int(ledger.batches[ref.batch].lanes[lane.offset].count)
+        guard wokenTaskCount < credit else { return true }
+        wokenTaskCount += Int(ledger.batches[ref.batch].lanes[lane.offset].count)
       }
       _ = group.lanes.popFirst()
       apply(route, ref, &ledger)
@@ -213,14 +214,14 @@ struct Router: Sendable {
         || hasAlternative
           && (ledger.nodes[queue.home].report.availability != .open || ledger.outliers.isEjected(queue.home))
       guard mustMove || hasAlternative && opened else { continue }
-      for ref in queues.drain(queue, keysOnly: !mustMove) { ledger.reroute(ref) }
+      for ref in queues.drain(queue, customKeysOnly: !mustMove) { ledger.reroute(ref) }
     }
-    if opened { for batch in unroutable.keys.sorted(by: { $0.slot < $1.slot }) { retry(batch, &ledger) } }
+    if opened { for batch in unroutable.keys.sorted(by: { $0.slot < $1.slot }) { rerouteUnroutable(batch, &ledger) } }
     ledger.keys.markAllWithWaiters()
     ledger.agenda.touchAllNodes()
   }
 
-  private mutating func retry(_ batch: BatchID, _ ledger: inout Ledger) {
+  private mutating func rerouteUnroutable(_ batch: BatchID, _ ledger: inout Ledger) {
     guard let lanes = unroutable.removeValue(forKey: batch), ledger.batches.isActive(batch) else { return }
     for lane in lanes { ledger.reroute(LaneRef(batch: batch, lane: lane)) }
   }

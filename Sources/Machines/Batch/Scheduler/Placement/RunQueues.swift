@@ -60,11 +60,11 @@ struct RunQueues: Sendable {
     accounts[batch] = Account(order: lastOrder)
   }
 
-  mutating func append(_ ref: LaneRef, to queue: QueueID, priority: Int8, hasKey: Bool) {
+  mutating func append(_ ref: LaneRef, to queue: QueueID, priority: Int8, hasCustomKey: Bool) {
     if queues[queue] == nil { byHome[queue.home, default: []].append(queue) }
     let isNew = queues[queue]?.streams[ref.batch] == nil
     queues[queue, default: Queue()].streams[ref.batch, default: LaneStream()]
-      .append(ref.lane, priority: priority, hasKey: hasKey)
+      .append(ref.lane, priority: priority, hasCustomKey: hasCustomKey)
     guard isNew else { return }
     if accounts[ref.batch]?.queues.isEmpty == true { catchUp(ref.batch, to: latestPass) }
     accounts[ref.batch]?.queues.insert(queue)
@@ -78,9 +78,9 @@ struct RunQueues: Sendable {
 
   /// Removes and returns the queue's lanes, so that they can be routed again.
   ///
-  /// - Parameter keysOnly: whether to remove only the streams that contain a lane with a custom key.
-  mutating func drain(_ queue: QueueID, keysOnly: Bool) -> [LaneRef] {
-    let streams = (queues[queue]?.streams ?? [:]).filter { !keysOnly || $0.value.hasCustomKeys }
+  /// - Parameter customKeysOnly: whether to remove only the streams that contain a lane with a custom key.
+  mutating func drain(_ queue: QueueID, customKeysOnly: Bool) -> [LaneRef] {
+    let streams = (queues[queue]?.streams ?? [:]).filter { !customKeysOnly || $0.value.hasCustomKeys }
     return streams.sorted { $0.key.slot < $1.key.slot }.flatMap { batch, stream in
       removeStream(of: batch, from: queue)
       return stream.all.map { LaneRef(batch: batch, lane: $0) }

@@ -108,24 +108,24 @@ struct ShardPlanner: Sendable {
     guard ledger.nodes[node].acceptsShards(at: ledger.now) else { return false }
     let queues = (router.queues.queues(at: .none) + router.queues.queues(at: node)).filter { canRun($0, node, ledger) }
     guard var turn = queues.compactMap({ router.queues.next(in: $0, ledger.batches) }).min() else { return false }
-    let total = ledger.nodes[node].credit
-    let smallest = ledger.nodes[node].minShardSize
+    let nodeCredit = ledger.nodes[node].credit
+    let minShardSize = ledger.nodes[node].minShardSize
     if !mayServe(turn, node, ledger) {
       let others = queues.flatMap { router.queues.turns(in: $0) }.filter { mayServe($0, node, ledger) }
       guard let other = others.min() else {
         let credit = credit(of: node, for: turn.batch, ledger)
         // No batch may use the node now. Wait for any increase in credit or, if only the node's reserve is left, until
         // there is enough for a minimal shard on top of the reserve.
-        linger(node, for: credit > 0 ? total + 1 : total - credit + smallest, &ledger)
+        linger(node, for: credit > 0 ? nodeCredit + 1 : nodeCredit - credit + minShardSize, &ledger)
         return false
       }
       turn = other
     }
     let credit = credit(of: node, for: turn.batch, ledger)
     let share = share(of: turn, for: node, ledger)
-    guard credit >= min(smallest, share) || hasLingered(node, ledger) else {
+    guard credit >= min(minShardSize, share) || hasLingered(node, ledger) else {
       // `total - credit` is the reserve, which this batch may not use.
-      linger(node, for: min(smallest, share) + total - credit, &ledger)
+      linger(node, for: min(minShardSize, share) + nodeCredit - credit, &ledger)
       return false
     }
     router.queues.beginServing(turn)

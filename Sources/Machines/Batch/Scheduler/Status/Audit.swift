@@ -70,13 +70,13 @@ enum Audit {
     var counts: [TaskKey: (occupancy: Occupancy, queued: Int32)] = [:]
     for batch in ledger.batches.ids {
       for lane in ledger.batches[batch].lanes.prefix(SchedulerLimits.maxLanesCounted) where lane.count > 0 {
-        if let key = lane.target.subject { counts[key, default: (Occupancy(), 0)].queued += Int32(lane.count) }
+        if let key = lane.target.effectiveKey { counts[key, default: (Occupancy(), 0)].queued += Int32(lane.count) }
       }
     }
     for shard in ledger.shards.ids {
       for index in ledger.outstanding(in: shard) {
         let batch = ledger.shards[shard].batch
-        guard let key = ledger.target(of: index, in: batch).subject else { continue }
+        guard let key = ledger.target(of: index, in: batch).effectiveKey else { continue }
         let transition = Transition(from: nil, to: ledger.batches[batch].tasks[index].stage)
         counts[key, default: (Occupancy(), 0)].occupancy.apply(transition)
       }

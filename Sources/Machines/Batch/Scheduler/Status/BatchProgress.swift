@@ -34,7 +34,7 @@ package struct BatchProgress: Sendable, Equatable {
     let batch = ledger.batches[id]
     counts = batch.counts
     retried = batch.retried
-    hedged = batch.stragglers.hedged
+    hedged = batch.stragglers.totalCopies
     isCancelled = batch.isCancelled
     isPaused = batch.isPaused
     counts.showAsQueued(batch.held.total)
@@ -80,13 +80,13 @@ package struct BatchProgress: Sendable, Equatable {
     // `losses.waiting` holds the queued tasks that are suspected of crashing nodes.
     tasks[.capacity] += batch.queued.ready + batch.losses.waiting.count
     if needsNewerNode { tasks[.limit] += batch.queued.unroutable }
-    if let most = HoldReason.allCases.max(by: { tasks[$0] < tasks[$1] }), tasks[most] > 0 {
+    if let mostCommon = HoldReason.allCases.max(by: { tasks[$0] < tasks[$1] }), tasks[mostCommon] > 0 {
       return WaitingReason(
-        most, pauseEnd: batch.schedule.firstPauseEnd ?? batch.schedule[.retry].first.map(batch.instant))
+        mostCommon, pauseEnd: batch.schedule.firstPauseEnd ?? batch.schedule[.retry].firstDue.map(batch.instant))
     }
     if batch.counts.queued > 0 { return .nodeSuspect }
-    return batch.schedule[.retry].first.map { .backoff(until: batch.instant($0)) }
-      ?? batch.schedule[.delay].first.map { .delay(until: batch.instant($0)) }
+    return batch.schedule[.retry].firstDue.map { .backoff(until: batch.instant($0)) }
+      ?? batch.schedule[.delay].firstDue.map { .delay(until: batch.instant($0)) }
   }
 }
 

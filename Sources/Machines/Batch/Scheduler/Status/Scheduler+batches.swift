@@ -73,7 +73,7 @@ extension Scheduler {
       if counts.waiting == 0, batch.pendingParents > 0 { return false }
       // No task is waiting, except for its start delay.
       if counts.queued == 0, batch.schedule[.delay].count >= counts.backoff { return true }
-      return allNodesReported && batch.schedule[.deadline].first == nil
+      return allNodesReported && batch.schedule[.deadline].firstDue == nil
         && (batch.isPaused || !batch.types.contains { $0.waiting > 0 && !ledger.nodes[$0.type].nodes.isEmpty })
     }
   }
@@ -81,14 +81,14 @@ extension Scheduler {
   /// Returns up to `limit` of the batch's started tasks, oldest first.
   package func oldestRunning(of id: UUIDv7, upTo limit: Int) -> [RunningTask] {
     guard let batch = ledger.batches.id(of: id) else { return [] }
-    var found: [RunningTask] = []
-    for shard in ledger.shards.running(of: batch).prefix(SchedulerLimits.maxLanesSampled) where found.count < limit {
+    var running: [RunningTask] = []
+    for shard in ledger.shards.running(of: batch).prefix(SchedulerLimits.maxLanesSampled) where running.count < limit {
       let node = ledger.nodes[ledger.shards[shard].node].name
       let sentAt = ledger.shards[shard].sentAt
       let started = ledger.outstanding(in: shard).filter { !ledger.batches[batch].tasks[$0].isHeld }
-      found += started.prefix(limit - found.count).map { RunningTask(index: $0, node: node, sentAt: sentAt) }
+      running += started.prefix(limit - running.count).map { RunningTask(index: $0, node: node, sentAt: sentAt) }
     }
-    return found
+    return running
   }
 
   package var unmetConstraints: [UnmetConstraint] {
@@ -173,7 +173,7 @@ extension Scheduler {
   /// rejected.
   func isDecisiveTrial(_ shard: ShardID) -> Bool { Quarantine.isDecisive(shard, ledger) }
 
-  func firstDeadline(of shard: Shard) -> Instant? { Deadlines.first(of: shard, ledger) }
+  func firstDeadline(of shard: Shard) -> Instant? { Deadlines.earliest(of: shard, ledger) }
 
   /// Whether the scheduler's counters match a full recount of the tasks. For tests.
   package func countersAreConsistent() -> Bool { Audit.isFullyConsistent(ledger) }

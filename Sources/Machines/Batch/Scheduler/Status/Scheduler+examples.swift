@@ -15,8 +15,10 @@ extension Scheduler {
   /// Returns an unfinished task whose key satisfies `isWanted`. The key is the task's custom key, or else its host.
   package func exampleTask(of id: UUIDv7, withKey isWanted: (TaskKey) -> Bool) -> (index: Int, key: TaskKey)? {
     guard let batch = ledger.batches.id(of: id) else { return nil }
-    let index = sample(batch, includesQueued: true) { ledger.target(of: $0, in: batch).subject.map(isWanted) ?? false }
-    return index.flatMap { index in ledger.target(of: index, in: batch).subject.map { (index, $0) } }
+    let index = sample(batch, includesQueued: true) {
+      ledger.target(of: $0, in: batch).effectiveKey.map(isWanted) ?? false
+    }
+    return index.flatMap { index in ledger.target(of: index, in: batch).effectiveKey.map { (index, $0) } }
   }
 
   /// Returns the index of the first sampled task that matches. Tasks on nodes are tried before queued tasks.

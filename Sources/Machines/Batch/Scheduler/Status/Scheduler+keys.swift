@@ -48,9 +48,9 @@ extension Scheduler {
   package func status(ofTask index: Int, in id: UUIDv7) -> KeyStatus? {
     guard let batch = batch(id, with: index) else { return nil }
     let profile = ledger.profile(of: ledger.lane(of: index, in: batch))
-    let activity = profile.target.subject.flatMap(ledger.keys.id(of:)).map(ledger.keys.activity(of:))
+    let activity = profile.target.effectiveKey.flatMap(ledger.keys.id(of:)).map(ledger.keys.activity(of:))
     return KeyStatus(
-      key: profile.target.subject, running: activity?.running ?? 0, waiting: activity?.waiting ?? 0, batch: id,
+      key: profile.target.effectiveKey, running: activity?.running ?? 0, waiting: activity?.waiting ?? 0, batch: id,
       example: index, limit: profile.limit)
   }
 
@@ -70,7 +70,7 @@ extension Scheduler {
     guard let batch = batch(id, with: index), case let task = ledger.batches[batch].tasks[index],
       WaitingReason(of: task, in: batch, ledger) == .limit, case let ref = LaneRef(batch: batch, lane: task.lane),
       let limit = ledger.profile(of: ref).limit,
-      let key = ledger.profile(of: ref).target.subject.flatMap(ledger.keys.id(of:))
+      let key = ledger.profile(of: ref).target.effectiveKey.flatMap(ledger.keys.id(of:))
     else { return nil }
     let activity = ledger.keys.activity(of: key)
     guard task.state == .queued else {
@@ -108,7 +108,7 @@ extension Scheduler {
     }
     var unmatched = Dictionary(names.map { (TaskKey($0.utf8), $0) }) { first, _ in first }
     for lane in ledger.batches[batch].lanes where !unmatched.isEmpty {
-      if let subject = lane.target.subject { unmatched[subject] = nil }
+      if let subject = lane.target.effectiveKey { unmatched[subject] = nil }
     }
     return unmatched.values.sorted()
   }
@@ -125,8 +125,8 @@ extension Scheduler {
     let activity = ledger.keys.activity(of: key)
     let lanes = throttledLanes(of: key)
     // During a DNS lookup, an outage or a `Retry-After` pause, the tasks at a gate are not waiting for the limit.
-    let isGated = ledger.keys[key].hostProblem == nil && ledger.keys[key].pausedUntil <= ledger.now
-    let tasks = lanes.reduce(isGated ? activity.occupancy.gated : 0) { $0 + count(of: $1) }
+    let isGateLimiting = ledger.keys[key].hostProblem == nil && ledger.keys[key].pausedUntil <= ledger.now
+    let tasks = lanes.reduce(isGateLimiting ? activity.occupancy.gated : 0) { $0 + count(of: $1) }
     let longest = lanes.max { count(of: $0) < count(of: $1) }.flatMap { ref in
       ledger.batches[ref.batch].firstTask(in: ref.lane).map { (ref.batch, $0) }
     }

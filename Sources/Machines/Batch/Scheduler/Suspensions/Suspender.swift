@@ -25,10 +25,11 @@ struct Suspender: Sendable {
   // MARK: Evidence
 
   /// Returns nil if the attempt cannot affect any suspension.
-  @inline(__always) func evidence(in end: AttemptResult, of shard: ShardID, _ ledger: borrowing Ledger) -> TypedAttempt?
+  @inline(__always) func evidence(in result: AttemptResult, of shard: ShardID, _ ledger: borrowing Ledger)
+    -> TypedAttempt?
   {
-    if case .ok = end.outcome, rates.isEmpty, ledger.suspensions.isEmpty { return nil }
-    return suspendsNodes ? TypedAttempt(end, of: shard, ledger) : nil
+    if case .ok = result.outcome, rates.isEmpty, ledger.suspensions.isEmpty { return nil }
+    return suspendsNodes ? TypedAttempt(result, of: shard, ledger) : nil
   }
 
   /// Whether the attempt's duration should be left out of speed estimates because the node may be broken. Quick

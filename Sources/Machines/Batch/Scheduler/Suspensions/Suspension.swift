@@ -56,10 +56,10 @@ struct Suspension: Sendable {
       for index in ledger.outstanding(in: shard) {
         let task = ledger.batches[batch].tasks[index]
         let start = ledger.shards[shard].start(of: index)
-        let own = SuspensionScope(
+        let taskScope = SuspensionScope(
           of: ledger.batches[batch].type(of: task.lane), ledger.target(of: index, in: batch), ledger.nodes)
         guard task.stage == .started, start >= watchedSince,
-          own == scope || own?.program(of: batch) == scope
+          taskScope == scope || taskScope?.program(of: batch) == scope
         else { continue }
         earliest = min(earliest ?? start, start)
       }

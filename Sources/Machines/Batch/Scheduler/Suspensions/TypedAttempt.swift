@@ -25,17 +25,18 @@ struct TypedAttempt: Sendable {
   let duration: Duration
 
   /// Returns nil if the attempt did not run to completion, or if suspensions do not apply to the task.
-  init?(_ end: AttemptResult, of shard: ShardID, _ ledger: borrowing Ledger) {
+  init?(_ result: AttemptResult, of shard: ShardID, _ ledger: borrowing Ledger) {
     let batch = ledger.shards[shard].batch
-    type = ledger.batches[batch].type(of: ledger.batches[batch].tasks[end.index].lane)
-    guard end.isComplete, let scope = SuspensionScope(of: type, ledger.target(of: end.index, in: batch), ledger.nodes)
+    type = ledger.batches[batch].type(of: ledger.batches[batch].tasks[result.index].lane)
+    guard result.isComplete,
+      let scope = SuspensionScope(of: type, ledger.target(of: result.index, in: batch), ledger.nodes)
     else { return nil }
     self.shard = shard
     node = ledger.shards[shard].node
     self.scope = scope
     constraint = scope == .http ? .anyHTTP : ledger.nodes[type].constraint
-    duration = Duration(secondsClamped: end.durationMilliseconds / 1e3)
-    outcome = if case .error(let error) = end.outcome { Self.outcome(of: error, in: scope) } else { .success }
+    duration = Duration(secondsClamped: result.durationMilliseconds / 1e3)
+    outcome = if case .error(let error) = result.outcome { Self.outcome(of: error, in: scope) } else { .success }
   }
 
   /// Estimates how many other nodes are running tasks of the attempt's batch.

@@ -136,7 +136,7 @@ final class QueueEndpoints {
   private func confirm(_ name: String, _ options: QueueOptions, isNew: Bool, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange)
     // The queue stores a hash of the options that it was created with.
-    guard queue.membership.options == options.digest else { throw QueueProblem.otherOptions(name) }
+    guard queue.membership.optionsDigest == options.digest else { throw QueueProblem.otherOptions(name) }
     exchange.respond(
       status: isNew ? 201 : 200, headers: ["Location": "/queues/\(name)"], json: QueueDocument(queue, dispatcher).bytes)
   }

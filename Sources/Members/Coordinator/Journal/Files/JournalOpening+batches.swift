@@ -74,14 +74,14 @@ extension JournalOpening {
     let tasks = LogID(id, .tasks)
     let results = LogID(id, .results)
     try directory.readPieces(of: tasks, scan.tasks.bytes..<Int.max) {
-      scan.takeTasks($0)
+      scan.feedTasks($0)
       return true
     }
     let tasksEnd = scan.endTasks()
     guard let manifest = scan.recovery.manifest else { return nil }
     try truncate(tasks, at: tasksEnd, (scan.tasks.scanner, tasksEnd, scan.tasks.bytes), &contents)
     try directory.readPieces(of: results, scan.results.bytes..<Int.max) {
-      scan.takeResults($0)
+      scan.feedResults($0)
       return true
     }
     let resultsEnd = scan.endResults()
@@ -105,7 +105,7 @@ extension JournalOpening {
       // deletion, in case a crash interrupted it.
       try directory.removeAllButEndedLog(id)
       guard let key else { return nil }
-      let time = batch.outcome.workedAt
+      let time = batch.outcome.uptimeAtEnd
       // The key of a request that was lost in a database failover is stored as a tombstone too, with a special marker.
       let isLost = batch.outcome.corruptionReport == LostKeys.corruptionMarker
       return Batch(id: id, state: isLost ? .lost(key.scoped, at: time) : .gone(key, endedAt: time), bytes: [:])
@@ -121,7 +121,7 @@ extension JournalOpening {
     // Any other batch is evicted: it stays on disk, and only summaries are loaded. `segment` summarizes the batch for
     // the queue that it belongs to, if any. `RetryRecord` says which tasks of earlier batches it retries.
     let evicted = EvictedBatch(
-      endedAt: batch.outcome.workedAt, isCancelled: batch.outcome.progress.isCancelled, batch.bytes)
+      endedAt: batch.outcome.uptimeAtEnd, isCancelled: batch.outcome.progress.isCancelled, batch.bytes)
     let segment = SegmentRecord(
       batch.manifest, SegmentSummary(batch.outcome.progress, results: batch.outcome.resultCount))
     return Batch(id: id, state: .evicted(evicted, key, RetryRecord(batch.manifest), segment), bytes: [:])

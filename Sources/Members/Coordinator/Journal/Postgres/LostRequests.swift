@@ -108,7 +108,7 @@ struct LostRequests: Sendable {
     manifest.owner = request.key.owner
     let outcome = BatchOutcome(
       progress: BatchProgress(), finishedAt: id.time, resultCount: 0, nodeCounts: [:], durations: Histogram(),
-      workedAt: head.workedTime, corruptionReport: LostKeys.corruptionMarker)
+      uptimeAtEnd: head.workedTime, corruptionReport: LostKeys.corruptionMarker)
     var gone = RecordWriter()
     JournalRecord.gone.write(into: &gone)
     return JournalWrite(

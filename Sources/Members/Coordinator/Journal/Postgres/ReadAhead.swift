@@ -105,7 +105,7 @@ final class ReadAhead: @unchecked Sendable {
     let log = LogID(id, readsTasks ? .tasks : .results)
     let range = unreadBytes.prefix(Self.stepBytes)
     let reached = try? directory.readPieces(of: log, range) {
-      if readsTasks { scan.takeTasks($0) } else { scan.takeResults($0) }
+      if readsTasks { scan.feedTasks($0) } else { scan.feedResults($0) }
       return true
     }
     // A log that is shorter than expected was just truncated or deleted, and `note` will report that change. A scan

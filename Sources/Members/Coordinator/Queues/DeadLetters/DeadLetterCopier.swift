@@ -56,7 +56,7 @@ final class DeadLetterCopier: @unchecked Sendable {
   func uncopied(in segment: QueueChain.Segment) -> Int {
     let counts = segment.end?.counts ?? registry[segment.id].map { dispatcher.progress(of: $0).counts }
     guard let failures = counts?.failures, failures > 0 else { return 0 }
-    return store[segment.id]?.index.uncopied(of: failures, among: segment.results) ?? failures
+    return store[segment.id]?.index.uncopied(of: failures, among: segment.resultCount) ?? failures
   }
 
   func uncopied(in id: UUIDv7) -> Int { registry.queues?.locate(id).map { uncopied(in: $0.segment) } ?? 0 }

@@ -53,7 +53,7 @@ final class DeadLetterLog {
   ///   - time: the total time that coordinators have run on this journal, in milliseconds.
   ///   - then: called with nil once the items are durable, or with an error if none was stored.
   func append(_ items: [ArraySlice<UInt8>], through seq: Int, at time: Int64, _ then: @escaping (Problem?) -> Void) {
-    let offer = ItemOffer(items, .once, from: .results(of: name.segment, through: seq, workedAt: time))
+    let offer = ItemOffer(items, .once, from: .results(of: name.segment, through: seq, uptime: time))
     PoolIntake(id: id, name: name.text, writer: writer).add(offer) { [self, count = items.count] problem in
       if problem == nil { index.append(count, through: seq, at: time) }
       then(problem)

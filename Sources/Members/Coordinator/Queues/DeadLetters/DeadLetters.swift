@@ -65,7 +65,7 @@ final class DeadLetters {
     for log in store.logs(of: queue) where log.index.pending > 0 {
       through[log.name.segment] = log.index.lastExaminedSeq
     }
-    for segment in chain.segments where copier.uncopied(in: segment) > 0 { through[segment.id] = segment.results }
+    for segment in chain.segments where copier.uncopied(in: segment) > 0 { through[segment.id] = segment.resultCount }
     return through.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
   }
 
