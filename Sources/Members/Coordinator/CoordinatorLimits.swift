@@ -40,7 +40,7 @@ enum CoordinatorLimits {
   /// The number of tasks that are created from pool items in one step.
   static let pooledTasksAtOnce = 1_000
   /// The approximate bytes of items or tasks that one step reads into memory.
-  static let pooledBytes = 8 << 20
+  static let inputBytesPerStep = 8 << 20
   /// The number of batches that create tasks from pool items concurrently.
   static let maxConcurrentFeeders = 4
   /// The delay before a failed transfer between a pool and a batch is retried.
@@ -49,7 +49,7 @@ enum CoordinatorLimits {
   /// host time to restart.
   static let itemReturnDelay: Duration = .seconds(5)
   /// The bytes of results that are read in one step to copy them into a pool or to a queue's dead letters.
-  static let deliveredBytes = 1 << 20
+  static let copiedResultBytesPerStep = 1 << 20
   static let maxPools = 10_000
   static let maxQueues = 1_000
   /// The bytes of dead letters that are read in one step.
@@ -92,10 +92,10 @@ enum CoordinatorLimits {
   /// started gets status 503 instead.
   static let maxReadAttempts = 20
   /// The bytes of results that one journal read fetches for a client.
-  static let readBytes = 128 << 10
-  /// If results are large, one read grows beyond `readBytes` to cover this many results, up to this many bytes. A
+  static let resultReadBytes = 128 << 10
+  /// If results are large, one read grows beyond `resultReadBytes` to cover this many results, up to this many bytes. A
   /// client would never catch up if large results were read one by one.
-  static let longRead = (results: 16, bytes: 768 << 10)
+  static let largeResultRead = (results: 16, bytes: 768 << 10)
   /// The number of results that a summary or a search examines in one turn.
   static let resultsPerTurn = 2_000
   /// The number of distinct values that a result summary counts separately.
@@ -117,7 +117,7 @@ enum CoordinatorLimits {
   static let maxPendingAcknowledgements = 1_024
   /// How long a coordinator that is shutting down waits for nodes to confirm that they received shards of
   /// non-repeatable tasks (tasks that must not run twice).
-  static let transitWait: Duration = .milliseconds(500)
+  static let shardConfirmationWait: Duration = .milliseconds(500)
   /// The timeout of a short control request to a node.
   static let nodeResponseTimeout: Duration = .seconds(10)
   /// The size of a node's response that lists the shards that it holds.
@@ -155,9 +155,9 @@ enum CoordinatorLimits {
   /// The number of dashboard event streams that can be open at once.
   static let maxDashboardViewers = 500
   /// The number of batches in the dashboard's list.
-  static let shownBatches = 20
+  static let maxDashboardBatches = 20
   /// The target size of one incremental update in the dashboard's event stream.
-  static let frameBytes = 8_000
+  static let dashboardFrameBytes = 8_000
   /// The number of retry batches (which rerun its failed tasks) that a batch lists in `retried_as`.
   static let maxListedRetries = 20
   /// The largest `?limit=` of a listing.

@@ -161,7 +161,7 @@ import Testing
         let write = JournalWrite(log: Self.log, offset: number, parts: [[UInt8(number)]])
         return FencedCommit(
           journal: head.id, token: "t", previous: number, seq: number + 1, operations: [.change(.write(write))],
-          workedTime: 0)
+          uptime: 0)
       }
       for (number, isDurable) in [(0, true), (0, true), (2, false), (1, true), (0, false), (2, true), (2, true)] {
         let result = try await client.execute(commits[number].statements, timeout: .seconds(10))
@@ -274,7 +274,7 @@ import Testing
       #expect(active.cached(Self.log) == [1])
       // Both the writer and the follower detected the lost commit, but it is counted only once.
       let head = try await active.database.head()
-      #expect(head.losses == 1 && head.hasUnhandledLoss)
+      #expect(head.lossCount == 1 && head.hasUnhandledLoss)
       let data = String(active.follower.cache.journalDirectory.path.dropLast("/cache".count))
       let archive = try #require(try Directory.names(in: data).first { $0.hasPrefix("diverged-") })
       #expect(JournalDirectory(path: "\(data)/\(archive)").read(Self.log, from: 0, count: 9) == [1, 2])

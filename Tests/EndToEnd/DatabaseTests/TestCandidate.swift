@@ -64,7 +64,7 @@ final class TestCandidate: @unchecked Sendable {
   func catchUp() async throws {
     let head = try await database.head()
     while try await !follower.advance(to: head) {}
-    await follower.cache.settle()
+    await follower.cache.flush()
   }
 
   /// A log's content in the cache, or nil if the cache has no such log.

@@ -37,7 +37,7 @@ import Testing
         options(.coordinator, "c1", join: nil), role: .coordinator, http: http, on: loop, log: .silent)
       let view = ClusterView(service: service, membership: own)
       service.serve(
-        view.surroundings, term: .transient(identity: "c1", now: WallClock.now, token: 1), raiseEpoch: { $1(nil) })
+        view.apiEnvironment, term: .transient(identity: "c1", now: WallClock.now, token: 1), raiseEpoch: { $1(nil) })
       let seed = Authority(host: "127.0.0.1", port: own.address.port)
       var nodes: [(FakeNode, Membership)] = []
       for (name, types) in [("n1", ["echo", "http"]), ("n2", ["echo", "order"])] {

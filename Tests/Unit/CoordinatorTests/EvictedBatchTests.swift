@@ -93,9 +93,10 @@ import Testing
         #expect(try await again(coordinator).status == 410)
         #expect(try await coordinator.get(path).status == 404)
         let registry = coordinator.service.registry
-        registry.worked = WorkedTime(
-          before: registry.worked.now + CoordinatorLimits.idempotencyKeyRetentionMilliseconds, on: coordinator.loop)
-        registry.dropOld()
+        registry.uptime = CumulativeUptime(
+          baseMilliseconds: registry.uptime.now + CoordinatorLimits.idempotencyKeyRetentionMilliseconds,
+          on: coordinator.loop)
+        registry.deleteExpired()
         let response = try await again(coordinator)
         #expect(response.status == 202)
         return path
@@ -108,17 +109,17 @@ import Testing
       { coordinator, _ in
         let paths = try await Self.fill(coordinator, 4)
         let registry = coordinator.service.registry
-        registry.worked = WorkedTime(before: 3_500_000, on: coordinator.loop)
-        registry.dropOld()
+        registry.uptime = CumulativeUptime(baseMilliseconds: 3_500_000, on: coordinator.loop)
+        registry.deleteExpired()
         #expect(try await Self.count(coordinator) == 4)
-        coordinator.journal.engine.save(workedTime: registry.worked.now)
+        coordinator.journal.engine.save(uptime: registry.uptime.now)
         return paths[0]
       },
       { coordinator, path in
         let registry = coordinator.service.registry
-        #expect(registry.worked.now >= 3_500_000)
-        registry.worked = WorkedTime(before: 3_700_000, on: coordinator.loop)
-        registry.dropOld()
+        #expect(registry.uptime.now >= 3_500_000)
+        registry.uptime = CumulativeUptime(baseMilliseconds: 3_700_000, on: coordinator.loop)
+        registry.deleteExpired()
         let left = try await Self.count(coordinator)
         #expect(left == 0)
         return path

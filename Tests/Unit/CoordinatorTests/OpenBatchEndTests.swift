@@ -51,9 +51,9 @@ import Testing
       async let first = coordinator.send(
         "POST", "/batches?open=true&follow=true", body: #"{"tasks":[{"task":"echo"}]}"#)
       let dispatcher = coordinator.service.dispatcher
-      try await coordinator.until { coordinator.service.keeper.readers == 2 && dispatcher.busyBatches == 0 }
+      try await coordinator.until { coordinator.service.keeper.openStreamCount == 2 && dispatcher.busyBatches == 0 }
       await coordinator.service.drain()
-      #expect(coordinator.service.keeper.readers == 0)
+      #expect(coordinator.service.keeper.openStreamCount == 0)
       #expect(try await results.lines.compactMap { $0["seq"]?.int } == [1, 2])
       let lines = try await first.lines
       #expect(

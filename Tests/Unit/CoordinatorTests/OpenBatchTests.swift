@@ -201,12 +201,12 @@ import Testing
       let path = try await Self.open(coordinator)
       let follower = coordinator.loop.spawn { try await coordinator.get("\(path)/results?follow=true").lines }
       let events = coordinator.loop.spawn { try await coordinator.get("\(path)/events").text }
-      try await coordinator.until { coordinator.service.keeper.readers == 1 }
+      try await coordinator.until { coordinator.service.keeper.openStreamCount == 1 }
       for _ in 0..<3 {
         _ = try await coordinator.send("POST", "\(path)/tasks", body: #"[{"task":"echo"}]"#)
       }
       _ = try await coordinator.wait(for: path) { $0["ok"]?.int == 3 }
-      #expect(coordinator.service.keeper.readers == 1)
+      #expect(coordinator.service.keeper.openStreamCount == 1)
       _ = try await coordinator.send("POST", "\(path)/close")
       #expect(try await follower.value.map { $0["index"]?.int } == [0, 1, 2])
       #expect(try await events.value.contains("event: end"))

@@ -43,7 +43,7 @@ import Testing
       let node = try coordinator.node("n1") { $0.begin() }
       let path = try await coordinator.submit(Self.tasks(4))
       let following = coordinator.service.loop.spawn { try await coordinator.get("\(path)/results?follow=true").text }
-      try await coordinator.until { coordinator.service.keeper.readers == 1 && node.begun.count == 4 }
+      try await coordinator.until { coordinator.service.keeper.openStreamCount == 1 && node.begun.count == 4 }
       for (index, text) in [(3, page), (0, "short"), (1, page + #"\x"# + page), (2, page)] {
         node.shards[0].write(Self.line(index, text))
       }

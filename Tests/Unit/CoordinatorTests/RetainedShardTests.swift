@@ -72,7 +72,7 @@ import Testing
       acknowledgements.sender = ShardSender(name: "c1", epoch: 7, token: 10)
       let ids = (0..<5).map { _ in WallClock.newIdentifier() }
       acknowledgements.add(ids, of: "n", at: script.authority)
-      #expect(acknowledgements.take(for: "other") == [])
+      #expect(acknowledgements.takeIDs(for: "other") == [])
       try await coordinator.until { acknowledgements.isIdle }
       // The client may have retried an idempotent request, so duplicates are ignored.
       let expected = ids.prefix(3).map { "DELETE /shards/\($0.text)?coordinator=c1&epoch=7&term=a" }
@@ -81,10 +81,10 @@ import Testing
       let many = (0..<2_000).map { _ in WallClock.newIdentifier() }
       let delayed = Acknowledgements(client: coordinator.client)
       delayed.add(many, of: "n", at: script.authority)
-      let first = delayed.take(for: "n")
+      let first = delayed.takeIDs(for: "n")
       #expect(first == Array(many[976..<1_040]))
       delayed.forget("n")
-      #expect(delayed.take(for: "n") == [] && delayed.isIdle)
+      #expect(delayed.takeIDs(for: "n") == [] && delayed.isIdle)
       delayed.close()
     }
   }

@@ -59,7 +59,7 @@ import Testing
     let http = try service.listen(address)
     let view = ClusterView(service: service, membership: membership)
     service.serve(
-      view.surroundings, term: .transient(identity: "c1", now: WallClock.now, token: 1), raiseEpoch: { $1(nil) })
+      view.apiEnvironment, term: .transient(identity: "c1", now: WallClock.now, token: 1), raiseEpoch: { $1(nil) })
     let client = HTTPClient(loop: loop)
     defer { client.close() }
     for (path, body) in submissions {

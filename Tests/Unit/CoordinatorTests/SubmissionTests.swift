@@ -229,7 +229,7 @@ import Testing
       _ = try await coordinator.done(path)
       let peer = try await coordinator.connect()
       peer.send("GET \(path)/results HTTP/1.1\r\nHost: c\r\n\r\n")
-      try await coordinator.until { coordinator.service.keeper.readers == 1 }
+      try await coordinator.until { coordinator.service.keeper.openStreamCount == 1 }
       let drainState = DrainState()
       let drained = coordinator.loop.spawn {
         await coordinator.service.drain()
@@ -237,7 +237,7 @@ import Testing
       }
       try await coordinator.until { coordinator.service.isDraining }
       for _ in 0..<20 { _ = try await coordinator.get("/healthz") }
-      #expect(!drainState.isFinished && coordinator.service.keeper.readers == 1)
+      #expect(!drainState.isFinished && coordinator.service.keeper.openStreamCount == 1)
       peer.read()
       await drained.value
       try await coordinator.until { peer.received.suffix(5).elementsEqual("0\r\n\r\n".utf8) }
@@ -252,9 +252,9 @@ import Testing
       let peer = try await coordinator.connect()
       peer.read()
       peer.send("GET \(path)/results?follow=true HTTP/1.1\r\nHost: c\r\n\r\n")
-      try await coordinator.until { coordinator.service.keeper.readers == 1 }
+      try await coordinator.until { coordinator.service.keeper.openStreamCount == 1 }
       await coordinator.service.drain()
-      #expect(coordinator.service.keeper.readers == 0)
+      #expect(coordinator.service.keeper.openStreamCount == 0)
       peer.close()
     }
   }

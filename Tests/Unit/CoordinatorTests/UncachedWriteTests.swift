@@ -28,7 +28,7 @@ import Testing
     func drop(_ owner: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {
       files.drop(owner, leavesTombstone: leavesTombstone, then)
     }
-    func save(workedTime: Int64) {}
+    func save(uptime: Int64) {}
     func close(_ then: @escaping () -> Void) { files.close(then) }
   }
 

@@ -19,9 +19,9 @@ import Testing
     let directory = TemporaryDirectory()
     defer { directory.remove() }
     try await JournalEngineTests.run(.files, in: directory.path) { test in
-      for time in 1...40 { test.engine.save(workedTime: Int64(time)) }
+      for time in 1...40 { test.engine.save(uptime: Int64(time)) }
     }
-    #expect(JournalDirectory(path: directory.path).worked.workedTime == 40)
+    #expect(JournalDirectory(path: directory.path).uptimeRecord.uptime == 40)
     #expect(try Self.names(directory.path) == ["worked"])
   }
 
@@ -31,14 +31,14 @@ import Testing
     defer { directory.remove() }
     let opening = try JournalOpening(directory.path)
     defer { opening.close() }
-    opening.directory.save(workedTime: 5_000_000)
+    opening.directory.save(uptime: 5_000_000)
     let loop = try EventLoop.start(name: "coordinator")
     defer { loop.stop() }
     try await loop.spawn { () async throws -> Void in
       let engine = try DurableEngine(directory: opening.directory, on: loop, log: .silent)
       await CoordinatorService(loop: loop, journal: Journal(engine), log: .silent, keep: .standard).close()
     }.value
-    #expect(opening.directory.worked.workedTime == 5_000_000)
+    #expect(opening.directory.uptimeRecord.uptime == 5_000_000)
   }
 
   @Test("startup removes leftover temporary files, and no other files")
@@ -69,14 +69,14 @@ import Testing
   @Test("a batch's age stays correct however often the wall clock is stepped")
   func setClocks() {
     var clock = ClockHistory()
-    #expect(clock.note(Self.reading(1_000_000, ahead: 0)) == nil)
-    #expect(clock.note(Self.reading(2_000_000, ahead: 40)) == nil, "within what a reading takes")
-    #expect(clock.note(Self.reading(3_000_000, ahead: 10 * Self.day)) == 10 * Self.day)
-    #expect(clock.note(Self.reading(4_000_000, ahead: 10 * Self.day)) == nil)
-    #expect(clock.note(Self.reading(5_000_000, ahead: 0)) == -10 * Self.day)
+    #expect(clock.record(Self.reading(1_000_000, ahead: 0)) == nil)
+    #expect(clock.record(Self.reading(2_000_000, ahead: 40)) == nil, "within what a reading takes")
+    #expect(clock.record(Self.reading(3_000_000, ahead: 10 * Self.day)) == 10 * Self.day)
+    #expect(clock.record(Self.reading(4_000_000, ahead: 10 * Self.day)) == nil)
+    #expect(clock.record(Self.reading(5_000_000, ahead: 0)) == -10 * Self.day)
     clock = ClockHistory(clock.text.split(separator: "\n"))
     let now = Self.reading(6_000_000, ahead: 0)
-    clock.note(now)
+    clock.record(now)
     for (birth, ahead) in [(500_000, 0), (2_500_000, 0), (3_500_000, 10 * Self.day), (5_500_000, 0)] as [(Int64, Int64)]
     {
       let born = Self.reading(birth, ahead: ahead).wallClock
@@ -88,9 +88,9 @@ import Testing
   @Test("after a reboot, a batch's age is computed from the wall clock alone")
   func reboot() {
     var clock = ClockHistory()
-    clock.note(Self.reading(1_000_000, ahead: 0))
+    clock.record(Self.reading(1_000_000, ahead: 0))
     let now = Self.reading(10_000, ahead: 3 * Self.day, boot: "b")
-    #expect(clock.note(now) == nil)
+    #expect(clock.record(now) == nil)
     #expect(clock.age(of: Self.reading(900_000, ahead: 0).wallClock, at: now) == 3 * Self.day - 890_000)
   }
 
@@ -104,7 +104,7 @@ import Testing
     var then = now
     then.wallClock -= 10 * Self.day
     var clock = ClockHistory()
-    clock.note(then)
+    clock.record(then)
     Self.write(Array("7\n\(clock.text)".utf8), to: "\(directory.path)/worked")
     let manifest = BatchManifest(
       id: JournalEngineTests.batch, createdAt: Timestamp(milliseconds: then.wallClock - 1_000))

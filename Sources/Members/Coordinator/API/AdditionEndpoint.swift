@@ -36,7 +36,7 @@ final class AdditionEndpoint {
     if let key = options.scopedKey(of: exchange) {
       switch intake.keys[key] {
       case .inProgress?: throw .keyInUse
-      case .accepted(let earlier, _)?: return compare(exchange, options, with: earlier, batch)
+      case .accepted(let earlier, _)?: return handleReusedKey(exchange, options, with: earlier, batch)
       // The key looks unused, but reject it if a database failover lost its request, whose tasks may have run.
       case nil: try registry.lostKeys.check(key.within(batch: batch.id))
       }
@@ -67,16 +67,16 @@ final class AdditionEndpoint {
     _ exchange: HTTPExchange, _ options: SubmissionOptions, of batch: BatchRecord
   ) throws(Problem) {
     guard batch.manifest.isOpen, let key = options.scopedKey(of: exchange) else { throw .closedBatch(batch) }
-    batch.journal.findAddition(key) { [self] found in
-      guard case .success(let earlier) = found else { return exchange.respond(.unreadable) }
+    batch.journal.findAddition(key) { [self] lookup in
+      guard case .success(let earlier) = lookup else { return exchange.respond(.unreadable) }
       guard let earlier else { return exchange.respond(.closedBatch(batch)) }
-      compare(exchange, options, with: earlier, batch)
+      handleReusedKey(exchange, options, with: earlier, batch)
     }
   }
 
   /// Handles a reused idempotency key. An identical request gets the original receipt, and a different request is
   /// rejected.
-  private func compare(
+  private func handleReusedKey(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, with earlier: BatchManifest.Addition, _ batch: BatchRecord
   ) {
     options.compareBody(of: exchange, with: earlier.digest) { [renderer] isSame in

@@ -27,7 +27,7 @@ final class AdditionQuota {
   ///
   /// - Parameter heldBytes: the current size of the batch or pool that the request adds to.
   func admits(_ request: Footprint, heldBytes: @autoclosure () -> Int) -> Bool {
-    request == .zero || (journal.running + uncommitted + request).total <= maxBytes || heldBytes() < exemptBytes
+    request == .zero || (journal.activeFootprint + uncommitted + request).total <= maxBytes || heldBytes() < exemptBytes
   }
 
   /// Counts an admitted request against the quota. Call `release` once the request is committed or has failed.

@@ -22,22 +22,22 @@ struct AwaitedHost {
     // A host that is down takes precedence. Otherwise, running tasks mean that the batch is waiting for a response.
     let reason: WaitingReason? =
       progress.waiting.byName["host_down"] != nil ? .hostDown : progress.counts.running > 0 ? nil : progress.waitingFor
-    var retried: Int?
+    var backingOffIndex: Int?
     switch reason {
     case .capacity, .taskType, .tags, .nodeSuspect, .paused, .delay: return nil
     // A task that is backing off between attempts is in no scheduler queue, so look among the failing attempts.
     case .backoff:
-      retried = batch.failingAttempts(progress, at: now)?.groups.lazy.flatMap(\.examples).first {
+      backingOffIndex = batch.failingAttempts(progress, at: now)?.groups.lazy.flatMap(\.examples).first {
         dispatcher.task($0, of: batch)?.waitingFor?.name == reason?.name
       }
     case .hostDown, .limit, .dns, .connection, nil: break
     }
-    guard let index = dispatcher.scheduler.exampleTask(of: batch.id, waitingFor: reason) ?? retried,
+    guard let index = dispatcher.scheduler.exampleTask(of: batch.id, waitingFor: reason) ?? backingOffIndex,
       let key = dispatcher.scheduler.status(ofTask: index, in: batch.id)?.key
     else { return nil }
     keyNames.load([KeyNames.Example(key: key, batch: batch.id, index: index)])
-    guard let known = keyNames[key] else { return nil }
-    host = known.name
+    guard let keyName = keyNames[key] else { return nil }
+    host = keyName.name
     self.reason = reason
   }
 

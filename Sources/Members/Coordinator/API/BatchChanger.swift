@@ -67,9 +67,9 @@ struct BatchChanger {
   ///
   /// - Returns: the batch's new secrets, or an empty set if they do not change.
   private func check(_ document: ChangeDocument, for batch: BatchRecord) throws(Problem) -> Secrets {
-    var all = batch.change
-    all.merge(document.change)
-    guard all.limits.count <= CoordinatorLimits.maxChangedLimits else {
+    var merged = batch.change
+    merged.merge(document.change)
+    guard merged.limits.count <= CoordinatorLimits.maxChangedLimits else {
       throw .badRequest(
         "A batch can have at most \(CoordinatorLimits.maxChangedLimits) new limits.", pointer: "/limits")
     }

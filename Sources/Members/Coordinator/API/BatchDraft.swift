@@ -36,7 +36,7 @@ final class BatchDraft {
   var resultsTo: String?
   /// The task template, and in `take` the names of the pools whose items fill it in. Nil if the client submits the
   /// tasks directly.
-  var joining: (template: JSONValue, take: [String])? { didSet { tasks.mayBeEmpty = joining != nil } }
+  var poolJoin: (template: JSONValue, take: [String])? { didSet { tasks.mayBeEmpty = poolJoin != nil } }
   /// Whether more tasks may be added later. An open batch may start empty.
   var isOpen = false { didSet { tasks.mayBeEmpty = isOpen } }
 

@@ -53,8 +53,9 @@ final class BatchEndpoints {
       after = id
     }
     // Segments are the batches that make up a queue.
-    let segments = try query.choice("segments", of: ["true", "false"]) != "false"
-    BatchListing(exchange, registry, renderer, state: state, segments: segments, limit: limit, after: after).scan()
+    let includesSegments = try query.choice("segments", of: ["true", "false"]) != "false"
+    BatchListing(exchange, registry, renderer, state: state, segments: includesSegments, limit: limit, after: after)
+      .scan()
   }
 
   /// Parses a task index from the request's path, and throws a 404 error if the batch has no such task.

@@ -39,13 +39,13 @@ final class BatchListing: @unchecked Sendable {
   /// Collects the IDs for the page, plus one more to find out whether another page follows.
   func scan() {
     guard exchange.isOpen else { return }
-    let (found, last) = registry.list(
-      before: cursor, state: state, segments: includesSegments, upTo: limit + 1 - ids.count,
+    let (matches, nextCursor) = registry.list(
+      before: cursor, state: state, includesSegments: includesSegments, upTo: limit + 1 - ids.count,
       maxScanned: CoordinatorLimits.batchesScannedPerTurn)
-    ids += found
-    cursor = last
+    ids += matches
+    cursor = nextCursor
     // The page is not full and older batches remain to be scanned.
-    if ids.count <= limit, last != nil { return exchange.loop.execute { self.scan() } }
+    if ids.count <= limit, nextCursor != nil { return exchange.loop.execute { self.scan() } }
     hasMore = ids.count > limit
     renderNext()
   }

@@ -86,7 +86,7 @@ final class BatchRenderer {
         $0.member("damage", corruption)
       }
       // Pools are named collections of input items. A batch can take its inputs from pools and send its results to one.
-      if let joining = batch.manifest.poolJoin { $0.member("take", joining.sources.map(\.name)) }
+      if let poolJoin = batch.manifest.poolJoin { $0.member("take", poolJoin.sources.map(\.name)) }
       $0.member("results_to", ifPresent: batch.manifest.resultsTo?.name)
       if let missing = batch.feeder?.emptyPoolNames, !missing.isEmpty { $0.member("missing_items", missing) }
       writeWaiting(progress, batch, into: &$0)
@@ -145,12 +145,13 @@ final class BatchRenderer {
     writer.object("waiting") { object in
       for (name, count) in progress.waiting.byName.sorted(by: { $0.key < $1.key }) { object.member(name, count) }
     }
-    if progress.waiting.byName["limit"] != nil, let last = dispatcher.scheduler.lastThrottledTask(of: batch.id) {
-      writer.member("last_in_line", last)
+    if progress.waiting.byName["limit"] != nil, let lastThrottled = dispatcher.scheduler.lastThrottledTask(of: batch.id)
+    {
+      writer.member("last_in_line", lastThrottled)
     }
     if let holdReason = fencing.waitDetail ?? dispatcher.backpressureReason {
       writer.member("detail", holdReason)
-    } else if let refusal = batch.refusal {
+    } else if let refusal = batch.lastShardError {
       writer.member("detail", refusal)
     } else if let remedy = progress.missingFeature {
       writer.member("detail", remedy)

@@ -33,10 +33,10 @@ final class BatchSubmission<Draft: LineDraft>: SubmissionReceiver {
   var rejection: Problem? { registry.rejection(journal) }
 
   /// Pauses the upload while tasks arrive faster than the journal can write them.
-  func applyBackpressure(to reading: SubmissionReader<BatchSubmission>) {
+  func applyBackpressure(to reader: SubmissionReader<BatchSubmission>) {
     guard batch.journal.pendingBytes > JournalLimits.submissionBytes else { return }
-    reading.pause()
-    batch.journal.makeTasksDurable { reading.resume() }
+    reader.pause()
+    batch.journal.makeTasksDurable { reader.resume() }
   }
 
   var purpose: SubmissionDocument.Purpose { .batch(isOpen: batch.isOpen) }
@@ -53,7 +53,7 @@ final class BatchSubmission<Draft: LineDraft>: SubmissionReceiver {
     batch.tasks.defaults = try document.defaults(over: batch.tasks.defaults)
     if let template = document.template, let take = document.take {
       try Self.check(template, take, batch.tasks.defaults)
-      batch.joining = (template, take)
+      batch.poolJoin = (template, take)
     }
   }
 

@@ -56,7 +56,7 @@ final class CancellationEndpoint {
   /// Waits for the outcome by polling, because a batch does not notify its observers when a task starts.
   private func awaitOutcome(
     of index: Int, in batch: BatchRecord, _ exchange: HTTPExchange, until deadline: Instant,
-    pause: Duration = .milliseconds(1)
+    pollInterval: Duration = .milliseconds(1)
   ) {
     guard let progress = dispatcher.task(index, of: batch), !progress.state.hasEnded else {
       // The task has ended. Respond once its result is durable.
@@ -74,8 +74,9 @@ final class CancellationEndpoint {
     guard exchange.loop.now < deadline else { return respond(202, index, batch, exchange) }
     // A task that was requeued has lost its pending cancellation, so cancel it again.
     if !progress.isBeingCancelled { try? cancel([index], listed: nil, of: batch, exchange) }
-    exchange.loop.schedule(after: pause) { [self] in
-      awaitOutcome(of: index, in: batch, exchange, until: deadline, pause: min(pause * 5 / 4, Self.maxPollInterval))
+    exchange.loop.schedule(after: pollInterval) { [self] in
+      awaitOutcome(
+        of: index, in: batch, exchange, until: deadline, pollInterval: min(pollInterval * 5 / 4, Self.maxPollInterval))
     }
   }
 

@@ -57,16 +57,16 @@ struct ChangeDocument: Equatable {
   }
 
   private static func checkFields(of value: JSONValue, isForQueue: Bool) throws(Problem) {
-    func firstField(of object: JSONValue?, outside known: [String]) -> String? {
-      object?.members?.map(\.key.string).first { !known.contains($0) }
+    func firstField(of object: JSONValue?, outside allowed: [String]) -> String? {
+      object?.members?.map(\.key.string).first { !allowed.contains($0) }
     }
     let common = ["paused", "priority", "limits", "stop_after", "secrets", "resend"]
-    let known = isForQueue ? common + QueueSettings.fields : common
-    if let other = firstField(of: value, outside: known) {
+    let allowed = isForQueue ? common + QueueSettings.fields : common
+    if let other = firstField(of: value, outside: allowed) {
       let reason =
         QueueSettings.fields.contains(other) ? "applies only to PATCH /queues/{name}" : "is not a known field"
       throw .badRequest(
-        "\(other) \(reason); these can be changed: \(known.joined(separator: ", ")).",
+        "\(other) \(reason); these can be changed: \(allowed.joined(separator: ", ")).",
         pointer: JSONPointer(tokens: [other]).description)
     }
     if let other = firstField(of: value["defaults"], outside: QueueSettings.changeableDefaults) {

@@ -26,7 +26,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     let taskTypes: (HTTPExchange) -> Void
     var nodeDrain: (HTTPExchange, _ name: String) -> Void = { exchange, _ in exchange.respond(.starting) }
     /// Returns the cluster's current members.
-    var report: () -> NodesReport = { NodesReport(members: [], loads: [:]) }
+    var nodesReport: () -> NodesReport = { NodesReport(members: [], loads: [:]) }
     /// Returns the reason that the coordinator is not ready for batches, or nil if it is ready.
     var readinessProblem: () -> Problem? = { nil }
     /// Whether the journal is in PostgreSQL.
@@ -41,7 +41,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
   private let renderer: BatchRenderer
   private let log: Log
   /// The body of `GET /openapi.json`. It is built on first use to keep startup fast.
-  private lazy var description = CoordinatorDescription.json()
+  private lazy var openAPIDocument = CoordinatorDescription.json()
   /// Nil until the coordinator has joined the cluster.
   private var environment: Environment?
   private(set) var isDraining = false
@@ -212,7 +212,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     case (.taskTypes, _): environment.taskTypes(exchange)
     case (.status, _): exchange.respond(json: environment.status())
     case (.metrics, _): exchange.respondMetrics(environment.metrics)
-    case (.openAPI, _): exchange.respond(json: description)
+    case (.openAPI, _): exchange.respond(json: openAPIDocument)
     case (.login, _): LoginPage.handle(exchange)
     case (.alive, _): exchange.respond(json: Self.alive)
     case (.ready, _): try reportReadiness(exchange, environment)

@@ -21,11 +21,11 @@ struct ErrorsDocument {
     let failing = batch.failingAttempts(progress, at: now)?.groups ?? []
     // Nodes that fail tasks which succeed elsewhere, with their error codes. Ejected nodes cannot reach hosts that
     // other nodes can.
-    let suspended = dispatcher.scheduler.impairedNodes.map { ($0.name, $0.codes.map(\.rawValue)) }
+    let suspendedNodes = dispatcher.scheduler.impairedNodes.map { ($0.name, $0.codes.map(\.rawValue)) }
     let blame = NodeBlame(
       errors, ok: progress.counts.ok, resultsByNode: batch.statistics.nodeCounts,
       ejected: dispatcher.scheduler.ejectedNodes.map(\.name),
-      suspended: Dictionary(uniqueKeysWithValues: suspended))
+      suspended: Dictionary(uniqueKeysWithValues: suspendedNodes))
     let listed =
       errors.groups.sorted { $0.count > $1.count }
       + failing.sorted { $0.count > $1.count }.prefix(Self.maxFailingGroups)

@@ -5,7 +5,7 @@ import Loop
 import Net
 
 /// Serves `/batches/{id}/events`: a batch's progress as server-sent events (WHATWG HTML, section 9.2). It sends at most
-/// four events a second, and a final event of type `end`.
+/// four events a second, and a final event of type `stop`.
 ///
 /// Guarded by: the loop's thread. The HTTP exchange and the batch's list of observers (`follow`) keep this object
 /// alive.
@@ -15,7 +15,7 @@ final class EventStream: BatchFollower, @unchecked Sendable {
   private static let heartbeat: Duration = .seconds(15)
 
   /// The ID of the final event. The ID of any other event is the number of results so far.
-  private static let lastID = "end"
+  private static let finalEventID = "end"
 
   private let exchange: HTTPExchange
   private let batch: BatchRecord
@@ -35,13 +35,13 @@ final class EventStream: BatchFollower, @unchecked Sendable {
 
   private func start() {
     // A browser reconnects whenever an event stream ends. Only status 204 stops it.
-    if batch.outcome != nil, exchange.request.headers["Last-Event-ID"] == Self.lastID {
+    if batch.outcome != nil, exchange.request.headers["Last-Event-ID"] == Self.finalEventID {
       return exchange.respond(status: 204)
     }
     let headers: HTTPHeaders = ["Content-Type": "text/event-stream", "Cache-Control": "no-store"]
     guard !exchange.request.methodIs("HEAD") else { return exchange.respond(status: 200, headers: headers) }
     exchange.startStream(status: 200, headers: headers)
-    exchange.onAbort { [self] in end() }
+    exchange.onAbort { [self] in stop() }
     batch.follow(self)
     sendEvent()
   }
@@ -50,7 +50,7 @@ final class EventStream: BatchFollower, @unchecked Sendable {
     if batch.outcome != nil {
       sendEvent()
     } else {
-      wait(for: max(.zero, sentAt + Self.interval - exchange.loop.now), isHeartbeat: false)
+      scheduleEvent(for: max(.zero, sentAt + Self.interval - exchange.loop.now), isHeartbeat: false)
     }
   }
 
@@ -58,7 +58,7 @@ final class EventStream: BatchFollower, @unchecked Sendable {
     let isLast = batch.outcome != nil
     // A slow client skips intermediate events.
     if isLast || !exchange.isCongested {
-      let id = isLast ? Self.lastID : "\(batch.resultCount)"
+      let id = isLast ? Self.finalEventID : "\(batch.resultCount)"
       var bytes = Array("event: \(isLast ? "end" : "progress")\ndata: ".utf8)
       bytes += renderer.bytes(of: batch)
       bytes += "\nid: \(id)\n\n".utf8
@@ -66,16 +66,16 @@ final class EventStream: BatchFollower, @unchecked Sendable {
     }
     sentAt = exchange.loop.now
     if isLast {
-      end()
+      stop()
       exchange.finish()
     } else {
       timer?.cancel()
       timer = nil
-      wait(for: Self.heartbeat, isHeartbeat: true)
+      scheduleEvent(for: Self.heartbeat, isHeartbeat: true)
     }
   }
 
-  private func wait(for delay: Duration, isHeartbeat: Bool) {
+  private func scheduleEvent(for delay: Duration, isHeartbeat: Bool) {
     // An update is already scheduled and will include this change.
     if let timer, timer.isPending, !isHeartbeat, isUpdateScheduled { return }
     timer?.cancel()
@@ -89,7 +89,7 @@ final class EventStream: BatchFollower, @unchecked Sendable {
   /// Whether the pending timer is for a progress update rather than a heartbeat.
   private var isUpdateScheduled = false
 
-  private func end() {
+  private func stop() {
     batch.unfollow(self)
     timer?.cancel()
   }

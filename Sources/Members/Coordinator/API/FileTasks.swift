@@ -24,7 +24,7 @@ final class FileTasks: @unchecked Sendable {
   private let name: String
   /// The input that has not been converted yet.
   private var text: ArraySlice<UInt8>
-  /// Converts the input to tasks. Created by `open()` on the first call of `next()`.
+  /// Converts the input to tasks. Created by `makeTaskMaker()` on the first call of `next()`.
   private var maker: TaskMaker?
   /// Whether `maker` has received the end of the input.
   private var hasEnded = false
@@ -61,7 +61,7 @@ final class FileTasks: @unchecked Sendable {
       defer { text = text.dropFirst(Self.pieceBytes) }
       return text.isEmpty ? .end : .lines(Array(text.prefix(Self.pieceBytes)))
     }
-    if maker == nil { maker = try open() }
+    if maker == nil { maker = try makeTaskMaker() }
     // Any format other than JSON yields NDJSON directly. JSON text is collected first, to find out what it contains.
     guard maker?.isText == true else { return try nextPiece().map(Piece.lines) ?? .end }
     var json: [UInt8] = []
@@ -90,7 +90,7 @@ final class FileTasks: @unchecked Sendable {
   }
 
   /// Detects the file's format. For an archive or a sitemap, first replaces `text` with the extracted content.
-  private func open() throws(TableError) -> TaskMaker {
+  private func makeTaskMaker() throws(TableError) -> TaskMaker {
     var name = name
     var origin = TextOrigin.file
     if ZipArchive.begins(Array(text.prefix(4))) {

@@ -28,18 +28,20 @@ struct LineParser<Value: Sendable>: Sendable {
   mutating func feed(_ bytes: [UInt8], _ read: Reader) -> Bool {
     digest?.update(bytes[...])
     do throws(LineSplitter.TooLong) { try lines.feed(bytes) { parsedLines.append(($1, read($0))) } } catch {
-      return fail()
+      return recordLineTooLong()
     }
     return true
   }
 
   /// Parses the last line, which may lack a line break. Returns false if that line is too long.
   mutating func finish(_ read: Reader) -> Bool {
-    do throws(LineSplitter.TooLong) { try lines.finish { parsedLines.append(($1, read($0))) } } catch { return fail() }
+    do throws(LineSplitter.TooLong) { try lines.finish { parsedLines.append(($1, read($0))) } } catch {
+      return recordLineTooLong()
+    }
     return true
   }
 
-  private mutating func fail() -> Bool {
+  private mutating func recordLineTooLong() -> Bool {
     parsedLines.append((lines.number, .failure(.lineTooLong)))
     return false
   }

@@ -35,8 +35,8 @@ enum PoolDocument {
       }
       $0.member("created_at", pool.createdAt.rfc3339)
       $0.member("batches", pools.batches(of: pool).map(\.text))
-      let feeding = pools.batches(feeding: pool)
-      if !feeding.isEmpty { $0.member("results_of", feeding.map(\.text)) }
+      let producerBatches = pools.batches(feeding: pool)
+      if !producerBatches.isEmpty { $0.member("results_of", producerBatches.map(\.text)) }
     }
   }
 }

@@ -93,7 +93,7 @@ final class PoolEndpoints {
     if let key = options.scopedKey(of: exchange) {
       switch pools.use(ofKey: key, name) {
       case .inProgress?: throw .keyInUse
-      case .accepted(let earlier, _)?: return compare(exchange, options, with: earlier.digest, name)
+      case .accepted(let earlier, _)?: return handleReusedKey(exchange, options, with: earlier.digest, name)
       // The key looks unused, but reject it if a database failover lost its request, whose items may have been used.
       case nil: try registry.lostKeys.check(key.within(pool: name))
       }
@@ -112,7 +112,7 @@ final class PoolEndpoints {
 
   /// Handles a reused idempotency key. An identical request gets the pool's status, and a different request is
   /// rejected.
-  private func compare(
+  private func handleReusedKey(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, with digest: BatchManifest.Digest, _ name: String
   ) {
     options.compareBody(of: exchange, with: digest) { [pools] isSame in
@@ -164,7 +164,7 @@ private final class ItemAddition: SubmissionReceiver {
     return endpoint.memoryBudget.isFull ? .requestMemoryExhausted : nil
   }
 
-  func applyBackpressure(to reading: SubmissionReader<ItemAddition>) {}
+  func applyBackpressure(to reader: SubmissionReader<ItemAddition>) {}
 
   let tooLargeHint = "send the items in several requests."
 
@@ -227,12 +227,13 @@ extension Problem {
   }
 
   fileprivate static func overQuota(pool name: String, isReusable: Bool) -> Problem {
-    let end =
+    let cleanupAdvice =
       isReusable
       ? "delete this pool once its items are no longer needed (`ignareo pool \(name) drop`)"
       : "close this pool (`ignareo pool \(name) close`), which lets retention delete it and its batches once its "
         + "items are used"
-    return AdditionQuota.refusal(instance: "/pools/\(name)", fix: "continue with a new pool and batch and \(end)")
+    return AdditionQuota.refusal(
+      instance: "/pools/\(name)", fix: "continue with a new pool and batch and \(cleanupAdvice)")
   }
 
   fileprivate static let itemsTooLarge = Problem(

@@ -39,8 +39,8 @@ final class ReportEndpoints {
   /// Responds with the batch's status, errors and activity as a self-contained HTML page.
   func report(_ batch: BatchRecord, _ exchange: HTTPExchange) {
     results.gatherErrors(of: batch, for: exchange, redacts: true) { [self] errors in
-      let kinds = (batch.errors?.groups ?? []).sorted { $0.count > $1.count }.prefix(Self.maxExamples)
-      gatherTasks(kinds.compactMap(\.examples.first), of: batch) { [self] examples in
+      let topGroups = (batch.errors?.groups ?? []).sorted { $0.count > $1.count }.prefix(Self.maxExamples)
+      gatherTasks(topGroups.compactMap(\.examples.first), of: batch) { [self] examples in
         gatherActivity(of: batch) { [renderer] activity in
           var writer = JSONWriter()
           writer.object {
@@ -66,13 +66,13 @@ final class ReportEndpoints {
 
   /// Renders the tasks one at a time, and omits any that cannot be read.
   private func gatherTasks(
-    _ indexes: [Int], of batch: BatchRecord, found: [(Int, [UInt8])] = [],
+    _ indexes: [Int], of batch: BatchRecord, rendered: [(Int, [UInt8])] = [],
     _ then: @escaping ([(Int, [UInt8])]) -> Void
   ) {
-    guard let index = indexes.first else { return then(found) }
+    guard let index = indexes.first else { return then(rendered) }
     taskRenderer.read(index, of: batch, redactsValue: true) { [self] document in
-      let found = found + (document.map { [(index, $0)] } ?? [])
-      gatherTasks(Array(indexes.dropFirst()), of: batch, found: found, then)
+      let rendered = rendered + (document.map { [(index, $0)] } ?? [])
+      gatherTasks(Array(indexes.dropFirst()), of: batch, rendered: rendered, then)
     }
   }
 }

@@ -79,7 +79,7 @@ final class ResultEndpoints {
     }
     // The batch keeps a running summary by status. Scan the results unless that summary is the one requested, is
     // complete, and needs no redaction.
-    guard by ?? "status" == "status", batch.summary.results == batch.resultCount, batch.corruption == nil,
+    guard by ?? "status" == "status", batch.summary.resultCount == batch.resultCount, batch.corruption == nil,
       !exchange.needsRedaction
     else {
       return ResultScan(batch, exchange, visit: { summary.addResult($0) }, then: respond).readNext()
@@ -157,7 +157,7 @@ private final class ResultScan: @unchecked Sendable {
     guard exchange.isOpen else { return }
     guard seq < batch.resultCount else { return completion() }
     let last = batch.resultCount
-    batch.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.readBytes) { [self] read in
+    batch.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.resultReadBytes) { [self] read in
       guard case .success(let lines) = read else { return exchange.respond(.unreadable) }
       // An empty read means that the remaining results are unreadable. The response then covers only those read so far.
       seq = lines.last?.seq ?? last

@@ -41,8 +41,9 @@ final class ResultRedaction: @unchecked Sendable {
   func run() {
     guard !pending.isEmpty else { return done(redacted) }
     // The average size of a task: the length of the batch's task log divided by its number of tasks.
-    let taskBytes = max(1, batch.journal.engine.end(of: batch.journal.tasks) / max(1, batch.total))
-    let slice = pending.prefix(max(1, min(Self.documentsPerTurn, CoordinatorLimits.pooledBytes / taskBytes)))
+    let averageTaskBytes = max(1, batch.journal.engine.end(of: batch.journal.tasks) / max(1, batch.total))
+    let slice = pending.prefix(
+      max(1, min(Self.documentsPerTurn, CoordinatorLimits.inputBytesPerStep / averageTaskBytes)))
     pending = pending.dropFirst(slice.count)
     batch.journal.readTasks(Set(slice.map(\.task)).sorted()) { [self] read in
       guard case .success(let tasks) = read else { return done(nil) }

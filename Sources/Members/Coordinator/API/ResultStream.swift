@@ -87,11 +87,11 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     // A `HEAD` request gets its response immediately, without waiting for the batch to end.
     guard !exchange.request.methodIs("HEAD") else { return exchange.respond(status: 200, headers: headers) }
     exchange.startStream(status: 200, headers: headers)
-    keeper.readers += 1
+    keeper.openStreamCount += 1
     batch.reads.streams += 1
-    // Retention needs the time of the last read. `worked` is a clock that advances only while a coordinator runs.
-    batch.reads.latest = registry.worked.now
-    exchange.onAbort { [self] in end() }
+    // Retention needs the time of the last read. `uptime` is a clock that advances only while a coordinator runs.
+    batch.reads.latest = registry.uptime.now
+    exchange.onAbort { [self] in stop() }
     exchange.write(selection.header)
     if follows { batch.follow(self) }
     if sendsHeartbeats { scheduleHeartbeat() }
@@ -115,7 +115,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     isPumping = true
     defer { isPumping = false }
     for _ in 0..<16 {
-      guard exchange.isOpen else { return end() }
+      guard exchange.isOpen else { return stop() }
       guard !exchange.isCongested else { return waitForDrain() }
       guard step(), !isReading else { return }
     }
@@ -146,15 +146,15 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
       }
     // Let the cache evict the results that were read. A stream in index order reads only from the journal, so it needs
     // none of them.
-    let read = if case .seq(let seq) = position { seq } else { Int.max }
-    keeper.didRead(batch, through: read)
+    let readThrough = if case .seq(let seq) = position { seq } else { Int.max }
+    keeper.didRead(batch, through: readThrough)
     guard !hasNext else { return true }
     if shouldFinish || !follows {
       finish()
     } else if fencing.isFenced || dispatcher.isDraining && dispatcher.lacksNodes(batch) {
       // The batch has not ended and cannot continue on this coordinator. Aborting the response signals that to the
       // client.
-      end()
+      stop()
       exchange.abort()
     }
     return false
@@ -164,14 +164,14 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     let last = batch.resultCount
     guard seq < last else { return false }
     isReading = true
-    if let lines = keeper.recent.lines(of: batch.id, after: seq, upTo: CoordinatorLimits.readBytes) {
+    if let lines = keeper.recent.lines(of: batch.id, after: seq, upTo: CoordinatorLimits.resultReadBytes) {
       position = .seq(seq + lines.count)
       filterAndSend(lines)
       return true
     }
     let largeReadBytes = min(
-      CoordinatorLimits.longRead.results * batch.journal.bytesPerResult, CoordinatorLimits.longRead.bytes)
-    batch.journal.readResults(after: seq, through: last, upTo: max(CoordinatorLimits.readBytes, largeReadBytes)) {
+      CoordinatorLimits.largeResultRead.results * batch.journal.bytesPerResult, CoordinatorLimits.largeResultRead.bytes)
+    batch.journal.readResults(after: seq, through: last, upTo: max(CoordinatorLimits.resultReadBytes, largeReadBytes)) {
       [self] read in
       guard case .success(let lines) = read else { return retryRead() }
       // An empty read means that the remaining results are unreadable, so skip them.
@@ -185,16 +185,18 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   /// In all other cases it skips such tasks.
   private func readNext(from first: Int) -> Bool {
     guard first < batch.total else { return false }
-    let last = batch.resultCount
-    var range = first..<min(batch.total, first + batch.journal.resultsPerRead(of: CoordinatorLimits.readBytes))
-    if follows, batch.outcome == nil { range = first..<batch.journal.firstWithoutResult(in: range, through: last) }
+    let lastDurableSeq = batch.resultCount
+    var range = first..<min(batch.total, first + batch.journal.resultsPerRead(of: CoordinatorLimits.resultReadBytes))
+    if follows, batch.outcome == nil {
+      range = first..<batch.journal.firstWithoutResult(in: range, through: lastDurableSeq)
+    }
     guard !range.isEmpty else { return false }
     isReading = true
-    batch.journal.readResults(of: range, upTo: CoordinatorLimits.readBytes) { [self] read in
+    batch.journal.readResults(of: range, upTo: CoordinatorLimits.resultReadBytes) { [self] read in
       guard case .success(let (lines, next)) = read else { return retryRead() }
       position = .index(next)
       // Clients must not see results that are not durable yet.
-      filterAndSend(lines.filter { $0.seq <= last })
+      filterAndSend(lines.filter { $0.seq <= lastDurableSeq })
     }
     return true
   }
@@ -204,7 +206,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private func retryRead() {
     failedReads += 1
     guard failedReads < CoordinatorLimits.maxReadAttempts else {
-      end()
+      stop()
       return exchange.abort()
     }
     exchange.loop.schedule(after: CoordinatorLimits.readRetryDelay) { [self] in
@@ -215,12 +217,12 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
 
   private func filterAndSend(_ lines: [ResultLine]) {
     failedReads = 0
-    batch.reads.latest = registry.worked.now
+    batch.reads.latest = registry.uptime.now
     let chosen = selection.statuses.map { statuses in lines.filter { statuses.contains($0.status) } } ?? lines
     guard exchange.needsRedaction else { return send(chosen) }
     ResultRedaction(lines: chosen, of: batch, on: exchange.loop) { [self] redacted in
       if let redacted { return send(redacted) }
-      end()
+      stop()
       exchange.abort()
     }.run()
   }
@@ -250,16 +252,16 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
       writer.endLine()
       exchange.write(writer.bytes)
     }
-    end()
+    stop()
     exchange.finish()
   }
 
-  private func end() {
+  private func stop() {
     guard !hasEnded else { return }
     hasEnded = true
     heartbeat?.cancel()
     heartbeat = nil
-    keeper.readers -= 1
+    keeper.openStreamCount -= 1
     batch.reads.streams -= 1
     batch.unfollow(self)
     keeper.unfollowed(batch)

@@ -15,12 +15,12 @@ struct ResultSummary {
     /// The count and an example for each HTTP status code.
     var statuses: [Int: (count: Int, example: JSONValue)] = [:]
 
-    /// Creates the entry for a single error. An example in `known`, the earlier errors of the same code, is reused to
+    /// Creates the entry for a single error. An example in `earlier`, the earlier errors of the same code, is reused to
     /// avoid a copy.
-    init(_ result: JSONValue, _ error: JSONValue, known: Errors?) {
+    init(_ result: JSONValue, _ error: JSONValue, earlier: Errors?) {
       let status = error["http"]?["status"]?.int
       count = 1
-      example = status.flatMap { known?.statuses[$0]?.example } ?? result.detached
+      example = status.flatMap { earlier?.statuses[$0]?.example } ?? result.detached
       if let status { statuses[status] = (1, example) }
       // HTTP 401 and 402 may clear up once credentials are renewed or a bill is paid.
       let maySucceedLater = error["retryable"]?.bool == true || status == 401 || status == 402
@@ -85,14 +85,14 @@ struct ResultSummary {
 
   /// The path, within a result, of the field to count by. The default is `status`.
   private let path: [String]
-  private(set) var results = 0
+  private(set) var resultCount = 0
   /// The number of results for each value of the field, keyed by the value's text.
   private var groups: [String: Int] = [:]
   /// The number of results whose value got no group, because the limit on groups was reached.
   private var others = 0
   private var errors: [String: Errors] = [:]
   /// When the first and the last task started, in milliseconds after the batch's acceptance.
-  private var starts: ClosedRange<Double>?
+  private var startRange: ClosedRange<Double>?
   /// For tasks with a scheduled start time: how many started late, and the worst delay in milliseconds.
   private var late: (count: Int, worst: Double)?
   private(set) var warnings = WarningCounts()
@@ -103,8 +103,8 @@ struct ResultSummary {
   /// and supplies their timing and warnings.
   init(_ lines: [ResultLine], of ends: [TaskEnd]) {
     self.init(by: [])
-    results = lines.count { $0.status == .ok }
-    if results > 0 { groups["ok"] = results }
+    resultCount = lines.count { $0.status == .ok }
+    if resultCount > 0 { groups["ok"] = resultCount }
     for line in lines where line.status != .ok { addResult(JSONValue(trusted: line.bytes.dropLast())) }
     for end in ends where end.status == .ok {
       record(start: TaskResult.startOffset(of: end), late: end.lateMilliseconds.map(TaskResult.rounded))
@@ -114,22 +114,24 @@ struct ResultSummary {
 
   /// Merges a summary of later results. Both summaries must count by status.
   mutating func add(_ later: ResultSummary) {
-    results += later.results
+    resultCount += later.resultCount
     warnings.add(later.warnings)
     groups.merge(later.groups, uniquingKeysWith: +)
     errors.merge(later.errors) { $0.adding($1) }
-    for start in [later.starts?.lowerBound, later.starts?.upperBound] { record(start: start, late: nil) }
+    for start in [later.startRange?.lowerBound, later.startRange?.upperBound] { record(start: start, late: nil) }
     if let other = later.late { late = ((late?.count ?? 0) + other.count, max(late?.worst ?? 0, other.worst)) }
   }
 
   private mutating func record(start: Double?, late lateness: Double?) {
-    if let start { starts = min(start, starts?.lowerBound ?? start)...max(start, starts?.upperBound ?? start) }
+    if let start {
+      startRange = min(start, startRange?.lowerBound ?? start)...max(start, startRange?.upperBound ?? start)
+    }
     guard let lateness else { return }
     late = ((late?.count ?? 0) + (lateness > StartTime.toleranceMilliseconds ? 1 : 0), max(late?.worst ?? 0, lateness))
   }
 
   mutating func addResult(_ result: JSONValue) {
-    results += 1
+    resultCount += 1
     let members = Members(result, grouping: path[0])
     let text =
       (members.grouped.flatMap { Self.field(path.dropFirst(), of: $0) } ?? errorResponseField(result)).map(Self.text)
@@ -146,7 +148,7 @@ struct ResultSummary {
     if let added = members.warnings { warnings.add(TaskWarnings(json: added)) }
     guard let error = members.error else { return }
     let code = error["code"]?.string ?? "internal"
-    let added = Errors(result, error, known: errors[code])
+    let added = Errors(result, error, earlier: errors[code])
     errors[code] = errors[code]?.adding(added) ?? added
   }
 
@@ -157,7 +159,7 @@ struct ResultSummary {
   }
 
   func write(into writer: inout JSONWriter) {
-    writer.member("results", results)
+    writer.member("results", resultCount)
     writer.member("by", path.joined(separator: "."))
     writer.object("counts") { object in
       // Sort by count, descending, and then by name.
@@ -168,7 +170,9 @@ struct ResultSummary {
       for (code, error) in errors.sorted(by: { $0.key < $1.key }) { object.object(code) { error.write(into: &$0) } }
     }
     warnings.write(into: &writer)
-    if let starts { writer.member("start_span_ms", TaskResult.rounded(starts.upperBound - starts.lowerBound)) }
+    if let startRange {
+      writer.member("start_span_ms", TaskResult.rounded(startRange.upperBound - startRange.lowerBound))
+    }
     guard let late else { return }
     writer.object("late") {
       $0.member("count", late.count)

@@ -108,16 +108,17 @@ struct SubmissionDocument: Sendable {
   /// non-objects to fill the error report, or after more items than one request may add. This bounds the memory for an
   /// array of millions of tiny values.
   private func elements(of list: JSONValue) -> [JSONValue] {
-    var found: [JSONValue] = []
+    var elements: [JSONValue] = []
     var invalidCount: Int = 0
     list.forEachElement { element in
       guard invalidCount < CoordinatorLimits.maxReportedErrors,
-        !isForItems || found.count <= CoordinatorLimits.maxAdditionBytes / CoordinatorLimits.bufferedTaskOverheadBytes
+        !isForItems
+          || elements.count <= CoordinatorLimits.maxAdditionBytes / CoordinatorLimits.bufferedTaskOverheadBytes
       else { return }
-      found.append(element)
+      elements.append(element)
       if !isForItems, element.kind != .object { invalidCount += 1 }
     }
-    return found
+    return elements
   }
 
   private mutating func parseMember(_ key: JSONKey, _ value: JSONValue) throws(Problem) {
@@ -146,7 +147,7 @@ struct SubmissionDocument: Sendable {
     case "template":
       try Self.checkSize(of: value, "a template", at: key)
       template = value
-    case "take": take = try Self.names(value)
+    case "take": take = try Self.poolNames(value)
     case "name":
       guard let text = value.string else { throw .badRequest("name must be a string.", pointer: "/name") }
       name = try SubmissionOptions.checked(name: text)
@@ -190,7 +191,7 @@ struct SubmissionDocument: Sendable {
       errors: [Problem.ErrorDetail(pointer: "/\(key.string)", detail: detail)])
   }
 
-  private static func names(_ value: JSONValue) throws(Problem) -> [String] {
+  private static func poolNames(_ value: JSONValue) throws(Problem) -> [String] {
     guard let elements = value.elements, 1...PoolLimits.maxSources ~= elements.count else {
       throw .badRequest("take must be an array of 1 to \(PoolLimits.maxSources) pool names.", pointer: "/take")
     }

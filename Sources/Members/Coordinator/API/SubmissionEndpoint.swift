@@ -109,8 +109,8 @@ final class SubmissionEndpoint {
       draft.tasks.defaults = options.defaults
       draft.secrets = options.secrets
       draft.change.stopAfter = options.stopAfter
-      func read(by lines: some LineDraft) {
-        let submission = BatchSubmission(exchange, options, draft, readBy: lines, self, journal, registry: registry)
+      func read(by lineDraft: some LineDraft) {
+        let submission = BatchSubmission(exchange, options, draft, readBy: lineDraft, self, journal, registry: registry)
         SubmissionReader(exchange, options, for: submission).start()
       }
       if hasLinks { read(by: LinkedTaskDraft(draft)) } else { read(by: draft.tasks) }
@@ -124,12 +124,12 @@ final class SubmissionEndpoint {
   func claimRetriedTasks(of draft: BatchDraft, _ exchange: HTTPExchange, owner: String?, isExclusive: Bool = true)
     -> Problem?
   {
-    if isExclusive, let rival = registry.retries.overlappingRetry(of: draft.id, draft.retryLinks, for: owner) {
+    if isExclusive, let otherRetry = registry.retries.overlappingRetry(of: draft.id, draft.retryLinks, for: owner) {
       return Problem(
         status: 409, code: "already_retried", title: "Another batch has retried some of these tasks",
-        detail: "The batch \(rival.text) has taken them over, so nothing was sent. Try again for the others.")
+        detail: "The batch \(otherRetry.text) has taken them over, so nothing was sent. Try again for the others.")
     }
-    registry.retries.note(
+    registry.retries.register(
       draft.id, RetryRecord(selection: draft.retry, links: draft.retryLinks, owner: exchange.caller?.name))
     return nil
   }
@@ -192,7 +192,7 @@ final class SubmissionEndpoint {
       pools.obstacle(toFeeding: name, takingFrom: []) == nil ? name : nil
     }
     // Register the retry before reading its tasks, so that two concurrent requests do not both rerun them.
-    registry.retries.note(draft.id, RetryRecord(selection: retry, links: [], owner: exchange.caller?.name))
+    registry.retries.register(draft.id, RetryRecord(selection: retry, links: [], owner: exchange.caller?.name))
     let rejection = { [self] in registry.rejection(journal) }
     RetriedTasks(of: batch, choice, list, for: draft, exchange, checkCapacity: rejection) { [self] problem in
       let problem =
@@ -204,7 +204,7 @@ final class SubmissionEndpoint {
         log.audit(.retryBatch, batch.id.text, detail: "batch=\(draft.id.text)", by: exchange)
         accept(exchange, options, draft, options.digest)
       }
-    }.read()
+    }.readNext()
   }
 
   /// Creates a draft and passes it to `read`, unless the request's idempotency key was used before.
@@ -215,7 +215,7 @@ final class SubmissionEndpoint {
     if let key = options.scopedKey(of: exchange) {
       switch registry.use(ofKey: key) {
       case .inProgress?: throw .keyInUse
-      case .accepted(let digest, let id)?: return compare(exchange, options, with: digest, of: id)
+      case .accepted(let digest, let id)?: return handleReusedKey(exchange, options, with: digest, of: id)
       case .deleted?: throw .batchGone(key.text)
       // The key looks unused, but reject it if a database failover lost its batch, whose tasks may have run.
       case nil: try registry.lostKeys.check(key)
@@ -265,7 +265,7 @@ final class SubmissionEndpoint {
     manifest.retryLinks = draft.retryLinks
     manifest.trace = exchange.request.headers[TraceParent.field].flatMap { TraceParent($0) } ?? draft.trace
     // A batch that gets more tasks later, from a client or from pools, must store its defaults for those tasks.
-    if draft.isOpen || draft.joining != nil {
+    if draft.isOpen || draft.poolJoin != nil {
       manifest.isOpen = true
       manifest.defaults = draft.tasks.defaults.map { Array($0.source.bytes) }
     }
@@ -274,14 +274,14 @@ final class SubmissionEndpoint {
     var resultPool: PoolRecord?
     do throws(Problem) {
       if let name = draft.resultsTo,
-        let problem = pools.obstacle(toFeeding: name, takingFrom: draft.joining?.take ?? [])
+        let problem = pools.obstacle(toFeeding: name, takingFrom: draft.poolJoin?.take ?? [])
       {
         throw problem
       }
-      if let joining = draft.joining {
-        claimed = try pools.claim(joining.take)
+      if let poolJoin = draft.poolJoin {
+        claimed = try pools.claim(poolJoin.take)
         manifest.poolJoin = BatchManifest.PoolJoin(
-          template: Array(joining.template.bytes), sources: claimed.map { .init(name: $0.name, pool: $0.id) })
+          template: Array(poolJoin.template.bytes), sources: claimed.map { .init(name: $0.name, pool: $0.id) })
       }
       if let name = draft.resultsTo {
         let pool = try pools.claim(resultsTo: name)
@@ -334,7 +334,7 @@ final class SubmissionEndpoint {
 
   /// Handles a reused idempotency key. An identical submission gets its existing batch, and a different one is
   /// rejected.
-  private func compare(
+  private func handleReusedKey(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, with digest: BatchManifest.Digest, of id: UUIDv7
   ) {
     options.compareBody(of: exchange, with: digest) { [self] isSame in
@@ -358,7 +358,7 @@ extension BatchRegistry {
 
   func admitBatch(of caller: Caller?) throws(Problem) {
     guard freeSpace() else { throw .full }
-    if let caller, caller.role < .operate, running(of: caller.name) >= CoordinatorLimits.maxBatchesPerToken {
+    if let caller, caller.role < .operate, runningCount(of: caller.name) >= CoordinatorLimits.maxBatchesPerToken {
       throw .tooManyBatches(caller)
     }
   }

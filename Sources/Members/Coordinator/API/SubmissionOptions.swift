@@ -24,7 +24,7 @@ struct SubmissionOptions {
     "application/octet-stream": "input", "text/csv": "input.csv", "text/tab-separated-values": "input.tsv",
   ]
 
-  let form: BodyFormat
+  let format: BodyFormat
   let coding: ContentCoding
   /// Whether the response streams the batch's results (`?follow=`).
   let follows: Bool
@@ -53,8 +53,8 @@ struct SubmissionOptions {
     let headers = exchange.request.headers
     let coding = try Self.coding(headers)
     let fileName = Self.fileNames[headers.contentType?.essence ?? ""]
-    let form: BodyFormat = if let fileName { .file(name: fileName) } else { try Self.form(headers) }
-    try self.init(headers, RequestQuery(exchange), form, coding)
+    let format: BodyFormat = if let fileName { .file(name: fileName) } else { try Self.form(headers) }
+    try self.init(headers, RequestQuery(exchange), format, coding)
   }
 
   /// The options of a request that adds tasks to an open batch or a queue.
@@ -74,9 +74,10 @@ struct SubmissionOptions {
 
   /// - Parameter ignoring: the query parameters that the caller handles itself, which are not task defaults.
   private init(
-    _ headers: HTTPHeaders, _ query: RequestQuery, _ form: BodyFormat, _ coding: ContentCoding, ignoring: [String] = []
+    _ headers: HTTPHeaders, _ query: RequestQuery, _ format: BodyFormat, _ coding: ContentCoding,
+    ignoring: [String] = []
   ) throws(Problem) {
-    self.form = form
+    self.format = format
     self.coding = coding
     reuse = nil
     follows = try query.flag("follow")
@@ -90,8 +91,8 @@ struct SubmissionOptions {
     }
     secrets = try Self.secrets(headers)
     defaultName = try Self.defaultName(headers)
-    idempotencyKey = try Self.key(headers)
-    signature = Self.signature(form, query)
+    idempotencyKey = try Self.idempotencyKey(headers)
+    signature = Self.signature(format, query)
   }
 
   /// The options of a request that adds items to a pool: the body format, the idempotency key and `?reuse=`.
@@ -102,7 +103,7 @@ struct SubmissionOptions {
       throw .badRequest("?\(other.name)= is not a known parameter; adding items accepts only ?reuse=.")
     }
     coding = try Self.coding(headers)
-    form = try Self.form(headers, of: "an item")
+    format = try Self.form(headers, of: "an item")
     reuse = query["reuse"] == nil ? nil : try query.integer("reuse", in: PoolLimits.reuseRange, fallback: 1)
     follows = false
     name = nil
@@ -110,23 +111,23 @@ struct SubmissionOptions {
     resultsTo = nil
     isOpen = false
     defaults = nil
-    idempotencyKey = try Self.key(headers)
-    signature = Self.signature(form, query)
+    idempotencyKey = try Self.idempotencyKey(headers)
+    signature = Self.signature(format, query)
   }
 
   /// The options of a request that retries a batch's failed tasks.
   init(ofRetry exchange: HTTPExchange) throws(Problem) {
     let headers = exchange.request.headers
     let query = RequestQuery(exchange)
-    let known = ["status", "code", "host", "index", "new", "resendable", "listed", "inherit", "name"]
-    if let other = query.items.first(where: { !known.contains($0.name) }) {
+    let allowed = ["status", "code", "host", "index", "new", "resendable", "listed", "inherit", "name"]
+    if let other = query.items.first(where: { !allowed.contains($0.name) }) {
       throw .badRequest(
         "?\(other.name)= is not a known parameter; use ?status=, ?code=, ?host=, ?index=, ?new=, ?resendable=, "
           + "?listed=, ?inherit= and ?name=.")
     }
     // A retry has no body of tasks. The format only goes into `signature`.
     coding = try Self.coding(headers)
-    form = .lines
+    format = .lines
     reuse = nil
     follows = false
     callbackURL = nil
@@ -134,10 +135,10 @@ struct SubmissionOptions {
     isOpen = false
     defaults = nil
     name = try query["name"].map { name throws(Problem) in try Self.checked(name: name) }
-    idempotencyKey = try Self.key(headers)
+    idempotencyKey = try Self.idempotencyKey(headers)
     secrets = try Self.secrets(headers)
     defaultName = try Self.defaultName(headers)
-    signature = "\(exchange.request.path) " + Self.signature(form, query)
+    signature = "\(exchange.request.path) " + Self.signature(format, query)
   }
 
   private static func defaultName(_ headers: HTTPHeaders) throws(Problem) -> String? {
@@ -168,7 +169,7 @@ struct SubmissionOptions {
         + "or uncompressed without Content-Encoding.", acceptEncoding: "gzip")
   }
 
-  private static func key(_ headers: HTTPHeaders) throws(Problem) -> String? {
+  private static func idempotencyKey(_ headers: HTTPHeaders) throws(Problem) -> String? {
     try headers["Idempotency-Key"].map { key throws(Problem) in
       guard !key.isEmpty, key.utf8.count <= CoordinatorLimits.maxIdempotencyKeyBytes else {
         throw .badRequest("Idempotency-Key must be 1 to \(CoordinatorLimits.maxIdempotencyKeyBytes) bytes.")
@@ -177,11 +178,11 @@ struct SubmissionOptions {
     }
   }
 
-  private static func signature(_ form: BodyFormat, _ query: RequestQuery) -> String {
+  private static func signature(_ format: BodyFormat, _ query: RequestQuery) -> String {
     let items = query.items.filter { $0.name != "follow" }.map { "\($0.name)=\($0.value)" }.sorted()
     // Spell out the common case, because interpolating an enum loads its reflection metadata, which takes a
     // millisecond.
-    return "\(form == .lines ? "lines" : "\(form)")?\(items.joined(separator: "&"))\n"
+    return "\(format == .lines ? "lines" : "\(format)")?\(items.joined(separator: "&"))\n"
   }
 
   static func checked(name: String) throws(Problem) -> String {

@@ -7,7 +7,7 @@ import Messages
 import Net
 
 /// The thread that parses large NDJSON chunks. Nil if it could not be started; the event loop then parses all lines.
-private let lineReader = try? BackgroundThread("task-lines")
+private let parserThread = try? BackgroundThread("task-lines")
 
 /// Receives the content of a request body from a `SubmissionReader`, and accepts or rejects the request. The content is
 /// either tasks or items for a pool (a named collection of inputs for tasks).
@@ -21,8 +21,8 @@ protocol SubmissionReceiver: AnyObject, SendableMetatype {
   var rejection: Problem? { get }
   /// Advice for the client, appended to the error message when the body is too large.
   var tooLargeHint: String { get }
-  /// Called after each chunk. An implementation that cannot keep up pauses `reading` here.
-  func applyBackpressure(to reading: SubmissionReader<Self>)
+  /// Called after each chunk. An implementation that cannot keep up pauses `reader` here.
+  func applyBackpressure(to reader: SubmissionReader<Self>)
   /// The kind of request, which determines the fields that a JSON body may have.
   var purpose: SubmissionDocument.Purpose { get }
   /// Applies the fields of a JSON body other than its tasks.
@@ -58,8 +58,8 @@ protocol LineDraft: AnyObject, SendableMetatype {
 extension LineDraft {
   var sharedBytesPerValue: Int { 0 }
 
-  func add(_ read: Result<Value, TaskSpecError>, line: Int) {
-    switch read {
+  func add(_ result: Result<Value, TaskSpecError>, line: Int) {
+    switch result {
     case .success(let value): add(value, line: line)
     case .failure(let error): add(error, line: line)
     }
@@ -74,7 +74,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   private let loop: EventLoop
   private let exchange: HTTPExchange
   private let body: DecodedBody
-  private let form: SubmissionOptions.BodyFormat
+  private let format: SubmissionOptions.BodyFormat
   private let receiver: Receiver
   /// The request's hash for idempotency checks. Nil if the request has no idempotency key.
   private var digest: BodyDigest?
@@ -84,7 +84,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   /// For a JSON document, the slice to validate once reading resumes.
   private var pendingSlice: Slice?
   /// Whether a chunk is being parsed or converted off the event loop.
-  private var isReading = false
+  private var isParsing = false
   /// NDJSON body events that wait while a chunk is being parsed or reading is paused.
   private var pendingEvents = FIFO<HTTPExchange.BodyEvent>()
   /// The NDJSON parser. For an NDJSON body, it also computes the digest.
@@ -93,7 +93,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
 
   init(_ exchange: HTTPExchange, _ options: SubmissionOptions, for receiver: Receiver) {
     self.exchange = exchange
-    form = options.form
+    format = options.format
     self.receiver = receiver
     loop = exchange.loop
     body = DecodedBody(exchange, options.coding)
@@ -101,7 +101,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   }
 
   func start() {
-    switch form {
+    switch format {
     case .lines: readLines()
     case .document: collect { self.read(document: $0) }
     case .file(let name): collect { self.read(file: $0, named: name) }
@@ -122,7 +122,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   func resume() {
     guard !isFinished else { return }
     isPaused = false
-    if form == .lines { return processPendingEvents() }
+    if format == .lines { return processPendingEvents() }
     if file != nil { return loop.execute { self.convertNext() } }
     if let next = pendingSlice.take() { scheduleCheck(next) }
   }
@@ -145,7 +145,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   private func accept() {
     if let problem = receiver.draft.problem { return refuse(problem) }
     isFinished = true
-    receiver.accept((form == .lines ? lines.digest : digest) ?? BodyDigest())
+    receiver.accept((format == .lines ? lines.digest : digest) ?? BodyDigest())
   }
 
   // MARK: Lines
@@ -164,9 +164,9 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   }
 
   private func processPendingEvents() {
-    while !isReading, !isPaused, !isFinished, let event = pendingEvents.popFirst() { handle(event) }
+    while !isParsing, !isPaused, !isFinished, let event = pendingEvents.popFirst() { handle(event) }
     if isFinished { return }
-    if isReading || isPaused { body.pause() } else { body.resume() }
+    if isParsing || isPaused { body.pause() } else { body.resume() }
   }
 
   private func handle(_ event: HTTPExchange.BodyEvent) {
@@ -183,22 +183,22 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   /// Parses a chunk. A large chunk is parsed on another thread, so that a big submission leaves the event loop time to
   /// dispatch tasks and receive results.
   private func parseChunk(_ bytes: [UInt8]) {
-    let read = receiver.draft.reader
-    guard lines.isExpensive(with: bytes), let lineReader else {
-      return didParseChunk(canContinue: lines.feed(bytes, read))
+    let parseLine = receiver.draft.reader
+    guard lines.isExpensive(with: bytes), let parserThread else {
+      return didParseChunk(canContinue: lines.feed(bytes, parseLine))
     }
-    isReading = true
+    isParsing = true
     // Move the parser to the other thread and leave an empty one here, so that its buffers are not copied.
-    let before = lines
+    let movedParser = lines
     lines = Lines(nil)
-    lineReader.run(on: loop) {
-      var lines = before
-      let canContinue = lines.feed(bytes, read)
+    parserThread.run(on: loop) {
+      var lines = movedParser
+      let canContinue = lines.feed(bytes, parseLine)
       return (lines, canContinue)
-    } then: { [self] read in
-      lines = read.0
-      isReading = false
-      if !isFinished { didParseChunk(canContinue: read.1) }
+    } then: { [self] parsed in
+      lines = parsed.0
+      isParsing = false
+      if !isFinished { didParseChunk(canContinue: parsed.1) }
       processPendingEvents()
     }
   }
@@ -217,7 +217,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   /// - Returns: whether reading can continue.
   private func addParsedLines(canContinue: Bool) -> Bool {
     let draft = receiver.draft
-    for (line, read) in lines.takeParsedLines() { draft.add(read, line: line) }
+    for (line, result) in lines.takeParsedLines() { draft.add(result, line: line) }
     if !canContinue, let problem = draft.problem { refuse(problem) }
     return canContinue
   }
@@ -244,28 +244,28 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   /// Converts the file one piece at a time, off the event loop, so that the journal's backpressure limits the memory
   /// used for tasks.
   private func convertNext() {
-    guard let file, !isFinished, !isPaused, !isReading else { return }
+    guard let file, !isFinished, !isPaused, !isParsing else { return }
     // The file counts against the server's memory budget only while its connection is open.
     guard exchange.isOpen else { return refuse(.badRequest("The client disconnected.")) }
-    isReading = true
-    let read = receiver.draft.reader
+    isParsing = true
+    let parseLine = receiver.draft.reader
     file.next(on: loop) { [self] piece in
       switch piece {
       case .failure(let problem): refuse(problem)
       case .success(.end): handle(.end)
       case .success(.document(let json)):
         self.file = nil
-        isReading = false
+        isParsing = false
         self.read(document: json, isHashed: true)
       case .success(.lines(let bytes)):
         let parse: @Sendable () -> (Lines, Bool) = { [lines] in
           var lines = lines
-          let canContinue = lines.feed(bytes, read)
+          let canContinue = lines.feed(bytes, parseLine)
           return (lines, canContinue)
         }
         BackgroundThread.offloadIfLarge(bytes.count, on: loop, parse) { [self] parsed in
           lines = parsed.0
-          isReading = false
+          isParsing = false
           didParseChunk(canContinue: parsed.1)
           loop.execute { self.convertNext() }
         }
@@ -297,7 +297,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
     do throws(Problem) {
       let document = try parsed.document.get()
       try receiver.applySettings(document)
-      check(Slice(tasks: document.tasks, path: document.isBareArray ? [] : ["tasks"], start: 0, reading: self))
+      check(Slice(tasks: document.tasks, path: document.isBareArray ? [] : ["tasks"], start: 0, reader: self))
     } catch {
       refuse(error)
     }
@@ -306,14 +306,14 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   /// Validates one slice of a document's tasks. Working in slices lets the event loop serve other requests in between.
   private func check(_ slice: Slice) {
     var end = slice.start
-    var sum = 0
+    var byteCount = 0
     // The defaults are written with every task, so they count toward each task's size.
-    let shared = receiver.draft.sharedBytesPerValue
+    let defaultsBytes = receiver.draft.sharedBytesPerValue
     while end < slice.tasks.count, end - slice.start < CoordinatorLimits.tasksPerTurn,
-      sum < CoordinatorLimits.taskBytesPerTurn
+      byteCount < CoordinatorLimits.taskBytesPerTurn
     {
       receiver.draft.add(slice.tasks[end], at: JSONPointer(tokens: slice.path + [String(end)]))
-      sum += slice.tasks[end].bytes.count + shared
+      byteCount += slice.tasks[end].bytes.count + defaultsBytes
       end += 1
     }
     if let problem = receiver.rejection { return refuse(problem) }
@@ -324,7 +324,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
     if isPaused { pendingSlice = next } else { scheduleCheck(next) }
   }
 
-  private func scheduleCheck(_ slice: Slice) { loop.execute { slice.reading.check(slice) } }
+  private func scheduleCheck(_ slice: Slice) { loop.execute { slice.reader.check(slice) } }
 
   /// The tasks of a document, and the index at which validation continues.
   ///
@@ -334,6 +334,6 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
     /// The JSON pointer tokens of the tasks array within the document.
     let path: [String]
     var start: Int
-    let reading: SubmissionReader
+    let reader: SubmissionReader
   }
 }

@@ -114,7 +114,7 @@ final class TaskAddition: SubmissionReceiver {
       ?? (admission.memoryBudget.isFull ? .requestMemoryExhausted : nil)
   }
 
-  func applyBackpressure(to reading: SubmissionReader<TaskAddition>) {}
+  func applyBackpressure(to reader: SubmissionReader<TaskAddition>) {}
 
   let tooLargeHint = "send the tasks in several requests."
 

@@ -47,7 +47,7 @@ final class TaskRenderer {
         BackgroundThread.offloadIfLarge(count, on: loop, { result?.fields }) { fields in
           let document = TaskDocument(
             batch: batch, index: index, task: tasks[index], result: fields, progress: progress, position: position,
-            silentLease: silentLease, times: keeper.keys)
+            silentLease: silentLease, recentDurations: keeper.keys)
           let head = document.head
           let task = tasks[index].map { JSONValue(trusted: $0.bytes) }
           // Redaction is slow, so the size `.max` forces it off the event loop.
@@ -73,7 +73,7 @@ private struct TaskDocument {
   var position: QueuePosition?
   let silentLease: SilentLease?
   /// Recent task durations for each key.
-  let times: KeyTally
+  let recentDurations: KeyTally
 
   /// Builds the complete, redacted document from `head`, the task and the result.
   fileprivate static func render(_ head: [UInt8], _ task: JSONValue?, _ result: JSONValue?, redactsValue: Bool)
@@ -96,8 +96,8 @@ private struct TaskDocument {
   fileprivate var head: [UInt8] {
     var writer = JSONWriter()
     // A task that has ended is reported as running until its result is durable.
-    let known = progress.map { $0.state.hasEnded ? TaskState.running : $0.state }
-    let state = result?["status"]?.string ?? known?.name ?? "queued"
+    let visibleState = progress.map { $0.state.hasEnded ? TaskState.running : $0.state }
+    let state = result?["status"]?.string ?? visibleState?.name ?? "queued"
     writer.object {
       $0.member("batch", batch.id.text)
       $0.member("index", index)
@@ -123,12 +123,16 @@ private struct TaskDocument {
     // Estimate the wait from the rate limit, and from the concurrency limit and the typical task duration. The longer
     // estimate applies.
     let byRate = position.limit.ratePerSecond.map { Double(position.ahead) / $0 }
-    let typicalDuration = spec?.key.flatMap { times.medianDuration(of: TaskKey($0.utf8), at: MonotonicClock.now) }
-    let bySlots = position.limit.concurrency.map { slots in
+    let typicalDuration = spec?.key.flatMap {
+      recentDurations.medianDuration(of: TaskKey($0.utf8), at: MonotonicClock.now)
+    }
+    let byConcurrency = position.limit.concurrency.map { slots in
       typicalDuration.map { Double(position.ahead) * $0 / Double(slots) }
     }
     // A concurrency limit allows no estimate until a task has ended, because the duration is unknown.
-    guard bySlots != .some(nil), let longest = [byRate, bySlots ?? nil].compactMap(\.self).max() else { return }
+    guard byConcurrency != .some(nil), let longest = [byRate, byConcurrency ?? nil].compactMap(\.self).max() else {
+      return
+    }
     writer.member("eta_s", (longest * 10).rounded() / 10)
   }
 

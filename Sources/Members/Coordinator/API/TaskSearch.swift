@@ -18,8 +18,8 @@ final class TaskSearch: @unchecked Sendable {
   private let batch: BatchRecord
   private let exchange: HTTPExchange
   /// The task ID to search for.
-  private let name: String
-  /// `name` as a JSON string in the usual encoding, for a fast byte comparison. IDs with escapes are also decoded.
+  private let taskID: String
+  /// `taskID` as a JSON string in the usual encoding, for a fast byte comparison. IDs with escapes are also decoded.
   private let encoded: [UInt8]
   /// The index of the next task to scan.
   private var next: Int
@@ -33,7 +33,7 @@ final class TaskSearch: @unchecked Sendable {
     }
     self.batch = batch
     self.exchange = exchange
-    self.name = name
+    self.taskID = name
     var writer = JSONWriter()
     writer.string(name)
     encoded = writer.bytes
@@ -46,9 +46,9 @@ final class TaskSearch: @unchecked Sendable {
     let range = next..<min(end, next + tasksPerRead)
     batch.journal.readTasks(Array(range)) { [self] read in
       guard case .success(let tasks) = read else { return exchange.respond(.unreadable) }
-      if let found = range.first(where: { tasks[$0]?.id.map(matches) ?? false }) {
-        next = found + 1
-        return respond(found)
+      if let matchIndex = range.first(where: { tasks[$0]?.id.map(matches) ?? false }) {
+        next = matchIndex + 1
+        return respond(matchIndex)
       }
       next = range.upperBound
       exchange.loop.execute { self.run() }
@@ -58,11 +58,12 @@ final class TaskSearch: @unchecked Sendable {
   /// How many tasks to read at a time: fewer if the batch's tasks are large on average.
   private var tasksPerRead: Int {
     let logBytes = batch.journal.engine.end(of: batch.journal.tasks)
-    return max(1, min(Self.maxTasksPerRead, CoordinatorLimits.pooledBytes * max(1, batch.total) / max(1, logBytes)))
+    return max(
+      1, min(Self.maxTasksPerRead, CoordinatorLimits.inputBytesPerStep * max(1, batch.total) / max(1, logBytes)))
   }
 
   private func matches(_ id: ArraySlice<UInt8>) -> Bool {
-    id.elementsEqual(encoded) || id.contains(UInt8(ascii: "\\")) && JSONValue(trusted: id).string == name
+    id.elementsEqual(encoded) || id.contains(UInt8(ascii: "\\")) && JSONValue(trusted: id).string == taskID
   }
 
   private func respond(_ index: Int?) {

@@ -79,11 +79,11 @@ final class BackupEndpoint {
     }
   }
 
-  private func finish(_ exchange: HTTPExchange, with end: [UInt8], after sent: Int, omitted: [String]) {
+  private func finish(_ exchange: HTTPExchange, with trailer: [UInt8], after sent: Int, omitted: [String]) {
     guard exchanges.removeValue(forKey: ObjectIdentifier(exchange)) != nil else { return }
-    exchange.write(end)
+    exchange.write(trailer)
     exchange.finish()
-    log.info("backup_sent", ["bytes": "\(sent + end.count)", "to": "\(exchange.peer)"])
+    log.info("backup_sent", ["bytes": "\(sent + trailer.count)", "to": "\(exchange.peer)"])
     guard let first = omitted.first else { return }
     log.error("backup_incomplete", ["omitted": "\(omitted.count)", "first": first])
   }

@@ -74,13 +74,13 @@ final class BackupSource: @unchecked Sendable {
   /// - Parameter lost: the batches in `missingBatches` that the coordinator still lists.
   func finish(lost: [UUIDv7]) -> (bytes: [UInt8], omitted: [String]) {
     // The directories that the coordinator could not load at startup, or whose pools it refuses to serve.
-    let unserved = (snapshot.unreadablePaths + snapshot.withheldPools.map { directory.path(ofPool: $0) }).filter {
+    let unloadedPaths = (snapshot.unreadablePaths + snapshot.withheldPools.map { directory.path(ofPool: $0) }).filter {
       path in
       let id = path.split(separator: "/").last.flatMap { UUIDv7(String($0)) }
       // A directory that an operator has deleted was discarded on purpose, so it does not count as omitted.
       return path != directory.path && id.map(copied.contains) != true && Directory.exists(path)
     }
-    let omitted = Set(unserved + lost.map { directory.path(of: $0) }).map(memberName).sorted()
+    let omitted = Set(unloadedPaths + lost.map { directory.path(of: $0) }).map(memberName).sorted()
     if !omitted.isEmpty { writer.addMember(BackupFormat.omittedName, omitted.flatMap { Array("\($0)\n".utf8) }) }
     writer.finish()
     return (writer.takeOutput(), omitted)
@@ -97,8 +97,8 @@ final class BackupSource: @unchecked Sendable {
 
   /// Lists the batches on disk, and writes the journal's top-level metadata files. Only `format` must exist.
   private func begin() throws(FileError) {
-    let known = Set(entries.map(\.id))
-    evicted = try Directory.names(in: directory.batches).compactMap { UUIDv7($0) }.filter { !known.contains($0) }
+    let snapshotIDs = Set(entries.map(\.id))
+    evicted = try Directory.names(in: directory.batches).compactMap { UUIDv7($0) }.filter { !snapshotIDs.contains($0) }
     writer.addMember(BackupFormat.markerName, [])
     for name in BackupFormat.metadataNames {
       let path = "\(directory.path)/\(name)"

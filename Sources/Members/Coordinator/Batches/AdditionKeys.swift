@@ -18,7 +18,7 @@ struct AdditionKeys {
   private var order: [ScopedKey] = []
 
   init(_ additions: [BatchManifest.Addition]) {
-    for addition in additions { bind(addition) }
+    for addition in additions { recordAccepted(addition) }
   }
 
   var isEmpty: Bool { uses.isEmpty }
@@ -34,7 +34,7 @@ struct AdditionKeys {
   }
 
   /// Records an accepted request, and forgets the oldest keys if there are too many.
-  mutating func bind(_ addition: BatchManifest.Addition, to segment: UUIDv7? = nil) {
+  mutating func recordAccepted(_ addition: BatchManifest.Addition, to segment: UUIDv7? = nil) {
     uses[addition.scopedKey] = .accepted(addition, segment: segment)
     order.append(addition.scopedKey)
     guard order.count > CoordinatorLimits.maxAdditionKeys else { return }

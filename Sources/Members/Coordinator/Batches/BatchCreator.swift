@@ -32,7 +32,7 @@ final class BatchCreator {
   /// The caller must commit the draft, or drop it from the journal.
   func makeDraft() -> BatchDraft {
     let id = nextID()
-    return BatchDraft(id: id, journal: journal.begin(id))
+    return BatchDraft(id: id, journal: journal.createBatch(id))
   }
 
   /// - Parameter completion: receives the batch once it is durable, or an error once all its records have been removed

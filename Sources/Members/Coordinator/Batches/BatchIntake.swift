@@ -38,9 +38,9 @@ final class BatchIntake: @unchecked Sendable {
   /// Records that added tasks have become durable.
   ///
   /// - Parameter addition: the idempotency key and digest of the request that added them, if it had a key.
-  func accepted(_ receipt: TaskReceipt, under addition: BatchManifest.Addition?) {
+  func recordAccepted(_ receipt: TaskReceipt, under addition: BatchManifest.Addition?) {
     latestReceipt = receipt
-    if let addition, batch.manifest.queue == nil { keys.bind(addition) }
+    if let addition, batch.manifest.queue == nil { keys.recordAccepted(addition) }
   }
 
   /// Adds a group of tasks atomically. Calls `completion` with nil once they are durable, or with an error if none was

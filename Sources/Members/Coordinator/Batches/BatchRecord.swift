@@ -41,9 +41,9 @@ final class BatchRecord {
   private(set) var outcome: Outcome?
   /// The attempts that were not the last attempt of their task.
   private(set) var attempts = AttemptNotes()
-  private var failing = FailingAttempts()
+  private var recentFailedAttempts = FailingAttempts()
   /// The times until which the batch's hosts or rate limit keys must wait, for example after a `Retry-After` header.
-  private var pauses = StoredPauses()
+  private var keyPauses = StoredPauses()
   private(set) var statistics = BatchStatistics()
   /// The batch's failures, grouped by cause. If the batch ended under a coordinator that did not store the groups, this
   /// is nil until its results have been read.
@@ -60,7 +60,7 @@ final class BatchRecord {
   /// A human-readable description of the data lost from the batch's logs. Nil if nothing was lost.
   private(set) var corruption: String?
   /// Why the latest shard could not be delivered or was rejected by its node. Reset when a shard finishes.
-  var refusal: String?
+  var lastShardError: String?
   /// Why this coordinator paused the batch.
   var stopReason: String?
   /// Why an earlier coordinator paused the batch. It is not reported as `stop_reason`, because a client that reruns its
@@ -84,7 +84,7 @@ final class BatchRecord {
     let finishedAt: Timestamp
     /// When the batch ended, in milliseconds of the total time that coordinators have run on this journal. Retention
     /// measures age by this clock, which stops during downtime.
-    let workedAt: Int64
+    let uptimeAtEnd: Int64
     /// The counts of child tasks that the batch's results added or skipped.
     let growth: BatchGrowth?
   }
@@ -115,7 +115,7 @@ final class BatchRecord {
     responses = recovered.responses
     errors = recovered.errors
     change = recovered.change
-    pauses = recovered.keyPauses
+    keyPauses = recovered.keyPauses
     rate = RateMeter(since: now)
     corruption = recovered.corruptionReports.isEmpty ? nil : recovered.corruptionReports.joined(separator: "; ")
     for note in recovered.notes {
@@ -134,7 +134,7 @@ final class BatchRecord {
     responses = stored.responses
     change = stored.change
     outcome = Outcome(
-      progress: stored.progress, finishedAt: stored.finishedAt, workedAt: stored.uptimeAtEnd, growth: stored.growth)
+      progress: stored.progress, finishedAt: stored.finishedAt, uptimeAtEnd: stored.uptimeAtEnd, growth: stored.growth)
     statistics.forgetActivity()
     callback = batch.callback ?? callback
   }
@@ -171,10 +171,10 @@ final class BatchRecord {
   /// - Parameters:
   ///   - counts: the totals of `ends` by status.
   ///   - onFailure: called for each failed task, with the code and host of its error.
-  func note(
+  func recordResults(
     _ ends: [TaskEnd], _ counts: TaskCounts, at now: Instant, onFailure: (TaskEnd, ErrorSource) -> Void
   ) {
-    statistics.note(ends, counts, at: now)
+    statistics.record(ends, counts, at: now)
     for end in ends { responses.add(end) }
     guard counts.ok < ends.count else { return }
     for end in ends where end.status != .ok {
@@ -182,7 +182,7 @@ final class BatchRecord {
         let source = errors?.add(error, of: end.index, on: end.node, at: time)
       else { continue }
       // A task that never ran says nothing about its host.
-      if end.node != nil, end.attempts > 0 { statistics.noteFailure(of: end) }
+      if end.node != nil, end.attempts > 0 { statistics.recordFailure(of: end) }
       onFailure(end, source)
     }
   }
@@ -190,10 +190,11 @@ final class BatchRecord {
   /// Records a failed attempt that will be retried.
   ///
   /// - Returns: the code and host of the error.
-  func note(_ failed: FailedAttempt, reportedBy shard: UUIDv7?) -> ErrorSource {
+  func recordFailedAttempt(_ failed: FailedAttempt, reportedBy shard: UUIDv7?) -> ErrorSource {
     let note = AttemptNote(failed, reportedBy: shard, timestamp(of:))
-    let source = failing.add(note.error, of: failed.index, on: failed.node, at: note.endedAt, now: failed.endedAt)
-    statistics.note(failed, source)
+    let source = recentFailedAttempts.add(
+      note.error, of: failed.index, on: failed.node, at: note.endedAt, now: failed.endedAt)
+    statistics.record(failed, source)
     attempts.add(note, of: failed.index)
     // No commit is needed. If the coordinator is killed before the next one, it only repeats the attempt and reports
     // one attempt fewer.
@@ -203,19 +204,20 @@ final class BatchRecord {
 
   /// Recent failed attempts of tasks that are retried; nil if there are none.
   func failingAttempts(_ progress: BatchProgress, at now: Instant) -> ErrorGroups? {
-    failing.groups(at: now, isBackingOff: ["backoff", "host_down"].contains { progress.waiting.byName[$0] != nil })
+    recentFailedAttempts.groups(
+      at: now, isBackingOff: ["backoff", "host_down"].contains { progress.waiting.byName[$0] != nil })
   }
 
   /// Records that a host or rate limit key must wait, so that the wait survives a restart.
-  func note(_ pause: KeyPause) {
+  func recordPause(_ pause: KeyPause) {
     let until = timestamp(of: pause.until)
-    if let key = pause.key { pauses.add(key, until: until, interval: pause.interval) }
+    if let key = pause.key { keyPauses.add(key, until: until, interval: pause.interval) }
     journal.append(JournalRecord(pause, until: until), commits: false)
   }
 
   /// Records that a node was lost while it ran tasks of this batch. Commits at once, because a task that crashes its
   /// nodes may affect the coordinator next.
-  func note(_ loss: NodeLossReport) {
+  func recordNodeLoss(_ loss: NodeLossReport) {
     journal.append(JournalRecord(loss, at: timestamp(of: loss.at)), commits: true)
   }
 
@@ -230,12 +232,12 @@ final class BatchRecord {
 
   /// The batch's final state in the form that the journal stores.
   ///
-  /// - Parameter worked: the current value of the clock that `Outcome.workedAt` describes.
-  func storedOutcome(_ progress: BatchProgress, at time: Timestamp, worked: Int64) -> BatchOutcome {
+  /// - Parameter uptime: the current value of the clock that `Outcome.uptimeAtEnd` describes.
+  func storedOutcome(_ progress: BatchProgress, at time: Timestamp, uptime: Int64) -> BatchOutcome {
     var outcome = BatchOutcome(
       progress: progress, finishedAt: time, resultCount: journal.resultCount, nodeCounts: statistics.nodeCounts,
-      durations: durations, uptimeAtEnd: worked, corruptionReport: corruption, errors: errors, change: change,
-      pauses: pauses)
+      durations: durations, uptimeAtEnd: uptime, corruptionReport: corruption, errors: errors, change: change,
+      pauses: keyPauses)
     outcome.warnings = warnings
     outcome.responses = responses
     return outcome
@@ -270,14 +272,14 @@ final class BatchRecord {
   }
 
   /// Records that the journal records of some accepted tasks are corrupt.
-  func noteLost(_ count: Int, first: Int) {
+  func recordLostTasks(_ count: Int, first: Int) {
     let text = "\(count) tasks are lost, the first of them \(first)"
     // Only the first loss is described here. The result of each lost task reports its own loss.
     if corruption?.contains("tasks are lost") != true { corruption = corruption.map { "\($0); \(text)" } ?? text }
   }
 
   /// Records that some result records have become corrupt since the batch ended.
-  func noteLostResults(_ count: Int) {
+  func recordLostResults(_ count: Int) {
     let text = "\(count) results are lost: their records are damaged"
     if corruption?.contains(text) != true { corruption = corruption.map { "\($0); \(text)" } ?? text }
   }
@@ -286,17 +288,17 @@ final class BatchRecord {
   func forgetActivity() { statistics.forgetActivity() }
 
   /// Marks the batch as ended, and frees the state that only a running batch needs.
-  func finish(_ progress: BatchProgress, at time: Timestamp, worked: Int64, growth: BatchGrowth? = nil) {
+  func finish(_ progress: BatchProgress, at time: Timestamp, uptime: Int64, growth: BatchGrowth? = nil) {
     feeder?.end()
     intake = nil
     feeder = nil
-    pauses = StoredPauses()
+    keyPauses = StoredPauses()
     // A retry inherits `change`, but must not inherit the suspicion that another coordinator has run tasks.
     change.doubt = nil
     statistics.end()
     errors?.seal()
-    failing = FailingAttempts()
-    outcome = Outcome(progress: progress, finishedAt: time, workedAt: worked, growth: growth)
+    recentFailedAttempts = FailingAttempts()
+    outcome = Outcome(progress: progress, finishedAt: time, uptimeAtEnd: uptime, growth: growth)
     notifyFollowers()
   }
 

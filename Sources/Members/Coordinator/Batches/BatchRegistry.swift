@@ -22,7 +22,7 @@ struct IdempotencyKey: Sendable {
 /// bytes of each stay in memory, and the batch is loaded from disk on demand.
 ///
 /// A segment is a batch that belongs to a queue. A pool is a named collection of input items for tasks. All `Int64`
-/// times are milliseconds on the `worked` clock, which stops while no coordinator is running.
+/// times are milliseconds on the `uptime` clock, which stops while no coordinator is running.
 ///
 /// Guarded by: the loop's thread.
 final class BatchRegistry {
@@ -42,13 +42,13 @@ final class BatchRegistry {
   /// The maximum number of ended batches that stay in memory.
   var maxEndedInMemory = CoordinatorLimits.maxEndedBatchesInMemory
   /// The clock by which ended batches age. It advances only while a coordinator is running.
-  var worked: WorkedTime
+  var uptime: CumulativeUptime
   private var batches: [UUIDv7: BatchRecord] = [:]
   /// The subset of `batches` that has not ended.
   private var unended: [UUIDv7: BatchRecord] = [:]
   private var evicted: [UUIDv7: EvictedBatch] = [:]
   /// The ended batches in memory, in eviction order.
-  private var recent = FIFO<UUIDv7>()
+  private var evictionQueue = FIFO<UUIDv7>()
   /// The completion handlers that wait for each batch that is being loaded from disk.
   private var loading: [UUIDv7: [(BatchRecord?) -> Void]] = [:]
   /// All batch IDs in ascending order, which is creation order. May include deleted batches.
@@ -80,10 +80,10 @@ final class BatchRegistry {
   /// Called when a batch that is in memory is deleted.
   var onRemoved: (BatchRecord) -> Void = { _ in }
 
-  init(journal: Journal, retentionPolicy: Retention, worked: WorkedTime, log: Log) {
+  init(journal: Journal, retentionPolicy: Retention, uptime: CumulativeUptime, log: Log) {
     self.journal = journal
     self.retentionPolicy = retentionPolicy
-    self.worked = worked
+    self.uptime = uptime
     self.log = log
     retention = RetentionQueue(limit: retentionPolicy.bytes, headroom: retentionPolicy.capacity - retentionPolicy.bytes)
   }
@@ -102,10 +102,11 @@ final class BatchRegistry {
 
   /// Returns up to `limit` batches: the newest running ones, followed by the newest ended ones. Evicted batches are
   /// omitted, but start loading so that a later call includes them.
-  func shortList(of limit: Int, segments: Bool = true) -> [BatchRecord] {
-    let running = running.filter { segments || !isSegment($0.id) }.sorted { $0.id > $1.id }.prefix(limit)
+  func shortList(of limit: Int, includesSegments: Bool = true) -> [BatchRecord] {
+    let running = running.filter { includesSegments || !isSegment($0.id) }.sorted { $0.id > $1.id }.prefix(limit)
     let newest = list(
-      before: nil, state: nil, segments: segments, upTo: limit + running.count, maxScanned: sortedIDs.count
+      before: nil, state: nil, includesSegments: includesSegments, upTo: limit + running.count,
+      maxScanned: sortedIDs.count
     ).ids
     let others = newest.filter { unended[$0] == nil }.prefix(limit - running.count)
     for id in others where batches[id] == nil { find(id) { _ in } }
@@ -113,32 +114,32 @@ final class BatchRegistry {
   }
 
   /// The number of running batches that this client submitted.
-  func running(of owner: String) -> Int {
+  func runningCount(of owner: String) -> Int {
     running.reduce(0) { $0 + ($1.manifest.owner == owner ? 1 : 0) }
   }
 
   func add(_ batch: BatchRecord) {
     batches[batch.id] = batch
-    retries.note(batch.id, RetryRecord(batch.manifest))
+    retries.register(batch.id, RetryRecord(batch.manifest))
     insertID(batch.id)
     if let segment = SegmentRecord(batch.manifest, SegmentSummary(batch)) { queues?.segmentAdded(batch.id, segment) }
     if let outcome = batch.outcome {
-      noteRestored(batch.id, endedAt: outcome.workedAt)
+      registerRestored(batch.id, endedAt: outcome.uptimeAtEnd)
       cache(batch)
     } else {
-      retention.recordSubmission(at: worked.now)
+      retention.recordSubmission(at: uptime.now)
       unended[batch.id] = batch
     }
   }
 
   /// Adds a batch that ended before this process started, without loading it into memory.
   func add(_ batch: EvictedBatch, _ id: UUIDv7, _ retry: RetryRecord? = nil, _ segment: SegmentRecord? = nil) {
-    if let retry { retries.note(id, retry) }
+    if let retry { retries.register(id, retry) }
     evicted[id] = batch
     journal.addEvicted(batch)
     insertID(id)
     if let segment { queues?.segmentAdded(id, segment) }
-    noteRestored(id, endedAt: batch.endedAt)
+    registerRestored(id, endedAt: batch.endedAt)
   }
 
   /// Registers a restored ended batch with retention.
@@ -146,9 +147,9 @@ final class BatchRegistry {
   /// Retention considers whether a batch ended after the latest submission, but submission times are not stored. A
   /// submission is therefore assumed just before each end, so that only the last batch to end counts as having ended
   /// since.
-  private func noteRestored(_ id: UUIDv7, endedAt: Int64) {
-    worked.advance(past: endedAt)
-    retention.recordSubmission(at: min(endedAt, worked.now) - 1)
+  private func registerRestored(_ id: UUIDv7, endedAt: Int64) {
+    uptime.advance(past: endedAt)
+    retention.recordSubmission(at: min(endedAt, uptime.now) - 1)
     if !pinned.contains(id) { retention.recordEnd(of: id, at: endedAt) }
   }
 
@@ -170,7 +171,7 @@ final class BatchRegistry {
 
   /// Returns up to `count` batch IDs, newest first, optionally filtered by state. Examines at most `maxScanned` IDs.
   /// `last` is the last ID examined, from which the next page continues, or nil at the end of the list.
-  func list(before id: UUIDv7?, state: String?, segments: Bool = true, upTo count: Int, maxScanned: Int) -> (
+  func list(before id: UUIDv7?, state: String?, includesSegments: Bool = true, upTo count: Int, maxScanned: Int) -> (
     ids: [UUIDv7], last: UUIDv7?
   ) {
     // Binary search for the position of `id`.
@@ -184,8 +185,8 @@ final class BatchRegistry {
     let start = max(0, end - maxScanned)
     var ids: [UUIDv7] = []
     for index in (start..<end).reversed() {
-      guard let found = self.state(of: sortedIDs[index]), state == nil || state == found else { continue }
-      guard segments || !isSegment(sortedIDs[index]) else { continue }
+      guard let batchState = self.state(of: sortedIDs[index]), state == nil || state == batchState else { continue }
+      guard includesSegments || !isSegment(sortedIDs[index]) else { continue }
       ids.append(sortedIDs[index])
       if ids.count == count { return (ids, sortedIDs[index]) }
     }
@@ -205,7 +206,7 @@ final class BatchRegistry {
       // The batch may have been deleted during the read.
       if let stored, evicted.removeValue(forKey: id) != nil {
         journal.removeEvicted(evictedBatch)
-        let batch = BatchRecord(stored, journal: journal.restore(stored), now: worked.instant)
+        let batch = BatchRecord(stored, journal: journal.restore(stored), now: uptime.instant)
         batches[id] = batch
         cache(batch)
       }
@@ -213,14 +214,14 @@ final class BatchRegistry {
     }
   }
 
-  func noteEnded(_ batch: BatchRecord) {
+  func batchDidEnd(_ batch: BatchRecord) {
     unended[batch.id] = nil
-    if !pinned.contains(batch.id) { retention.recordEnd(of: batch.id, at: endTime(of: batch.id) ?? worked.now) }
+    if !pinned.contains(batch.id) { retention.recordEnd(of: batch.id, at: endTime(of: batch.id) ?? uptime.now) }
     cache(batch)
     queues?.batchEnded(batch)
   }
 
-  private func endTime(of id: UUIDv7) -> Int64? { batches[id]?.outcome?.workedAt ?? evicted[id]?.endedAt }
+  private func endTime(of id: UUIDv7) -> Int64? { batches[id]?.outcome?.uptimeAtEnd ?? evicted[id]?.endedAt }
 
   /// Exempts a batch from `--keep` until `unpin`. Call it before the batch ends, or while it is being added.
   func pin(_ id: UUIDv7) { pinned.insert(id) }
@@ -233,11 +234,11 @@ final class BatchRegistry {
   private func cache(_ batch: BatchRecord) {
     for id in activity.add(batch.id, batch.statistics.activityBytes) { batches[id]?.forgetActivity() }
     guard journal.engine.isDurable else { return }
-    recent.append(batch.id)
+    evictionQueue.append(batch.id)
     var remainingTries = CoordinatorLimits.maxEvictionsAtOnce
-    while recent.count > maxEndedInMemory, remainingTries > 0, let id = recent.popFirst() {
+    while evictionQueue.count > maxEndedInMemory, remainingTries > 0, let id = evictionQueue.popFirst() {
       remainingTries -= 1
-      if !evict(id) { recent.append(id) }
+      if !evict(id) { evictionQueue.append(id) }
     }
   }
 
@@ -248,7 +249,7 @@ final class BatchRegistry {
       batches[id] = batch
       return false
     }
-    let evictedBatch = EvictedBatch(endedAt: outcome.workedAt, isCancelled: outcome.progress.isCancelled, bytes)
+    let evictedBatch = EvictedBatch(endedAt: outcome.uptimeAtEnd, isCancelled: outcome.progress.isCancelled, bytes)
     evicted[id] = evictedBatch
     activity.remove(id)
     journal.addEvicted(evictedBatch)
@@ -270,7 +271,7 @@ final class BatchRegistry {
     } else {
       return then()
     }
-    noteStaleID()
+    countStaleID()
     retries.forget(id)
     pinned.remove(id)
     queues?.batchRemoved(id)
@@ -281,7 +282,7 @@ final class BatchRegistry {
     // A tombstone is a small record that remains on disk, so that the idempotency key survives a restart.
     let key = keyOfBatch.removeValue(forKey: id)
     guard let key, let until = endedAt.map({ $0 + CoordinatorLimits.idempotencyKeyRetentionMilliseconds }),
-      until > worked.now
+      until > uptime.now
     else {
       if let key { keys[key] = nil }
       return journal.drop(id, erased)
@@ -297,7 +298,7 @@ final class BatchRegistry {
   }
 
   /// Counts one deleted batch, and compacts `sortedIDs` once more than half of its entries are stale.
-  private func noteStaleID() {
+  private func countStaleID() {
     staleIDCount += 1
     guard staleIDCount > CoordinatorLimits.maxEvictionsAtOnce, staleIDCount * 2 > sortedIDs.count else { return }
     sortedIDs.removeAll { !contains($0) }
@@ -333,9 +334,9 @@ final class BatchRegistry {
   /// Decides what retention does at this journal size. Dead letters (the failed tasks of queues) count toward the limit
   /// when deleting ended batches, but never cause the journal to be reported as full.
   private func decide(bytes: Int) -> RetentionQueue.Decision {
-    let decision = retention.decide(bytes: bytes, at: worked.now, usage)
+    let decision = retention.decide(bytes: bytes, at: uptime.now, usage)
     guard decision == .full else { return decision }
-    return retention.decide(bytes: bytes - journal.deadLetters.total.stored, at: worked.now, usage)
+    return retention.decide(bytes: bytes - journal.deadLetters.total.stored, at: uptime.now, usage)
   }
 
   private func logDropped(_ count: Int, _ reason: String) {
@@ -357,8 +358,8 @@ final class BatchRegistry {
   /// Deletes a bounded number of expired batches and idempotency keys.
   ///
   /// - Returns: whether more may have expired, in which case the caller should call again soon.
-  @discardableResult func dropOld() -> Bool {
-    let now = worked.now
+  @discardableResult func deleteExpired() -> Bool {
+    let now = uptime.now
     let oldest = now - retentionPolicy.age.inNanoseconds / 1_000_000
     let expired = retention.takeExpired(before: oldest, count: CoordinatorLimits.maxDeletionsPerTurn, at: now, usage)
     for id in expired { remove(id) }

@@ -6,7 +6,7 @@ import Messages
 /// recent activity by host and by outcome that the dashboard charts.
 struct BatchStatistics {
   /// The number of tasks that one node has run for the batch, their failures and their total duration.
-  struct Work {
+  struct NodeTotals {
     var count = 0
     var failures = 0
     var microseconds: UInt64 = 0
@@ -16,7 +16,7 @@ struct BatchStatistics {
   /// The number of results from each node.
   private(set) var nodeCounts: [String: Int] = [:]
   /// The totals of each node since this coordinator process started running the batch.
-  private(set) var work: [String: Work] = [:]
+  private(set) var nodeTotals: [String: NodeTotals] = [:]
   private(set) var hosts = HostTimes()
   /// The task outcomes in each time interval (column) of `hosts`.
   private(set) var outcomes = RecentSlots(HostTimes.columns, of: TaskCounts(), each: HostTimes.columnLength)
@@ -32,16 +32,16 @@ struct BatchStatistics {
   /// Records tasks that have ended.
   ///
   /// - Parameter counts: the totals of `ends` by status.
-  mutating func note(_ ends: [TaskEnd], _ counts: TaskCounts, at now: Instant) {
+  mutating func record(_ ends: [TaskEnd], _ counts: TaskCounts, at now: Instant) {
     hosts.advance(to: HostTimes.column(at: now))
     outcomes.update(at: now) { $0.add(counts) }
     // Consecutive results usually come from the same node, so sum each run before updating the dictionaries.
-    var run: (node: String, results: Int, work: Work)?
+    var run: (node: String, results: Int, work: NodeTotals)?
     for end in ends {
       guard let node = end.node else { continue }
       if run?.node != node {
         if let run { add(run.results, run.work, of: run.node) }
-        run = (node, 0, Work())
+        run = (node, 0, NodeTotals())
       }
       run!.results += 1
       guard end.attempts > 0 else { continue }
@@ -55,24 +55,24 @@ struct BatchStatistics {
     if let run { add(run.results, run.work, of: run.node) }
   }
 
-  private mutating func add(_ results: Int, _ more: Work, of node: String) {
+  private mutating func add(_ results: Int, _ more: NodeTotals, of node: String) {
     nodeCounts[node, default: 0] += results
-    work[node, default: Work()].count += more.count
-    work[node, default: Work()].failures += more.failures
-    work[node, default: Work()].microseconds += more.microseconds
+    nodeTotals[node, default: NodeTotals()].count += more.count
+    nodeTotals[node, default: NodeTotals()].failures += more.failures
+    nodeTotals[node, default: NodeTotals()].microseconds += more.microseconds
   }
 
-  /// Counts a failure at the task's host. The task must already have been passed to `note`.
-  mutating func noteFailure(of end: TaskEnd) { hosts.noteFailure(at: end.target.chartRow) }
+  /// Counts a failure at the task's host. The task must already have been passed to `record`.
+  mutating func recordFailure(of end: TaskEnd) { hosts.recordFailure(at: end.target.chartRow) }
 
   /// Records a failed attempt that will be retried. An attempt that was lost with its node is ignored, because it says
   /// nothing about the target host.
-  mutating func note(_ failed: FailedAttempt, _ source: ErrorSource) {
+  mutating func record(_ failed: FailedAttempt, _ source: ErrorSource) {
     guard source.code != "lost" else { return }
     hosts.advance(to: HostTimes.column(at: failed.endedAt))
     let bucket = CoarseHistogram.bucket(of: failed.endedAt - failed.startedAt)
     hosts.record(inBucket: bucket, at: failed.target.chartRow, by: failed.index)
-    hosts.noteFailure(at: failed.target.chartRow)
+    hosts.recordFailure(at: failed.target.chartRow)
   }
 
   /// Called when the batch has ended, to free the memory that is only needed for recording.

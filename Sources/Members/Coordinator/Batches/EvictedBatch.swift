@@ -3,7 +3,7 @@ import Batch
 /// The in-memory stub of an ended batch that was evicted from memory and remains on disk. It is small because there may
 /// be millions.
 struct EvictedBatch: Sendable {
-  /// When the batch ended, in milliseconds of total coordinator uptime (`WorkedTime`).
+  /// When the batch ended, in milliseconds of total coordinator uptime (`CumulativeUptime`).
   let endedAt: Int64
   let isCancelled: Bool
   /// The size of the batch's logs on disk.

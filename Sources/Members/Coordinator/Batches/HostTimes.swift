@@ -32,7 +32,7 @@ struct HostTimes {
     /// The hash of the host's name.
     let host: UInt64
     /// The index of one task for this host, from which the host's name can be looked up.
-    let example: Int
+    let sampleIndex: Int
     /// The number of attempts in finished columns.
     fileprivate(set) var count = 0
     fileprivate(set) var cells: [Cell] = []
@@ -52,7 +52,7 @@ struct HostTimes {
   private var currentBuckets: [UInt32] = []
   private(set) var column = 0
   /// Attempts at hosts without a row.
-  private(set) var others = 0
+  private(set) var otherHostAttempts = 0
   /// Attempts at hosts without a row in the current column.
   private var othersInCurrentColumn = 0
 
@@ -62,7 +62,7 @@ struct HostTimes {
     let old = self.column
     self.column = column
     guard !rows.isEmpty else { return }
-    for row in rows.indices { close(row, old) }
+    for row in rows.indices { finishColumn(row, old) }
     if othersInCurrentColumn > 0 { dropLeastBusyRows() }
     othersInCurrentColumn = 0
   }
@@ -84,20 +84,20 @@ struct HostTimes {
   mutating func record(inBucket bucket: Int, at host: UInt64, by index: Int) {
     guard let row = row(of: host) ?? addRow(host, index) else {
       othersInCurrentColumn += 1
-      others += 1
+      otherHostAttempts += 1
       return
     }
     currentBuckets[row * CoarseHistogram.bucketCount + bucket] += 1
   }
 
-  mutating func noteFailure(at host: UInt64) {
+  mutating func recordFailure(at host: UInt64) {
     if let row = row(of: host) { rows[row].failures += 1 }
   }
 
   private mutating func addRow(_ host: UInt64, _ index: Int) -> Int? {
     guard rows.count < Self.maxRows else { return nil }
     addRowHint(host, rows.count)
-    rows.append(Row(host: host, example: index))
+    rows.append(Row(host: host, sampleIndex: index))
     hosts.append(host)
     currentBuckets += Array(repeating: 0, count: CoarseHistogram.bucketCount)
     return rows.count - 1
@@ -106,7 +106,7 @@ struct HostTimes {
   /// Called when the batch has ended. Frees everything but the rows that are shown.
   mutating func end() {
     let shown = busiest.prefix(Self.maxShownRows)
-    others = others(excluding: shown)
+    otherHostAttempts = others(excluding: shown)
     rows = Array(shown)
     hosts = []
     currentBuckets = []
@@ -120,7 +120,7 @@ struct HostTimes {
 
   /// Discards the rows of an ended batch. Their attempts are still counted in `others`.
   mutating func forget() {
-    others = others(excluding: [])
+    otherHostAttempts = others(excluding: [])
     rows = []
   }
 
@@ -135,7 +135,7 @@ struct HostTimes {
   }
 
   /// Summarizes the row's histogram into a cell for the column `old`, and drops the cells that are too old to show.
-  private mutating func close(_ row: Int, _ old: Int) {
+  private mutating func finishColumn(_ row: Int, _ old: Int) {
     if let cell = cell(of: row, old) {
       rows[row].cells.append(cell)
       rows[row].count += cell.count
@@ -158,9 +158,9 @@ struct HostTimes {
 
   /// Drops the less busy half of the rows, so that hosts that had no row can get one.
   private mutating func dropLeastBusyRows() {
-    let kept = rows.sorted { $0.count > $1.count }.prefix(Self.maxRows / 2)
-    others += rows.reduce(0) { $0 + $1.count } - kept.reduce(0) { $0 + $1.count }
-    rows = Array(kept)
+    let retained = rows.sorted { $0.count > $1.count }.prefix(Self.maxRows / 2)
+    otherHostAttempts += rows.reduce(0) { $0 + $1.count } - retained.reduce(0) { $0 + $1.count }
+    rows = Array(retained)
     hosts = rows.map(\.host)
     rowHints = Self.emptyRowHints
     for (row, host) in hosts.enumerated() { addRowHint(host, row) }
@@ -182,6 +182,6 @@ struct HostTimes {
 
   /// The number of attempts at all hosts except those in `shown`.
   func others(excluding shown: ArraySlice<Row>) -> Int {
-    others + busiest.reduce(0) { $0 + $1.count } - shown.reduce(0) { $0 + $1.count }
+    otherHostAttempts + busiest.reduce(0) { $0 + $1.count } - shown.reduce(0) { $0 + $1.count }
   }
 }

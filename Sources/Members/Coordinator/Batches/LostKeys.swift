@@ -13,7 +13,7 @@ struct LostKeys {
   /// The stored records of the keys, roughly in the order in which they were lost.
   private var records = FIFO<(id: UUIDv7, key: ScopedKey, lostAt: Int64)>()
 
-  /// - Parameter lostAt: in milliseconds of total coordinator uptime (`WorkedTime`).
+  /// - Parameter lostAt: in milliseconds of total coordinator uptime (`CumulativeUptime`).
   mutating func insert(_ key: ScopedKey, record id: UUIDv7, lostAt: Int64) {
     recordCounts[key, default: 0] += 1
     records.append((id, key, lostAt))

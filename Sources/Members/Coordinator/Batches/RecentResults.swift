@@ -32,10 +32,10 @@ struct RecentResults {
   func lines(of batch: UUIDv7, after seq: Int, upTo bytes: Int) -> [ResultLine]? {
     // Find the newest group that starts at or before the first wanted result, `seq + 1`.
     guard let lines = groups.last(where: { $0.batch == batch && $0.lines[0].seq - 1 <= seq })?.lines else { return nil }
-    var left = bytes
+    var remainingBytes = bytes
     let next = lines.dropFirst(seq - lines[0].seq + 1).prefix { line in
-      defer { left -= line.bytes.count }
-      return left > 0
+      defer { remainingBytes -= line.bytes.count }
+      return remainingBytes > 0
     }
     return next.isEmpty ? nil : Array(next)
   }

@@ -31,7 +31,7 @@ struct RetryRegistry {
   private var sources: [UUIDv7: Set<UUIDv7>] = [:]
 
   /// Replaces an earlier record of the same batch.
-  mutating func note(_ id: UUIDv7, _ record: RetryRecord) {
+  mutating func register(_ id: UUIDv7, _ record: RetryRecord) {
     forget(id)
     let links = Dictionary(grouping: record.links, by: \.source)
     for source in record.sources {
@@ -101,7 +101,7 @@ struct RetriedFailures: Sendable {
 
   /// Includes only the tasks that the retries actually copied, as recorded by their links. A retry without links falls
   /// back to its filter, which may match more tasks.
-  init(takenBy records: [RetryRecord]) {
+  init(copiedBy records: [RetryRecord]) {
     self.init(records.flatMap(\.links), records.filter(\.links.isEmpty).compactMap(\.selection))
   }
 

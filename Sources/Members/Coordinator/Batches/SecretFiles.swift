@@ -40,14 +40,14 @@ final class SecretFiles: SecretVault {
 
   /// Returns the secrets of the running batches, and deletes all other files. Blocks.
   func load(_ running: Set<UUIDv7>) -> [UUIDv7: [UInt8]] {
-    var found: [UUIDv7: [UInt8]] = [:]
+    var secretsByBatch: [UUIDv7: [UInt8]] = [:]
     for name in (try? Directory.names(in: directory)) ?? [] {
       guard let batch = UUIDv7(name), running.contains(batch) else {
         try? Directory.removeFile("\(directory)/\(name)")
         continue
       }
-      found[batch] = try? File.contents(at: "\(directory)/\(name)", limit: 8 * Secrets.maximumBytes)
+      secretsByBatch[batch] = try? File.contents(at: "\(directory)/\(name)", limit: 8 * Secrets.maximumBytes)
     }
-    return found
+    return secretsByBatch
   }
 }

@@ -17,8 +17,8 @@ final class SecretStore {
 
   /// The names of the batch's secrets whose values are neither stored nor in `given`.
   func missingNames(for batch: BatchRecord, given: Secrets? = nil) -> [String] {
-    let known = (secrets[batch.id]?.names ?? []) + (given?.names ?? [])
-    return batch.manifest.secretNames.filter { !known.contains($0) }
+    let availableNames = (secrets[batch.id]?.names ?? []) + (given?.names ?? [])
+    return batch.manifest.secretNames.filter { !availableNames.contains($0) }
   }
 
   /// Replaces a batch's secrets.

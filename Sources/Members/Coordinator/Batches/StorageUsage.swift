@@ -13,7 +13,7 @@ struct StorageUsage {
 
   init(_ registry: BatchRegistry) {
     limit = registry.retentionPolicy.bytes
-    running = registry.journal.running.stored
+    running = registry.journal.activeFootprint.stored
     finished = registry.journal.byteCount - running
   }
 

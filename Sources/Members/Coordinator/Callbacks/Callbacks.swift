@@ -22,7 +22,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     init(_ batch: BatchRecord, _ url: WebURL) {
       self.batch = batch
       self.url = url
-      if case .pending(let before, _)? = batch.callback { calls = before }
+      if case .pending(let earlierCalls, _)? = batch.callback { calls = earlierCalls }
     }
   }
 
@@ -143,10 +143,10 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
 
   private func callNext() {
     // Covers the batches whose callbacks another coordinator may already have sent.
-    let doubt = fencing.dataDoubt
+    let heldBack = fencing.dataDoubt
     while mayCall, callsInFlight < rules.maxConcurrentCalls,
       let index = queue.firstIndex(where: {
-        !doubt.covers(batch: $0.batch.id)
+        !heldBack.covers(batch: $0.batch.id)
           && callsInFlightByServer[$0.url.authority, default: 0] < rules.maxConcurrentCallsPerServer
       })
     {
@@ -196,8 +196,8 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     _ callback: Callback, status: Int, retryAfter: Duration, _ result: Result<HTTPClientTiming, HTTPClientError>
   ) {
     callsInFlight -= 1
-    let left = callsInFlightByServer[callback.url.authority, default: 1] - 1
-    callsInFlightByServer[callback.url.authority] = left == 0 ? nil : left
+    let remaining = callsInFlightByServer[callback.url.authority, default: 1] - 1
+    callsInFlightByServer[callback.url.authority] = remaining == 0 ? nil : remaining
     defer { callNext() }
     // The callback was dropped during the call, or the coordinator is shutting down.
     guard !isClosed, callbacks[callback.batch.id] === callback else { return }

@@ -25,7 +25,7 @@ struct BatchActivity {
   }
 
   /// The indexes of the tasks that `json` needs from the journal: one per host, to get its name, and the running tasks.
-  var tasks: [Int] { hosts.map(\.example) + running.map(\.index) }
+  var tasks: [Int] { hosts.map(\.sampleIndex) + running.map(\.index) }
 
   /// The number of the last column that is shown.
   private var lastColumn: Int {
@@ -45,7 +45,7 @@ struct BatchActivity {
       object.member("column_s", HostTimes.columnLength.inSeconds)
       object.member("columns", HostTimes.columns)
       object.member("until", batch.timestamp(of: end).rfc3339)
-      object.array("hosts") { array in for host in hosts { write(host, specs[host.example], into: &array) } }
+      object.array("hosts") { array in for host in hosts { write(host, specs[host.sampleIndex], into: &array) } }
       object.member("other_hosts", batch.statistics.hosts.others(excluding: hosts))
       object.array("outcomes") { writeOutcomes(into: &$0) }
       object.array("marks") { array in
@@ -114,8 +114,8 @@ struct BatchActivity {
 
   /// Writes the nodes, starting with those whose durations or failure rates deviate most from the batch's average.
   private func writeNodes(into array: inout JSONWriter) {
-    let work = batch.statistics.work.filter { $0.value.count > 0 }
-    let all = work.values.reduce(into: BatchStatistics.Work()) { $0.add($1) }
+    let work = batch.statistics.nodeTotals.filter { $0.value.count > 0 }
+    let all = work.values.reduce(into: BatchStatistics.NodeTotals()) { $0.add($1) }
     let nodes = work.map { (name: $0.key, work: $0.value, distance: $0.value.distance(from: all)) }
     // Sort by descending distance, and then by name.
     for node in nodes.sorted(by: { ($1.distance, $0.name) < ($0.distance, $1.name) }).prefix(Self.maxNodes) {
@@ -129,7 +129,7 @@ struct BatchActivity {
   }
 }
 
-extension BatchStatistics.Work {
+extension BatchStatistics.NodeTotals {
   mutating func add(_ other: Self) {
     count += other.count
     failures += other.failures

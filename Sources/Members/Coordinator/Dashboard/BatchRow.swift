@@ -12,7 +12,7 @@ enum BatchRow {
   static func make(of batch: BatchRecord, _ progress: BatchProgress, isSegment: Bool, at now: Instant) -> (
     key: UUIDv7, row: DeltaRows<UUIDv7>.Row
   ) {
-    let pace = BatchDocument.throughput(of: batch, progress, at: now)
+    let throughput = BatchDocument.throughput(of: batch, progress, at: now)
     var writer = JSONWriter()
     writer.object {
       $0.member("id", batch.id.text)
@@ -25,9 +25,9 @@ enum BatchRow {
       BatchDocument.write(progress.counts, into: &$0)
       if case let added = batch.growth.added, added > 0 { $0.member("added", added) }
       if case let count = batch.warnings.total, count > 0 { $0.member("warning_count", count) }
-      $0.member("rate_per_s", pace.rate)
+      $0.member("rate_per_s", throughput.rate)
       $0.key("eta_s")
-      if let left = pace.left { $0.double(left) } else { $0.null() }
+      if let secondsLeft = throughput.left { $0.double(secondsLeft) } else { $0.null() }
       $0.member("waiting_for", ifPresent: progress.waitingFor?.name)
       let causes = [batch.errors, batch.failingAttempts(progress, at: now)].compactMap { $0?.largest }
       $0.member("errors_top", ifPresent: causes.max { $0.count < $1.count }.map(text))

@@ -30,7 +30,7 @@ final class DashboardFeed: @unchecked Sendable {
 
   private let loop: EventLoop
   private let watch: ProblemWatch
-  private var report: () -> NodesReport = { NodesReport(members: [], loads: [:]) }
+  private var makeNodesReport: () -> NodesReport = { NodesReport(members: [], loads: [:]) }
   private var viewers: [ObjectIdentifier: Viewer] = [:]
   private var frame: DashboardFrame
   private var frameNumber = 0
@@ -44,9 +44,9 @@ final class DashboardFeed: @unchecked Sendable {
     self.watch = watch
   }
 
-  func begin(_ surroundings: CoordinatorAPI.Environment) {
-    report = surroundings.report
-    watch.hasDatabase = surroundings.hasDatabase
+  func begin(_ environment: CoordinatorAPI.Environment) {
+    makeNodesReport = environment.nodesReport
+    watch.hasDatabase = environment.hasDatabase
     tick()
   }
 
@@ -55,7 +55,7 @@ final class DashboardFeed: @unchecked Sendable {
     for viewer in viewers.values { viewer.exchange.finish() }
     viewers = [:]
     // Break a reference cycle. The closure retains the service, which retains this feed.
-    report = { NodesReport(members: [], loads: [:]) }
+    makeNodesReport = { NodesReport(members: [], loads: [:]) }
   }
 
   func add(_ exchange: HTTPExchange) {
@@ -72,8 +72,8 @@ final class DashboardFeed: @unchecked Sendable {
 
   /// Refreshes the problems, sends a frame if there are viewers, and schedules the next tick.
   private func tick() {
-    let isDue = frameNumber >= nextReport || viewers.values.allSatisfy(\.needsFullFrame)
-    let report = watch.refresh(at: loop.now, members: isDue ? self.report : nil)
+    let isReportDue = frameNumber >= nextReport || viewers.values.allSatisfy(\.needsFullFrame)
+    let report = watch.refresh(at: loop.now, members: isReportDue ? self.makeNodesReport : nil)
     if let report { nextReport = frameNumber + 1 + report.members.count / Self.nodesPerFrame }
     timer?.cancel()
     timer = loop.schedule(after: viewers.isEmpty ? idlePeriod : period) { [weak self] in self?.tick() }
@@ -87,13 +87,13 @@ final class DashboardFeed: @unchecked Sendable {
     let allNeedFullFrame = viewers.values.allSatisfy(\.needsFullFrame)
     if allNeedFullFrame { frame.markAllSent() }
     let changes = allNeedFullFrame ? [] : event(frame.takeChanges())
-    var everything: [UInt8]?
+    var fullEvent: [UInt8]?
     for (id, viewer) in viewers {
       let isSlow = viewer.exchange.isCongested
       viewers[id]?.needsFullFrame = isSlow
       if isSlow { continue }
-      if viewer.needsFullFrame { everything = everything ?? event(frame.fullState) }
-      viewer.exchange.write(viewer.needsFullFrame ? everything ?? [] : changes)
+      if viewer.needsFullFrame { fullEvent = fullEvent ?? event(frame.fullState) }
+      viewer.exchange.write(viewer.needsFullFrame ? fullEvent ?? [] : changes)
     }
   }
 

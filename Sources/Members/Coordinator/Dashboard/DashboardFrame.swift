@@ -68,9 +68,9 @@ struct DashboardFrame {
   /// Returns the batches to list. The `top` command shows segments but the web dashboard hides them, so additional
   /// batches are included to fill the dashboard's list.
   private static func shown(in registry: BatchRegistry) -> [BatchRecord] {
-    let newest = registry.shortList(of: CoordinatorLimits.shownBatches)
+    let newest = registry.shortList(of: CoordinatorLimits.maxDashboardBatches)
     guard newest.contains(where: { registry.isSegment($0.id) }) else { return newest }
-    let others = registry.shortList(of: CoordinatorLimits.shownBatches, segments: false)
+    let others = registry.shortList(of: CoordinatorLimits.maxDashboardBatches, includesSegments: false)
     return newest + others.filter { batch in !newest.contains { $0 === batch } }
   }
 
@@ -151,14 +151,15 @@ struct DashboardFrame {
       }
       writeBatchChanges(into: &object)
       // Always leave some space for nodes, so that many problems and batches cannot starve their updates.
-      let end = max(CoordinatorLimits.frameBytes, object.bytes.count + CoordinatorLimits.frameBytes / 8)
-      nodes.writeChanges(upTo: end, into: &object)
+      let maxBytes = max(
+        CoordinatorLimits.dashboardFrameBytes, object.bytes.count + CoordinatorLimits.dashboardFrameBytes / 8)
+      nodes.writeChanges(upTo: maxBytes, into: &object)
     }
     return writer.bytes
   }
 
   private mutating func writeBatchChanges(into object: inout JSONWriter) {
-    let (rows, gone) = batches.takeChanges(upTo: CoordinatorLimits.frameBytes * 3 / 4)
+    let (rows, gone) = batches.takeChanges(upTo: CoordinatorLimits.dashboardFrameBytes * 3 / 4)
     guard !rows.isEmpty || !gone.isEmpty || batchCount != sentBatchCount else { return }
     sentBatchCount = batchCount
     object.object("batches") {

@@ -36,15 +36,15 @@ struct DeltaRows<Key: Hashable> {
     let changed = order.filter { sent[$0]?.row != rows[$0] }.map { key in
       (key: key, isUrgent: sent[key]?.row.state != rows[key]?.state, frame: sent[key]?.frame ?? 0)
     }
-    var taken: [[UInt8]] = []
+    var changedRows: [[UInt8]] = []
     var remainingBytes: Int = bytes
     // State changes come first, and then the rows that were sent least recently.
     for change in changed.sorted(by: { $0.isUrgent == $1.isUrgent ? $0.frame < $1.frame : $0.isUrgent }) {
       guard let row = rows[change.key], row.json.count < remainingBytes else { continue }
       remainingBytes -= row.json.count + 1
-      taken.append(row.json)
+      changedRows.append(row.json)
       sent[change.key] = (row, frame)
     }
-    return (taken, gone)
+    return (changedRows, gone)
   }
 }

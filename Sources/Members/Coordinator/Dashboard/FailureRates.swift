@@ -50,7 +50,7 @@ struct FailureRates {
   private var causes: [ErrorSource: RecentSlots<Votes>] = [:]
   private var sweptAt = Instant.zero
 
-  mutating func note(_ source: ErrorSource, of batch: BatchLabel?, at now: Instant) {
+  mutating func record(_ source: ErrorSource, of batch: BatchLabel?, at now: Instant) {
     let cause = source.withoutHost
     if causes[cause] == nil {
       if causes.count >= Self.maxCauses, now - sweptAt >= Self.sweepInterval {

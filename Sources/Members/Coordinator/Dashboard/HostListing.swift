@@ -70,17 +70,17 @@ final class HostListing {
     if let orderedAt, now - orderedAt < lifetime { return then() }
     orderedAt = now
     let activity = dispatcher.scheduler.keyActivity
-    let known = Array(keeper.keys.keys(at: now))
+    let recentKeys = Array(keeper.keys.keys(at: now))
     let sort: @Sendable () -> [TaskKey] = {
       var rows = activity.filter { !$0.isIdle }.map { Row(key: $0.key, running: $0.running, waiting: $0.waiting) }
       let inUse = Set(rows.map(\.key))
-      for key in known where !inUse.contains(key) { rows.append(Row(key: key, running: 0, waiting: 0)) }
+      for key in recentKeys where !inUse.contains(key) { rows.append(Row(key: key, running: 0, waiting: 0)) }
       // Sort by descending waiting and running counts. The hash breaks ties.
       rows.sort { ($1.waiting, $1.running, $0.key.hash) < ($0.waiting, $0.running, $1.key.hash) }
       return rows.map(\.key)
     }
     // Sorting tens of thousands of hosts takes tens of milliseconds, which must not block the event loop.
-    let bytes = (activity.count + known.count) * MemoryLayout<Row>.stride
+    let bytes = (activity.count + recentKeys.count) * MemoryLayout<Row>.stride
     BackgroundThread.offloadIfLarge(bytes, on: loop, sort) { [self] in
       order = $0
       then()
@@ -99,9 +99,10 @@ private struct HostRow {
   /// Returns nil if neither the scheduler nor the tally still knows a task with this key.
   init?(_ key: TaskKey, _ scheduler: Scheduler, _ tally: KeyTally, at now: Instant) {
     let row = tally[key]
-    let last = row.map { KeyNames.Example(key: key, batch: $0.batch, index: $0.example) }
-    status = scheduler.status(of: key) ?? last.flatMap { scheduler.status(ofTask: $0.index, in: $0.batch) }
-    guard let example = status.map({ KeyNames.Example(key: key, batch: $0.batch, index: $0.example) }) ?? last else {
+    let latestExample = row.map { KeyNames.Example(key: key, batch: $0.batch, index: $0.sampleIndex) }
+    status = scheduler.status(of: key) ?? latestExample.flatMap { scheduler.status(ofTask: $0.index, in: $0.batch) }
+    guard let example = status.map({ KeyNames.Example(key: key, batch: $0.batch, index: $0.example) }) ?? latestExample
+    else {
       return nil
     }
     self.example = example

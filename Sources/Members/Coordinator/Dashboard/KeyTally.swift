@@ -16,7 +16,7 @@ struct KeyTally {
   struct Row {
     /// The batch and the index of the task whose attempt ended most recently. That task is a sample for the key.
     fileprivate(set) var batch: UUIDv7
-    fileprivate(set) var example: Int
+    fileprivate(set) var sampleIndex: Int
     fileprivate let createdAt: Instant
     /// The number of the current ten-second column.
     fileprivate var column: Int
@@ -31,7 +31,7 @@ struct KeyTally {
   // MARK: Recording
 
   /// Records the last attempt of each task that has ended. `target.subject` is the task's rate limit key.
-  mutating func note(_ ends: [TaskEnd], at now: Instant) {
+  mutating func record(_ ends: [TaskEnd], at now: Instant) {
     for end in ends {
       guard let key = end.target.effectiveKey, end.node != nil, end.attempts > 0 else { continue }
       let bucket = CoarseHistogram.bucket(ofFine: Histogram.bucket(of: end.durationMicroseconds))
@@ -40,17 +40,17 @@ struct KeyTally {
   }
 
   /// Records a failed attempt that will be retried.
-  mutating func note(_ failed: FailedAttempt, _ source: ErrorSource) {
+  mutating func record(_ failed: FailedAttempt, _ source: ErrorSource) {
     // An attempt that was lost with its node is no evidence about the host.
     guard let key = failed.target.effectiveKey, source.code != "lost" else { return }
     let bucket = CoarseHistogram.bucket(of: failed.endedAt - failed.startedAt)
     record(inBucket: bucket, at: key, by: failed.index, of: failed.batch, failed.endedAt)
-    noteFailure(at: key, status: source.httpStatus, failed.endedAt)
+    recordFailure(at: key, status: source.httpStatus, failed.endedAt)
   }
 
   /// Counts a failure for an attempt whose duration has already been recorded.
-  mutating func noteFailure(at key: TaskKey, status: Int?, _ now: Instant) {
-    rows[key]?.noteFailure(status, inColumn: HostTimes.column(at: now))
+  mutating func recordFailure(at key: TaskKey, status: Int?, _ now: Instant) {
+    rows[key]?.recordFailure(status, inColumn: HostTimes.column(at: now))
   }
 
   /// The median duration in seconds of recent attempts with the key; nil if there are none.
@@ -62,11 +62,11 @@ struct KeyTally {
     inBucket bucket: Int, at key: TaskKey, by index: Int, of batch: UUIDv7, _ now: Instant
   ) {
     let column = HostTimes.column(at: now)
-    if let known = rows.index(forKey: key) {
-      return rows.values[known].record(inBucket: bucket, inColumn: column, by: index, of: batch)
+    if let position = rows.index(forKey: key) {
+      return rows.values[position].record(inBucket: bucket, inColumn: column, by: index, of: batch)
     }
     guard evictIfFull(at: now) else { return }
-    var row = Row(batch: batch, example: index, createdAt: now, column: column)
+    var row = Row(batch: batch, sampleIndex: index, createdAt: now, column: column)
     row.record(inBucket: bucket, inColumn: column, by: index, of: batch)
     rows[key] = row
   }
@@ -114,11 +114,11 @@ extension KeyTally.Row {
   fileprivate mutating func record(inBucket bucket: Int, inColumn column: Int, by index: Int, of batch: UUIDv7) {
     advance(to: column)
     self.batch = batch
-    example = index
+    sampleIndex = index
     currentTimes.record(inBucket: bucket)
   }
 
-  fileprivate mutating func noteFailure(_ status: Int?, inColumn column: Int) {
+  fileprivate mutating func recordFailure(_ status: Int?, inColumn column: Int) {
     advance(to: column)
     if failures.isEmpty { failures = Array(repeating: .zero, count: Self.retainedColumns) }
     failures[column % Self.retainedColumns] &+= [1, status == 429 ? 1 : 0, status == 503 ? 1 : 0, 0]

@@ -117,12 +117,12 @@ struct NodeCells {
 
   /// Writes as many changes as fit. The rows of `rows` get at most half of the remaining space.
   ///
-  /// - Parameter end: the maximum size of `object`, in bytes.
-  mutating func writeChanges(upTo end: Int, into object: inout JSONWriter) {
+  /// - Parameter maxBytes: the maximum size of `object`, in bytes.
+  mutating func writeChanges(upTo maxBytes: Int, into object: inout JSONWriter) {
     let changed = names.indices.filter { $0 >= sentNames.count || names[$0] != sentNames[$0] }
     if !changed.isEmpty { writeNames(at: changed.prefix(Self.maxNamesPerFrame), into: &object) }
-    Self.write(rows.takeChanges(upTo: (end - object.bytes.count) / 2).rows, as: "nodes", into: &object)
-    Self.write(usage.takeChanges(upTo: end - object.bytes.count).rows, as: "usage", into: &object)
+    Self.write(rows.takeChanges(upTo: (maxBytes - object.bytes.count) / 2).rows, as: "nodes", into: &object)
+    Self.write(usage.takeChanges(upTo: maxBytes - object.bytes.count).rows, as: "usage", into: &object)
   }
 
   private static func write(_ rows: [[UInt8]], as name: String, into object: inout JSONWriter) {

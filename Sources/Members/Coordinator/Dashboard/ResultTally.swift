@@ -33,24 +33,24 @@ struct ResultTally {
   }
 
   /// Records that a batch has ended with these final counts.
-  mutating func noteEnd(of batch: BatchLabel, _ counts: TaskCounts, at now: Instant) {
+  mutating func recordEnd(of batch: BatchLabel, _ counts: TaskCounts, at now: Instant) {
     ended.update(at: now) { $0.add(counts) }
     if counts.failures > 0 { failedBatches.append((batch, counts, now)) }
     if failedBatches.count > Self.maxFailedBatches { _ = failedBatches.popFirst() }
   }
 
   /// Records a task that has failed for good.
-  mutating func note(_ source: ErrorSource, of batch: BatchLabel? = nil, at now: Instant) {
-    failures.note(source, of: batch, at: now)
+  mutating func recordFailure(_ source: ErrorSource, of batch: BatchLabel? = nil, at now: Instant) {
+    failures.record(source, of: batch, at: now)
   }
 
   /// Records a failed attempt that will be retried.
-  mutating func noteRetry(_ source: ErrorSource, of batch: BatchLabel, at now: Instant) {
-    retries.note(source, of: batch, at: now)
+  mutating func recordRetry(_ source: ErrorSource, of batch: BatchLabel, at now: Instant) {
+    retries.record(source, of: batch, at: now)
   }
 
   /// Records how long each of these tasks waited for its last attempt.
-  mutating func noteWaits(of ends: [TaskEnd]) {
+  mutating func recordWaits(of ends: [TaskEnd]) {
     for end in ends where end.attempts > 0 {
       waits.record(.nanoseconds(Int64(max(0, min(end.queuedMilliseconds * 1e6, 1e18)))))
     }

@@ -38,27 +38,27 @@ final class Acknowledgements: @unchecked Sendable {
 
   func add(_ ids: [UUIDv7], of node: String, at authority: Authority) {
     guard !ids.isEmpty else { return }
-    var waiting = nodes[node] ?? Backlog(authority: authority)
-    if waiting.authority != authority {
-      waiting.timer?.cancel()
-      waiting = Backlog(authority: authority)
+    var backlog = nodes[node] ?? Backlog(authority: authority)
+    if backlog.authority != authority {
+      backlog.timer?.cancel()
+      backlog = Backlog(authority: authority)
     }
-    waiting.ids = (waiting.ids + ids).suffix(CoordinatorLimits.maxPendingAcknowledgements)
-    if waiting.timer?.isPending != true, !waiting.isSending {
-      waiting.timer = client.loop.schedule(after: maxDelay) { [weak self] in
+    backlog.ids = (backlog.ids + ids).suffix(CoordinatorLimits.maxPendingAcknowledgements)
+    if backlog.timer?.isPending != true, !backlog.isSending {
+      backlog.timer = client.loop.schedule(after: maxDelay) { [weak self] in
         self?.send(to: node)
       }
     }
-    nodes[node] = waiting
+    nodes[node] = backlog
   }
 
   /// Removes and returns the shard IDs to acknowledge in the next request to the node.
-  func take(for node: String) -> [UUIDv7] {
-    guard var waiting = nodes[node], !waiting.ids.isEmpty else { return [] }
-    let taken = Array(waiting.ids.prefix(CoordinatorLimits.acknowledgementsAtOnce))
-    waiting.ids.removeFirst(taken.count)
-    if waiting.ids.isEmpty { waiting.timer?.cancel() }
-    nodes[node] = waiting
+  func takeIDs(for node: String) -> [UUIDv7] {
+    guard var backlog = nodes[node], !backlog.ids.isEmpty else { return [] }
+    let taken = Array(backlog.ids.prefix(CoordinatorLimits.acknowledgementsAtOnce))
+    backlog.ids.removeFirst(taken.count)
+    if backlog.ids.isEmpty { backlog.timer?.cancel() }
+    nodes[node] = backlog
     return taken
   }
 
@@ -68,24 +68,24 @@ final class Acknowledgements: @unchecked Sendable {
   var isIdle: Bool { nodes.values.allSatisfy { $0.ids.isEmpty && !$0.isSending } }
 
   func close() {
-    for waiting in nodes.values { waiting.timer?.cancel() }
+    for backlog in nodes.values { backlog.timer?.cancel() }
     nodes = [:]
   }
 
   /// Sends the node's queued acknowledgements as separate requests, one at a time.
   private func send(to node: String) {
-    guard let waiting = nodes[node], let id = waiting.ids.first else {
+    guard let backlog = nodes[node], let id = backlog.ids.first else {
       nodes[node] = nil
       return
     }
     nodes[node]?.ids.removeFirst()
     nodes[node]?.isSending = true
     _ = client.start(
-      ShardRequest(node: node, authority: waiting.authority, requestBuilder: requestBuilder).forget(id, from: sender),
+      ShardRequest(node: node, authority: backlog.authority, requestBuilder: requestBuilder).forget(id, from: sender),
       onHead: { _ in },
       onBody: { _ in },
       onEnd: { [weak self] result in
-        guard let self, nodes[node]?.authority == waiting.authority else { return }
+        guard let self, nodes[node]?.authority == backlog.authority else { return }
         // If the node is unreachable, drop its remaining acknowledgements.
         if case .failure = result { nodes[node]?.ids = [] }
         nodes[node]?.isSending = false

@@ -49,8 +49,8 @@ final class CodeDistributor {
     }
   }
 
-  private func isSettled(_ copy: UploadState?) -> Bool {
-    if case .settled(let time)? = copy { loop.now - time < Self.recheckInterval } else { false }
+  private func isSettled(_ state: UploadState?) -> Bool {
+    if case .settled(let time)? = state { loop.now - time < Self.recheckInterval } else { false }
   }
 
   /// - Parameter done: receives the cause of a failure, or nil on success.
@@ -69,8 +69,8 @@ final class CodeDistributor {
     if let failure { log.warning("code_not_sent", ["node": node, "hash": code.hash, "cause": failure]) }
     uploads[node]?[code.hash] = .settled(at: loop.now)
     // Remove the expired entries of all nodes.
-    uploads = uploads.compactMapValues { known in
-      let current = known.filter { if case .checking = $0.value { true } else { isSettled($0.value) } }
+    uploads = uploads.compactMapValues { states in
+      let current = states.filter { if case .checking = $0.value { true } else { isSettled($0.value) } }
       return current.isEmpty ? nil : current
     }
     for resume in waiters { resume() }

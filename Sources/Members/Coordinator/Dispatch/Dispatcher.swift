@@ -200,10 +200,10 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
 
   /// The load of each running batch. This is much cheaper than calling `progress` for each batch.
   var loads: [(batch: BatchRecord, load: BatchLoad)] {
-    let known = machine.scheduler.loads
+    let scheduledLoads = machine.scheduler.loads
     return registry.running.map { batch in
       var load =
-        known[batch.id]
+        scheduledLoads[batch.id]
         ?? BatchLoad(counts: batch.lastKnownProgress.counts, isCancelled: batch.lastKnownProgress.isCancelled)
       load.counts.showAsRunning(batch.unpublished)
       return (batch, load)
@@ -226,9 +226,9 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     guard !fencing.isFenced else { return 0 }
     let expected = nodes.expectedNodes()
     // A node that has joined but not yet reported its task types may support the type that a batch is waiting for.
-    let knowsAll = expected?.allSatisfy { nodes.authorities[$0] != nil } ?? true
+    let allNodesReported = expected?.allSatisfy { nodes.authorities[$0] != nil } ?? true
     // While no node is known (`expected` is nil), restored batches cannot make progress either.
-    return runningBatches - machine.scheduler.idleBatches(allNodesReported: knowsAll)
+    return runningBatches - machine.scheduler.idleBatches(allNodesReported: allNodesReported)
       - (expected == nil ? machine.takeover.count : 0)
   }
 
@@ -258,7 +258,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
       loop.execute { [self] in
         // Reporting that the journal is full stops the machine from sending new tasks.
         feed(.full(true))
-        awaitTransit(until: loop.now + min(wait, CoordinatorLimits.transitWait)) { continuation.resume() }
+        awaitTransit(until: loop.now + min(wait, CoordinatorLimits.shardConfirmationWait)) { continuation.resume() }
       }
     }
   }
@@ -323,18 +323,18 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
       nodes.lostTasks.add(ends)
       if let batch = ends.first.flatMap({ registry[$0.batch] }) { keeper.store(ends, of: batch) }
     case .attemptFailed(let attempt, let shard):
-      if let batch = registry[attempt.batch] { keeper.note(attempt, reportedBy: shard, of: batch) }
+      if let batch = registry[attempt.batch] { keeper.recordFailedAttempt(attempt, reportedBy: shard, of: batch) }
     case .stopped(let id, let reason): if let batch = registry[id] { controller.recordStop(of: batch, reason) }
-    case .nodeLost(let loss): registry[loss.batch]?.note(loss)
-    case .paused(let pause): registry[pause.batch]?.note(pause)
+    case .nodeLost(let loss): registry[loss.batch]?.recordNodeLoss(loss)
+    case .paused(let pause): registry[pause.batch]?.recordPause(pause)
     case .batchEnded(let id, let progress):
       guard let batch = registry[id] else { return }
       batch.lastKnownProgress = progress
       keeper.end(batch, progress.adding(retried: batch.retriedBefore))
     case .read(let shard): transport.read(shard)
-    case .recordIntent(let shard, let wireID, let indexes): transport.intend(shard, wireID, indexes)
-    case .retractIntent(let batch, let indexes): transport.takeBack(indexes, of: batch)
-    case .omitTasks(let id, let indexes): transport.leaveOut(indexes, of: id)
+    case .recordIntent(let shard, let wireID, let indexes): transport.recordIntent(shard, wireID, indexes)
+    case .retractIntent(let batch, let indexes): transport.retractIntent(indexes, of: batch)
+    case .omitTasks(let id, let indexes): transport.omitTasks(indexes, of: id)
     case .post(let shard, let wireID, let time): transport.post(shard, wireID, beginWithin: time)
     case .attach(let shard, let wireID, let count): transport.attach(shard, wireID, after: count)
     case .abortRequest(let id): transport.abort(id)
@@ -360,7 +360,8 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     case .attached(let shard): log.info("shard_attached", ["node": shard.node, "batch": shard.batch.text])
     case .ended(let shard, let end, let reason): logShardEnd(end, reason, of: shard)
     case .withheld(let shard):
-      registry[shard.batch]?.refusal = "the coordinator cannot read the batch's tasks from its journal and is retrying"
+      registry[shard.batch]?.lastShardError =
+        "the coordinator cannot read the batch's tasks from its journal and is retrying"
     case .listingFailed(let node, let reason):
       log.warning("node_not_asked", ["node": node, "cause": reason, "effect": "it is asked again"])
     case .ejected(let node):
@@ -377,9 +378,9 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     switch end {
     case .finished:
       refusals[shard.node] = nil
-      registry[shard.batch]?.refusal = nil
+      registry[shard.batch]?.lastShardError = nil
     case .refused, .notSent, .withheld:
-      registry[shard.batch]?.refusal = "node \(shard.node) accepted no tasks: \(reason)"
+      registry[shard.batch]?.lastShardError = "node \(shard.node) accepted no tasks: \(reason)"
       if refusals.updateValue(reason, forKey: shard.node) != reason { log.warning("shard_refused", fields) }
     case .broken, .died, .left, .garbled: log.warning("shard_lost", fields)
     case .recalled: break

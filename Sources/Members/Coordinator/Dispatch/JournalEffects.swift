@@ -64,9 +64,9 @@ final class JournalEffects: @unchecked Sendable {
 
   private func publish(_ tasks: JournalMachine.PublishedTasks, of batch: BatchRecord) {
     if tasks.hasIDs { batch.manifest.hasIDs = true }
-    batch.intake?.accepted(tasks.receipt, under: tasks.addition)
+    batch.intake?.recordAccepted(tasks.receipt, under: tasks.addition)
     // Report to the feeder, which builds tasks from pool items, which items the new tasks took.
-    batch.feeder?.made(tasks.taken, first: tasks.indexes.lowerBound)
+    batch.feeder?.tasksCommitted(tasks.taken, first: tasks.indexes.lowerBound)
     batch.grow(by: tasks.indexes.count)
     // Invalid tasks fail without being sent, and their results are published later.
     batch.addUnpublished(tasks.refused)

@@ -14,10 +14,10 @@ struct NodeFindings {
 
   /// Adds a warning to results that carry `late_ms` (how late the task started) if the node's clock is skewed. A node
   /// measures `late_ms` with its own clock, so skew can make late results look punctual.
-  func addingClockWarnings(to news: ShardEvent, from node: String) -> ShardEvent {
-    guard case .results(var ends) = news, ends.contains(where: { $0.lateMilliseconds != nil }),
+  func addingClockWarnings(to event: ShardEvent, from node: String) -> ShardEvent {
+    guard case .results(var ends) = event, ends.contains(where: { $0.lateMilliseconds != nil }),
       let discrepancy = poller?.clockOffset(of: node)?.discrepancy
-    else { return news }
+    else { return event }
     let message =
       "the clock of node \(node) is \(discrepancy) the coordinator's, and late_ms does not include that; "
       + "synchronize both machines with NTP"

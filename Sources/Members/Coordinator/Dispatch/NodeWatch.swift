@@ -27,7 +27,7 @@ final class NodeWatch: @unchecked Sendable {
   private let loop: EventLoop
   private let log: Log
   /// The nodes that have responded to a poll and have not left or died since.
-  private var known: [String: KnownNode] = [:]
+  private var polledNodes: [String: KnownNode] = [:]
   /// A cache of the names of `liveNodes`; nil when invalidated.
   private var cachedNames: [String]?
   private var review: AccusationReview
@@ -49,7 +49,7 @@ final class NodeWatch: @unchecked Sendable {
     poller.shouldPollDeadNode = { [weak self] in self?.review.awaitsRefutation(by: $0, at: loop.now) ?? false
     }
     poller.hasTasks = { [weak dispatcher] name in dispatcher?.query { $0.scheduler.hasShards(on: name) } ?? false }
-    membership.observe { [weak self] in self?.note($0, $1) }
+    membership.observe { [weak self] in self?.handleMemberChange($0, $1) }
     adoptAccusations()
   }
 
@@ -59,8 +59,8 @@ final class NodeWatch: @unchecked Sendable {
     let now = WallClock.now
     for member in membership.members {
       let age = Duration.milliseconds(now.milliseconds - member.since.milliseconds)
-      if member.isSuspect { note(.suspected, member) }
-      if member.isDead, age < AccusationReview.refutationLimit { note(.died, member) }
+      if member.isSuspect { handleMemberChange(.suspected, member) }
+      if member.isDead, age < AccusationReview.refutationLimit { handleMemberChange(.died, member) }
     }
   }
 
@@ -71,7 +71,7 @@ final class NodeWatch: @unchecked Sendable {
 
   /// The nodes that are alive or suspect, and those that gossip has declared dead but whose accusation is deferred.
   var liveNodes: [ClusterMember] {
-    membership.members.filter { $0.meta.role == .node && ($0.isAliveOrSuspect || known[$0.name] != nil) }
+    membership.members.filter { $0.meta.role == .node && ($0.isAliveOrSuspect || polledNodes[$0.name] != nil) }
   }
 
   /// The names of `liveNodes`. They are cached, because a starting coordinator requests them for every dispatcher input
@@ -105,18 +105,21 @@ final class NodeWatch: @unchecked Sendable {
     // also changes after the node's event loop was blocked.
     feed(.responded(member.name, process: load.shardHistory ?? process))
     guard review.state(of: member.name) != .dead else { return }
-    let before = known[member.name]
+    let previous = polledNodes[member.name]
     // The address of a dead node whose return the dispatcher is waiting for.
-    var awaited: Authority? {
+    var awaitedAuthority: Authority? {
       dispatcher.query { $0.awaitsReturn(of: member.name) } ? nodes.authorities[member.name] : nil
     }
     // A node at a new address is treated as a new node.
-    if let former = before?.authority ?? awaited, former != authority { dispatcher.nodeGone(member.name) }
-    let tags = before?.tags.updated(member.meta.tags, load) ?? ReportedTags(member.meta.tags, load)
+    if let formerAuthority = previous?.authority ?? awaitedAuthority, formerAuthority != authority {
+      dispatcher.nodeGone(member.name)
+    }
+    let tags = previous?.tags.updated(member.meta.tags, load) ?? ReportedTags(member.meta.tags, load)
     var report = dispatcher.report(of: member.name, load, availability(of: member, load), tags: tags)
-    known[member.name] = KnownNode(report: report, authority: authority, tags: tags)
-    // `liveNodes` includes a node that gossip considers dead only once it is in `known`, so the list has just changed.
-    if before == nil, !member.isAliveOrSuspect { cachedNames = nil }
+    polledNodes[member.name] = KnownNode(report: report, authority: authority, tags: tags)
+    // `liveNodes` includes a node that gossip considers dead only once it is in `polledNodes`, so the list has just
+    // changed.
+    if previous == nil, !member.isAliveOrSuspect { cachedNames = nil }
     report.process = process
     dispatcher.nodeSeen(report, at: authority)
   }
@@ -132,13 +135,13 @@ final class NodeWatch: @unchecked Sendable {
     if times == LoadPoller.failureThreshold {
       log.warning("node_silent", ["node": member.name, "cause": reason, "effect": "it gets no new tasks"])
     }
-    guard times >= Self.maxFailedPolls, known[member.name]?.report.availability == .open else { return }
+    guard times >= Self.maxFailedPolls, polledNodes[member.name]?.report.availability == .open else { return }
     set(.slow, of: member.name)
   }
 
   // MARK: Gossip
 
-  private func note(_ change: MemberChange, _ member: ClusterMember) {
+  private func handleMemberChange(_ change: MemberChange, _ member: ClusterMember) {
     cachedNames = nil
     switch change {
     case .left:
@@ -153,14 +156,14 @@ final class NodeWatch: @unchecked Sendable {
       guard member.meta.role == .node else { return }
       feed(.gossip(member.name, change == .died ? .dead : .suspect))
     case .joined, .updated, .refuted:
-      noteMeta(of: member)
+      applyMetadata(of: member)
       feed(.gossip(member.name, .alive))
     }
   }
 
   /// Applies the metadata that a node announces through gossip immediately, without waiting for the next poll.
-  private func noteMeta(of member: ClusterMember) {
-    guard let node = known[member.name] else { return }
+  private func applyMetadata(of member: ClusterMember) {
+    guard let node = polledNodes[member.name] else { return }
     if member.meta.http != node.authority {
       forget(member.name)
       dispatcher.nodeGone(member.name)
@@ -190,7 +193,7 @@ final class NodeWatch: @unchecked Sendable {
   }
 
   private func apply(_ state: AccusationReview.State, to name: String) {
-    guard let node = known[name] else { return }
+    guard let node = polledNodes[name] else { return }
     switch state {
     case .alive:
       guard node.report.availability == .suspect, let member = membership.member(named: name) else { return }
@@ -205,13 +208,13 @@ final class NodeWatch: @unchecked Sendable {
   @discardableResult
   private func forget(_ name: String) -> KnownNode? {
     cachedNames = nil
-    return known.removeValue(forKey: name)
+    return polledNodes.removeValue(forKey: name)
   }
 
   private func set(_ availability: NodeReport.Availability, of name: String) {
-    guard var node = known[name], node.report.availability != availability else { return }
+    guard var node = polledNodes[name], node.report.availability != availability else { return }
     node.report.availability = availability
-    known[name] = node
+    polledNodes[name] = node
     dispatcher.nodeSeen(node.report, at: node.authority)
   }
 }

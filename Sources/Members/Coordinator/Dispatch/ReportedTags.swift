@@ -5,25 +5,27 @@ import Messages
 /// features.
 struct ReportedTags {
   let all: [String: String]
-  private let own: [String: String]
+  private let configuredTags: [String: String]
   private let version: Int
   /// The names of the node's stores (download destinations), from which some feature tags are derived.
   private let stores: [String]
   /// The names of the stores that the node's tasks may upload from.
   private let readStores: [String]
 
-  init(_ own: [String: String], _ load: MemberLoad) {
-    self.own = own
+  init(_ configuredTags: [String: String], _ load: MemberLoad) {
+    self.configuredTags = configuredTags
     version = load.version
     stores = load.stores
     readStores = load.readStores
-    all = own.merging(NodeTag.features(of: load)) { $1 }
+    all = configuredTags.merging(NodeTag.features(of: load)) { $1 }
   }
 
   /// Returns `self` if no tag has changed, as after most polls. Reusing the dictionary also lets the scheduler compare
   /// it by identity.
-  func updated(_ own: [String: String], _ load: MemberLoad) -> ReportedTags {
-    let isSame = own == self.own && (version, stores, readStores) == (load.version, load.stores, load.readStores)
-    return isSame ? self : ReportedTags(own, load)
+  func updated(_ configuredTags: [String: String], _ load: MemberLoad) -> ReportedTags {
+    let isSame =
+      configuredTags == self.configuredTags
+      && (version, stores, readStores) == (load.version, load.stores, load.readStores)
+    return isSame ? self : ReportedTags(configuredTags, load)
   }
 }

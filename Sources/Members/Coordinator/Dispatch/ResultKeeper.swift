@@ -22,8 +22,8 @@ final class ResultKeeper {
   /// Called for each batch once its end is durable.
   var onEnded: (BatchRecord) -> Void = { _ in }
   /// The number of open result streams.
-  var readers = 0
-  private let workedTime: () -> Int64
+  var openStreamCount = 0
+  private let uptime: () -> Int64
   private(set) var tally: ResultTally
   /// Statistics by host or custom rate limit key.
   private(set) var keys = KeyTally()
@@ -32,19 +32,19 @@ final class ResultKeeper {
   /// Delays commits briefly, so that several groups of results share one write.
   private let coalescer: Coalescer
   /// The echoes of tasks that were sent to nodes, cached to avoid reading them from the journal again.
-  let ids = TaskIDCache()
+  let ids = TaskEchoCache()
   /// The newest published results, cached for clients that stream them live.
   private(set) var recent = RecentResults()
   /// Limits how many results are encoded inline in one event loop iteration.
   private let budget: TurnBudget
 
-  /// - Parameter workedTime: returns the total time in milliseconds that coordinators have been running on this
+  /// - Parameter uptime: returns the total time in milliseconds that coordinators have been running on this
   ///   journal.
-  init(loop: EventLoop, log: Log, writer: JournalWriter, workedTime: @escaping () -> Int64) {
+  init(loop: EventLoop, log: Log, writer: JournalWriter, uptime: @escaping () -> Int64) {
     self.loop = loop
     self.log = log
     self.writer = writer
-    self.workedTime = workedTime
+    self.uptime = uptime
     tally = ResultTally(since: loop.now)
     coalescer = Coalescer(interval: CoordinatorLimits.commitInterval, on: loop)
     budget = TurnBudget(of: CoordinatorLimits.resultsEncodedPerTurn, on: loop)
@@ -82,10 +82,10 @@ final class ResultKeeper {
   }
 
   /// Records a failed attempt that will be retried.
-  func note(_ failed: FailedAttempt, reportedBy shard: UUIDv7?, of batch: BatchRecord) {
-    let source = batch.note(failed, reportedBy: shard)
-    keys.note(failed, source)
-    tally.noteRetry(source, of: BatchLabel(batch), at: loop.now)
+  func recordFailedAttempt(_ failed: FailedAttempt, reportedBy shard: UUIDv7?, of batch: BatchRecord) {
+    let source = batch.recordFailedAttempt(failed, reportedBy: shard)
+    keys.record(failed, source)
+    tally.recordRetry(source, of: BatchLabel(batch), at: loop.now)
   }
 
   /// Called when a reader stops streaming the batch's results.
@@ -103,15 +103,15 @@ final class ResultKeeper {
 
   /// Flushes the batch's results, after a short delay if more results may share the commit.
   func coalesce(_ batch: BatchRecord) {
-    let waits = coalescer.postpone(for: batch, workSince: batch.createdInstant + batch.latestArrival) {
+    let isPostponed = coalescer.postpone(for: batch, workSince: batch.createdInstant + batch.latestArrival) {
       [weak self, id = batch.id] in self?.writer.feed(.flush(id))
     }
-    if !waits { flush(batch) }
+    if !isPostponed { flush(batch) }
   }
 
   func encode(_ records: ResultRecords, of batch: BatchRecord) {
     // `take` returns nil if the echoes are not cached.
-    guard let echoes = batch.hasIDs ? ids.take(records.group.ends, of: batch.id) : [] else {
+    guard let echoes = batch.hasIDs ? ids.remove(records.group.ends, of: batch.id) : [] else {
       return readEchoes(for: records, of: batch)
     }
     encode(records, echoes, of: batch)
@@ -121,7 +121,7 @@ final class ResultKeeper {
   /// needs the task IDs to identify results.
   private func readEchoes(for records: ResultRecords, of batch: BatchRecord) {
     let indexes = records.group.ends.map(\.index)
-    batch.journal.readTasks(indexes, make: { TaskIDCache.ids(indexes, in: $0) }) { [self] read in
+    batch.journal.readTasks(indexes, make: { TaskEchoCache.echoes(indexes, in: $0) }) { [self] read in
       if case .success(let echoes) = read { return encode(records, echoes, of: batch) }
       loop.schedule(after: CoordinatorLimits.readRetryDelay) { [weak self] in self?.readEchoes(for: records, of: batch)
       }
@@ -134,28 +134,28 @@ final class ResultKeeper {
       return (encoded, ResultSummary(encoded.lines, of: records.group.ends))
     }
     let then = { [self] (done: (ResultRecords.Encoded, ResultSummary)) in
-      count(records.group, of: batch)
+      updateStatistics(records.group, of: batch)
       batch.addUnpublished(done.1)
       writer.feed(.encoded(done.0))
     }
     if records.group.byteCount > CoordinatorLimits.maxInlineResultGroupBytes {
       // Avoid the `encoder` thread, where these large results would delay small ones.
       BackgroundThread.offloadIfLarge(records.group.byteCount, on: loop, work, then: then)
-    } else if let encoder, !budget.take(records.group.ends.count) {
+    } else if let encoder, !budget.trySpend(records.group.ends.count) {
       encoder.run(on: loop, work, then: then)
     } else {
       then(work())
     }
   }
 
-  private func count(_ group: ResultGroup, of batch: BatchRecord) {
+  private func updateStatistics(_ group: ResultGroup, of batch: BatchRecord) {
     let now = loop.now
-    tally.noteWaits(of: group.ends)
-    keys.note(group.ends, at: now)
-    batch.note(group.ends, group.counts, at: now) { end, source in
-      tally.note(source, of: BatchLabel(batch), at: now)
+    tally.recordWaits(of: group.ends)
+    keys.record(group.ends, at: now)
+    batch.recordResults(group.ends, group.counts, at: now) { end, source in
+      tally.recordFailure(source, of: BatchLabel(batch), at: now)
       if end.attempts > 0, let key = end.target.effectiveKey {
-        keys.noteFailure(at: key, status: source.httpStatus, now)
+        keys.recordFailure(at: key, status: source.httpStatus, now)
       }
     }
   }
@@ -165,7 +165,7 @@ final class ResultKeeper {
     if batch.isFollowed { recent.add(results.lines, bytes: results.byteCount, of: batch.id) }
     batch.publish(results.through, results.counts, at: loop.now)
     // Report to the feeder, which builds tasks from pool items, what becomes of the items that these tasks took.
-    if !results.itemOutcomes.isEmpty { batch.feeder?.ended(results.itemOutcomes) }
+    if !results.itemOutcomes.isEmpty { batch.feeder?.tasksEnded(results.itemOutcomes) }
   }
 
   /// Records the batch's outcome in the journal, after its results have been delivered to its output pool (a stored
@@ -174,7 +174,7 @@ final class ResultKeeper {
     // Return the items that wait for a retry to their input pools, because this batch will not retry them.
     batch.feeder?.endBackoff()
     let conclude = { [self] in
-      writer.feed(.concluded(batch.id, batch.storedOutcome(progress, at: WallClock.now, worked: workedTime())))
+      writer.feed(.concluded(batch.id, batch.storedOutcome(progress, at: WallClock.now, uptime: uptime())))
     }
     if let delivery = batch.delivery { delivery.finish(conclude) } else { conclude() }
   }
@@ -183,10 +183,10 @@ final class ResultKeeper {
     endingBatches -= 1
     ids.forget(batch.id)
     batch.journal.ended()
-    batch.finish(outcome.progress, at: outcome.finishedAt, worked: outcome.uptimeAtEnd, growth: outcome.growth)
+    batch.finish(outcome.progress, at: outcome.finishedAt, uptime: outcome.uptimeAtEnd, growth: outcome.growth)
     onEnded(batch)
     let counts = outcome.progress.counts
-    tally.noteEnd(of: BatchLabel(batch), counts, at: loop.now)
+    tally.recordEnd(of: BatchLabel(batch), counts, at: loop.now)
     log.info(
       "batch_ended",
       [

@@ -44,10 +44,10 @@ final class ResultReceipts: @unchecked Sendable {
   }
 
   /// Advances the cursor, and sends the node a receipt once enough large results have accumulated.
-  func note(_ news: ShardEvent, at cursor: inout Cursor) {
+  func record(_ event: ShardEvent, at cursor: inout Cursor) {
     // A resumed stream states how many results it skips.
-    if case .accepted(let start?) = news { cursor.lines = Int(UInt32(clamping: start)) }
-    guard case .results(let ends) = news else { return }
+    if case .accepted(let start?) = event { cursor.lines = Int(UInt32(clamping: start)) }
+    guard case .results(let ends) = event else { return }
     cursor.lines += ends.count
     let bytes = ends.reduce(0) { $0 + $1.largeValueBytes }
     guard bytes > 0 else { return }

@@ -11,7 +11,7 @@ struct ShardBody: Sendable {
   /// shards.
   private(set) var count = 0
   /// The indexes of tasks whose journal records are corrupt.
-  private(set) var lost: [Int] = []
+  private(set) var corruptIndexes: [Int] = []
   /// The uploaded code that the tasks refer to, by hash.
   private(set) var code: [String: ShippedCode] = [:]
   /// The indexes of tasks that were omitted because their batch lacks the code that they refer to.
@@ -36,7 +36,7 @@ struct ShardBody: Sendable {
     var isFull = false
     for entry in entries {
       guard let task = tasks[Int(entry.index)] else {
-        lost.append(Int(entry.index))
+        corruptIndexes.append(Int(entry.index))
         continue
       }
       isFull = isFull || count > 0 && taskBytes + task.bytes.count > CoordinatorLimits.maxShardBodyBytes
@@ -62,8 +62,8 @@ struct ShardBody: Sendable {
       task["task"]?.string == ShippedCode.taskType
     else { return true }
     for hash in ShippedCode.hashes(in: task["args"] ?? .null) where code[hash] == nil {
-      guard let found = stored[hash] else { return false }
-      code[hash] = found
+      guard let storedCode = stored[hash] else { return false }
+      code[hash] = storedCode
     }
     return true
   }

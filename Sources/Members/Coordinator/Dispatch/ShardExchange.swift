@@ -12,7 +12,7 @@ import Net
 /// Guarded by: the loop's thread.
 final class ShardExchange: @unchecked Sendable {
   /// Receives the events in order. The last event is a single `ended`, unless `drop` is called first.
-  private let onNews: (ShardEvent) -> Void
+  private let onEvent: (ShardEvent) -> Void
   private let loop: EventLoop
   private var transfer: HTTPTransfer?
   private var isOver = false
@@ -29,21 +29,21 @@ final class ShardExchange: @unchecked Sendable {
   /// Whether the line that marks the end of a complete response has arrived.
   private var sawEnd = false
   /// The bytes that arrived while an earlier chunk is being parsed off the event loop; nil if no such parse is running.
-  private var unread: [UInt8]?
+  private var bufferedBytes: [UInt8]?
   /// The outcome of the transfer, if it ended while a chunk was being parsed off the event loop.
-  private var end: Result<HTTPClientTiming, HTTPClientError>?
+  private var deferredResult: Result<HTTPClientTiming, HTTPClientError>?
   /// The results parsed from the current chunk, which are reported together.
   @exclusivity(unchecked) private var pendingResults: [AttemptResult] = []
 
   /// - Parameters:
   ///   - budget: limits the bytes that are parsed inline in one event loop iteration.
   ///   - reader: the thread that parses bytes beyond the budget. If nil, only very long lines are parsed off the loop.
-  init(on loop: EventLoop, _ budget: TurnBudget, _ reader: BackgroundThread?, _ onNews: @escaping (ShardEvent) -> Void)
+  init(on loop: EventLoop, _ budget: TurnBudget, _ reader: BackgroundThread?, _ onEvent: @escaping (ShardEvent) -> Void)
   {
     self.loop = loop
     self.budget = budget
     self.reader = reader
-    self.onNews = onNews
+    self.onEvent = onEvent
   }
 
   func start(_ request: HTTPClientRequest, on client: HTTPClient) {
@@ -72,11 +72,11 @@ final class ShardExchange: @unchecked Sendable {
     }
     guard status == 200 else { return }
     // The header of a resumed stream states how many results the node skips.
-    guard let start = head.headers[ShardResponseHeader.after] else { return onNews(.accepted(after: nil)) }
+    guard let start = head.headers[ShardResponseHeader.after] else { return onEvent(.accepted(after: nil)) }
     guard let number = Int(start) else {
-      return onNews(.malformed(reason: "it resumes after result '\(start.prefix(20))', which is not a number"))
+      return onEvent(.malformed(reason: "it resumes after result '\(start.prefix(20))', which is not a number"))
     }
-    onNews(.accepted(after: number))
+    onEvent(.accepted(after: number))
   }
 
   private func handleBody(_ bytes: [UInt8]) {
@@ -85,9 +85,9 @@ final class ShardExchange: @unchecked Sendable {
       if errorBody.count < CoordinatorLimits.maxRefusalBytes { errorBody += bytes }
       return
     }
-    guard let waiting = unread?.count else { return read(bytes) }
-    unread? += bytes
-    if waiting + bytes.count > CoordinatorLimits.maxUnparsedResultBytes { transfer?.pause() }
+    guard let bufferedCount = bufferedBytes?.count else { return read(bytes) }
+    bufferedBytes? += bytes
+    if bufferedCount + bytes.count > CoordinatorLimits.maxUnparsedResultBytes { transfer?.pause() }
   }
 
   private func read(_ bytes: [UInt8]) {
@@ -95,7 +95,8 @@ final class ShardExchange: @unchecked Sendable {
       // Avoid the shared `reader` thread, where this long line would delay the results of other shards.
       parseOffLoop { [lines, loop] in BackgroundThread.offloadIfLarge(.max, on: loop, { lines.parse(bytes) }, then: $0)
       }
-    } else if let reader, bytes.count > CoordinatorLimits.smallResultChunkBytes, !budget.take(lines.cost(of: bytes)) {
+    } else if let reader, bytes.count > CoordinatorLimits.smallResultChunkBytes, !budget.trySpend(lines.cost(of: bytes))
+    {
       parseOffLoop { [lines, loop] in reader.run(on: loop, { lines.parse(bytes) }, then: $0) }
     } else {
       handleLines(lines.parse(bytes))
@@ -104,33 +105,33 @@ final class ShardExchange: @unchecked Sendable {
 
   /// Runs a parse off the event loop. Bytes that arrive meanwhile are buffered until it has finished.
   private func parseOffLoop(_ read: (_ then: @escaping ([ShardLines.ParsedLine]) -> Void) -> Void) {
-    unread = []
-    read { [self] found in
-      let buffered = unread ?? []
-      unread = nil
-      handleLines(found)
+    bufferedBytes = []
+    read { [self] parsedLines in
+      let buffered = bufferedBytes ?? []
+      bufferedBytes = nil
+      handleLines(parsedLines)
       if !buffered.isEmpty, !isOver { self.read(buffered) }
-      guard unread == nil, !isOver else { return }
+      guard bufferedBytes == nil, !isOver else { return }
       transfer?.resume()
-      if let end { finish(end) }
+      if let deferredResult { finish(deferredResult) }
     }
   }
 
-  private func handleLines(_ found: [ShardLines.ParsedLine]) {
-    pendingResults.reserveCapacity(found.count)
-    for found in found where !isOver {
-      switch found {
-      case .line(.attempt(let end)): pendingResults.append(end)
+  private func handleLines(_ parsedLines: [ShardLines.ParsedLine]) {
+    pendingResults.reserveCapacity(parsedLines.count)
+    for parsedLine in parsedLines where !isOver {
+      switch parsedLine {
+      case .line(.attempt(let result)): pendingResults.append(result)
       // A load line is a heartbeat. Results already prove that the node is alive.
-      case .line(.load): if pendingResults.isEmpty { onNews(.alive) }
+      case .line(.load): if pendingResults.isEmpty { onEvent(.alive) }
       // `held` lists the tasks that the node has accepted but not started.
       case .line(.held(let indexes)):
         flushResults()
-        onNews(.held(indexes))
+        onEvent(.held(indexes))
       case .line(.end): sawEnd = true
       case .invalid(let index, let reason, let isCut):
         flushResults()
-        onNews(.unreadable(index: index, reason: reason, isTruncated: isCut))
+        onEvent(.unreadable(index: index, reason: reason, isTruncated: isCut))
       }
     }
     flushResults()
@@ -140,17 +141,17 @@ final class ShardExchange: @unchecked Sendable {
     guard !pendingResults.isEmpty, !isOver else { return }
     let results = pendingResults
     pendingResults = []
-    onNews(.results(results))
+    onEvent(.results(results))
   }
 
   private func finish(_ result: Result<HTTPClientTiming, HTTPClientError>) {
     guard !isOver else { return }
-    guard unread == nil else {
-      end = result
+    guard bufferedBytes == nil else {
+      deferredResult = result
       return
     }
     isOver = true
-    onNews(.ended(outcome(result)))
+    onEvent(.ended(outcome(result)))
   }
 
   /// Classifies the finished request. `refused` means that the node responded with an error status, whereas `isRefused`

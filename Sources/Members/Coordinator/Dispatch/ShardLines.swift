@@ -44,13 +44,13 @@ final class ShardLines: @unchecked Sendable {
 
   /// - Returns: the lines that these bytes complete.
   func parse(_ bytes: [UInt8]) -> [ParsedLine] {
-    var found: [ParsedLine] = []
-    found.reserveCapacity(cost(of: bytes) / Self.usualLineBytes)
-    do throws(LineSplitter.TooLong) { try lines.feed(bytes) { line, _ in found.append(Self.read(line)) } } catch {
+    var parsedLines: [ParsedLine] = []
+    parsedLines.reserveCapacity(cost(of: bytes) / Self.usualLineBytes)
+    do throws(LineSplitter.TooLong) { try lines.feed(bytes) { line, _ in parsedLines.append(Self.read(line)) } } catch {
       let reason = "it responded with a line of more than \(lines.limit) bytes"
-      found.append(.invalid(index: ShardLine.index(atBeginningOf: error.beginning), reason: reason, isCut: true))
+      parsedLines.append(.invalid(index: ShardLine.index(atBeginningOf: error.beginning), reason: reason, isCut: true))
     }
-    return found
+    return parsedLines
   }
 
   private static func read(_ line: ArraySlice<UInt8>) -> ParsedLine {

@@ -97,17 +97,17 @@ final class ShardTransport: @unchecked Sendable {
     guard let dispatcher, let batch = registry[shard.batch] else { return }
     let entries = shard.entries
     let code = writer.machine.code(of: batch.id)
-    let chosen = loop.now
+    let chosenAt = loop.now
     let version = dispatcher.query { $0.version(of: shard.node) }
     let make: @Sendable (JournalTasks) -> ShardBody = {
-      ShardBody(entries, $0, code: code, version: version, chosenAt: chosen)
+      ShardBody(entries, $0, code: code, version: version, chosenAt: chosenAt)
     }
     keeper.ids.readTasks(entries.map { Int($0.index) }, of: batch, make: make) { [weak self] read in
       guard let self else { return }
       guard let body = try? read.get(), !body.code.isEmpty, let authority = nodes.authorities[shard.node] else {
         return finishReading(try? read.get(), of: shard)
       }
-      distributor.provide(Array(body.code.values)[...], to: requests(shard.node, at: authority)) { [weak self] in
+      distributor.provide(Array(body.code.values)[...], to: makeRequests(shard.node, at: authority)) { [weak self] in
         self?.finishReading(body, of: shard)
       }
     }
@@ -119,29 +119,29 @@ final class ShardTransport: @unchecked Sendable {
   /// - Parameter body: nil if the journal is temporarily unreadable.
   private func finishReading(_ body: ShardBody?, of shard: Shard) {
     guard dispatcher?.query({ $0.awaitsTasks(of: shard.id) }) == true else { return }
-    if let lost = body?.lost, !lost.isEmpty {
-      registry[shard.batch]?.noteLost(lost.count, first: lost[0])
+    if let lost = body?.corruptIndexes, !lost.isEmpty {
+      registry[shard.batch]?.recordLostTasks(lost.count, first: lost[0])
       log.warning("tasks_lost", ["batch": shard.batch.text, "count": "\(lost.count)", "first": "\(lost[0])"])
     }
     if let body, body.count > 0 { bodies[shard.id] = body }
     let wireID = UUIDv7(at: WallClock.now, using: &random)
-    var reading = ShardReadResult(wireID: wireID, lost: body?.lost ?? [], count: body?.count ?? 0)
-    reading.withoutCode = body?.withoutCode ?? []
-    feed(.read(shard.id, reading))
+    var readResult = ShardReadResult(wireID: wireID, lost: body?.corruptIndexes ?? [], count: body?.count ?? 0)
+    readResult.withoutCode = body?.withoutCode ?? []
+    feed(.read(shard.id, readResult))
   }
 
   /// Records in the journal that these non-repeatable tasks are about to be sent, so that they never run twice.
-  func intend(_ shard: Shard, _ wireID: UUIDv7, _ indexes: [UInt32]) {
+  func recordIntent(_ shard: Shard, _ wireID: UUIDv7, _ indexes: [UInt32]) {
     writer.feed(.recordIntent(shard, wireID: wireID, indexes))
   }
 
   /// Records in the journal that these tasks did not start after all, so that they may be sent again.
-  func takeBack(_ indexes: [UInt32], of batch: UUIDv7) {
+  func retractIntent(_ indexes: [UInt32], of batch: UUIDv7) {
     writer.feed(.record(batch, .returned(indexes: indexes), commits: true))
   }
 
   /// Removes tasks from a shard that is not sent yet.
-  func leaveOut(_ indexes: [UInt32], of id: ShardID) { bodies[id]?.drop(Set(indexes.map(Int.init))) }
+  func omitTasks(_ indexes: [UInt32], of id: ShardID) { bodies[id]?.drop(Set(indexes.map(Int.init))) }
 
   // MARK: Exchanges
 
@@ -150,7 +150,7 @@ final class ShardTransport: @unchecked Sendable {
     exchanges.removeValue(forKey: id)?.drop()
   }
 
-  private func requests(_ node: String, at authority: Authority) -> ShardRequest {
+  private func makeRequests(_ node: String, at authority: Authority) -> ShardRequest {
     ShardRequest(node: node, authority: authority, requestBuilder: requestBuilder)
   }
 
@@ -159,7 +159,7 @@ final class ShardTransport: @unchecked Sendable {
     guard let authority = nodes.authorities[shard.node], let body = bodies.removeValue(forKey: shard.id) else {
       return feed(.shardEvent(shard.id, .ended(.unsent(reason: "its node is gone", isRefused: false))))
     }
-    let acknowledged = acknowledgements.take(for: shard.node)
+    let acknowledged = acknowledgements.takeIDs(for: shard.node)
     // An override is a change that an operator has made to the running batch's limits. A node that enforces limits
     // always gets an override line, even if nothing has changed.
     let override = leases.enforcesLimits(shard.node) ? controller.override(of: shard.batch) ?? .unchanged : nil
@@ -173,7 +173,7 @@ final class ShardTransport: @unchecked Sendable {
     // These lines precede the tasks in the body. The context is a value that a result has set for all later tasks of
     // the batch, such as robots.txt rules.
     let preamble = (override?.line ?? []) + secrets + (context?.line ?? [])
-    let request = requests(shard.node, at: authority).post(
+    let request = makeRequests(shard.node, at: authority).post(
       preamble.isEmpty ? body.bytes : preamble + body.bytes, id: wireID, batch: shard.batch, acknowledged: acknowledged,
       trace: registry[shard.batch]?.manifest.trace,
       beginWithin: beginWithin, durableBytes: durableBytes(of: shard.batch), history: shard.history,
@@ -196,27 +196,27 @@ final class ShardTransport: @unchecked Sendable {
     let cursor = ResultReceipts.Cursor(shard: shard, wireID: wireID, lines: count)
     // The previous coordinator process may have exited before it sent the batch's changed limits to the node.
     if let override = controller.override(of: shard.batch) { leases.send(override, to: shard.node) }
-    begin(requests(shard.node, at: authority).attach(wireID, after: count, from: sender), at: cursor) { _ in }
+    begin(makeRequests(shard.node, at: authority).attach(wireID, after: count, from: sender), at: cursor) { _ in }
   }
 
   private func begin(
-    _ request: HTTPClientRequest, at cursor: ResultReceipts.Cursor, since chosen: Instant? = nil,
+    _ request: HTTPClientRequest, at cursor: ResultReceipts.Cursor, since chosenAt: Instant? = nil,
     _ onOutcome: @escaping (ShardRequestOutcome) -> Void
   ) {
     let id = cursor.shard.id
     let node = cursor.shard.node
     var cursor = cursor
-    let exchange = ShardExchange(on: loop, readingBudget, resultReader) { [weak self] news in
+    let exchange = ShardExchange(on: loop, readingBudget, resultReader) { [weak self] event in
       guard let self else { return }
-      if case .accepted = news, let chosen { dispatchTimes.record(loop.now - chosen) }
+      if case .accepted = event, let chosenAt { dispatchTimes.record(loop.now - chosenAt) }
       // Fencing learns whether the node accepts this coordinator process, or is controlled by another one (`holder`).
-      if case .accepted = news { fencing.feed(.obeyed(by: node)) }
-      if case .ended(let outcome) = news {
+      if case .accepted = event { fencing.feed(.obeyed(by: node)) }
+      if case .ended(let outcome) = event {
         if let holder = exchanges.removeValue(forKey: id)?.holder { fencing.feed(.refused(by: node, holder)) }
         onOutcome(outcome)
       }
-      receipts.note(news, at: &cursor)
-      feed(.shardEvent(id, nodes.findings.addingClockWarnings(to: news, from: node)))
+      receipts.record(event, at: &cursor)
+      feed(.shardEvent(id, nodes.findings.addingClockWarnings(to: event, from: node)))
     }
     exchanges[id] = exchange
     exchange.start(request, on: client)
@@ -238,7 +238,8 @@ final class ShardTransport: @unchecked Sendable {
     }
     var status = 0
     _ = control.start(
-      requests(shard.node, at: authority).cancel(wireID, cancellation, from: sender), onHead: { status = $0.status },
+      makeRequests(shard.node, at: authority).cancel(wireID, cancellation, from: sender),
+      onHead: { status = $0.status },
       onBody: { _ in },
       onEnd: { [weak self] _ in self?.feed(.cancelCompleted(number, isAccepted: (200...299).contains(status))) })
   }
@@ -266,7 +267,7 @@ final class ShardTransport: @unchecked Sendable {
     } send: { [weak self] node, lines, batches in
       guard let self, let authority = nodes.authorities[node] else { return }
       let lengths = Dictionary(uniqueKeysWithValues: batches.map { ($0, durableBytes(of: $0)) })
-      let request = requests(node, at: authority).confirm(
+      let request = makeRequests(node, at: authority).confirm(
         ShardReceipt(sender: sender, lines: lines, durableBytes: lengths))
       _ = control.start(request, onHead: { _ in }, onBody: { _ in }, onEnd: { _ in })
     }
@@ -277,7 +278,8 @@ final class ShardTransport: @unchecked Sendable {
   func discardShard(_ wireID: UUIDv7, _ node: String) {
     guard let authority = nodes.authorities[node] else { return }
     _ = control.start(
-      requests(node, at: authority).forget(wireID, from: sender), onHead: { _ in }, onBody: { _ in }, onEnd: { _ in })
+      makeRequests(node, at: authority).forget(wireID, from: sender), onHead: { _ in }, onBody: { _ in },
+      onEnd: { _ in })
   }
 
   // MARK: Listing a node's shards
@@ -312,7 +314,7 @@ final class ShardTransport: @unchecked Sendable {
     var status = 0
     var body = [UInt8]()
     _ = control.start(
-      requests(node, at: authority).list(of: sender.name), onHead: { status = $0.status }, onBody: { body += $0 },
+      makeRequests(node, at: authority).list(of: sender.name), onHead: { status = $0.status }, onBody: { body += $0 },
       onEnd: { result in
         switch result {
         case .failure(let error): then(.failure(RetainedShard.ListError(message: error.message)))

@@ -18,7 +18,7 @@ final class TurnBudget {
   }
 
   /// Deducts `amount` from this turn's budget. Returns false and deducts nothing if too little is left.
-  func take(_ amount: Int) -> Bool {
+  func trySpend(_ amount: Int) -> Bool {
     if turn != loop.now {
       turn = loop.now
       spent = 0

@@ -40,7 +40,7 @@ final class Fencing: @unchecked Sendable {
   private var raiseEpoch: RaiseEpoch?
   private var machine: Fence?
   /// The length of the results log of each batch that an earlier process left unfinished.
-  private var inherited: [UUIDv7: Int] = [:]
+  private var inheritedResultBytes: [UUIDv7: Int] = [:]
   /// The queues that those batches belong to. A queue consists of a series of batches, and a doubt covers its later
   /// batches too.
   private var inheritedQueues: Set<UUIDv7> = []
@@ -51,7 +51,7 @@ final class Fencing: @unchecked Sendable {
   /// Whether dispatch is suspended until all nodes are claimed.
   private var holdsTasks = false
   /// The latest report of each node that is not admitted.
-  private var waiting: [String: (report: NodeReport, authority: Authority)] = [:]
+  private var unadmitted: [String: (report: NodeReport, authority: Authority)] = [:]
   /// The admitted nodes, each with its process ID if known.
   private var admitted: [String: UInt64?] = [:]
   private var inputs = FIFO<Fence.Input>()
@@ -94,17 +94,17 @@ final class Fencing: @unchecked Sendable {
 
   /// Registers a batch that an earlier process left unfinished. Call this before `begin`.
   func inherit(_ batch: BatchManifest, resultBytes: Int) {
-    inherited[batch.id] = resultBytes
+    inheritedResultBytes[batch.id] = resultBytes
     if let queue = batch.queue?.queue { inheritedQueues.insert(queue) }
   }
 
   func begin(_ term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
-    machine = Fence(term: term, durableBytes: inherited, inherited: inheritedData, at: loop.now)
+    machine = Fence(term: term, durableBytes: inheritedResultBytes, inherited: inheritedData, at: loop.now)
     self.raiseEpoch = raiseEpoch
     isElected = term.isElected
     feed(.wake)
     logDoubt()
-    for node in waiting.values { feed(Self.seen(node.report)) }
+    for node in unadmitted.values { feed(Self.seen(node.report)) }
   }
 
   func close() {
@@ -123,7 +123,7 @@ final class Fencing: @unchecked Sendable {
       feed(.nodeRestarted(report.name, process: report.process))
       return true
     }
-    let before = waiting.updateValue((report, authority), forKey: report.name)
+    let before = unadmitted.updateValue((report, authority), forKey: report.name)
     // Notify the machine only of a new node, or of a node whose version or process has changed.
     if before?.report.version != report.version || before?.report.process != report.process { feed(Self.seen(report)) }
     return false
@@ -132,7 +132,7 @@ final class Fencing: @unchecked Sendable {
   func isAdmitted(_ node: String) -> Bool { admitted[node] != nil }
 
   func forget(_ node: String) {
-    waiting[node] = nil
+    unadmitted[node] = nil
     admitted.removeValue(forKey: node)
     feed(.nodeGone(node))
   }
@@ -168,7 +168,7 @@ final class Fencing: @unchecked Sendable {
     case .claim(let node, let request, let claim):
       send({ $0.claim(claim) }, to: node) { status, _ in .claimed(node, request: request, isGranted: status == 204) }
     case .admit(let name):
-      guard let node = waiting.removeValue(forKey: name) else { return }
+      guard let node = unadmitted.removeValue(forKey: name) else { return }
       admitted.updateValue(node.report.process, forKey: name)
       delegate?.nodeSeen(node.report, at: node.authority)
     case .holdTasks: hold(true)
@@ -182,8 +182,8 @@ final class Fencing: @unchecked Sendable {
       let cause = "it follows a coordinator with a copy of this data"
       log.warning("node_skipped", ["node": node, "cause": cause, "way_out": "restart the node"])
     case .doubt(let cause): pauseInherited(cause)
-    case .store(let term): raiseEpoch?(term) { [weak self] in self?.noteStored(failure: $0) }
-    case .changed: noteChange()
+    case .store(let term): raiseEpoch?(term) { [weak self] in self?.handleTermStored(failure: $0) }
+    case .changed: handleChange()
     case .wake(let due):
       timer?.cancel()
       timer = loop.schedule(at: due) { [weak self] in self?.feed(.wake) }
@@ -200,7 +200,7 @@ final class Fencing: @unchecked Sendable {
     _ request: (ShardRequest) -> HTTPClientRequest, to node: String,
     _ input: @escaping (_ status: Int, _ body: [UInt8]) -> Fence.Input
   ) {
-    guard let authority = waiting[node]?.authority else { return }
+    guard let authority = unadmitted[node]?.authority else { return }
     var status = 0
     var body = [UInt8]()
     _ = client.start(
@@ -217,7 +217,8 @@ final class Fencing: @unchecked Sendable {
     // Even a batch submitted after this process started may have taken pool items that the other coordinator has used.
     let batches = registry.all.filter { batch in
       let pools = batch.manifest.poolJoin?.sources ?? []
-      let isInherited = batch.manifest.queue.map { inheritedQueues.contains($0.queue) } ?? (inherited[batch.id] != nil)
+      let isInherited =
+        batch.manifest.queue.map { inheritedQueues.contains($0.queue) } ?? (inheritedResultBytes[batch.id] != nil)
       return batch.outcome == nil && (isInherited || pools.contains { dataDoubt.covers(pool: $0.pool) })
     }.sorted { $0.id < $1.id }
     guard !batches.isEmpty else { return feed(.doubtRecorded) }
@@ -239,7 +240,7 @@ final class Fencing: @unchecked Sendable {
     }
   }
 
-  private func noteStored(failure: String?) {
+  private func handleTermStored(failure: String?) {
     if let failure, failure != storeFailure {
       log.error("term_not_stored", ["cause": failure, "effect": "no node is claimed until it is"])
     }
@@ -247,7 +248,7 @@ final class Fencing: @unchecked Sendable {
     feed(.stored(isDurable: failure == nil))
   }
 
-  private func noteChange() {
+  private func handleChange() {
     if standing.isDeposed { admitted = [:] }
     let before = exchange(&loggedStanding, with: standing)
     if before != standing, let event = standing.logEvent, let detail = standingDetail {

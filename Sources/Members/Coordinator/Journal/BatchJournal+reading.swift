@@ -57,7 +57,7 @@ extension BatchJournal {
     guard seq < min(last, resultCount) else { return then(.success([])) }
     withIndex { [self] index in
       guard case .success(let index) = index else { return then(.failure(UnreadableLog())) }
-      let startOffset = index.places.spans(of: [seq + 1], from: nextResult, to: .max)[0].lowerBound
+      let startOffset = index.offsets.spans(of: [seq + 1], from: nextResult, to: .max)[0].lowerBound
       let fetch = ResultFetch(engine, results, from: startOffset, after: seq, through: last, bytes: bytes)
       fetch.start { [self] found in
         nextResult = fetch.end ?? nextResult
@@ -79,15 +79,15 @@ extension BatchJournal {
     var all: [ResultLine] = []
     var next = seq + 1
     // Before each line, fill the gap since the previous one. With no lines, the gap extends through `last`.
-    for (position, end) in (lines.isEmpty ? [last + 1] : lines.map(\.seq)).enumerated() {
-      while next < end {
+    for (position, gapEnd) in (lines.isEmpty ? [last + 1] : lines.map(\.seq)).enumerated() {
+      while next < gapEnd {
         if let index = lostResults[next] { all.append(.lost(next, of: index, in: id)) }
         next += 1
         // The caller requests the remainder in its next read.
         if all.count == CoordinatorLimits.resultsPerTurn { return all }
       }
       if !lines.isEmpty { all.append(lines[position]) }
-      next = end + 1
+      next = gapEnd + 1
     }
     return all
   }
@@ -115,7 +115,7 @@ extension BatchJournal {
       let seqs = positions.map { wanted[$0] }
       // A single result is read whatever its size. A range may exceed `bytes` by a wide margin before it is shortened.
       let byteLimit = range.count == 1 ? .max : bytes * 8
-      RecordFetch(engine, results, .result, seqs, byteLimit: byteLimit, in: index.places) { found in
+      RecordFetch(engine, results, .result, seqs, byteLimit: byteLimit, in: index.offsets) { found in
         (lines: Self.lines(found.records), isCutShort: found.isCutShort)
       }.start { [self] fetched in
         guard case .success(let found) = fetched else { return then(.failure(UnreadableLog())) }
@@ -133,10 +133,10 @@ extension BatchJournal {
         var bySeq: [Int: ResultLine] = [:]
         for line in found.lines { bySeq[line.seq] = line }
         for (seq, task) in lostResults where range.contains(task) { bySeq[seq] = .lost(seq, of: task, in: id) }
-        let lost = Dictionary(uniqueKeysWithValues: lostResults.lazy.map { ($0.value, $0.key) })
+        let lostSeqByTask = Dictionary(uniqueKeysWithValues: lostResults.lazy.map { ($0.value, $0.key) })
         let lines = range.compactMap { task -> ResultLine? in
           let seq = task < index.seqs.count ? Int(index.seqs[task]) : 0
-          return bySeq[seq > 0 ? seq : lost[task] ?? 0]
+          return bySeq[seq > 0 ? seq : lostSeqByTask[task] ?? 0]
         }
         then(.success((lines, range.upperBound)))
       }
@@ -152,14 +152,16 @@ extension BatchJournal {
     forEachAddition {
       // A key that was stored without an owner (`unowned`) matches every client.
       if [key, key.unowned].contains($0.scopedKey) { found = $0 }
-    } then: { isWhole in
-      then(isWhole || found != nil ? .success(found) : .failure(UnreadableLog()))
+    } then: { isComplete in
+      then(isComplete || found != nil ? .success(found) : .failure(UnreadableLog()))
     }
   }
 
   /// Visits the additions that had an idempotency key, oldest first. `then` receives whether the whole log was
   /// readable.
-  func forEachAddition(_ visit: @escaping (BatchManifest.Addition) -> Void, then: @escaping (_ isWhole: Bool) -> Void) {
+  func forEachAddition(
+    _ visit: @escaping (BatchManifest.Addition) -> Void, then: @escaping (_ isComplete: Bool) -> Void
+  ) {
     LogWalk(engine, tasks) { record, _ in
       guard case .accepted(_, let json) = record, let value = try? JSONValue.parse(json) else { return }
       if let addition = BatchManifest(value)?.addition { visit(addition) }
@@ -198,7 +200,7 @@ extension BatchJournal {
   }
 
   /// Calls `then` with the index, after rebuilding it if necessary. Fails if the logs are temporarily unreadable.
-  private func withIndex(_ then: @escaping (ReadResult<(seqs: [UInt32], places: SparseIndex)>) -> Void) {
+  private func withIndex(_ then: @escaping (ReadResult<(seqs: [UInt32], offsets: SparseIndex)>) -> Void) {
     switch index {
     case .known(let seqs, let offsets): then(.success((seqs, offsets)))
     case .unknown(let waiting):
@@ -218,10 +220,10 @@ extension BatchJournal {
   /// discarded and the next read tries again.
   private func rebuild() {
     let builder = IndexBuilder(taskCount: taskCount)
-    LogWalk(engine, tasks) { builder.addTask($0, at: $1) }.start { [self] isWhole in
-      guard isWhole else { return finishRebuild(nil) }
-      LogWalk(engine, results) { builder.addResult($0, at: $1) }.start { [self] isWhole in
-        finishRebuild(isWhole ? builder : nil)
+    LogWalk(engine, tasks) { builder.addTask($0, at: $1) }.start { [self] isComplete in
+      guard isComplete else { return finishRebuild(nil) }
+      LogWalk(engine, results) { builder.addResult($0, at: $1) }.start { [self] isComplete in
+        finishRebuild(isComplete ? builder : nil)
       }
     }
   }

@@ -17,7 +17,7 @@ extension DurableEngine {
     /// The log's most recent bytes, which include all bytes that are not durable yet.
     var bytes: LogPieces
     /// The offset up to which the log survives a crash.
-    var durable: Int
+    var durableEnd: Int
     var waiters: [Waiter] = []
     /// The number of reads in progress. Later reads queue up after them.
     var reads = 0
@@ -37,11 +37,11 @@ extension DurableEngine {
     init(_ log: LogID, bytes: Int = 0, generation: UInt64) {
       self.log = log
       self.bytes = LogPieces(from: bytes)
-      durable = bytes
+      durableEnd = bytes
       self.generation = generation
     }
 
     var end: Int { bytes.end }
-    var isDurable: Bool { durable == end }
+    var isDurable: Bool { durableEnd == end }
   }
 }

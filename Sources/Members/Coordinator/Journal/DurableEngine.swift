@@ -43,9 +43,9 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   /// stale.
   private var lastGeneration: UInt64 = 0
   private var isCommitScheduled = false
-  private var retry: LoopTimer?
+  private var retryTimer: LoopTimer?
   /// The completion handler of `close`, until it is called.
-  private var closing: (() -> Void)?
+  private var closeCompletion: (() -> Void)?
   /// From `close` on, a failed commit is not retried.
   private var isClosed = false
   private(set) var byteCount = 0
@@ -97,7 +97,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
       byteCount += records.count
       pendingBytes += records.count
       enqueue(tail)
-      if tail.end - tail.durable > JournalLimits.commitBytes { scheduleCommit() }
+      if tail.end - tail.durableEnd > JournalLimits.autoCommitBytes { scheduleCommit() }
     }
     return tail.end
   }
@@ -110,7 +110,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
 
   func end(of log: LogID) -> Int { tails[log]?.end ?? 0 }
 
-  func pendingBytes(of log: LogID) -> Int { tails[log].map { $0.end - $0.durable } ?? 0 }
+  func pendingBytes(of log: LogID) -> Int { tails[log].map { $0.end - $0.durableEnd } ?? 0 }
 
   func makeDurable(_ log: LogID, _ then: @escaping () -> Void) {
     loop.assertCurrent()
@@ -124,11 +124,11 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   /// Schedules a commit for the end of this event loop iteration, so that all of the iteration's appends share one
   /// group.
   private func scheduleCommit() {
-    guard !isCommitScheduled, retry == nil, lanes.contains(where: { !$0.isCommitting }) else { return }
+    guard !isCommitScheduled, retryTimer == nil, lanes.contains(where: { !$0.isCommitting }) else { return }
     isCommitScheduled = true
     loop.execute { [self] in
       isCommitScheduled = false
-      if retry == nil { commit() }
+      if retryTimer == nil { commit() }
     }
   }
 
@@ -159,9 +159,9 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     var bytes = 0
     var remaining: [Tail] = []
     for tail in commitQueue {
-      let waiting = tail.end - tail.durable
-      let belongsInLane = (waiting > JournalLimits.quickBytes) == (kind == .bulk)
-      guard waiting > 0, tail.truncations == 0 else {
+      let uncommitted = tail.end - tail.durableEnd
+      let belongsInLane = (uncommitted > JournalLimits.maxQuickLaneBytes) == (kind == .bulk)
+      guard uncommitted > 0, tail.truncations == 0 else {
         tail.commitState = .idle
         continue
       }
@@ -169,11 +169,12 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
         remaining.append(tail)
         continue
       }
-      let parts = tail.bytes.slices(from: tail.durable, count: min(JournalLimits.partBytes, store.groupBytes))
+      let parts = tail.bytes.slices(
+        from: tail.durableEnd, count: min(JournalLimits.maxBytesPerLogInGroup, store.groupBytes))
       // Large writes bypass the page cache once the log has grown a long way since its file was last read.
       let write = JournalWrite(
-        log: tail.log, generation: tail.generation, offset: tail.durable, parts: parts,
-        isCached: kind == .quick || tail.durable - tail.lengthAtFileRead < JournalLimits.cachedBytes)
+        log: tail.log, generation: tail.generation, offset: tail.durableEnd, parts: parts,
+        isCached: kind == .quick || tail.durableEnd - tail.lengthAtFileRead < JournalLimits.cachedBytes)
       bytes += write.byteCount
       tail.commitState = .committing(kind)
       writes.append(write)
@@ -189,7 +190,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
       guard let tail = tails[write.log] else { continue }
       tail.commitState = .idle
       if failure == nil, tail.generation == write.generation {
-        tail.durable = write.offset + write.byteCount
+        tail.durableEnd = write.offset + write.byteCount
         pendingBytes -= write.byteCount
         ready += releaseDurable(tail)
       }
@@ -197,17 +198,17 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     }
     let failure = failures.lazy.compactMap { $0 }.first
     lanes[kind.rawValue].failure = failure
-    if failure != nil, !isClosed { retry = retry ?? scheduleRetry() }
+    if failure != nil, !isClosed { retryTimer = retryTimer ?? scheduleRetry() }
     // Notify the waiters first, because the failure handler rolls back every request that is not yet known to be
     // durable.
     for waiter in ready { waiter.then() }
-    if retry == nil, failure == nil { commit() } else { updateFailure() }
+    if retryTimer == nil, failure == nil { commit() } else { updateFailure() }
     finishClosing()
   }
 
   private func scheduleRetry() -> LoopTimer {
     loop.schedule(after: JournalLimits.retryInterval) { [weak self] in
-      self?.retry = nil
+      self?.retryTimer = nil
       self?.commit()
     }
   }
@@ -216,10 +217,10 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   ///
   /// - Returns: the waiters whose bytes have become durable, which are removed from the tail.
   private func releaseDurable(_ tail: Tail) -> ArraySlice<Waiter> {
-    let retainedStart = tail.durable - JournalLimits.retainedBytes
+    let retainedStart = tail.durableEnd - JournalLimits.retainedBytes
     // Wait until twice the retained amount has accumulated, so that not every commit has to discard bytes.
     if retainedStart - tail.bytes.start > JournalLimits.retainedBytes { tail.bytes.discard(before: retainedStart) }
-    let ready = tail.waiters.prefix { $0.end <= tail.durable }
+    let ready = tail.waiters.prefix { $0.end <= tail.durableEnd }
     tail.waiters.removeFirst(ready.count)
     return ready
   }
@@ -241,9 +242,9 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     loop.assertCurrent()
     guard let tail = tails[log], offset < tail.end else { return then() }
     byteCount -= tail.end - offset
-    pendingBytes -= tail.end - max(offset, tail.durable)
+    pendingBytes -= tail.end - max(offset, tail.durableEnd)
     tail.bytes.truncate(at: offset)
-    tail.durable = min(tail.durable, offset)
+    tail.durableEnd = min(tail.durableEnd, offset)
     tail.generation = nextGeneration()
     let orphans = tail.waiters.filter { $0.end > offset }
     tail.waiters.removeAll { $0.end > offset }
@@ -263,7 +264,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     for kind in LogID.Kind.allCases {
       guard let tail = tails.removeValue(forKey: LogID(batch, kind)) else { continue }
       byteCount -= tail.end
-      pendingBytes -= tail.end - tail.durable
+      pendingBytes -= tail.end - tail.durableEnd
       commitQueue.removeAll { $0 === tail }
       for waiter in tail.waiters { waiter.then() }
     }
@@ -297,7 +298,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     }
   }
 
-  func save(workedTime: Int64) { store.save(workedTime: workedTime) }
+  func save(uptime: Int64) { store.save(uptime: uptime) }
 
   func read<Found: Sendable>(
     _ log: LogID, _ ranges: [Range<Int>], transform: @escaping @Sendable (LogRanges) -> Found,
@@ -309,8 +310,8 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     if tail.reads == 0, tail.bytes.isQuick(toRead: ranges) {
       return then(transform { tail.bytes.read(from: ranges[$0].lowerBound, count: ranges[$0].count) })
     }
-    let excerpt = LogExcerpt(ranges, of: tail.bytes, durable: tail.durable)
-    if !excerpt.isInMemory { tail.lengthAtFileRead = tail.durable }
+    let excerpt = LogExcerpt(ranges, of: tail.bytes, durable: tail.durableEnd)
+    if !excerpt.isInMemory { tail.lengthAtFileRead = tail.durableEnd }
     // Use the same thread as this log's reads in progress, so that reads complete in the order of the calls.
     if tail.reads == 0 { tail.usesMemoryReader = excerpt.isInMemory }
     tail.reads += 1
@@ -329,20 +330,21 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   /// Makes a final attempt to commit all appended bytes, even those for which durability was not requested.
   func close(_ then: @escaping () -> Void) {
     loop.assertCurrent()
-    closing = then
+    closeCompletion = then
     isClosed = true
-    retry?.cancel()
-    retry = nil
+    retryTimer?.cancel()
+    retryTimer = nil
     commit()
     finishClosing()
   }
 
   private func finishClosing() {
-    guard let closing, !isCommitting else { return }
-    self.closing = nil
+    guard let closeCompletion, !isCommitting else { return }
+    self.closeCompletion = nil
     // A coordinator that returns to standby keeps running, and these closures would retain its entire former service.
     for tail in tails.values { tail.waiters = [] }
-    // The process may exit after `closing`, so first wait for each thread to finish its queued work.
-    store.close { [self] in reader.run(on: loop, {}) { [self] in memoryReader.run(on: loop, {}, then: closing) } }
+    // The process may exit after `closeCompletion`, so first wait for each thread to finish its queued work.
+    store.close { [self] in reader.run(on: loop, {}) { [self] in memoryReader.run(on: loop, {}, then: closeCompletion) }
+    }
   }
 }

@@ -23,7 +23,7 @@ final class FetchQueue {
   private var logs: [LogID: LogQueue] = [:]
   private var runningBytes = 0
 
-  init(byteLimit: Int = JournalLimits.fetchedBytes) { self.byteLimit = byteLimit }
+  init(byteLimit: Int = JournalLimits.maxConcurrentFetchBytes) { self.byteLimit = byteLimit }
 
   func add(to id: LogID, bytes: Int, _ start: @escaping Start) {
     let log = logs[id] ?? LogQueue()

@@ -53,22 +53,22 @@ final class Journal {
   }
 
   /// Creates the logs of a new batch.
-  func begin(_ batch: UUIDv7) -> BatchJournal { hold(BatchJournal(batch, engine)) }
+  func createBatch(_ batch: UUIDv7) -> BatchJournal { register(BatchJournal(batch, engine)) }
 
   /// Restores an unfinished batch whose logs the engine already has.
   func restore(_ batch: UUIDv7, _ recovery: consuming BatchRecovery) -> BatchJournal {
-    hold(BatchJournal(batch, engine, recovery))
+    register(BatchJournal(batch, engine, recovery))
   }
 
   /// Restores an ended batch. Nothing from its logs is loaded into memory until the batch is read.
   func restore(_ batch: StoredEndedBatch) -> BatchJournal {
     for (kind, bytes) in batch.bytes { engine.adopt(LogID(batch.manifest.id, kind), bytes: bytes) }
-    return hold(BatchJournal(batch.manifest.id, engine, ended: batch.outcome))
+    return register(BatchJournal(batch.manifest.id, engine, ended: batch.outcome))
   }
 
-  private func hold(_ journal: BatchJournal) -> BatchJournal {
+  private func register(_ journal: BatchJournal) -> BatchJournal {
     journal.writer = writer
-    journal.onIndexed = { [weak self] in self?.noteIndexed($0) }
+    journal.onIndexed = { [weak self] in self?.retainIndex($0) }
     journal.onLostResults = { [weak self] in self?.onLostResults($0, $1) }
     journal.onLostTasks = { [weak self] in self?.onLostTasks($0, $1, $2) }
     batches[journal.id] = journal
@@ -77,13 +77,13 @@ final class Journal {
   }
 
   /// Records that an ended batch has its index in memory, and frees the oldest such indexes beyond the limit.
-  private func noteIndexed(_ batch: BatchJournal) {
+  private func retainIndex(_ batch: BatchJournal) {
     if let position = indexed.firstIndex(where: { $0 === batch }) {
       indexedTasks -= indexed.remove(at: position).taskCount
     }
     indexed.append(batch)
     indexedTasks += batch.taskCount
-    while indexedTasks > JournalLimits.indexedTasks, indexed.count > 1 {
+    while indexedTasks > JournalLimits.maxIndexedTasks, indexed.count > 1 {
       let oldest = indexed.removeFirst()
       indexedTasks -= oldest.taskCount
       oldest.forgetIndex()
@@ -137,7 +137,7 @@ final class Journal {
 
   /// The part of `byteCount` that retention may not delete, plus the space reserved for the future writes of those
   /// batches and pools.
-  var running: Footprint { ledger.total + Footprint(stored: writer.machine.queued.bytes) }
+  var activeFootprint: Footprint { ledger.total + Footprint(stored: writer.machine.queued.bytes) }
 }
 
 /// Tasks that were read from the journal, with lookup by task index.
@@ -178,25 +178,25 @@ struct JournalTask: Sendable {
   let bytes: ArraySlice<UInt8>
   /// Whether the task is invalid, for example because its template could not be filled in. Such a task is never sent to
   /// a node.
-  let isRefused: Bool
+  let isInvalid: Bool
   /// Whether `bytes` has members that only the coordinator uses, such as `meta`.
-  private let concernsCoordinator: Bool
+  private let hasCoordinatorFields: Bool
 
   init(_ record: JournalRecord.TaskRecord) {
     index = Int(record.index)
-    isRefused = record.isRefused
+    isInvalid = record.isRefused
     id = record.id.isEmpty ? nil : record.id
     bytes = record.bytes
-    concernsCoordinator = record.hasCoordinatorFields
+    hasCoordinatorFields = record.hasCoordinatorFields
   }
 
   /// The client-supplied `meta` value as JSON; nil if it is absent or null.
   var meta: ArraySlice<UInt8>? {
-    concernsCoordinator ? JSONValue(trusted: bytes)["meta"].flatMap { $0.isNull ? nil : $0.bytes } : nil
+    hasCoordinatorFields ? JSONValue(trusted: bytes)["meta"].flatMap { $0.isNull ? nil : $0.bytes } : nil
   }
 
   /// The task as it is sent to a node, without the coordinator-only members.
-  var sentBytes: ArraySlice<UInt8> { concernsCoordinator ? TaskSpec.forNodes(bytes) : bytes }
+  var sentBytes: ArraySlice<UInt8> { hasCoordinatorFields ? TaskSpec.forNodes(bytes) : bytes }
 }
 
 extension ResultLine {

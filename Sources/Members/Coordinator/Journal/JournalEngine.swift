@@ -64,7 +64,7 @@ protocol JournalEngine: AnyObject {
   /// Reads the manifest and outcome of a batch whose logs were released. `then` receives nil if the read fails.
   func readEnded(_ batch: UUIDv7, _ then: @escaping (StoredEndedBatch?) -> Void)
   /// Saves the total time in milliseconds that coordinators have been running on this journal.
-  func save(workedTime: Int64)
+  func save(uptime: Int64)
 }
 
 /// Returns the bytes of the range at the given index in a read's list of ranges. The bytes are fewer than requested

@@ -1,14 +1,14 @@
 /// Size limits and intervals for the journal's logs. Writes to several logs are committed together as a group.
 enum JournalLimits {
   /// Once a log has this many uncommitted bytes, a commit starts even if none was requested.
-  static let commitBytes = 1 << 20
+  static let autoCommitBytes = 1 << 20
   /// The approximate maximum size of one group commit.
   static let groupBytes = 8 << 20
   /// The maximum bytes of one log in a group commit. However large one batch's backlog is, a small batch's record then
   /// fits in the next group.
-  static let partBytes = 2 << 20
+  static let maxBytesPerLogInGroup = 2 << 20
   /// A log with more uncommitted bytes than this is committed separately from logs with small writes.
-  static let quickBytes = 256 << 10
+  static let maxQuickLaneBytes = 256 << 10
   /// The number of a log's most recent durable bytes that stay in memory.
   static let retainedBytes = 128 << 10
   /// Once a log has grown by this many bytes without a read of its file, its large writes bypass the page cache.
@@ -31,9 +31,9 @@ enum JournalLimits {
   /// The minimum size of a read for consecutive results.
   static let resultReadBytes = 64 << 10
   /// The maximum total bytes of concurrent reads of individual records; see `FetchQueue`.
-  static let fetchedBytes = 16 << 20
+  static let maxConcurrentFetchBytes = 16 << 20
   /// In-memory reads up to this size are processed on the event loop, and larger ones on a background thread.
   static let maxInlineReadBytes = 8 << 10
   /// The maximum total number of tasks in ended batches whose result index stays in memory. Each task takes four bytes.
-  static let indexedTasks = 4_000_000
+  static let maxIndexedTasks = 4_000_000
 }

@@ -30,7 +30,7 @@ protocol JournalStore: AnyObject {
   /// Whether a completed `drop` failed to delete the logs, so that the next start will find them.
   func hasFailedToDrop(_ owner: UUIDv7) -> Bool
   /// Saves the total time in milliseconds that coordinators have been running on this journal.
-  func save(workedTime: Int64)
+  func save(uptime: Int64)
   /// Calls `then` when all earlier requests have ended.
   func close(_ then: @escaping () -> Void)
 }

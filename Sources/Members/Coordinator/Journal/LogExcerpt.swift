@@ -33,10 +33,10 @@ struct LogExcerpt: Sendable {
 
   /// Returns the bytes of the range at this index in the list of ranges. Valid only if that range is entirely in
   /// memory.
-  func bytes(of offset: Int) -> [UInt8] {
+  func bytes(of index: Int) -> [UInt8] {
     var bytes: [UInt8] = []
-    bytes.reserveCapacity(parts[offset].inMemory.reduce(0) { $0 + $1.count })
-    for slice in parts[offset].inMemory { bytes += slice }
+    bytes.reserveCapacity(parts[index].inMemory.reduce(0) { $0 + $1.count })
+    for slice in parts[index].inMemory { bytes += slice }
     return bytes
   }
 
@@ -49,9 +49,9 @@ struct LogExcerpt: Sendable {
     guard !isInMemory else { return (transform(bytes), false) }
     let file = try? File(path())
     var isUnreadable = false
-    let found = transform { offset in
-      let part = parts[offset]
-      guard !part.inFile.isEmpty else { return bytes(of: offset) }
+    let found = transform { index in
+      let part = parts[index]
+      guard !part.inFile.isEmpty else { return bytes(of: index) }
       guard var bytes = try? file?.read(part.inFile.count, at: part.inFile.lowerBound) else {
         isUnreadable = true
         return nil

@@ -18,7 +18,7 @@ struct LogPieces {
   private static let ownPieceBytes = 96 << 10
   /// A lower threshold for a separate piece. It applies if the appended array has little spare capacity and does not
   /// fit in the last piece's capacity.
-  private static let ownFittedPieceBytes = 8 << 10
+  private static let ownPieceBytesIfCompact = 8 << 10
 
   private var pieces: [Piece] = []
   /// The log offset of the first buffered byte.
@@ -34,10 +34,10 @@ struct LogPieces {
     guard !bytes.isEmpty else { return }
     // Access the last piece by index. A local copy would add a reference, and the append would then copy its bytes.
     let last = pieces.count - 1
-    let isFitted = bytes.capacity <= bytes.count + bytes.count / 2
+    let isCompact = bytes.capacity <= bytes.count + bytes.count / 2
     let hasSpace =
       last >= 0 && pieces[last].isOpen && pieces[last].bytes.capacity >= pieces[last].bytes.count + bytes.count
-    if bytes.count >= (isFitted && !hasSpace ? Self.ownFittedPieceBytes : Self.ownPieceBytes) {
+    if bytes.count >= (isCompact && !hasSpace ? Self.ownPieceBytesIfCompact : Self.ownPieceBytes) {
       pieces.append(Piece(start: end, bytes: bytes, isOpen: false))
     } else if last >= 0, pieces[last].isOpen, pieces[last].bytes.count + bytes.count <= Self.pieceBytes {
       pieces[last].bytes += bytes

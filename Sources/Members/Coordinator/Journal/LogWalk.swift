@@ -17,7 +17,7 @@ final class LogWalk {
   }
 
   /// - Parameter then: receives whether the whole log could be read.
-  func start(_ then: @escaping (_ isWhole: Bool) -> Void) {
+  func start(_ then: @escaping (_ isComplete: Bool) -> Void) {
     engine.read(log, from: offset, count: JournalLimits.scanBytes) { [self] bytes in
       guard let bytes else { return then(false) }
       offset += bytes.count

@@ -73,7 +73,7 @@ final class MemoryEngine: JournalEngine {
   // These do nothing, because there is no disk to evict logs to and no later process to read saved state.
   func release(_ batch: UUIDv7) -> [LogID.Kind: Int]? { nil }
   func readEnded(_ batch: UUIDv7, _ then: @escaping (StoredEndedBatch?) -> Void) { then(nil) }
-  func save(workedTime: Int64) {}
+  func save(uptime: Int64) {}
 
   func drop(_ batch: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {
     for kind in LogID.Kind.allCases {

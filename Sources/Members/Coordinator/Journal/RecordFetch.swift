@@ -22,16 +22,16 @@ final class RecordFetch<Value: Sendable>: @unchecked Sendable {
   /// - Parameters:
   ///   - wanted: the numbers of the records to read, in ascending order.
   ///   - offsets: the log's sparse index of record offsets.
-  ///   - known: where the previous fetch ended.
+  ///   - previousEnd: where the previous fetch ended.
   ///   - make: turns the records into the result. It runs off the event loop if the read is large.
   init(
     _ engine: any JournalEngine, _ log: LogID, _ kind: RecordSearch.Kind, _ wanted: [Int], byteLimit: Int = .max,
-    in offsets: SparseIndex, from known: SparseIndex.Entry? = nil, make: @escaping @Sendable (Records) -> Value
+    in offsets: SparseIndex, from previousEnd: SparseIndex.Entry? = nil, make: @escaping @Sendable (Records) -> Value
   ) {
     self.engine = engine
     self.log = log
     self.make = make
-    let spans = offsets.spans(of: wanted, from: known, to: engine.end(of: log))
+    let spans = offsets.spans(of: wanted, from: previousEnd, to: engine.end(of: log))
     search = RecordSearch(kind, wanted, in: spans, byteLimit: byteLimit)
   }
 

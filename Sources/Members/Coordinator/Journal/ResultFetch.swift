@@ -13,8 +13,8 @@ final class ResultFetch: @unchecked Sendable {
   private let wantedBytes: Int
   /// The highest `seq` seen so far. Sequence numbers ascend through the log, so a result with a lower one is a
   /// duplicate.
-  private var newest: Int
-  private let last: Int
+  private var highestSeq: Int
+  private let lastSeq: Int
   private var scanner: RecordScanner
   private var offset: Int
   private var found: [ResultLine] = []
@@ -25,16 +25,16 @@ final class ResultFetch: @unchecked Sendable {
   /// - Parameters:
   ///   - start: a log offset at or before the first wanted result.
   ///   - seq: the fetch begins after this sequence number.
-  ///   - last: the last sequence number to include.
+  ///   - lastSeq: the last sequence number to include.
   init(
-    _ engine: any JournalEngine, _ log: LogID, from start: Int, after seq: Int, through last: Int, bytes: Int
+    _ engine: any JournalEngine, _ log: LogID, from start: Int, after seq: Int, through lastSeq: Int, bytes: Int
   ) {
     self.engine = engine
     self.log = log
     offset = start
     wantedBytes = bytes
-    newest = seq
-    self.last = last
+    highestSeq = seq
+    self.lastSeq = lastSeq
     scanner = RecordScanner(from: start)
   }
 
@@ -66,12 +66,12 @@ final class ResultFetch: @unchecked Sendable {
 
   /// - Returns: whether to continue scanning.
   private func collect(_ payload: ArraySlice<UInt8>, at offset: Int) -> Bool {
-    guard case .result(let result)? = JournalRecord(payload), result.seq > newest else { return true }
-    guard result.seq <= last else { return false }
-    newest = Int(result.seq)
-    found.append(ResultLine(seq: newest, status: result.status, bytes: result.line))
+    guard case .result(let result)? = JournalRecord(payload), result.seq > highestSeq else { return true }
+    guard result.seq <= lastSeq else { return false }
+    highestSeq = Int(result.seq)
+    found.append(ResultLine(seq: highestSeq, status: result.status, bytes: result.line))
     foundBytes += result.line.count
-    end = SparseIndex.Entry(number: newest + 1, offset: offset + RecordFrame.headerBytes + payload.count)
-    return foundBytes < wantedBytes && newest < last
+    end = SparseIndex.Entry(number: highestSeq + 1, offset: offset + RecordFrame.headerBytes + payload.count)
+    return foundBytes < wantedBytes && highestSeq < lastSeq
   }
 }

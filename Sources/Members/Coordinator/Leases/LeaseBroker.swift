@@ -42,7 +42,7 @@ final class LeaseBroker {
   /// Returns the names of the cluster's nodes, or nil while none is known.
   private let expectedNodes: () -> [String]?
   /// Called when a node rejects this coordinator, because it has accepted another coordinator process.
-  private let onRefused: (_ node: String, ClaimHolder) -> Void
+  private let onRejected: (_ node: String, ClaimHolder) -> Void
   private var table = LeaseTable()
   /// The links by link number. `LeaseTable` identifies a node by this number.
   private var links: [Int: Link] = [:]
@@ -58,7 +58,7 @@ final class LeaseBroker {
   init(
     on loop: EventLoop, client: HTTPClient, requestBuilder: MemberRequestBuilder, log: Log,
     sender: @escaping () -> ShardSender?,
-    expectedNodes: @escaping () -> [String]?, onRefused: @escaping (String, ClaimHolder) -> Void
+    expectedNodes: @escaping () -> [String]?, onRejected: @escaping (String, ClaimHolder) -> Void
   ) {
     self.loop = loop
     self.client = client
@@ -66,7 +66,7 @@ final class LeaseBroker {
     self.log = log
     self.sender = sender
     self.expectedNodes = expectedNodes
-    self.onRefused = onRefused
+    self.onRejected = onRejected
   }
 
   func nodeSeen(_ name: String, at authority: Authority, version: Int) {
@@ -78,7 +78,7 @@ final class LeaseBroker {
       if version >= MessageVersion.leases { connect(name, at: authority) }
     }
     // A node that is too old to support leases holds none, so adoption need not wait for it.
-    if version < MessageVersion.leases { noteAdopted(name) }
+    if version < MessageVersion.leases { markAdopted(name) }
   }
 
   func nodeGone(_ name: String) { if let number = linkNumbers[name] { links[number]?.isMember = false } }
@@ -152,7 +152,7 @@ final class LeaseBroker {
     case .reports(let reports):
       update { $0.receive(reports, from: session, at: $1, into: &$2) }
       // `synced` marks the end of the node's initial list of leases.
-      if !table.isGranting, reports.contains(.synced) { noteAdopted(link.name) }
+      if !table.isGranting, reports.contains(.synced) { markAdopted(link.name) }
     case .reset:
       // Another process has taken over the address of a node that left.
       if !link.isMember { update { $0.nodeEnded(number, at: $1, into: &$2) } }
@@ -160,9 +160,9 @@ final class LeaseBroker {
     case .refused:
       // The connection was refused, so the node's process has ended and its leases are free.
       update { $0.nodeEnded(number, at: $1, into: &$2) }
-      noteAdopted(link.name)
+      markAdopted(link.name)
       reopen(number)
-    case .replaced(let holder): onRefused(link.name, holder)
+    case .replaced(let holder): onRejected(link.name, holder)
     case .failing(let cause):
       guard link.isMember else { return }
       log.warning(
@@ -171,7 +171,7 @@ final class LeaseBroker {
     }
   }
 
-  private func noteAdopted(_ name: String) {
+  private func markAdopted(_ name: String) {
     guard !table.isGranting else { return }
     adopted.insert(name)
     if expectedNodes()?.allSatisfy(adopted.contains) == true { startGranting() }

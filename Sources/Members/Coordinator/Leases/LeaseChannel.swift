@@ -58,8 +58,8 @@ final class LeaseChannel: @unchecked Sendable {
   private var polls: [Int: HTTPTransfer] = [:]
   private var lastResponse: Instant?
   private var lastPollNumber = 0
-  private var failures = 0
-  private var refusals = 0
+  private var consecutiveFailures = 0
+  private var consecutiveRefusals = 0
   private var timer: LoopTimer?
 
   /// - Parameter makeRequest: creates the request for a poll, or returns nil once the coordinator is gone.
@@ -102,7 +102,9 @@ final class LeaseChannel: @unchecked Sendable {
   /// share a request.
   private func pollSoon() {
     guard timer == nil, session != 0 else { return }
-    let delay = failures == 0 ? .zero : min(Self.maxBackoff, Self.initialBackoff * (1 << min(failures - 1, 8)))
+    let delay =
+      consecutiveFailures == 0
+      ? .zero : min(Self.maxBackoff, Self.initialBackoff * (1 << min(consecutiveFailures - 1, 8)))
     var due = loop.now + delay
     if let lastResponse, evadesProbes() { due = max(due, lastResponse + Self.evasivePause) }
     timer = loop.schedule(at: due) { [weak self] in
@@ -112,7 +114,7 @@ final class LeaseChannel: @unchecked Sendable {
   }
 
   private func poll() {
-    let hasDataToSend = stream.hasUnsentItems || !overrides.isEmpty || failures > 0
+    let hasDataToSend = stream.hasUnsentItems || !overrides.isEmpty || consecutiveFailures > 0
     // One poll stays pending at the node. A second one is allowed only to deliver data, or to retry after a failure.
     guard polls.count < (hasDataToSend ? 2 : 1) else { return }
     guard var request = makeRequest() else { return }
@@ -155,11 +157,11 @@ final class LeaseChannel: @unchecked Sendable {
 
   private func handle(_ response: LeaseMessage) {
     guard response.session == session else {
-      failures += 1
+      consecutiveFailures += 1
       return onEvent(.reset)
     }
-    failures = 0
-    refusals = 0
+    consecutiveFailures = 0
+    consecutiveRefusals = 0
     nodeTimestamp = max(nodeTimestamp, response.nodeTimestamp)
     lastResponse = loop.now
     // A poll that was scheduled before this response would follow it too soon.
@@ -168,9 +170,9 @@ final class LeaseChannel: @unchecked Sendable {
   }
 
   private func fail(_ cause: String, isRefused: Bool) {
-    failures = failures + 1
-    refusals = isRefused ? refusals + 1 : 0
-    if refusals >= Self.maxRefusals { return onEvent(.refused) }
-    if failures == Self.failureReportThreshold { onEvent(.failing(cause)) }
+    consecutiveFailures = consecutiveFailures + 1
+    consecutiveRefusals = isRefused ? consecutiveRefusals + 1 : 0
+    if consecutiveRefusals >= Self.maxRefusals { return onEvent(.refused) }
+    if consecutiveFailures == Self.failureReportThreshold { onEvent(.failing(cause)) }
   }
 }

@@ -74,10 +74,10 @@ final class PoolFeeder: @unchecked Sendable {
 
   /// Called when the results of these tasks are durable. Items of tasks that failed without side effects return to
   /// their pools after a backoff.
-  func ended(_ ends: [(index: Int, end: ItemOutcome)]) {
-    let failed = ends.filter { $0.end == .failed }
-    guard !failed.isEmpty, batch.intake?.state == .open else { return pools.feed(.ended(batch.id, ends)) }
-    if failed.count < ends.count { pools.feed(.ended(batch.id, ends.filter { $0.end != .failed })) }
+  func tasksEnded(_ outcomes: [(index: Int, end: ItemOutcome)]) {
+    let failed = outcomes.filter { $0.end == .failed }
+    guard !failed.isEmpty, batch.intake?.state == .open else { return pools.feed(.ended(batch.id, outcomes)) }
+    if failed.count < outcomes.count { pools.feed(.ended(batch.id, outcomes.filter { $0.end != .failed })) }
     delayedReturns.append((pools.loop.now + pools.itemBackoff, failed))
     scheduleBackoffTimer()
   }
@@ -100,13 +100,13 @@ final class PoolFeeder: @unchecked Sendable {
   func endBackoff() {
     backoffTimer?.cancel()
     backoffTimer = nil
-    let ends = delayedReturns.flatMap(\.ends)
+    let outcomes = delayedReturns.flatMap(\.ends)
     delayedReturns = []
-    if !ends.isEmpty { pools.feed(.ended(batch.id, ends)) }
+    if !outcomes.isEmpty { pools.feed(.ended(batch.id, outcomes)) }
   }
 
   /// Called when tasks are durable. They have consecutive indexes starting at `first`, and hold the given items.
-  func made(_ tasks: [[ItemUse]], first: Int) { pools.feed(.tasksCommitted(batch.id, first: first, tasks)) }
+  func tasksCommitted(_ tasks: [[ItemUse]], first: Int) { pools.feed(.tasksCommitted(batch.id, first: first, tasks)) }
 
   /// Called when the batch has ended. Unregisters this feeder.
   func end() { pools.ended(self) }
@@ -134,15 +134,15 @@ final class PoolFeeder: @unchecked Sendable {
   func run(_ done: @escaping () -> Void) {
     guard !isRunning else { return done() }
     isRunning = true
-    begin { [self] canContinue in
+    runRound { [self] mayContinue in
       isRunning = false
-      if canContinue, hasWork { pools.enqueue(self) } else if hasWork { pools.enqueueLater() }
+      if mayContinue, hasWork { pools.enqueue(self) } else if hasWork { pools.enqueueLater() }
       done()
     }
   }
 
   /// - Parameter done: called with whether the next round may start immediately.
-  private func begin(_ done: @escaping (_ mayContinue: Bool) -> Void) {
+  private func runRound(_ done: @escaping (_ mayContinue: Bool) -> Void) {
     guard let intake = batch.intake, intake.state == .open else {
       returnAssignedItems()
       return done(true)
@@ -158,58 +158,59 @@ final class PoolFeeder: @unchecked Sendable {
       return done(false)
     }
     let returnCountAtStart = returnCount
-    read(Array(assignedItems.prefix(maxTasksPerRound)), []) { [self] part, found in
+    read(Array(assignedItems.prefix(maxTasksPerRound)), []) { [self] tasks, itemsBySource in
       // Give up if the items cannot be read right now, or if the feeder was stopped during the read.
-      guard let found, returnCountAtStart == returnCount, intake.state == .open else { return done(false) }
-      make(part, template, found, done)
+      guard let itemsBySource, returnCountAtStart == returnCount, intake.state == .open else { return done(false) }
+      buildTasks(tasks, template, itemsBySource, done)
     }
   }
 
-  /// Reads the items for the tasks in `part`, one source at a time. `found` accumulates each source's items by number.
+  /// Reads the items for the tasks in `tasks`, one source at a time. `itemsBySource` accumulates each source's items by
+  /// number.
   ///
-  /// - Parameter then: receives the tasks that were covered (fewer than `part` if the items are large) and their items.
-  ///   The items are nil if a read failed.
+  /// - Parameter then: receives the tasks that were covered (fewer than `tasks` if the items are large) and their
+  ///   items. The items are nil if a read failed.
   private func read(
-    _ part: [[ItemUse]], _ found: [[Int: ArraySlice<UInt8>]],
+    _ tasks: [[ItemUse]], _ itemsBySource: [[Int: ArraySlice<UInt8>]],
     _ then: @escaping ([[ItemUse]], [[Int: ArraySlice<UInt8>]]?) -> Void
   ) {
-    guard found.count < sources.count else { return then(part, found) }
-    let sourceIndex = found.count
-    guard let source = sources[sourceIndex] else { return read(part, found + [[:]], then) }
-    let numbers = Set(part.map { Int($0[sourceIndex].item) }).sorted()
+    guard itemsBySource.count < sources.count else { return then(tasks, itemsBySource) }
+    let sourceIndex = itemsBySource.count
+    guard let source = sources[sourceIndex] else { return read(tasks, itemsBySource + [[:]], then) }
+    let numbers = Set(tasks.map { Int($0[sourceIndex].item) }).sorted()
     // A single task must be read in full, however large its items are.
-    let limit = part.count == 1 ? Int.max : CoordinatorLimits.pooledBytes
+    let limit = tasks.count == 1 ? Int.max : CoordinatorLimits.inputBytesPerStep
     source.journal.read(numbers, upTo: limit) { [self] read in
       // A failed read does not lose the items. They stay assigned until the next round.
-      guard case .success(let (items, isCut)) = read else { return then(part, nil) }
+      guard case .success(let (items, isCut)) = read else { return then(tasks, nil) }
       if isCut {
         // The items exceed the byte limit, so start again with far fewer tasks.
-        maxTasksPerRound = max(1, part.count / 16)
-        return self.read(Array(part.prefix(maxTasksPerRound)), [], then)
+        maxTasksPerRound = max(1, tasks.count / 16)
+        return self.read(Array(tasks.prefix(maxTasksPerRound)), [], then)
       }
-      self.read(part, found + [items], then)
+      self.read(tasks, itemsBySource + [items], then)
     }
   }
 
   /// Builds tasks from the items that were read, and submits them to the batch's intake.
-  private func make(
-    _ part: [[ItemUse]], _ template: TaskTemplate, _ found: [[Int: ArraySlice<UInt8>]],
+  private func buildTasks(
+    _ tasks: [[ItemUse]], _ template: TaskTemplate, _ itemsBySource: [[Int: ArraySlice<UInt8>]],
     _ done: @escaping (Bool) -> Void
   ) {
     var builder = TaskOfferBuilder(template)
-    for uses in part {
-      builder.add(uses, zip(uses, found).map { use, items in items[Int(use.item)] }, sources)
+    for uses in tasks {
+      builder.add(uses, zip(uses, itemsBySource).map { use, items in items[Int(use.item)] }, sources)
       if builder.bytes >= CoordinatorLimits.taskBytesPerTurn { break }
     }
     // Let the round size grow back after large items have reduced it.
     maxTasksPerRound = min(CoordinatorLimits.pooledTasksAtOnce, maxTasksPerRound * 2)
-    let made = Array(part.prefix(builder.offer.count))
-    assignedItems.removeFirst(made.count)
-    inFlightTaskCount = made.count
-    builder.offer.takenItems = made
+    let builtTasks = Array(tasks.prefix(builder.offer.count))
+    assignedItems.removeFirst(builtTasks.count)
+    inFlightTaskCount = builtTasks.count
+    builder.offer.takenItems = builtTasks
     batch.intake?.add(builder.offer) { [self] problem in
       inFlightTaskCount = 0
-      if problem != nil { handleRejection(made) }
+      if problem != nil { handleRejection(builtTasks) }
       done(problem == nil)
     }
   }

@@ -11,7 +11,7 @@ import Clockwork
 final class PoolJournal: LogIndex {
   let id: UUIDv7
   private let engine: any JournalEngine
-  private let items: LogID
+  private let itemLog: LogID
   /// A sparse index from item numbers to offsets, with one entry for every 2 to 8 KiB of the item log.
   private var offsets: SparseIndex
   /// The pool's storage usage. It is zero once the pool is closed and used up, because retention may then delete the
@@ -21,12 +21,12 @@ final class PoolJournal: LogIndex {
   init(_ id: UUIDv7, _ engine: any JournalEngine, offsets: SparseIndex = SparseIndex()) {
     self.id = id
     self.engine = engine
-    items = LogID(id, .items)
+    itemLog = LogID(id, .items)
     self.offsets = offsets
     account.footprint.stored = byteCount
   }
 
-  var byteCount: Int { engine.end(of: items) + engine.end(of: LogID(id, .uses)) }
+  var byteCount: Int { engine.end(of: itemLog) + engine.end(of: LogID(id, .uses)) }
 
   func appended(_ chunk: LogChunk, at offset: Int) {
     offsets.addSamples(chunk, at: offset)
@@ -42,7 +42,7 @@ final class PoolJournal: LogIndex {
   /// in order, so the estimate assumes that those items are the last ones in the log.
   func updateAccount(for pool: Pool) {
     guard !pool.isExhausted else { return account.footprint = .zero }
-    let end = SparseIndex.Entry(number: pool.count, offset: engine.end(of: items))
+    let end = SparseIndex.Entry(number: pool.count, offset: engine.end(of: itemLog))
     let bytes = end.offset - offsets.estimatedOffset(of: pool.count - pool.pending, end: end)
     account.footprint = Footprint(
       stored: byteCount, reserved: Footprint.reserved(forItems: pool.pending, recordBytes: bytes))
@@ -54,10 +54,10 @@ final class PoolJournal: LogIndex {
     _ numbers: [Int], upTo bytes: Int,
     _ then: @escaping (Result<(items: [Int: ArraySlice<UInt8>], isCut: Bool), UnreadableLog>) -> Void
   ) {
-    RecordFetch(engine, items, .item, numbers, byteLimit: bytes, in: offsets) { records, isCutShort in
-      var found: [Int: ArraySlice<UInt8>] = [:]
-      for case .item(let number, let bytes) in records { found[Int(number)] = bytes }
-      return (items: found, isCut: isCutShort)
+    RecordFetch(engine, itemLog, .item, numbers, byteLimit: bytes, in: offsets) { records, isCutShort in
+      var items: [Int: ArraySlice<UInt8>] = [:]
+      for case .item(let number, let bytes) in records { items[Int(number)] = bytes }
+      return (items: items, isCut: isCutShort)
     }.start(then)
   }
 }

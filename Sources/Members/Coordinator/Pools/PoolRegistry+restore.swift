@@ -9,9 +9,11 @@ extension PoolRegistry {
   ///   - pools: the pools that were read from the journal.
   ///   - taken: the IDs of the pools from which ended batches took items.
   ///   - batches: the running batches, whose logs record the items that they took.
-  ///   - isWhole: whether every batch was readable.
-  func restore(_ pools: [JournalOpening.RecoveredPool], taken: Set<UUIDv7>, _ batches: [BatchRecovery], isWhole: Bool) {
-    let restored = RestoredPools(pools.map(\.recovery), takenBy: batches, allBatchesAreReadable: isWhole)
+  ///   - allBatchesAreReadable: whether every batch was readable.
+  func restore(
+    _ pools: [JournalOpening.RecoveredPool], taken: Set<UUIDv7>, _ batches: [BatchRecovery], allBatchesAreReadable: Bool
+  ) {
+    let restored = RestoredPools(pools.map(\.recovery), takenBy: batches, allBatchesAreReadable: allBatchesAreReadable)
     // A withheld pool hands out no items, because an unreadable batch may already have used them.
     for id in restored.withheld {
       log.error("pool_withheld", ["pool": id.text, "why": "a batch that may take from it is unreadable"])
@@ -30,7 +32,7 @@ extension PoolRegistry {
     pool.wasFed = !recovery.resultsThrough.isEmpty
     pool.wasTaken = taken.contains(manifest.id)
     // Restore the idempotency keys of the requests that added items.
-    keys[manifest.name] = AdditionKeys(recovery.additions)
+    idempotencyKeys[manifest.name] = AdditionKeys(recovery.additions)
     register(pool, recovery.pool())
   }
 

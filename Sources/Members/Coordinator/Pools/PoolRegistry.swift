@@ -29,7 +29,7 @@ final class PoolRegistry: @unchecked Sendable {
   /// How long items are held back before they return to their pool, after their task failed without side effects.
   var itemBackoff = CoordinatorLimits.itemReturnDelay
   /// The idempotency keys of the requests that added items, by pool name.
-  var keys: [String: AdditionKeys] = [:]
+  var idempotencyKeys: [String: AdditionKeys] = [:]
   private var inputs: [PoolMachine.Input] = []
   /// Whether `feed` is running. A reentrant call only queues its input.
   private var isFeeding = false
@@ -53,7 +53,7 @@ final class PoolRegistry: @unchecked Sendable {
     dispatcher.onInputHandled = { [unowned self] in scheduleRefill() }
     registry.dropUsedUpPool = { [unowned self] in dropUsedUp(since: nil) }
     registry.hasUsedUpPool = { [unowned self] in byName.values.contains(where: isUsedUp) }
-    journal.writer.onItemsAdded = { [weak self] in self?.added($1, to: $0, $2) }
+    journal.writer.onItemsAdded = { [weak self] in self?.itemsAdded($1, to: $0, $2) }
     journal.writer.onPoolClosed = { [weak self] in self?.feed(.poolClosed($0)) }
   }
 
@@ -101,7 +101,7 @@ final class PoolRegistry: @unchecked Sendable {
   func remove(_ pool: PoolRecord, _ then: @escaping () -> Void = {}) {
     byName[pool.name] = nil
     byID[pool.id] = nil
-    keys[pool.name] = nil
+    idempotencyKeys[pool.name] = nil
     feed(.poolRemoved(pool.id))
     journal.writer.feed(.removePool(pool.id, journal.writer.request { _ in then() }))
   }
@@ -131,22 +131,24 @@ final class PoolRegistry: @unchecked Sendable {
   }
 
   /// Called when added items have become durable.
-  private func added(_ count: Int, to id: UUIDv7, _ origin: ItemOrigin?) {
+  private func itemsAdded(_ count: Int, to id: UUIDv7, _ origin: ItemOrigin?) {
     guard let pool = byID[id] else { return }
     // `.call` means that a client's request added the items. Remember its idempotency key.
-    if case .call(let addition)? = origin { keys[pool.name, default: AdditionKeys([])].bind(addition) }
+    if case .call(let addition)? = origin {
+      idempotencyKeys[pool.name, default: AdditionKeys([])].recordAccepted(addition)
+    }
     // The first addition can decide the pool's mode, so pass that on to the machine.
     if state(of: pool).use != pool.use { feed(.use(pool.id, pool.use)) }
     feed(.itemsAdded(pool.id, count))
   }
 
   /// The state of an idempotency key for adding items to the named pool, or nil if the key is unused.
-  func use(ofKey key: ScopedKey, _ name: String) -> AdditionKeys.Use? { keys[name]?[key] }
-  func reserve(key: ScopedKey, _ name: String) { keys[name, default: AdditionKeys([])].reserve(key) }
+  func use(ofKey key: ScopedKey, _ name: String) -> AdditionKeys.Use? { idempotencyKeys[name]?[key] }
+  func reserve(key: ScopedKey, _ name: String) { idempotencyKeys[name, default: AdditionKeys([])].reserve(key) }
   func release(key: ScopedKey, _ name: String) {
-    keys[name]?.release(key)
+    idempotencyKeys[name]?.release(key)
     // Leave no entry for a pool that was never created.
-    if keys[name]?.isEmpty == true { keys[name] = nil }
+    if idempotencyKeys[name]?.isEmpty == true { idempotencyKeys[name] = nil }
   }
 
   // MARK: Batches
@@ -180,13 +182,13 @@ final class PoolRegistry: @unchecked Sendable {
   /// if it has a template.
   func begin(_ batch: BatchRecord) {
     deliverResults(of: batch)
-    guard let joining = batch.manifest.poolJoin else { return }
+    guard let poolJoin = batch.manifest.poolJoin else { return }
     let template = template(of: batch)
-    for source in joining.sources { byID[source.pool]?.wasTaken = true }
-    let feeder = PoolFeeder(batch, template, joining.sources.map { byID[$0.pool] }, self)
+    for source in poolJoin.sources { byID[source.pool]?.wasTaken = true }
+    let feeder = PoolFeeder(batch, template, poolJoin.sources.map { byID[$0.pool] }, self)
     batch.feeder = feeder
     feeders[batch.id] = feeder
-    feed(.batchAdded(batch.id, pools: joining.sources.map(\.pool)))
+    feed(.batchAdded(batch.id, pools: poolJoin.sources.map(\.pool)))
     if batch.intake?.state != .open { feed(.stopped(batch.id)) }
     if template == nil {
       log.error("template_unreadable", ["batch": batch.id.text, "effect": "no more tasks are created for it"])
@@ -198,10 +200,10 @@ final class PoolRegistry: @unchecked Sendable {
   /// Parses the batch's task template. Returns nil if it has none, or if it is invalid, which a template that a
   /// coordinator has accepted should never be.
   private func template(of batch: BatchRecord) -> TaskTemplate? {
-    guard let joining = batch.manifest.poolJoin else { return nil }
+    guard let poolJoin = batch.manifest.poolJoin else { return nil }
     let defaults = batch.manifest.defaults.flatMap { try? TaskFields(JSONValue(trusted: $0[...])) }
     return try? TaskTemplate(
-      JSONValue(trusted: joining.template[...]), taking: joining.sources.map(\.name), defaults: defaults)
+      JSONValue(trusted: poolJoin.template[...]), taking: poolJoin.sources.map(\.name), defaults: defaults)
   }
 
   /// The number of a batch's tasks that no node has received yet. Nil while the batch is being recovered.

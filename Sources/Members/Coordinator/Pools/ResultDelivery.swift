@@ -27,13 +27,14 @@ final class ResultDelivery: @unchecked Sendable {
   /// Delivers the results with sequence numbers in `seq + 1...last`, or as many as fit in one read.
   func deliver(after seq: Int, through last: Int) {
     let retry = { [self] in retryLater { [self] in deliver(after: seq, through: last) } }
-    batch.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.deliveredBytes) { [self] read in
+    batch.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.copiedResultBytesPerStep) {
+      [self] read in
       guard case .success(let lines) = read else { return retry() }
-      let end = lines.last?.seq ?? last
+      let lastRead = lines.last?.seq ?? last
       // These results were durable, so any that are missing are corrupt. A restarted coordinator reruns their tasks.
-      let lost = end - seq - lines.count
+      let lost = lastRead - seq - lines.count
       if lost > 0 {
-        batch.noteLostResults(lost)
+        batch.recordLostResults(lost)
         pools.log.error("results_undelivered", ["batch": batch.id.text, "pool": pool.name, "lost": "\(lost)"])
       }
       let successes = lines.filter { $0.status == .ok }
@@ -41,7 +42,7 @@ final class ResultDelivery: @unchecked Sendable {
       BackgroundThread.offloadIfLarge(
         successes.reduce(0) { $0 + $1.bytes.count }, on: pools.loop, { Self.values(of: successes) }
       ) {
-        [self] in addToPool($0, through: end, retry)
+        [self] in addToPool($0, through: lastRead, retry)
       }
     }
   }
@@ -105,7 +106,7 @@ extension PoolRegistry {
     guard !sources.contains(name) else { return .feedsItself(name) }
     guard let pool = self[name], !isRenewable(pool) else { return nil }
     if pool.intake.isClosed { return .closedPool(name) }
-    return leads(from: pool, to: sources) ? .feedsItself(name) : nil
+    return hasPath(from: pool, to: sources) ? .feedsItself(name) : nil
   }
 
   /// Opens and reserves the pool that will receive the results of a batch that is being submitted.
@@ -133,16 +134,16 @@ extension PoolRegistry {
   }
 
   private func isRenewable(_ pool: PoolRecord) -> Bool {
-    pool.wasFed && keys[pool.name]?.isEmpty != false && isUsedUp(pool)
+    pool.wasFed && idempotencyKeys[pool.name]?.isEmpty != false && isUsedUp(pool)
   }
 
-  /// Whether items in `pool` can reach one of the pools named in `ends`, through any chain of batches. The batches in
-  /// such a cycle would never end.
-  private func leads(from pool: PoolRecord, to ends: [String]) -> Bool {
+  /// Whether items in `pool` can reach one of the pools named in `targets`, through any chain of batches. The batches
+  /// in such a cycle would never end.
+  private func hasPath(from pool: PoolRecord, to targets: [String]) -> Bool {
     var unvisited = [pool]
     var seen = Set([pool.id])
     while let next = unvisited.popLast() {
-      if ends.contains(next.name) { return true }
+      if targets.contains(next.name) { return true }
       for batch in batches(of: next) {
         if let target = deliveries[batch]?.pool, seen.insert(target.id).inserted { unvisited.append(target) }
       }

@@ -43,7 +43,7 @@ struct ClusterProblem {
   var weight: Int
   /// The estimated number of seconds until the problem ends, if known.
   var endsIn: Double?
-  /// When the subject last made progress. The delay before a warning becomes an error (`ProblemCause.escalation`)
+  /// When the subject last made progress. The delay before a warning becomes an error (`ProblemCause.escalationDelay`)
   /// counts from this time.
   var progressAt: Instant?
   private let makeMessage: () -> String

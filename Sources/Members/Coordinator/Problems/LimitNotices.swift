@@ -62,7 +62,7 @@ struct LimitNotices {
     let byRate = key.limit.ratePerSecond.map { Double(key.tasks) / $0 }
     guard let slots = key.limit.concurrency else { return byRate }
     // Use the duration for this key alone, because the batch's other keys may have much faster tasks.
-    let usual = keeper.keys.medianDuration(of: key.key, at: now)
-    return usual.map { max(Double(key.tasks) * $0 / Double(slots), byRate ?? 0) }
+    let medianSeconds = keeper.keys.medianDuration(of: key.key, at: now)
+    return medianSeconds.map { max(Double(key.tasks) * $0 / Double(slots), byRate ?? 0) }
   }
 }

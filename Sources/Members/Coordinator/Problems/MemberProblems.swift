@@ -45,10 +45,10 @@ struct MemberProblems {
     let slowOrSuspect = scheduler.unresponsiveNodes
     let tasks = Dictionary(slowOrSuspect.map { ($0.name, $0.tasks) }, uniquingKeysWith: +)
     var listedNames: Set<String> = []
-    var found = certificates + [missingStandby].compactMap(\.self)
+    var problems = certificates + [missingStandby].compactMap(\.self)
     // Each member gets one entry, for the first of the following states that applies.
     func add(_ name: String, _ state: NodeState, _ text: String? = nil) {
-      if listedNames.insert(name).inserted { found.append(state.problem(of: name, text, tasks: tasks[name] ?? 0)) }
+      if listedNames.insert(name).inserted { problems.append(state.problem(of: name, text, tasks: tasks[name] ?? 0)) }
     }
     for node in dead { add(node.name, .dead, node.problem ?? "it stopped responding without leaving the cluster") }
     for node in slowOrSuspect { add(node.name, node.availability == .slow ? .slow : .suspect) }
@@ -59,7 +59,7 @@ struct MemberProblems {
       add(name, problem.severity == .error ? .impaired : .degraded, problem.text)
     }
     for name in suspects { add(name, .suspect) }
-    return found
+    return problems
   }
 
   /// Returns a problem if another coordinator is dead and no standby is alive. A coordinator that never had a peer gets
@@ -77,20 +77,20 @@ struct MemberProblems {
 
   /// Returns a problem for each expiring certificate. All members share the CA, so only the earliest CA expiry is
   /// listed.
-  private static func certificates(_ due: [(name: String, expiry: CertificateExpiry)], at time: Timestamp)
+  private static func certificates(_ expiring: [(name: String, expiry: CertificateExpiry)], at time: Timestamp)
     -> [ClusterProblem]
   {
-    let ca = due.filter { $0.expiry.kind == .ca }.min { ($0.expiry.time, $0.name) < ($1.expiry.time, $1.name) }
-    return (due.filter { $0.expiry.kind == .member } + [ca].compactMap(\.self)).map { name, expiry in
-      let left = time.duration(to: expiry.time)
-      let hasExpired = left <= .zero
+    let ca = expiring.filter { $0.expiry.kind == .ca }.min { ($0.expiry.time, $0.name) < ($1.expiry.time, $1.name) }
+    return (expiring.filter { $0.expiry.kind == .member } + [ca].compactMap(\.self)).map { name, expiry in
+      let timeRemaining = time.duration(to: expiry.time)
+      let hasExpired = timeRemaining <= .zero
       let remedy =
         expiry.kind == .ca
         ? expiry.kind.remedy
         : expiry.kind.remedy.replacing("NAME", with: name)
           + ". For a wildcard certificate, issue its name, such as 'node-*'"
       var problem = ClusterProblem(
-        hasExpired ? .expiredCertificate : .expiringCertificate, left < urgentExpiry ? .error : .warning,
+        hasExpired ? .expiredCertificate : .expiringCertificate, timeRemaining < urgentExpiry ? .error : .warning,
         of: .member(name), key: expiry.kind == .ca ? nil : name,
         message: "the \(expiry.kind == .ca ? "CA certificate" : "certificate") of \(name) "
           + "\(hasExpired ? "expired" : "expires") on \(expiry.time.rfc3339.prefix(10)); \(remedy)"

@@ -54,7 +54,7 @@ enum ProblemCause: Int, CaseIterable {
 
   /// How long a warning may last without progress before it becomes an error; nil if it never does. Brief backpressure
   /// is normal.
-  var escalation: Duration? { self == .queueFull ? .seconds(60) : nil }
+  var escalationDelay: Duration? { self == .queueFull ? .seconds(60) : nil }
 
   /// Whether the start of such a problem is logged. The other causes have their own log events, or appear in task
   /// results.

@@ -26,27 +26,27 @@ struct ProblemList {
   private(set) var entries: [Entry] = []
 
   /// - Parameters:
-  ///   - found: all problems that currently exist.
+  ///   - problems: all problems that currently exist.
   ///   - time: the wall-clock time that corresponds to `now`.
   /// - Returns: the new problems that the caller should log.
-  mutating func update(_ found: [ClusterProblem], at now: Instant, _ time: Timestamp) -> [ClusterProblem] {
-    let earlier = exchange(&histories, with: Dictionary(minimumCapacity: found.count))
-    var lasting: [Entry] = []
-    var begun: [ClusterProblem] = []
-    for var problem in found {
+  mutating func update(_ problems: [ClusterProblem], at now: Instant, _ time: Timestamp) -> [ClusterProblem] {
+    let earlier = exchange(&histories, with: Dictionary(minimumCapacity: problems.count))
+    var listed: [Entry] = []
+    var problemsToLog: [ClusterProblem] = []
+    for var problem in problems {
       var history = earlier[problem.id] ?? History(since: now, time: time)
       defer { histories[problem.id] = history }
       guard now - history.since >= problem.cause.minDuration else { continue }
       let stalledSince = max(history.since, problem.progressAt ?? history.since)
-      if let escalation = problem.cause.escalation, now - stalledSince >= escalation { problem.severity = .error }
-      if !history.isLogged, begun.count < Self.maxLoggedPerRefresh, problem.cause.isLogged {
+      if let escalation = problem.cause.escalationDelay, now - stalledSince >= escalation { problem.severity = .error }
+      if !history.isLogged, problemsToLog.count < Self.maxLoggedPerRefresh, problem.cause.isLogged {
         history.isLogged = true
-        begun.append(problem)
+        problemsToLog.append(problem)
       }
-      lasting.append(Entry(problem: problem, since: history.time))
+      listed.append(Entry(problem: problem, since: history.time))
     }
-    entries = Self.ranked(lasting)
-    return begun
+    entries = Self.ranked(listed)
+    return problemsToLog
   }
 
   /// Sorts the entries, worst first. Ties are broken by ID, so that the order is stable across refreshes even though
@@ -81,7 +81,7 @@ struct ProblemList {
   /// The number of problems with this severity, by kind. Kinds without problems are included with a count of 0.
   func counts(of severity: ProblemSeverity) -> [String: Int] {
     let kinds = ProblemCause.allCases.filter { $0 != .limit }.map { ($0.kind, 0) }
-    let found = entries.lazy.filter { $0.problem.severity == severity }.map { ($0.problem.cause.kind, 1) }
-    return Dictionary(kinds + found, uniquingKeysWith: +)
+    let occurrences = entries.lazy.filter { $0.problem.severity == severity }.map { ($0.problem.cause.kind, 1) }
+    return Dictionary(kinds + occurrences, uniquingKeysWith: +)
   }
 }

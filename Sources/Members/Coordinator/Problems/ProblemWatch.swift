@@ -54,11 +54,11 @@ final class ProblemWatch {
     defer { refreshDurations.record(MonotonicClock.now - start) }
     let report = makeReport?()
     if let report { members = MemberProblems(report, hasDatabase: hasDatabase, at: WallClock.now) }
-    let found = [
+    let problems = [
       storageProblems(), members.all(with: dispatcher.scheduler, unreachable: nodes.findings.unreachable),
       queues.all(at: now), tasks.all(at: now), limits.all(at: now),
     ]
-    for problem in list.update(Array(found.joined()), at: now, WallClock.now) {
+    for problem in list.update(Array(problems.joined()), at: now, WallClock.now) {
       log.warning(
         "problem", ["kind": problem.cause.kind, "subject": problem.subject.text, "message": problem.message])
     }
@@ -66,23 +66,23 @@ final class ProblemWatch {
   }
 
   private func storageProblems() -> [ClusterProblem] {
-    var found: [ClusterProblem] = []
+    var problems: [ClusterProblem] = []
     if let cause = dispatcher.backpressureReason ?? registry.journal.engine.failure?.text {
       let text = Redactor().text(cause)
-      found.append(
+      problems.append(
         ClusterProblem(
           .journal, .error, of: .cluster, tasks: dispatcher.taskTotals.waiting,
           message: "nothing new is sent: \(text). Batches continue by themselves when the journal can be written"
         ) { $0.member("text", text) })
     }
     if case let usage = StorageUsage(registry), usage.isFillingUp {
-      found.append(
+      problems.append(
         ClusterProblem(
           .storage, .warning, of: .cluster,
           message: "running batches and pools use \(Int(usage.runningShare * 100))% of --keep. Close long-lived ones, "
             + "or raise --keep", fields: usage.write))
     }
-    return found
+    return problems
   }
 
   // MARK: Output

@@ -29,17 +29,17 @@ struct QueueProblems {
     guard !queues.all.isEmpty else { return [] }
     let isStorageFull = registry.isFull()
     let usage = queues.deadLetters.retention.usage
-    var found: [ClusterProblem] = []
+    var problems: [ClusterProblem] = []
     for queue in queues.all {
       let subject = ClusterProblem.Subject.queue(queue.name, segment: queue.chain.segments.last?.id)
       if let shortage = shortage(of: queue, at: now) ?? (isStorageFull ? .storage : nil) {
-        found.append(queueFullProblem(queue, subject, shortage))
+        problems.append(queueFullProblem(queue, subject, shortage))
       }
       // `usage` names the queue that would lose dead letters first, and how full the limit is.
       let share = usage?.queue == queue.membership.queue ? usage?.share : nil
-      if let loss = deadLetterProblem(of: queue, subject, share: share ?? 0, at: now) { found.append(loss) }
+      if let loss = deadLetterProblem(of: queue, subject, share: share ?? 0, at: now) { problems.append(loss) }
     }
-    return found
+    return problems
   }
 
   /// Returns why the queue rejects new tasks, or nil if it has no reason of its own to do so.

@@ -41,13 +41,14 @@ struct TaskProblems {
     let failures = failures(unfinished: unfinished, at: now)
     // List the failed tasks of recent batches only when the cluster is idle, and no `errors` problem covers them
     // already.
-    let isOver = unfinished == 0 && !failures.contains { $0.cause == .errors }
-    let found = [
-      unmetConstraintProblems(), failures, outcomes(of: loads, includesErrors: isOver, at: now),
-      loads.filter(\.load.awaitsHosts).flatMap { waits(of: $0.batch) }, Pause.problems(among: loads, secrets),
+    let includesErrors = unfinished == 0 && !failures.contains { $0.cause == .errors }
+    let problems = [
+      unmetConstraintProblems(), failures, outcomes(of: loads, includesErrors: includesErrors, at: now),
+      loads.filter(\.load.awaitsHosts).flatMap { hostWaitProblems(of: $0.batch) },
+      Pause.problems(among: loads, secrets),
       silence(running: totals.running),
     ]
-    return Array(found.joined())
+    return Array(problems.joined())
   }
 
   private func unmetConstraintProblems() -> [ClusterProblem] {
@@ -147,24 +148,24 @@ struct TaskProblems {
   // MARK: Waits
 
   /// Reports the batch's tasks that wait for DNS lookups, or for a host that is down.
-  private func waits(of batch: BatchRecord) -> [ClusterProblem] {
+  private func hostWaitProblems(of batch: BatchRecord) -> [ClusterProblem] {
     let id = batch.id
     let progress = dispatcher.progress(of: batch)
     let subject = ClusterProblem.Subject.batch(BatchLabel(batch))
-    var found: [ClusterProblem] = []
+    var problems: [ClusterProblem] = []
     if let tasks = progress.waiting.byName["dns"], tasks > progress.counts.running {
-      found.append(
+      problems.append(
         ClusterProblem(
           .dns, .warning, of: subject, key: id, tasks: tasks,
           message: "\(tasks.counted("task")) waiting for DNS lookups. Check the resolvers of the nodes"))
     }
     if let tasks = progress.waiting.byName["host_down"] {
-      found.append(
+      problems.append(
         ClusterProblem(
           .hostDown, .error, of: subject, key: id, tasks: tasks,
           message: "\(tasks.counted("task")) waiting for a host that is down. `ignareo why \(id.text)` names it"))
     }
-    return found
+    return problems
   }
 
   /// Reports a problem if tasks are running but no result has arrived since the previous call. The problem list shows

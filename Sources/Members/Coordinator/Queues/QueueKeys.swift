@@ -17,7 +17,7 @@ final class QueueKeys {
   /// can send such a key, so it is not kept here.
   var onRetry: (DeadLetterKey) -> Void = { _ in }
   private let registry: BatchRegistry
-  private let waiting: WaitList
+  private let loadWaiters: WaitList
   /// Kept separately for each kind of segment, because the order of additions across kinds is unknown after a restart.
   private var keys = PerKind { _ in AdditionKeys([]) }
   /// The keys of additions that are still in progress.
@@ -28,7 +28,7 @@ final class QueueKeys {
 
   init(_ registry: BatchRegistry, on loop: EventLoop) {
     self.registry = registry
-    waiting = WaitList(on: loop)
+    loadWaiters = WaitList(on: loop)
   }
 
   var isLoaded: Bool { unread.isEmpty }
@@ -43,7 +43,7 @@ final class QueueKeys {
   /// Records that the addition is stored in the segment, so that a repeated request is recognized.
   func bind(_ addition: BatchManifest.Addition, to segment: BatchRecord) {
     release(addition.scopedKey)
-    keys[segment.manifest.queue?.kind ?? .ordinary].bind(addition, to: segment.id)
+    keys[segment.manifest.queue?.kind ?? .ordinary].recordAccepted(addition, to: segment.id)
   }
 
   /// Selects the segments to read keys from. Their logs are not read until the next addition, so that idle queues do
@@ -63,7 +63,7 @@ final class QueueKeys {
   /// rotation (the switch to a new segment) that releases a segment whose keys are still unread.
   func whenLoaded(_ body: @escaping (Problem?) -> Void) {
     guard !isLoaded else { return body(nil) }
-    waiting.wait(body)
+    loadWaiters.wait(body)
     if !exchange(&isReading, with: true) { readNext() }
   }
 
@@ -91,6 +91,6 @@ final class QueueKeys {
 
   private func finishReading(_ failure: Problem?) {
     isReading = false
-    waiting.resumeAll(failure)
+    loadWaiters.resumeAll(failure)
   }
 }

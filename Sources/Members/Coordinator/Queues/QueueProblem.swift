@@ -12,7 +12,7 @@ enum QueueProblem {
       detail: "GET /queues lists the queues; PUT /queues/{name} creates one.", instance: "/queues/\(name)")
   }
 
-  static func otherOptions(_ name: String) -> Problem {
+  static func optionsMismatch(_ name: String) -> Problem {
     Problem(
       status: 409, code: "queue_exists", title: "The queue exists with other options",
       detail: "Nothing was changed. Repeat the options that it was created with, or use another name. "
@@ -47,7 +47,7 @@ enum QueueProblem {
       queue, "The queue has too many unfinished segments",
       "\(queue.chain.unfinished.count) segments still have tasks. Retry when one has finished; "
         + "\(oldestSegmentHint(of: queue)). "
-        + delayedTasks,
+        + delayedTasksHint,
       retryAfter: 10)
   }
 
@@ -56,7 +56,7 @@ enum QueueProblem {
       queue, "The queue has used its share of the storage",
       "Its unacknowledged segments exceed a quarter of --keep. Retry when a consumer has acknowledged them "
         + "(`ignareo queue \(queue.name) results --cursor FILE`), or raise --keep. A segment is freed only once all "
-        + "its tasks have ended; \(oldestSegmentHint(of: queue)). \(delayedTasks)", retryAfter: 1)
+        + "its tasks have ended; \(oldestSegmentHint(of: queue)). \(delayedTasksHint)", retryAfter: 1)
   }
 
   static func overQuota(_ queue: QueueRecord) -> Problem {
@@ -66,7 +66,7 @@ enum QueueProblem {
       fix: "\(acknowledge)wait up to ten minutes for its last closed segment to expire")
   }
 
-  private static let delayedTasks =
+  private static let delayedTasksHint =
     "Add delayed tasks in requests of their own: those with a delay_s of 600 or more then keep no other task's "
     + "segment. Those that are stored already count until they run or are cancelled."
 

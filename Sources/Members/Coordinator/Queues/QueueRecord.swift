@@ -24,7 +24,7 @@ final class QueueRecord: BatchFollower {
   /// The queue's identity and options, taken from the first segment that was found.
   let membership: QueueMembership
   let owner: String?
-  let keys: QueueKeys
+  let idempotencyKeys: QueueKeys
   let deadLetters: DeadLetters
   private(set) var chain: QueueChain
   var backpressure = QueueBackpressure()
@@ -62,9 +62,9 @@ final class QueueRecord: BatchFollower {
     self.controller = controller
     self.keeper = keeper
     self.loop = loop
-    keys = QueueKeys(registry, on: loop)
+    idempotencyKeys = QueueKeys(registry, on: loop)
     rotationWaiters = WaitList(on: loop)
-    deadLetters = DeadLetters(of: membership.queue, keys, store, copier, registry, on: loop)
+    deadLetters = DeadLetters(of: membership.queue, idempotencyKeys, store, copier, registry, on: loop)
     let limits = QueueChain.Limits(keepBytes: registry.retentionPolicy.bytes)
     chain = QueueChain(
       id: membership.queue, holdsResults: membership.holdsResults, limits: limits,
@@ -135,7 +135,7 @@ final class QueueRecord: BatchFollower {
   func insert(_ id: UUIDv7, _ record: SegmentRecord) {
     let number = record.membership.number
     registry.pin(id)
-    chain.insert(id, number: number, kind: record.membership.kind, at: registry.worked.now)
+    chain.insert(id, number: number, kind: record.membership.kind, at: registry.uptime.now)
     isHandedOver = false
     if let summary = record.summary { return finish(number, summary) }
     guard let segment = registry[id] else { return }
@@ -329,7 +329,7 @@ final class QueueRecord: BatchFollower {
   /// - Returns: whether there may be more segments to release.
   @discardableResult func releaseSegments() -> Bool {
     guard !isDropped else { return false }
-    let now = registry.worked.now
+    let now = registry.uptime.now
     chain.releasable(at: now).forEach(deadLetters.copier.prepareRelease)
     let released = chain.release(
       upTo: CoordinatorLimits.maxDeletionsPerTurn, at: now, where: deadLetters.copier.mayRelease)

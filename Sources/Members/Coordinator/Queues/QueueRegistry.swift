@@ -217,7 +217,7 @@ final class QueueRegistry {
       }
     }
     for queue in queuesByName.values {
-      queue.keys.restore(from: queue.chain)
+      queue.idempotencyKeys.restore(from: queue.chain)
       queue.start()
     }
   }

@@ -87,8 +87,8 @@ struct SegmentFactory {
   ) {
     // A successor receives tasks only after its configuration is durable, so one that has tasks needs no copy.
     guard successor.isOpen, successor.total == 0 else { return completion(nil) }
-    let changed = secrets[segment.id].flatMap { $0 == secrets[successor.id] ? nil : $0 }
-    secrets.store(changed ?? Secrets(), for: successor.id) { failure in
+    let changedSecrets = secrets[segment.id].flatMap { $0 == secrets[successor.id] ? nil : $0 }
+    secrets.store(changedSecrets ?? Secrets(), for: successor.id) { failure in
       if let failure { return completion(.secretsNotStored(failure)) }
       controller.change(successor, isPaused: segment.isPaused ? true : nil, segment.change.inheritable) {
         completion(nil)

@@ -18,7 +18,7 @@ final class ClusterView: @unchecked Sendable {
   let resources = ResourceMonitor()
   private let poller: LoadPoller
   private let nodes: NodesEndpoint
-  private let keys: KeysEndpoint
+  private let gossipKeys: KeysEndpoint
   private let watch: NodeWatch
   /// The event loop's lag, sampled once a second.
   private(set) var lags = DurationHistogram()
@@ -40,7 +40,7 @@ final class ClusterView: @unchecked Sendable {
       log: service.log)
     nodes = NodesEndpoint(
       membership: membership, poller: poller, ownResources: resources,
-      diagnoses: { [dispatcher = service.dispatcher, known = service.nodes, watch] members in
+      diagnoses: { [dispatcher = service.dispatcher, nodeRegistry = service.nodes, watch] members in
         let scheduler = dispatcher.scheduler
         var diagnoses: [String: NodeDiagnosis] = Dictionary(minimumCapacity: members.count)
         for node in scheduler.ejectedNodes { diagnoses[node.name, default: NodeDiagnosis()].ejection = node.cause }
@@ -57,12 +57,12 @@ final class ClusterView: @unchecked Sendable {
           guard member.meta.role == .node else { continue }
           // The number of tasks lost with this node, and whether that number is final.
           diagnoses[member.name, default: NodeDiagnosis()].losses = (
-            known.lostTasks[member.name], !unsettled.contains(member.name)
+            nodeRegistry.lostTasks[member.name], !unsettled.contains(member.name)
           )
         }
         return diagnoses
       })
-    keys = KeysEndpoint(membership: membership)
+    gossipKeys = KeysEndpoint(membership: membership)
     startedAt = service.loop.now
     // Nil means that no live node is known.
     service.nodes.expectedNodes = { [weak watch] in
@@ -90,13 +90,13 @@ final class ClusterView: @unchecked Sendable {
   }
 
   /// The callbacks through which `CoordinatorAPI` serves the cluster-related routes.
-  var surroundings: CoordinatorAPI.Environment {
+  var apiEnvironment: CoordinatorAPI.Environment {
     CoordinatorAPI.Environment(
       status: { self.status }, metrics: { self.write(into: &$0) }, nodes: { self.nodes.respond(to: $0) },
-      node: { self.nodes.respond(to: $0, name: $1) }, keys: { self.keys.respond(to: $0) },
+      node: { self.nodes.respond(to: $0, name: $1) }, keys: { self.gossipKeys.respond(to: $0) },
       taskTypes: { self.respondWithTaskTypes($0) },
       nodeDrain: { self.nodes.drain($0, name: $1, self.service.client, self.service.requestBuilder) },
-      report: { self.nodes.report },
+      nodesReport: { self.nodes.report },
       readinessProblem: {
         if let conflict = self.membership.nameConflict { return .nameTaken(conflict) }
         if let failure = self.service.journal.engine.failure { return .unready(failure) }

@@ -11,7 +11,7 @@ package struct CoordinatorConfiguration: Sendable {
   package var dataDirectory: String
   package var journal: JournalKind
   /// The retention limits for finished batches (`--keep`).
-  package var keep: Retention
+  package var retention: Retention
   /// The secret for signing webhook requests. If nil, they are not signed.
   package var callbackSecret: CallbackSecret?
   /// The path of the file from which `callbackSecret` was read.
@@ -22,7 +22,7 @@ package struct CoordinatorConfiguration: Sendable {
     self.cluster = cluster
     dataDirectory = "ignareo-data"
     journal = .files
-    keep = .standard
+    retention = .standard
   }
 
   /// - Throws: a usage error that names the flag.
@@ -33,7 +33,7 @@ package struct CoordinatorConfiguration: Sendable {
       dataDirectory = directory
     }
     journal = try Self.journal(flags)
-    if let text = flags.text("keep") { keep = try Retention(text) }
+    if let text = flags.text("keep") { retention = try Retention(text) }
     if let path = flags.text("callback-secret-file") {
       callbackSecret = try CallbackSecret.reading(file: path, flag: "callback-secret-file")
       callbackSecretFile = path

@@ -61,8 +61,8 @@ package enum CoordinatorRole {
       try service.listen(address, names: configuration.cluster.hostNames, securedBy: lifecycle.credentials)
     }
     if let opening {
-      let found = try await BlockingCall.run("journal-open", on: lifecycle.loop) { opening.readBatches() }
-      service.restore(found)
+      let contents = try await BlockingCall.run("journal-open", on: lifecycle.loop) { opening.readBatches() }
+      service.restore(contents)
     }
     let membership = try await Membership.start(
       lifecycle.options.membership, role: .coordinator, http: http, dataDirectory: configuration.dataDirectory,
@@ -70,7 +70,7 @@ package enum CoordinatorRole {
     service.isExposedUnauthenticated = lifecycle.isExposedUnauthenticated(at: http)
     let view = ClusterView(service: service, membership: membership)
     service.serve(
-      view.surroundings, term: try await beginTerm(opening, membership.name, lifecycle),
+      view.apiEnvironment, term: try await beginTerm(opening, membership.name, lifecycle),
       // `raiseEpoch` durably stores an updated term. With an in-memory journal, it succeeds immediately.
       raiseEpoch: opening?.termFile.raiseEpoch(on: lifecycle.loop) ?? { $1(nil) })
     return RoleLifecycle.Running(
@@ -104,7 +104,7 @@ extension CoordinatorService {
     _ engine: any JournalEngine, _ configuration: CoordinatorConfiguration, _ lifecycle: RoleLifecycle,
     directory: JournalDirectory?, secrets: (any SecretVault)?
   ) {
-    var retention = configuration.keep
+    var retention = configuration.retention
     if !engine.isDurable { retention.limit(toMemory: configuration.cluster.memory) }
     self.init(
       loop: lifecycle.loop, journal: Journal(engine), log: lifecycle.log, keep: retention,

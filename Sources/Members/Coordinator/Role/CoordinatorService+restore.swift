@@ -9,7 +9,7 @@ extension CoordinatorService {
   func restore(_ contents: JournalOpening.Contents) {
     loop.assertCurrent()
     // Retention measures age by the cumulative running time of all coordinators, not by the wall clock.
-    registry.worked = WorkedTime(before: contents.workedTime, on: loop)
+    registry.uptime = CumulativeUptime(baseMilliseconds: contents.uptime, on: loop)
     registry.unreadablePaths = contents.unreadable.map(\.path)
     for entry in contents.unreadable {
       let path = entry.path
@@ -21,11 +21,12 @@ extension CoordinatorService {
       }
     }
     // Recovery has truncated these logs. A copy of the removed bytes exists if they were corrupt.
-    for cut in contents.truncations {
+    for truncation in contents.truncations {
       let fields: Log.Fields = [
-        "path": cut.path, "from_byte": "\(cut.offset)", "cut_bytes": "\(cut.bytes)", "copy": cut.copy ?? "none",
+        "path": truncation.path, "from_byte": "\(truncation.offset)", "cut_bytes": "\(truncation.bytes)",
+        "copy": truncation.copy ?? "none",
       ]
-      if cut.copy == nil { log.warning("log_tail_cut", fields) } else { log.error("log_damage_cut", fields) }
+      if truncation.copy == nil { log.warning("log_tail_cut", fields) } else { log.error("log_damage_cut", fields) }
     }
     for path in contents.removed {
       log.warning(
@@ -53,7 +54,7 @@ extension CoordinatorService {
     if !contents.batches.isEmpty {
       log.info("batches_restored", ["batches": "\(contents.batches.count)", "running": "\(running)"])
     }
-    registry.dropOld()
+    registry.deleteExpired()
   }
 
   /// Restores the pools. This must happen before the batches that take items from them are restored.
@@ -71,8 +72,8 @@ extension CoordinatorService {
     }
     queues.deadLetters.restore(contents.pools.map(\.recovery))
     pools.restore(
-      contents.ordinaryPools, taken: contents.takenPools, running,
-      isWhole: contents.unreadable.allSatisfy { $0.kind != .batch })
+      contents.ordinaryPools, taken: contents.sourcePoolsOfEndedBatches, running,
+      allBatchesAreReadable: contents.unreadable.allSatisfy { $0.kind != .batch })
   }
 
   private func restore(_ batch: JournalOpening.Batch, _ contents: JournalOpening.Contents) {
@@ -89,7 +90,7 @@ extension CoordinatorService {
       // The batch has ended, and stays evicted (on disk only) until a client requests it.
       registry.add(evicted, batch.id, retry, segment)
       if let key { registry.bind(key, to: batch.id) }
-    case .gone(let key, let endedAt):
+    case .deleted(let key, let endedAt):
       // The batch was deleted, and only its idempotency key remains.
       registry.remember(
         key.scoped, of: batch.id, until: endedAt + CoordinatorLimits.idempotencyKeyRetentionMilliseconds)
@@ -111,8 +112,8 @@ extension CoordinatorService {
       }
       // Nodes detect a stale copy of the journal by the length of its results log. Include the bytes of a truncated
       // corrupt tail, which was reported above and must not make the journal look stale.
-      let cut = contents.truncations.first { $0.path.hasSuffix("\(batch.id.text)/results.log") }
-      fencing.inherit(manifest, resultBytes: batch.bytes[.results, default: 0] + (cut?.bytes ?? 0))
+      let truncation = contents.truncations.first { $0.path.hasSuffix("\(batch.id.text)/results.log") }
+      fencing.inherit(manifest, resultBytes: batch.bytes[.results, default: 0] + (truncation?.bytes ?? 0))
       dispatcher.restore(record, recovery)
       pools.restore(record, recovery)
     }

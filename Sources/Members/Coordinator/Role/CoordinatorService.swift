@@ -78,10 +78,10 @@ final class CoordinatorService: @unchecked Sendable {
     shardClient = HTTPClient(loop: loop, configuration: configuration)
     serverLimits = HTTPServerLimits(memory: memory)
 
-    let registry = BatchRegistry(journal: journal, retentionPolicy: keep, worked: WorkedTime(on: loop), log: log)
+    let registry = BatchRegistry(journal: journal, retentionPolicy: keep, uptime: CumulativeUptime(on: loop), log: log)
     self.registry = registry
     nodes = NodeRegistry()
-    keeper = ResultKeeper(loop: loop, log: log, writer: journal.writer) { registry.worked.now }
+    keeper = ResultKeeper(loop: loop, log: log, writer: journal.writer) { registry.uptime.now }
     secrets = SecretStore(vault)
     keyNames = KeyNames(registry)
     fencing = Fencing(
@@ -89,7 +89,7 @@ final class CoordinatorService: @unchecked Sendable {
     leases = LeaseBroker(
       on: loop, client: client, requestBuilder: requestBuilder, log: log, sender: { [weak fencing] in fencing?.sender },
       expectedNodes: { [weak nodes] in nodes?.expectedNodes() },
-      onRefused: { [weak fencing] in fencing?.feed(.refused(by: $0, $1)) })
+      onRejected: { [weak fencing] in fencing?.feed(.refused(by: $0, $1)) })
     controller = BatchController(registry: registry, leases: leases, loop: loop, log: log)
     transport = ShardTransport(
       registry: registry, keeper: keeper, secrets: secrets, nodes: nodes, fencing: fencing, leases: leases,
@@ -118,17 +118,17 @@ final class CoordinatorService: @unchecked Sendable {
   private func connectEvents() {
     keeper.onEnded = { [secrets, registry] in
       secrets.erase($0.id)
-      registry.noteEnded($0)
+      registry.batchDidEnd($0)
     }
     registry.onRemoved = { [weak callbacks] in callbacks?.forget($0) }
     journal.onLostResults = { [weak registry, log] id, count in
-      registry?[id]?.noteLostResults(count)
+      registry?[id]?.recordLostResults(count)
       log.error(
         "results_damaged",
         ["batch": id.text, "results_lost": "\(count)", "effect": "each is shown as unknown, with the cause"])
     }
     journal.onLostTasks = { [weak registry, log] id, count, first in
-      registry?[id]?.noteLost(count, first: first)
+      registry?[id]?.recordLostTasks(count, first: first)
       log.error(
         "tasks_damaged",
         ["batch": id.text, "tasks_lost": "\(count)", "first": "\(first)", "effect": "they cannot be run again"])
@@ -170,16 +170,16 @@ final class CoordinatorService: @unchecked Sendable {
   /// The number of response bytes that are buffered until clients read them.
   var queuedBytes: Int { server?.queuedBytes ?? 0 }
   var isDraining: Bool { api.isDraining }
-  var feed: DashboardFeed { api.endpoints.dashboard }
+  var dashboardFeed: DashboardFeed { api.endpoints.dashboard }
   var problems: ProblemWatch { api.endpoints.problems }
 
   /// Starts serving the API and dispatching tasks. Call this after `restore`.
   ///
   /// - Parameters:
-  ///   - surroundings: the handlers of the cluster-related routes.
+  ///   - environment: the handlers of the cluster-related routes.
   ///   - term: the record of this process's ownership of the journal, used for fencing.
   ///   - raiseEpoch: durably stores an updated term.
-  func serve(_ surroundings: CoordinatorAPI.Environment, term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
+  func serve(_ environment: CoordinatorAPI.Environment, term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
     fencing.onChanged = { [weak self] in self?.standingChanged() }
     // If this journal turns out to be a stale copy, another coordinator may already have sent these batches' webhooks,
     // used these pools' items, or retried these queue segments' failed tasks. The newest ID of each kind covers the
@@ -189,7 +189,7 @@ final class CoordinatorService: @unchecked Sendable {
       lastSegment: queues.lastSegmentWithDeadLetters)
     dispatcher.begin(term, raiseEpoch: raiseEpoch)
     queues.start()
-    api.serve(surroundings)
+    api.serve(environment)
     scheduleRetention()
   }
 
@@ -209,15 +209,15 @@ final class CoordinatorService: @unchecked Sendable {
   ///
   /// - Parameter hasMore: whether the last run left some to delete, in which case the next run follows sooner.
   private func scheduleRetention(hasMore: Bool = false) {
-    let pause = hasMore ? CoordinatorLimits.retentionStep : registry.retentionPolicy.interval
-    retentionTimer = loop.schedule(after: pause) { [weak self] in
+    let delay = hasMore ? CoordinatorLimits.retentionStep : registry.retentionPolicy.interval
+    retentionTimer = loop.schedule(after: delay) { [weak self] in
       guard let self else { return }
       let hasMoreSegments = !fencing.isFenced && queues.sweep()
-      let hasMore = registry.dropOld() || hasMoreSegments
+      let hasMore = registry.deleteExpired() || hasMoreSegments
       // Even an idle coordinator must delete a batch that exceeds the size limit once the batch is no longer protected.
       _ = registry.freeSpace()
-      pools.dropOld(at: registry.worked.now)
-      journal.engine.save(workedTime: registry.worked.now)
+      pools.dropOld(at: registry.uptime.now)
+      journal.engine.save(uptime: registry.uptime.now)
       scheduleRetention(hasMore: hasMore)
     }
   }
@@ -243,11 +243,11 @@ final class CoordinatorService: @unchecked Sendable {
   private var isDrainCancelled = false
 
   private func waitForBatches(_ done: @escaping () -> Void) {
-    let isBusy = dispatcher.busyBatches > 0 || keeper.readers > 0 || callbacks.callsInFlight > 0
+    let isBusy = dispatcher.busyBatches > 0 || keeper.openStreamCount > 0 || callbacks.callsInFlight > 0
     guard isBusy, !isDrainCancelled else { return done() }
     // The last node may have left since the drain began. Notify the clients that stream results again, so that they do
     // not delay the shutdown.
-    if keeper.readers > 0, dispatcher.busyBatches == 0 { dispatcher.drain() }
+    if keeper.openStreamCount > 0, dispatcher.busyBatches == 0 { dispatcher.drain() }
     drainTimer = loop.schedule(after: .milliseconds(20)) { [weak self] in self?.waitForBatches(done) }
   }
 
@@ -275,10 +275,10 @@ final class CoordinatorService: @unchecked Sendable {
           retentionTimer.cancel()
           // Save the cumulative running time. The timer is nil after a failed startup, which may not have read the
           // stored value and so must not overwrite it.
-          journal.engine.save(workedTime: registry.worked.now)
+          journal.engine.save(uptime: registry.uptime.now)
         }
         pools.close()
-        feed.close()
+        dashboardFeed.close()
         dispatcher.close()
         callbacks.close()
         server?.stopAccepting()

@@ -88,12 +88,12 @@ final class ActiveTerm: @unchecked Sendable {
   /// - Parameter cache: the local copy of the journal. `term` is also written there, so that backups include it.
   func serve(_ view: ClusterView, _ term: JournalTerm, cache: JournalDirectory) {
     self.view = view
-    let copy = TermFile(directory: cache.path).raiseEpoch(on: loop)
-    copy(term) { _ in }
+    let writeTermToCache = TermFile(directory: cache.path).raiseEpoch(on: loop)
+    writeTermToCache(term) { _ in }
     // The closure stores an updated term: first in the database, and then in the cache.
-    service?.serve(view.surroundings, term: term) { [writer] term, then in
+    service?.serve(view.apiEnvironment, term: term) { [writer] term, then in
       writer.commit([.term(term)]) { result in
-        if case .success = result { copy(term) { _ in then(nil) } }
+        if case .success = result { writeTermToCache(term) { _ in then(nil) } }
       }
     }
   }

@@ -28,7 +28,7 @@ final class Candidate: @unchecked Sendable {
   }
 
   /// The URL of the active coordinator; nil if there is none, or the database is unreachable.
-  private(set) var active: String?
+  private(set) var activeURL: String?
   /// The journal's row in the database (its lease and latest commit), as last read.
   private(set) var head: JournalHead?
   /// Returns whether this standby can reach any node over HTTP.
@@ -64,7 +64,7 @@ final class Candidate: @unchecked Sendable {
   private func followOrClaim() async throws -> Progress {
     let head: JournalHead
     do throws(PostgresError) { head = try await readHead() } catch {
-      active = nil
+      activeURL = nil
       hasSelectedHost = false
       policy.recordOutage(at: loop.now)
       throw error
@@ -116,6 +116,6 @@ final class Candidate: @unchecked Sendable {
   private func recordHead(_ head: JournalHead) {
     self.head = head
     // A lease with this coordinator's own address belongs to an earlier process that has died.
-    active = head.isLeased && head.address != address ? head.address : nil
+    activeURL = head.isLeased && head.address != address ? head.address : nil
   }
 }

@@ -77,7 +77,7 @@ final class GroupMember: @unchecked Sendable {
     let nodes = NodeProbe(membership, requestBuilder: lifecycle.credentials.requestBuilder, on: loop)
     candidate.reachesNode = nodes.reachesNode
     api.name = membership.name
-    api.active = { candidate.active }
+    api.activeURL = { candidate.activeURL }
     api.forwarder = Forwarder(
       membership, requestBuilder: lifecycle.credentials.requestBuilder, address: address, on: loop, log: log)
     api.expiries = { membership.meta.expiries }
@@ -153,19 +153,19 @@ final class GroupMember: @unchecked Sendable {
   private func runElectionLoop(_ candidate: Candidate, _ membership: Membership, at http: SocketAddress) async {
     var lastKnownActive: String?
     while !Task.isCancelled {
-      var pause = DatabaseLimits.pollInterval
+      var delay = DatabaseLimits.pollInterval
       do {
         if server == nil { try listen(http) }
         let progress = try await candidate.step()
         compareKey(with: candidate.head?.keyID)
         api.journalID = candidate.head?.groupID
         switch progress {
-        case .catchingUp: pause = .zero
+        case .catchingUp: delay = .zero
         case .waiting: hasInitialRole = true
         case .elected(let mandate):
           try await serve(mandate, membership, at: http)
           // Wait before claiming again, so that another standby, which may be healthier, gets the first chance.
-          pause = DatabaseLimits.renewalInterval
+          delay = DatabaseLimits.renewalInterval
           if !Task.isCancelled { try listen(http) }
         }
         api.failure = nil
@@ -173,13 +173,13 @@ final class GroupMember: @unchecked Sendable {
         break
       } catch {
         reportFailure(StartError(journal: error).text)
-        pause = DatabaseLimits.retryDelay
+        delay = DatabaseLimits.retryDelay
       }
-      if let active = candidate.active, active != lastKnownActive { log.info("standing_by", ["active": active]) }
-      lastKnownActive = candidate.active
+      if let active = candidate.activeURL, active != lastKnownActive { log.info("standing_by", ["active": active]) }
+      lastKnownActive = candidate.activeURL
       api.forwarder?.observe(lastKnownActive)
       if lastKnownActive != nil { hasInitialRole = true }
-      try? await loop.sleep(for: pause)
+      try? await loop.sleep(for: delay)
     }
   }
 

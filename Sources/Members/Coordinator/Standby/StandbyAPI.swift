@@ -14,7 +14,7 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
   /// Nil until the journal has been read.
   var journalID: String?
   /// Returns the URL of the active coordinator, if known.
-  var active: () -> String? = { nil }
+  var activeURL: () -> String? = { nil }
   /// Nil until the coordinator has joined its cluster.
   var forwarder: Forwarder?
   /// Why this standby is currently unable to take over; nil if it is healthy.
@@ -44,7 +44,7 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
     case .openAPI: exchange.respond(json: description)
     case .ready: exchange.respond(problem(status: 503))
     case .queueTasks where request.methodIs("POST"): forward(exchange)
-    default: redirect(exchange, to: active())
+    default: redirect(exchange, to: activeURL())
     }
   }
 
@@ -54,8 +54,8 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
     // Redirect a client that authenticated with a certificate rather than a token, because a certificate cannot be
     // forwarded.
     // `hasNoRoute` means that this standby cannot connect to the active coordinator, although the client may.
-    guard let active = active(), let forwarder, !forwarder.hasNoRoute, exchange.caller?.hasToken != false else {
-      return redirect(exchange, to: active())
+    guard let active = activeURL(), let forwarder, !forwarder.hasNoRoute, exchange.caller?.hasToken != false else {
+      return redirect(exchange, to: activeURL())
     }
     var problem = problem(status: 503)
     forwarder.forward(exchange, to: active) { cause in
@@ -74,7 +74,7 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
 
   private func problem(status: Int) -> Problem {
     let detail =
-      active().map { "The active coordinator is at \($0)." }
+      activeURL().map { "The active coordinator is at \($0)." }
       ?? failure.map { "It cannot take over: \($0)." } ?? "No coordinator is active yet; try again in a second."
     return Problem(
       status: status, code: "standby", title: "This coordinator is a standby", detail: detail,
@@ -90,7 +90,7 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
       $0.member("standby", true)
       $0.member("journal_id", ifPresent: journalID)
       $0.key("active")
-      if let active = active() { $0.string(active) } else { $0.null() }
+      if let active = activeURL() { $0.string(active) } else { $0.null() }
       $0.member("journal_error", ifPresent: failure)
     }
     return writer.bytes

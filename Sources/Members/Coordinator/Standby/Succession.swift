@@ -62,7 +62,7 @@ struct Succession {
     to head: JournalHead, _ follower: JournalFollower, on loop: EventLoop
   ) async throws -> CacheInventory {
     while try await !follower.advance(to: head) { try Task.checkCancellation() }
-    await follower.cache.settle()
+    await follower.cache.flush()
     let directory = follower.cache.journalDirectory
     return try await BlockingCall.run("journal-open", on: loop) { Result { try CacheInventory(directory) } }.get()
   }
@@ -72,7 +72,7 @@ struct Succession {
     on loop: EventLoop
   ) async throws -> Recovered {
     var contents = try await BlockingCall.run("journal-open", on: loop) { opening.readBatches(continuing: scans) }
-    contents.workedTime = head.workedTime
+    contents.uptime = head.uptime
     let changes = try await BlockingCall.run("journal-open", on: loop) {
       Result { try inventory.changes(in: opening.directory) }
     }
@@ -87,7 +87,7 @@ extension JournalOpening.Contents {
         switch $0.state {
         case .running(let recovery): !recovery.corruptionReports.isEmpty
         case .ended(let endedBatch): endedBatch.outcome.corruptionReport != nil
-        case .evicted, .gone, .lost: false
+        case .evicted, .deleted, .lost: false
         }
       }
   }

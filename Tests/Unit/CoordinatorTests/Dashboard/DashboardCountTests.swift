@@ -29,7 +29,7 @@ import Testing
     var ends = TaskCounts()
     for _ in 0..<1_000 { ends.count(.ok) }
     tally.count(ends, at: Self.second(10))
-    for source in [rare] + Array(repeating: many, count: 11) { tally.note(source, at: Self.second(10)) }
+    for source in [rare] + Array(repeating: many, count: 11) { tally.recordFailure(source, at: Self.second(10)) }
     #expect(tally.frequentFailures(at: Self.second(20)).map(\.source) == [many])
     #expect(tally.frequentFailures(at: Self.second(20)).map(\.count) == [11])
     #expect(tally.frequentFailures(at: Self.second(75)).isEmpty)
@@ -40,7 +40,7 @@ import Testing
   @Test("failures at many hosts add up to one cause")
   func manyHosts() {
     var tally = ResultTally(since: Self.second(0))
-    for number in 0..<999 { tally.note(ErrorSource(code: "dns", host: "h\(number)"), at: Self.second(1)) }
+    for number in 0..<999 { tally.recordFailure(ErrorSource(code: "dns", host: "h\(number)"), at: Self.second(1)) }
     let found = tally.frequentFailures(at: Self.second(2))
     #expect(found.map(\.source) == [ErrorSource(code: "dns")] && found.map(\.count) == [999])
   }
@@ -54,19 +54,19 @@ import Testing
     let source = ErrorSource(code: "dns")
     var tally = ResultTally(since: Self.second(0))
     for (second, batch) in (segments + [other]).enumerated() {
-      for _ in 0..<(second < 2 ? 50 : 1) { tally.note(source, of: batch, at: Self.second(10 * second)) }
+      for _ in 0..<(second < 2 ? 50 : 1) { tally.recordFailure(source, of: batch, at: Self.second(10 * second)) }
     }
     #expect(tally.frequentFailures(at: Self.second(30)).map(\.batch?.id) == [ids[1]])
-    for _ in 0..<100 { tally.note(source, of: other, at: Self.second(31)) }
+    for _ in 0..<100 { tally.recordFailure(source, of: other, at: Self.second(31)) }
     #expect(tally.frequentFailures(at: Self.second(32)).map(\.batch?.id) == [nil])
   }
 
   @Test("the number of failure kinds is bounded, and expired kinds free their capacity")
   func bound() {
     var tally = ResultTally(since: Self.second(0))
-    for number in 0..<300 { tally.note(ErrorSource(code: "c\(number)", host: nil), at: Self.second(1)) }
+    for number in 0..<300 { tally.recordFailure(ErrorSource(code: "c\(number)", host: nil), at: Self.second(1)) }
     #expect(tally.frequentFailures(at: Self.second(2)).count == 200)
-    tally.note(ErrorSource(code: "new", host: nil), at: Self.second(90))
+    tally.recordFailure(ErrorSource(code: "new", host: nil), at: Self.second(90))
     #expect(tally.frequentFailures(at: Self.second(90)).map(\.source.code) == ["new"])
   }
 

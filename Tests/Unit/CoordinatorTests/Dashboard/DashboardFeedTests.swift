@@ -9,7 +9,7 @@ import Testing
   @Test("the first frame has the full state, and later frames have only changes")
   func frames() async throws {
     try await TestCoordinator.run { coordinator in
-      coordinator.service.feed.period = .milliseconds(5)
+      coordinator.service.dashboardFeed.period = .milliseconds(5)
       let path = try await coordinator.submit(#"[{"task":"rare"},{"task":"rare"}]"#)
       let reader = try await FrameReader(coordinator)
       let first = try await reader.frame { _ in true }
@@ -41,7 +41,7 @@ import Testing
       let late = try await FrameReader(coordinator)
       let first = try await late.frame { _ in true }
       #expect(first["full"]?.bool == true && first["tasks"]?["ok"]?.int == 1)
-      coordinator.service.feed.period = .milliseconds(5)
+      coordinator.service.dashboardFeed.period = .milliseconds(5)
       #expect(try await coordinator.send("DELETE", "\(path)?purge=true").status == 204)
       for reader in [early, late] {
         let change = try await reader.frame { $0["batches"]?["gone"] != nil }

@@ -201,7 +201,7 @@ private final class RouteExerciser: @unchecked Sendable {
     try await sendInvalidBodies("\(queue)/tasks", key: "k")
     let busy = ScopedKey("busy", owner: nil)
     let lost = ScopedKey("lost", owner: nil).within(queue: "q")
-    coordinator.service.registry.queues?["q"]?.keys.reserve(busy)
+    coordinator.service.registry.queues?["q"]?.idempotencyKeys.reserve(busy)
     coordinator.service.registry.lostKeys.insert(lost, record: try #require(UUIDv7(unknownID)), lostAt: .max)
     for (key, status) in [("busy", 409), ("lost", 410)] {
       try await ask("POST", "\(queue)/tasks", tasks, key: key, is: status)

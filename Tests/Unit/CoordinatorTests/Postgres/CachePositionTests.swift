@@ -8,7 +8,7 @@ import Testing
   static func head(seq: Int, identity: String = "journal", from first: Int = 0) -> JournalHead {
     let elections = [("a", 1), ("b", 11), ("c", 11)].map { JournalHead.Election(token: $0, firstSeq: $1) }
     return JournalHead(
-      id: 1, identity: identity, token: "c", seq: seq, isLeased: true, address: nil, workedTime: 0, keyID: nil,
+      id: 1, identity: identity, token: "c", seq: seq, isLeased: true, address: nil, uptime: 0, keyID: nil,
       elections: Array(elections[first...]))
   }
 
@@ -34,7 +34,7 @@ import Testing
 
   @Test("a cache that may have missed deletions is outdated, but a cache that is being rebuilt is not")
   func outdated() {
-    let far = Self.head(seq: 2 * DatabaseLimits.horizon)
+    let far = Self.head(seq: 2 * DatabaseLimits.dropRetentionCommits)
     #expect(Self.position(20, by: "c").status(at: far) == .outdated)
     #expect(Self.position(5, by: "a").status(at: Self.head(seq: 20, from: 1)) == .outdated)
     var rebuilt = CachePosition(startingAt: far)

@@ -17,7 +17,7 @@ import Testing
 
   private func report(_ host: PostgresURL.Host, _ history: String, isLeased: Bool = false) -> HostReport {
     let head = JournalHead(
-      id: 1, identity: "j", token: nil, seq: history.count, isLeased: isLeased, address: nil, workedTime: 0, keyID: nil,
+      id: 1, identity: "j", token: nil, seq: history.count, isLeased: isLeased, address: nil, uptime: 0, keyID: nil,
       elections: history.enumerated().map { JournalHead.Election(token: String($1), firstSeq: $0 + 1) })
     return HostReport(host: host, head: head, startTime: host.name, timeline: Timeline(host == old ? "s 1" : "s 2"))
   }

@@ -51,7 +51,7 @@ import Testing
       let readAhead = try await ReadAhead(opening.directory, on: loop)
       for change in changes {
         try cache.apply([change])
-        readAhead.note([change])
+        readAhead.didApply([change])
       }
       let scans = await readAhead.finish(on: loop)
       try cache.apply(late)
@@ -74,7 +74,7 @@ import Testing
   func rewritten() async throws {
     let early = [Self.submission(of: 9), Self.sent([2])]
     #expect(try await Self.follow(early: early, [Self.sent([3])]) == (9, [3]))
-    #expect(try await Self.follow(early: early, [.drop(Self.id, leavesEnd: false)]) == (nil, nil))
+    #expect(try await Self.follow(early: early, [.drop(Self.id, leavesTombstone: false)]) == (nil, nil))
   }
 
   @Test("a batch whose results were read before their tasks is read again at the takeover")

@@ -11,7 +11,7 @@ import Testing
 
   private func head(_ token: String?, isLeased: Bool) -> JournalHead {
     JournalHead(
-      id: 1, identity: "j", token: token, seq: 0, isLeased: isLeased, address: nil, workedTime: 0, keyID: nil,
+      id: 1, identity: "j", token: token, seq: 0, isLeased: isLeased, address: nil, uptime: 0, keyID: nil,
       elections: [])
   }
 
@@ -31,7 +31,7 @@ import Testing
   func witness() {
     var policy = ClaimPolicy()
     var head = JournalHead(
-      id: 1, identity: "j", token: "owner", seq: 5, isLeased: true, address: nil, workedTime: 0, keyID: nil,
+      id: 1, identity: "j", token: "owner", seq: 5, isLeased: true, address: nil, uptime: 0, keyID: nil,
       elections: [.init(token: "owner", firstSeq: 1)])
     for _ in 0..<2 { policy.observe(head) }
     #expect(!policy.hasFencedPredecessor(head))

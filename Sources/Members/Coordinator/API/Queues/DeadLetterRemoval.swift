@@ -56,7 +56,7 @@ final class DeadLetterRemoval {
       guard !tasks.isEmpty else { return next() }
       // Load the queue's idempotency keys first, as a client's request does. Adding tasks may rotate the queue (start a
       // new segment and close the one that holds the keys).
-      queue.keys.whenLoaded { [self] problem in
+      queue.idempotencyKeys.whenLoaded { [self] problem in
         if let problem { refuse(tasks.count, problem, next) } else { add(tasks, of: log, to: target, admission, next) }
       }
     }
@@ -98,8 +98,8 @@ final class DeadLetterRemoval {
     queue.rotateIfDue()
     let footprint = tasks.reduce(Footprint.zero) { $0 + Footprint(task: $1.task.bytes) }
     if let problem = admission.rejection(to: footprint, for: target) { return refuse(tasks.count, problem, next) }
-    queue.withOpenSegment(.ordinary) { [self] found in
-      switch found.map(\.intake) {
+    queue.withOpenSegment(.ordinary) { [self] segmentResult in
+      switch segmentResult.map(\.intake) {
       case .failure(let problem): refuse(tasks.count, problem, next)
       case .success(nil): preconditionFailure("a closed segment")
       case .success(let intake?):

@@ -27,17 +27,17 @@ struct DeadLetterReport {
     if let filter = RequestQuery(exchange).items.first(where: { RetryChoice.filters.contains($0.name) }) {
       throw .badRequest("?\(filter.name)= does not apply here; GET /queues/{name}/retryable counts what it selects.")
     }
-    let scan = DeadLetterScan(of: queue, exchange, fencing) { [redacts = exchange.needsRedaction] letter in
-      let result = letter.result.setting("value", to: nil)
-      let shown = redacts ? RedactedTask(letter.task ?? .null).redactor.document(result) : result
-      return (result: shown, index: letter.index, isUnknown: letter.status == .unknown)
+    let scan = DeadLetterScan(of: queue, exchange, fencing) { [redacts = exchange.needsRedaction] deadLetter in
+      let result = deadLetter.result.setting("value", to: nil)
+      let shown = redacts ? RedactedTask(deadLetter.task ?? .null).redactor.document(result) : result
+      return (result: shown, index: deadLetter.index, isUnknown: deadLetter.status == .unknown)
     }
     var groups = SegmentErrorGroups()
     var unknown = 0
     scan.start { log, piece, next in
-      for (_, letter) in piece {
-        groups.add(letter.result, of: letter.index, in: log.name.segment)
-        if letter.isUnknown { unknown += 1 }
+      for (_, deadLetter) in piece {
+        groups.add(deadLetter.result, of: deadLetter.index, in: log.name.segment)
+        if deadLetter.isUnknown { unknown += 1 }
       }
       next(nil)
     } done: { problem in

@@ -21,7 +21,7 @@ struct QueueAddition: AdditionTarget {
   func start(_ exchange: HTTPExchange, _ admission: TaskAddition.Admission) throws(Problem) {
     let options = try SubmissionOptions(ofAddition: exchange)
     // The queue's idempotency keys may have to be read from the journal first.
-    queue.keys.whenLoaded { failure in
+    queue.idempotencyKeys.whenLoaded { failure in
       if let failure { return exchange.respond(failure) }
       do throws(Problem) { try start(exchange, options, admission) } catch { exchange.respond(error) }
     }
@@ -32,7 +32,7 @@ struct QueueAddition: AdditionTarget {
   {
     let key = options.scopedKey(of: exchange)
     if let key {
-      switch queue.keys[key] {
+      switch queue.idempotencyKeys[key] {
       case .inProgress?: throw .keyInUse
       case .accepted(let earlier, let segment)?:
         return options.compareBody(of: exchange, with: earlier.digest) { isSame in
@@ -46,7 +46,7 @@ struct QueueAddition: AdditionTarget {
     // Rotate before anything can reject the request, because only a closed segment can finish and free its space.
     queue.rotateIfDue()
     let addition = try TaskAddition(exchange, options, to: self, admission)
-    if let key { queue.keys.reserve(key) }
+    if let key { queue.idempotencyKeys.reserve(key) }
     addition.start()
   }
 
@@ -87,8 +87,8 @@ struct QueueAddition: AdditionTarget {
     // Tasks with a long delay go to a segment of their own kind, so that they do not keep an ordinary one from ending.
     let kind = SegmentKind(for: offer)
     var offer = Optional(offer)
-    queue.withOpenSegment(kind) { found in
-      switch found {
+    queue.withOpenSegment(kind) { segmentResult in
+      switch segmentResult {
       case .failure(let problem): completion(.failure(problem))
       case .success(let segment):
         guard let intake = segment.intake, let offer = offer.take() else { preconditionFailure("a closed segment") }
@@ -97,7 +97,7 @@ struct QueueAddition: AdditionTarget {
           queue.backpressure.recordAcceptance(at: loop.now)
           if var addition {
             addition.receipt = intake.latestReceipt
-            queue.keys.bind(addition, to: segment)
+            queue.idempotencyKeys.bind(addition, to: segment)
           }
           let document = QueueDocument(queue, dispatcher).bytes(receipt: intake.latestReceipt, in: segment.id)
           completion(.success(("/queues/\(queue.name)", document)))
@@ -112,5 +112,5 @@ struct QueueAddition: AdditionTarget {
     queue.backpressure.recordRefusal(of: request, at: loop.now)
   }
 
-  func release(key: ScopedKey) { queue.keys.release(key) }
+  func release(key: ScopedKey) { queue.idempotencyKeys.release(key) }
 }

@@ -79,10 +79,10 @@ struct QueueDocument {
     object.member("number", segment.number)
     object.member("batch", segment.id.text)
     if segment.kind == .delayed { object.member("delayed", true) }
-    if let end = segment.end {
-      object.member("state", end.isCancelled ? "cancelled" : "done")
-      object.member("total", end.counts.total)
-      object.member("bytes", end.bytes)
+    if let outcome = segment.end {
+      object.member("state", outcome.isCancelled ? "cancelled" : "done")
+      object.member("total", outcome.counts.total)
+      object.member("bytes", outcome.bytes)
     } else if let batch = queue.batch(of: segment) {
       object.member("state", "running")
       object.member("total", batch.total)

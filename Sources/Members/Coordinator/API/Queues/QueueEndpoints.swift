@@ -124,7 +124,7 @@ final class QueueEndpoints {
       let options = try QueueOptions(of: name, exchange, body: body)
       guard queues[name] == nil else { return try confirm(name, options, isNew: false, exchange) }
       try registry.admitBatch(of: exchange.caller)
-      queues.create(name, holds: options.holdsResults, options: options.digest, options.terms) {
+      queues.create(name, holds: options.holdsResults, options: options.digest, options.configuration) {
         [self] isNew, failure in
         if let failure { return exchange.respond(failure) }
         do throws(Problem) { try confirm(name, options, isNew: isNew, exchange) } catch { exchange.respond(error) }
@@ -136,7 +136,7 @@ final class QueueEndpoints {
   private func confirm(_ name: String, _ options: QueueOptions, isNew: Bool, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange)
     // The queue stores a hash of the options that it was created with.
-    guard queue.membership.optionsDigest == options.digest else { throw QueueProblem.otherOptions(name) }
+    guard queue.membership.optionsDigest == options.digest else { throw QueueProblem.optionsMismatch(name) }
     exchange.respond(
       status: isNew ? 201 : 200, headers: ["Location": "/queues/\(name)"], json: QueueDocument(queue, dispatcher).bytes)
   }

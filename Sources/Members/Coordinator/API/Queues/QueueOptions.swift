@@ -11,7 +11,7 @@ struct QueueOptions {
   /// Whether the queue retains results until a consumer acknowledges them.
   let holdsResults: Bool
   /// The settings with which the queue's segments are created.
-  private(set) var terms = SegmentFactory.Configuration()
+  private(set) var configuration = SegmentFactory.Configuration()
 
   private static let fields = ["hold", "defaults", "secrets", "stop_after", "name", "open", "tasks"]
 
@@ -19,8 +19,8 @@ struct QueueOptions {
   init(of name: String, _ exchange: HTTPExchange, body: [UInt8]) throws(Problem) {
     let query = RequestQuery(exchange)
     let value = try Self.parse(body, exchange)
-    let known = Self.fields + TaskFields.defaultable
-    if let other = query.items.first(where: { !known.contains($0.name) }) { throw Self.unsupported(other.name) }
+    let allowed = Self.fields + TaskFields.defaultable
+    if let other = query.items.first(where: { !allowed.contains($0.name) }) { throw Self.unsupported(other.name) }
     if let other = value.members?.first(where: { !Self.fields.contains($0.key.string) && !$0.value.isNull }) {
       throw Self.unsupported(other.key.string)
     }
@@ -39,13 +39,13 @@ struct QueueOptions {
     do { try QueueAddition.check(type: defaults?.task, hasOnce: defaults?.once != nil) } catch {
       throw .badRequest("\(error.detail).", pointer: "/defaults\(error.pointer)")
     }
-    terms.owner = exchange.caller?.name
-    terms.defaults = defaults.map { Array($0.source.bytes) }
-    terms.trace = exchange.request.headers[TraceParent.field].flatMap { TraceParent($0) }
-    terms.change.stopAfter = document.stopAfter ?? options.stopAfter
-    terms.secrets = options.secrets
+    configuration.owner = exchange.caller?.name
+    configuration.defaults = defaults.map { Array($0.source.bytes) }
+    configuration.trace = exchange.request.headers[TraceParent.field].flatMap { TraceParent($0) }
+    configuration.change.stopAfter = document.stopAfter ?? options.stopAfter
+    configuration.secrets = options.secrets
     if let secrets = document.secrets {
-      terms.secrets = try SubmissionOptions.checked(secrets: secrets, over: options.secrets)
+      configuration.secrets = try SubmissionOptions.checked(secrets: secrets, over: options.secrets)
     }
   }
 
@@ -54,10 +54,10 @@ struct QueueOptions {
   var digest: String {
     let json = JSONValue.object { object in
       object.member("hold", holdsResults)
-      object.member("stop_after", terms.change.stopAfter ?? 0)
-      object.member("secrets", terms.secrets.names.sorted())
+      object.member("stop_after", configuration.change.stopAfter ?? 0)
+      object.member("secrets", configuration.secrets.names.sorted())
       object.key("defaults")
-      Self.writeSorted(terms.defaults.map { JSONValue(trusted: $0[...]) } ?? .object { _ in }, into: &object)
+      Self.writeSorted(configuration.defaults.map { JSONValue(trusted: $0[...]) } ?? .object { _ in }, into: &object)
     }
     return String(Digest.sha256(Array(json.bytes)).prefix(16))
   }

@@ -114,8 +114,8 @@ final class QueuePage: QueueConsumer {
     guard let lines else { return fetchFailed(next) }
     // If no line was returned, all remaining records in the range are corrupt, so skip them.
     let last = lines.stored.last?.seq ?? next.through
-    // Record the read for retention. `worked` is a clock that advances only while a coordinator runs.
-    segment.reads.latest = registry.worked.now
+    // Record the read for retention. `uptime` is a clock that advances only while a coordinator runs.
+    segment.reads.latest = registry.uptime.now
     if segment.outcome != nil, last == segment.resultCount { segment.reads.reachedEnd = true }
     keeper.didRead(segment, through: last)
     append(lines.shown, of: segment.id)

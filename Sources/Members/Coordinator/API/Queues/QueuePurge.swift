@@ -27,11 +27,11 @@ final class QueuePurge {
   /// run.
   private let isInDoubt: Bool
   /// Waits until the results of the current slice are durable.
-  private let commit: WaitList
+  private let durabilityWaiters: WaitList
   /// The number of tasks that were already cancelled when the purge began.
   private var cancelledBefore = 0
   /// The task indexes that are still to be cancelled. The oldest segment is last, so it is popped first.
-  private var unvisited: [(segment: BatchRecord, indexes: Range<Int>)]
+  private var remainingRanges: [(segment: BatchRecord, indexes: Range<Int>)]
   /// Tasks that were sent to a node that has not yet reported whether they have started.
   private var atNodes: [Slice] = []
   /// When the purge stops waiting for nodes to report on `atNodes`. Nil until every task has been tried once.
@@ -46,56 +46,58 @@ final class QueuePurge {
     self.keeper = keeper
     segments = queue.unfinished.filter { $0.resultCount < $0.total }
     isInDoubt = segments.contains { $0.pendingDoubt != nil }
-    commit = WaitList(on: exchange.loop)
-    unvisited = segments.reversed().map { ($0, 0..<$0.total) }
+    durabilityWaiters = WaitList(on: exchange.loop)
+    remainingRanges = segments.reversed().map { ($0, 0..<$0.total) }
     if let failure = journal.engine.failure { throw .noSpace(failure) }
     if segments.contains(where: { dispatcher.isRecovering($0.id) }) { throw .recovering }
-    cancelledBefore = cancelled
+    cancelledBefore = cancelledCount
     log.audit(.purgeQueue, queue.name, by: exchange)
   }
 
-  private var cancelled: Int { segments.reduce(0) { $0 + dispatcher.progress(of: $1).counts.cancelled } }
+  private var cancelledCount: Int { segments.reduce(0) { $0 + dispatcher.progress(of: $1).counts.cancelled } }
 
-  func start() { visitNext() }
+  func start() { cancelNextSlice() }
 
-  private func visitNext() {
-    guard let (segment, indexes) = unvisited.popLast() else { return revisit(Swift.exchange(&atNodes, with: [])) }
+  private func cancelNextSlice() {
+    guard let (segment, indexes) = remainingRanges.popLast() else {
+      return cancelAgain(Swift.exchange(&atNodes, with: []))
+    }
     let slice = indexes.prefix(CoordinatorLimits.tasksPerTurn)
-    if slice.count < indexes.count { unvisited.append((segment, indexes.dropFirst(slice.count))) }
-    cancel(Slice(segment: segment, indexes: Array(slice)), then: visitNext)
+    if slice.count < indexes.count { remainingRanges.append((segment, indexes.dropFirst(slice.count))) }
+    cancel(Slice(segment: segment, indexes: Array(slice)), then: cancelNextSlice)
   }
 
   /// Repeats the cancellation of the tasks that are on nodes, until none is left or the deadline passes. The repetition
   /// is needed because a task that a node returns for another reason is queued again without its cancellation.
-  private func revisit(_ slices: [Slice]) {
-    if let slice = slices.last { return cancel(slice) { self.revisit(slices.dropLast()) } }
+  private func cancelAgain(_ slices: [Slice]) {
+    if let slice = slices.last { return cancel(slice) { self.cancelAgain(slices.dropLast()) } }
     let deadline = deadline ?? exchange.loop.now + CoordinatorLimits.nodeResponseTimeout
     self.deadline = deadline
     guard !atNodes.isEmpty, exchange.loop.now < deadline else { return respond() }
-    exchange.loop.schedule(after: Self.pollInterval) { [self] in visitNext() }
+    exchange.loop.schedule(after: Self.pollInterval) { [self] in cancelNextSlice() }
   }
 
   /// - Parameter next: called in a later event loop iteration, once the results so far are durable.
   private func cancel(_ slice: Slice, then next: @escaping () -> Void) {
     let segment = slice.segment
-    guard segment.outcome == nil else { return later(next) }
+    guard segment.outcome == nil else { return scheduleStep(next) }
     dispatcher.feed(.cancelTasks(segment.id, TaskCancellation(slice.indexes, .ifQueued)))
     let undecided = slice.indexes.filter { index in
       dispatcher.task(index, of: segment).map { !$0.state.hasEnded && !$0.hasStarted } ?? false
     }
     if !undecided.isEmpty { atNodes.append(Slice(segment: segment, indexes: undecided)) }
-    commit.wait { [self] problem in problem.map { exchange.respond($0) } ?? later(next) }
-    keeper.whenDurable(segment) { [commit] in commit.resumeAll(nil) }
+    durabilityWaiters.wait { [self] problem in problem.map { exchange.respond($0) } ?? scheduleStep(next) }
+    keeper.whenDurable(segment) { [durabilityWaiters] in durabilityWaiters.resumeAll(nil) }
     keeper.flush(segment)
   }
 
-  private func later(_ step: @escaping () -> Void) { exchange.loop.schedule(after: .zero) { step() } }
+  private func scheduleStep(_ step: @escaping () -> Void) { exchange.loop.schedule(after: .zero) { step() } }
 
   private func respond() {
     let pending = atNodes.reduce(0) { $0 + $1.indexes.count }
     var writer = JSONWriter()
     writer.object {
-      $0.member("cancelled", cancelled - cancelledBefore)
+      $0.member("cancelled", cancelledCount - cancelledBefore)
       if pending > 0 { $0.member("pending", pending) }
       if isInDoubt { $0.member("in_doubt", true) }
     }

@@ -27,7 +27,7 @@ final class RetriedTasks: @unchecked Sendable {
   /// as large as a megabyte.
   private var pendingIndexes: ArraySlice<Int> = []
   /// The selected tasks whose journal records are corrupt: their number and the first index.
-  private var lost: (count: Int, first: Int)?
+  private var corruptTasks: (count: Int, first: Int)?
   /// How many of the results read so far have the status `unknown`, which means that the task may have taken effect.
   private var unknownCount = 0
   /// Maps the original task indexes to the new ones. Nil once the indexes are too scattered to record.
@@ -54,32 +54,32 @@ final class RetriedTasks: @unchecked Sendable {
   }
 
   /// Starts or continues the copy. Each call performs one read, of selected tasks or else of more results.
-  func read() {
+  func readNext() {
     guard exchange.isOpen else { return done(.submitterLeft) }
     if let problem = checkCapacity() { return done(problem) }
     guard pendingIndexes.isEmpty else { return readTasks() }
     guard list == nil else { return finish() }
     guard !choice.isResendableOnly else { return readByIndex() }
     guard seq < lastSeq else { return finish() }
-    batch.journal.readResults(after: seq, through: lastSeq, upTo: CoordinatorLimits.readBytes) { [self] read in
+    batch.journal.readResults(after: seq, through: lastSeq, upTo: CoordinatorLimits.resultReadBytes) { [self] read in
       guard case .success(let lines) = read else { return done(.unreadable) }
       seq = lines.last?.seq ?? lastSeq
-      choose(from: lines)
+      selectTasks(from: lines)
     }
   }
 
   /// Reads the next results in task index order instead of completion order, so that the new batch preserves the order.
   private func readByIndex() {
     guard nextIndex < batch.total else { return finish() }
-    let end = min(batch.total, nextIndex + batch.journal.resultsPerRead(of: CoordinatorLimits.readBytes))
-    batch.journal.readResults(of: nextIndex..<end, upTo: CoordinatorLimits.readBytes) { [self] read in
+    let end = min(batch.total, nextIndex + batch.journal.resultsPerRead(of: CoordinatorLimits.resultReadBytes))
+    batch.journal.readResults(of: nextIndex..<end, upTo: CoordinatorLimits.resultReadBytes) { [self] read in
       guard case .success(let (lines, next)) = read else { return done(.unreadable) }
       nextIndex = next
-      choose(from: lines.filter { $0.seq <= lastSeq })
+      selectTasks(from: lines.filter { $0.seq <= lastSeq })
     }
   }
 
-  private func choose(from lines: [ResultLine]) {
+  private func selectTasks(from lines: [ResultLine]) {
     unknownCount += lines.reduce(0) { $0 + ($1.status == .unknown ? 1 : 0) }
     pendingIndexes = lines.compactMap { choice.index(of: $0) }.sorted()[...]
     scheduleNextRead()
@@ -94,15 +94,15 @@ final class RetriedTasks: @unchecked Sendable {
         if let list {
           // The client matches results to its list by position.
           // A refused task is one that was stored as invalid, and so was never sent to a node.
-          guard let task = tasks[index], !task.isRefused else {
+          guard let task = tasks[index], !task.isInvalid else {
             return done(.badRequest("Task \(index) is invalid or lost, and cannot run again.", pointer: "/indexes"))
           }
           let bytes = list.amendment?.applied(to: JSONValue(trusted: task.bytes)).bytes ?? task.bytes
           add(bytes, from: index)
         } else if let task = tasks[index] {
-          if !task.isRefused { add(task.bytes, from: index) }
+          if !task.isInvalid { add(task.bytes, from: index) }
         } else {
-          lost = ((lost?.count ?? 0) + 1, lost?.first ?? index)
+          corruptTasks = ((corruptTasks?.count ?? 0) + 1, corruptTasks?.first ?? index)
         }
       }
       guard !draft.tasks.hasReachedErrorLimit else { return done(draft.tasks.problem) }
@@ -120,7 +120,7 @@ final class RetriedTasks: @unchecked Sendable {
   static func tasksPerRead(of batch: BatchRecord) -> Int {
     let logBytes = batch.journal.engine.end(of: batch.journal.tasks)
     return min(
-      max(1, CoordinatorLimits.pooledBytes * max(1, batch.total) / max(1, logBytes)),
+      max(1, CoordinatorLimits.inputBytesPerStep * max(1, batch.total) / max(1, logBytes)),
       CoordinatorLimits.pooledTasksAtOnce)
   }
 
@@ -133,11 +133,11 @@ final class RetriedTasks: @unchecked Sendable {
 
   /// Records any lost tasks in the new batch, because the client expects all selected tasks to be retried.
   private func finish() {
-    if let lost {
-      batch.journal.onLostTasks(batch.id, lost.count, lost.first)
+    if let corruptTasks {
+      batch.journal.onLostTasks(batch.id, corruptTasks.count, corruptTasks.first)
       draft.journal.missingTasksMessage =
-        "\(lost.count) of the tasks to retry are lost: their journal records in batch "
-        + "\(batch.id.text) are corrupt, starting with task \(lost.first)"
+        "\(corruptTasks.count) of the tasks to retry are lost: their journal records in batch "
+        + "\(batch.id.text) are corrupt, starting with task \(corruptTasks.first)"
     }
     guard draft.tasks.count == 0, list == nil else { return inheritHistory() }
     done(
@@ -152,7 +152,7 @@ final class RetriedTasks: @unchecked Sendable {
     draft.inheritHistory(of: draft.ancestor ?? batch, amendment: list?.amendment, done)
   }
 
-  private func scheduleNextRead() { exchange.loop.execute { self.read() } }
+  private func scheduleNextRead() { exchange.loop.execute { self.readNext() } }
 }
 
 extension Problem {

@@ -132,10 +132,10 @@ extension BatchRegistry {
     let query = RequestQuery(exchange)
     let choice = try RetryChoice(query, retries.retriedFailures(of: batch.manifest))
     guard choice.skipsRetried, let queue = queues?.queue(withDeadLettersOf: batch.id) else { return try body(choice) }
-    queue.deadLetters.findRetried(in: batch.id) { [self] found in
+    queue.deadLetters.findRetried(in: batch.id) { [self] retriedIndexes in
       do throws(Problem) {
         var alreadyRetried = retries.retriedFailures(of: batch.manifest)
-        alreadyRetried.byQueue = try found.get()
+        alreadyRetried.byQueue = try retriedIndexes.get()
         try body(RetryChoice(query, alreadyRetried))
       } catch { exchange.respond(error) }
     }

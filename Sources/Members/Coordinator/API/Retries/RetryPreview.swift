@@ -20,8 +20,8 @@ final class RetryPreview: @unchecked Sendable {
   /// The indexes of tasks whose results do not rule out a side effect. Each must be read to see whether it is
   /// repeatable.
   private var undecidedIndexes: ArraySlice<Int> = []
-  private var tasks = 0
-  private var mayHaveExecuted = 0
+  private var selectedCount = 0
+  private var mayHaveExecutedCount = 0
 
   static func start(of batch: BatchRecord, _ registry: BatchRegistry, _ exchange: HTTPExchange) throws(Problem) {
     try registry.withRetryChoice(of: batch, exchange) { RetryPreview(of: batch, $0, exchange).read() }
@@ -38,7 +38,7 @@ final class RetryPreview: @unchecked Sendable {
     guard exchange.isOpen else { return }
     guard undecidedIndexes.isEmpty else { return readTasks() }
     guard seq < lastSeq else { return respond() }
-    batch.journal.readResults(after: seq, through: lastSeq, upTo: CoordinatorLimits.readBytes) { [self] read in
+    batch.journal.readResults(after: seq, through: lastSeq, upTo: CoordinatorLimits.resultReadBytes) { [self] read in
       guard case .success(let lines) = read else { return exchange.respond(.unreadable) }
       seq = lines.last?.seq ?? lastSeq
       lines.forEach(count)
@@ -49,9 +49,9 @@ final class RetryPreview: @unchecked Sendable {
 
   private func count(_ line: ResultLine) {
     guard let index = choice.index(of: line) else { return }
-    tasks += 1
+    selectedCount += 1
     switch Self.mayHaveExecuted(JSONValue(trusted: line.bytes.dropLast()), line.status) {
-    case true?: mayHaveExecuted += 1
+    case true?: mayHaveExecutedCount += 1
     case false?: break
     case nil: undecidedIndexes.append(index)
     }
@@ -73,7 +73,9 @@ final class RetryPreview: @unchecked Sendable {
     undecidedIndexes = undecidedIndexes.dropFirst(indexes.count)
     batch.journal.readTasks(indexes) { [self] read in
       guard case .success(let records) = read else { return exchange.respond(.unreadable) }
-      mayHaveExecuted += indexes.count { records[$0].map { !Self.isRepeatable(JSONValue(trusted: $0.bytes)) } == true }
+      mayHaveExecutedCount += indexes.count {
+        records[$0].map { !Self.isRepeatable(JSONValue(trusted: $0.bytes)) } == true
+      }
       exchange.loop.execute { self.read() }
     }
   }
@@ -85,8 +87,8 @@ final class RetryPreview: @unchecked Sendable {
   private func respond() {
     var writer = JSONWriter()
     writer.object {
-      $0.member("tasks", tasks)
-      $0.member("may_have_executed", mayHaveExecuted)
+      $0.member("tasks", selectedCount)
+      $0.member("may_have_executed", mayHaveExecutedCount)
     }
     exchange.respond(json: writer.bytes)
   }

@@ -37,7 +37,7 @@ struct ClockHistory: Sendable, Equatable {
   ///
   /// - Returns: how far the wall clock was stepped since the last reading; nil if it was not, or if there is no earlier
   ///   reading from this boot.
-  @discardableResult mutating func note(_ reading: Reading) -> Int64? {
+  @discardableResult mutating func record(_ reading: Reading) -> Int64? {
     if reading.boot != boot {
       boot = reading.boot
       spans = []
@@ -52,13 +52,13 @@ struct ClockHistory: Sendable, Equatable {
     return change
   }
 
-  /// Returns the time elapsed since the wall clock timestamp `birth`, corrected for clock steps. A timestamp from
+  /// Returns the time elapsed since the wall clock timestamp `timestamp`, corrected for clock steps. A timestamp from
   /// before the current boot cannot be corrected, because the boot clock does not reach back that far.
-  func age(of birth: Int64, at now: Reading) -> Int64 {
-    guard now.boot == boot else { return max(0, now.wallClock - birth) }
+  func age(of timestamp: Int64, at now: Reading) -> Int64 {
+    guard now.boot == boot else { return max(0, now.wallClock - timestamp) }
     // Find the newest span in which the wall clock could have shown this timestamp.
     for index in spans.indices.reversed() {
-      let sinceBoot = birth - spans[index].offset
+      let sinceBoot = timestamp - spans[index].offset
       // A step happened at an unknown time between two readings, so a span may extend to its neighbors' readings.
       let earliest = index > 0 ? spans[index - 1].last : 0
       let latest = index + 1 < spans.count ? spans[index + 1].first : now.sinceBoot
@@ -66,7 +66,7 @@ struct ClockHistory: Sendable, Equatable {
         return max(0, now.sinceBoot - sinceBoot)
       }
     }
-    return max(0, now.wallClock - birth)
+    return max(0, now.wallClock - timestamp)
   }
 
   // MARK: File format

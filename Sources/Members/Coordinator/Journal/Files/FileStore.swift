@@ -57,8 +57,8 @@ final class FileStore: JournalStore, @unchecked Sendable {
       let failures = directory.write(group)
       // A batch whose write failed is rejected and dropped, which clears its own failure. So probe the disk to learn
       // whether the next write would fail too.
-      let probes = wasFailing || failures.contains { $0 != nil }
-      return (failures: failures, didProbe: probes, lasting: probes ? directory.probe() : nil)
+      let shouldProbe = wasFailing || failures.contains { $0 != nil }
+      return (failures: failures, didProbe: shouldProbe, lasting: shouldProbe ? directory.probe() : nil)
     } then: { [weak self] outcome in
       if outcome.didProbe { self?.failure = outcome.lasting }
       then(outcome.failures)
@@ -94,7 +94,7 @@ final class FileStore: JournalStore, @unchecked Sendable {
 
   func hasFailedToDrop(_ owner: UUIDv7) -> Bool { undeleted.contains(owner) }
 
-  func save(workedTime: Int64) { monitor.run { [directory] in directory.save(workedTime: workedTime) } }
+  func save(uptime: Int64) { monitor.run { [directory] in directory.save(uptime: uptime) } }
 
   func close(_ then: @escaping () -> Void) {
     monitorTimer?.cancel()

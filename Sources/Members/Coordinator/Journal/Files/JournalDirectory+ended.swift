@@ -11,7 +11,7 @@ struct StoredEndedBatch: Sendable {
   /// The length of each log, in bytes.
   var bytes: [LogID.Kind: Int]
   /// Whether the batch was deleted. Only its `ended` log remains, to preserve its idempotency key.
-  var isGone = false
+  var isDeleted = false
 }
 
 /// Reading and deleting ended batches. When a batch ends, its manifest and outcome are written to a small log named
@@ -25,23 +25,24 @@ extension JournalDirectory {
   func readEnded(_ id: UUIDv7) throws(FileError) -> (batch: StoredEndedBatch, read: Scan)? {
     var ended: (manifest: BatchManifest, outcome: BatchOutcome)?
     var callback: CallbackState?
-    var isGone = false
+    var isDeleted = false
     let read = try scan(LogID(id, .ended)) { _, payload in
       switch JournalRecord(payload) {
       case .ended(let bytes)?: ended = EndedBatch.parse(bytes) ?? ended
       case .called(let bytes)?: callback = CallbackState(bytes) ?? callback
-      case .gone?: isGone = true
+      case .gone?: isDeleted = true
       default: break
       }
       return true
     }
     guard let ended, let read else { return nil }
     var batch = StoredEndedBatch(
-      manifest: ended.manifest, outcome: ended.outcome, callback: callback, bytes: [.ended: read.end], isGone: isGone)
+      manifest: ended.manifest, outcome: ended.outcome, callback: callback, bytes: [.ended: read.end],
+      isDeleted: isDeleted)
     for kind in [LogID.Kind.tasks, .results] {
       batch.bytes[kind] = try byteCount(of: LogID(id, kind))
     }
-    guard !isGone else { return (batch, read) }
+    guard !isDeleted else { return (batch, read) }
     // `bytes` has only the `ended` entry if both other logs are missing. An older release may then have been
     // interrupted while it removed the batch.
     guard batch.bytes.count > 1 else { return nil }

@@ -14,7 +14,7 @@ extension JournalDirectory {
   func remove(_ id: UUIDv7) throws(FileError) {
     for (path, parent) in [(path(of: id), batches), (path(ofPool: id), pools)] where try Self.markRemoved(path) {
       try Directory(parent).sync()
-      try Self.clear(path + Self.removedSuffix)
+      try Self.deleteDirectory(path + Self.removedSuffix)
     }
   }
 
@@ -36,12 +36,12 @@ extension JournalDirectory {
   func finishRemovals() throws(FileError) {
     for parent in [batches, pools] {
       for name in try Directory.names(in: parent) where name.hasSuffix(Self.removedSuffix) {
-        try Self.clear("\(parent)/\(name)")
+        try Self.deleteDirectory("\(parent)/\(name)")
       }
     }
   }
 
-  private static func clear(_ path: String) throws(FileError) {
+  private static func deleteDirectory(_ path: String) throws(FileError) {
     for name in try Directory.names(in: path) { try Directory.removeFile("\(path)/\(name)") }
     try Directory.removeEmpty(path)
   }

@@ -113,8 +113,8 @@ struct JournalDirectory: Sendable {
   private func makeDirectory(of log: LogID) throws(FileError) -> [String] {
     if log.kind.isOfPool { _ = try? Directory.create(pools) }
     let path = directoryPath(of: log)
-    let isMade = try Directory.create(path)
-    guard isMade || log.kind == .tasks || log.kind == .items else { return [path] }
+    let wasCreated = try Directory.create(path)
+    guard wasCreated || log.kind == .tasks || log.kind == .items else { return [path] }
     return log.kind.isOfPool ? [path, pools, self.path] : [path, "\(self.path)/batches"]
   }
 
@@ -189,11 +189,11 @@ struct JournalDirectory: Sendable {
     return (scanner, end, bytes)
   }
 
-  /// Passes chunks of a log to `take`, until the range or the log ends or `take` returns false.
+  /// Passes chunks of a log to `consume`, until the range or the log ends or `consume` returns false.
   ///
   /// - Returns: the offset at which reading stopped, or nil if the log does not exist.
   @discardableResult func readPieces(
-    of log: LogID, _ range: Range<Int>, _ take: ([UInt8]) -> Bool
+    of log: LogID, _ range: Range<Int>, _ consume: ([UInt8]) -> Bool
   ) throws(FileError) -> Int? {
     guard let file = try File.openIfExists(path(of: log)) else { return nil }
     file.adviseSequentialReads()
@@ -201,7 +201,7 @@ struct JournalDirectory: Sendable {
     while true {
       let piece = try file.read(min(JournalLimits.scanBytes, range.upperBound - offset), at: offset)
       offset += piece.count
-      guard take(piece), piece.count == JournalLimits.scanBytes else { return offset }
+      guard consume(piece), piece.count == JournalLimits.scanBytes else { return offset }
     }
   }
 }

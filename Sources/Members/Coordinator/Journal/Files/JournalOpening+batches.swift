@@ -14,14 +14,14 @@ extension JournalOpening {
   /// - Parameter scans: partial scans of running batches that this coordinator made while it was a standby.
   func readBatches(continuing scans: [UUIDv7: BatchScan] = [:]) -> Contents {
     var contents = Contents()
-    let work = directory.worked
-    contents.workedTime = work.workedTime
-    contents.clock = work.clock
+    let saved = directory.uptimeRecord
+    contents.uptime = saved.uptime
+    contents.clock = saved.clock
     // Compare the current clock reading with the saved ones, to detect a change of the wall clock during downtime.
     contents.now = .now
-    contents.clockChange = contents.now.flatMap { contents.clock.note($0) }
+    contents.clockChange = contents.now.flatMap { contents.clock.record($0) }
     do throws(FileError) {
-      try directory.removeHalfWritten()
+      try directory.removeTemporaryFiles()
       try directory.finishRemovals()
     } catch {
       contents.unreadable.append(Unreadable(kind: .pool, path: directory.path, reason: error.text))
@@ -35,7 +35,7 @@ extension JournalOpening {
     removePools(unacknowledgedPools, &contents)
     // Read the clocks again, because recovery may have taken seconds.
     contents.now = .now
-    directory.save(workedTime: work.workedTime)
+    directory.save(uptime: saved.uptime)
     return contents
   }
 
@@ -86,7 +86,7 @@ extension JournalOpening {
     }
     let resultsEnd = scan.endResults()
     // Restore the waits of the batch's rate limit keys (hosts or custom strings), such as `Retry-After` pauses.
-    contents.note(scan.recovery.keyPauses, of: manifest)
+    contents.addWaits(scan.recovery.keyPauses, of: manifest)
     try truncate(results, at: resultsEnd, (scan.results.scanner, resultsEnd, scan.results.bytes), &contents)
     return Batch(id: id, state: .running(scan.recovery), bytes: [.tasks: tasksEnd, .results: resultsEnd])
   }
@@ -98,21 +98,24 @@ extension JournalOpening {
     // Truncate a torn tail, so that later records are not appended after a partial one.
     try truncate(LogID(id, .ended), at: read.end, read, &contents)
     // Restore the rate limit waits that were in force when the batch ended.
-    contents.note(batch.outcome.pauses, of: batch.manifest)
-    let key = IdempotencyKey(batch.manifest)
-    guard !batch.isGone else {
+    contents.addWaits(batch.outcome.pauses, of: batch.manifest)
+    let idempotencyKey = IdempotencyKey(batch.manifest)
+    guard !batch.isDeleted else {
       // The batch was deleted, and its `ended` log is a tombstone that preserves the idempotency key. Finish the
       // deletion, in case a crash interrupted it.
       try directory.removeAllButEndedLog(id)
-      guard let key else { return nil }
-      let time = batch.outcome.uptimeAtEnd
+      guard let idempotencyKey else { return nil }
+      let uptimeAtEnd = batch.outcome.uptimeAtEnd
       // The key of a request that was lost in a database failover is stored as a tombstone too, with a special marker.
       let isLost = batch.outcome.corruptionReport == LostKeys.corruptionMarker
-      return Batch(id: id, state: isLost ? .lost(key.scoped, at: time) : .gone(key, endedAt: time), bytes: [:])
+      return Batch(
+        id: id,
+        state: isLost ? .lost(idempotencyKey.scoped, at: uptimeAtEnd) : .deleted(idempotencyKey, endedAt: uptimeAtEnd),
+        bytes: [:])
     }
     // Remember the pools that the batch read or wrote, and separately those from which it took items.
     contents.poolsOfEndedBatches.formUnion(batch.manifest.pools)
-    contents.takenPools.formUnion(batch.manifest.poolJoin?.sources.map(\.pool) ?? [])
+    contents.sourcePoolsOfEndedBatches.formUnion(batch.manifest.poolJoin?.sources.map(\.pool) ?? [])
     let isCallbackSettled = batch.manifest.callbackURL == nil || batch.callback?.isPending == false
     // A batch stays in memory while its webhook (callback) is pending or it has corruption to report.
     guard isCallbackSettled, batch.outcome.corruptionReport == nil else {
@@ -124,7 +127,7 @@ extension JournalOpening {
       endedAt: batch.outcome.uptimeAtEnd, isCancelled: batch.outcome.progress.isCancelled, batch.bytes)
     let segment = SegmentRecord(
       batch.manifest, SegmentSummary(batch.outcome.progress, results: batch.outcome.resultCount))
-    return Batch(id: id, state: .evicted(evicted, key, RetryRecord(batch.manifest), segment), bytes: [:])
+    return Batch(id: id, state: .evicted(evicted, idempotencyKey, RetryRecord(batch.manifest), segment), bytes: [:])
   }
 
   /// Describes evidence that a batch may have been accepted although no log records that. Returns nil if the batch was

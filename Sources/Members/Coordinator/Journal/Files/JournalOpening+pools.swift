@@ -34,13 +34,13 @@ extension JournalOpening {
   /// it is reported as unreadable instead. Nothing is removed while any batch is unreadable.
   func removePools(_ unacknowledged: [UUIDv7], _ contents: inout Contents) {
     guard !unacknowledged.isEmpty else { return }
-    var known = contents.poolsOfEndedBatches
+    var referenced = contents.poolsOfEndedBatches
     for case .running(let recovery) in contents.batches.lazy.map(\.state) {
-      known.formUnion(recovery.manifest?.pools ?? [])
+      referenced.formUnion(recovery.manifest?.pools ?? [])
     }
     let areAllBatchesReadable = contents.unreadable.allSatisfy { $0.kind != .batch }
     for id in unacknowledged {
-      if known.contains(id) {
+      if referenced.contains(id) {
         reportUnreadable(id, "items.log has no pool record, but batches take from the pool", &contents)
       } else if areAllBatchesReadable {
         do throws(FileError) { try directory.remove(id) } catch {
@@ -60,26 +60,26 @@ extension JournalOpening {
   private func readPool(_ id: UUIDv7, _ contents: inout Contents) throws(FileError) -> RecoveredPool? {
     var recovery = PoolRecovery()
     let items = LogID(id, .items)
-    let read = try directory.scan(items) { offset, payload in
+    let itemsScan = try directory.scan(items) { offset, payload in
       recovery.applyItemRecord(payload, at: offset)
       return true
     }
-    guard let read else { return nil }
-    recovery.endItems(read.scanner)
+    guard let itemsScan else { return nil }
+    recovery.endItems(itemsScan.scanner)
     guard recovery.manifest?.id == id else { return nil }
     // Items after `committedEnd` were never acknowledged, so they are truncated along with any torn write.
-    let end = min(read.end, recovery.committedEnd)
-    try truncate(items, at: end, read, &contents)
+    let end = min(itemsScan.end, recovery.committedEnd)
+    try truncate(items, at: end, itemsScan, &contents)
     var bytes: [LogID.Kind: Int] = [.items: end, .uses: 0]
     let uses = LogID(id, .uses)
-    let found = try directory.scan(uses) { _, payload in
+    let usesScan = try directory.scan(uses) { _, payload in
       recovery.applyUseRecord(payload)
       return true
     }
-    if let found {
-      recovery.endUses(found.scanner)
-      try truncate(uses, at: found.end, found, &contents)
-      bytes[.uses] = found.end
+    if let usesScan {
+      recovery.endUses(usesScan.scanner)
+      try truncate(uses, at: usesScan.end, usesScan, &contents)
+      bytes[.uses] = usesScan.end
     }
     return RecoveredPool(recovery: recovery, bytes: bytes)
   }

@@ -18,7 +18,7 @@ struct JournalOpening: Sendable {
     /// tasks of earlier batches it retries, and which queue it is a segment of.
     case evicted(EvictedBatch, IdempotencyKey?, RetryRecord, SegmentRecord?)
     /// The batch was deleted, and only its idempotency key remains. `endedAt` is the uptime when it ended.
-    case gone(IdempotencyKey, endedAt: Int64)
+    case deleted(IdempotencyKey, endedAt: Int64)
     /// The idempotency key of a request that was lost in a database failover. A repeat of the request is rejected. `at`
     /// is the uptime when the loss was recorded.
     case lost(ScopedKey, at: Int64)
@@ -58,7 +58,7 @@ struct JournalOpening: Sendable {
     /// The pools that ended batches refer to.
     var poolsOfEndedBatches: Set<UUIDv7> = []
     /// The pools from which ended batches took items.
-    var takenPools: Set<UUIDv7> = []
+    var sourcePoolsOfEndedBatches: Set<UUIDv7> = []
     /// The paths of the directories that interrupted submissions left, and that recovery has removed.
     var removed: [String] = []
     /// The rate limit keys (hosts or custom strings) that are still paused by a `Retry-After` header, from both running
@@ -66,7 +66,7 @@ struct JournalOpening: Sendable {
     var pauses: [(key: TaskKey, left: Duration)] = []
     /// The rate limit keys of ended batches whose very low limit does not allow the next task to start yet.
     var paces: [(key: TaskKey, left: Duration, interval: Duration)] = []
-    var workedTime: Int64 = 0
+    var uptime: Int64 = 0
     /// Past clock readings, which correct the age of a batch for changes of the wall clock.
     var clock = ClockHistory()
     /// The clock reading at the end of recovery, or nil if changes of the wall clock cannot be detected.
@@ -76,7 +76,7 @@ struct JournalOpening: Sendable {
     var clockChange: Int64?
 
     /// Adds the stored rate limit waits of a batch that have not expired yet to `pauses` and `paces`.
-    mutating func note(_ stored: StoredPauses, of manifest: BatchManifest) {
+    mutating func addWaits(_ stored: StoredPauses, of manifest: BatchManifest) {
       guard !stored.isEmpty else { return }
       let now = time(sinceCreation: manifest.createdAt)
       pauses += stored.remainingPauses(at: now)
@@ -180,7 +180,7 @@ struct JournalOpening: Sendable {
   /// an older release gets `name` unchanged, because nodes already know it by that name.
   func identity(as name: String) throws(Refusal) -> String {
     let path = "\(directory.path)/identity"
-    if let known = try Self.content(at: path)?.split(separator: "\n").first { return String(known) }
+    if let stored = try Self.content(at: path)?.split(separator: "\n").first { return String(stored) }
     let identity = isNew ? "\(name)-\(String(UInt32.random(in: .min ... .max), radix: 36))" : name
     try Self.write(identity, to: path)
     return identity

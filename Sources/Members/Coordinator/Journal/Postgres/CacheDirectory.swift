@@ -39,8 +39,8 @@ struct CacheDirectory: Sendable {
     for change in changes {
       switch change {
       case .write(let write): try apply(write)
-      case .drop(let owner, leavesEnd: false): try journalDirectory.beginRemoval(owner)
-      case .drop(let owner, leavesEnd: true):
+      case .drop(let owner, leavesTombstone: false): try journalDirectory.beginRemoval(owner)
+      case .drop(let owner, leavesTombstone: true):
         // A later drop may have deleted the batch's rows before they were replayed.
         if try journalDirectory.byteCount(of: LogID(owner, .ended)) != nil {
           try journalDirectory.deleteLeavingEndedLog(owner)

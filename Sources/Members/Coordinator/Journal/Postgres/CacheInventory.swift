@@ -42,7 +42,7 @@ struct CacheInventory: Sendable {
   /// Returns the truncations and deletions that have happened in the directory since the inventory was taken. Blocks.
   func changes(in directory: JournalDirectory) throws(FileError) -> [JournalChange] {
     let removed = Set(lengths.keys.map(\.owner)).subtracting(try directory.owners)
-    var changes = removed.map { JournalChange.drop($0, leavesEnd: false) }
+    var changes = removed.map { JournalChange.drop($0, leavesTombstone: false) }
     for (log, before) in lengths where before > 0 && !removed.contains(log.owner) {
       guard let now = try directory.byteCount(of: log), now < before else { continue }
       changes.append(.write(JournalWrite(log: log, offset: now, parts: [])))

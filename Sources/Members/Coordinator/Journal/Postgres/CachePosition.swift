@@ -14,7 +14,7 @@ struct CachePosition: Sendable, Equatable {
   /// The identity of the journal that the cache belongs to.
   let identity: String
   /// The number of the journal's last commit when the cache was empty. Earlier drops do not affect the cache.
-  let base: Int
+  let baseSeq: Int
   /// The number of the last commit that was replayed, fully or in part.
   private(set) var seq = 0
   /// The number of the last replayed change within commit `seq`, or nil if the entire commit was replayed.
@@ -24,13 +24,13 @@ struct CachePosition: Sendable, Equatable {
   private(set) var author: String?
 
   /// How many times the database had lost acknowledged commits when the cache was last known to match it.
-  var losses: Int
+  var lossCount: Int
 
   /// The position of an empty cache.
   init(startingAt head: JournalHead) {
     identity = head.identity
-    base = head.seq
-    losses = head.losses
+    baseSeq = head.seq
+    lossCount = head.lossCount
   }
 
   mutating func advance(to seq: Int, part: Int? = nil, by author: String?) {
@@ -51,14 +51,17 @@ struct CachePosition: Sendable, Equatable {
         return .outdated
       }
     }
-    // The database retains drops only for `horizon` commits, so a cache that lags by more may have missed some.
-    guard identity == head.identity, max(seq, base) >= head.seq - DatabaseLimits.horizon else { return .outdated }
-    return seq == head.seq && part == nil && losses == head.losses ? .current : .behind
+    // The database retains drops only for `dropRetentionCommits` commits, so a cache that lags by more may have missed
+    // some.
+    guard identity == head.identity, max(seq, baseSeq) >= head.seq - DatabaseLimits.dropRetentionCommits else {
+      return .outdated
+    }
+    return seq == head.seq && part == nil && lossCount == head.lossCount ? .current : .behind
   }
 
   // MARK: File format
 
-  var text: String { "\(identity)\n\(base) \(seq) \(part ?? -1) \(author ?? "-") \(losses)\n" }
+  var text: String { "\(identity)\n\(baseSeq) \(seq) \(part ?? -1) \(author ?? "-") \(lossCount)\n" }
 
   init?(_ text: String) {
     let lines = text.split(separator: "\n")
@@ -66,9 +69,9 @@ struct CachePosition: Sendable, Equatable {
       let base = Int(words[0]), let seq = Int(words[1]), let part = Int(words[2]), let losses = Int(words[4])
     else { return nil }
     identity = String(lines[0])
-    self.base = base
+    self.baseSeq = base
     self.seq = seq
-    self.losses = losses
+    self.lossCount = losses
     self.part = part < 0 ? nil : part
     author = words[3] == "-" ? nil : String(words[3])
   }

@@ -48,7 +48,7 @@ enum DatabaseLimits {
   /// The maximum number of rows of deleted batches that one statement removes.
   static let maxRowsPerDelete = 64
   /// The record of a batch's deletion is retained for this many commits. A cache that lags by more is rebuilt.
-  static let horizon = 1_000_000
+  static let dropRetentionCommits = 1_000_000
   /// The number of recent elections that the database retains.
   static let retainedElections = 64
   /// A cache is synced, and its position stored, at this interval.

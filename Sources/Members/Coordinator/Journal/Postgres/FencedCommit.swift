@@ -33,7 +33,7 @@ struct FencedCommit {
   let seq: Int
   let operations: [Operation]
   /// The total time that coordinators have run with this journal, in milliseconds.
-  let workedTime: Int64
+  let uptime: Int64
 
   var changes: [JournalChange] { operations.compactMap { if case .change(let change) = $0 { change } else { nil } } }
 
@@ -53,7 +53,7 @@ struct FencedCommit {
         """
         UPDATE ignareo_journals SET seq = $3, worked = $5, expires = clock_timestamp() + \(PostgresStatement.lease)
         WHERE id = $1 AND token = $2 AND seq IN ($3, $4)
-        """, .integer(previous), .integer(Int(workedTime)))
+        """, .integer(previous), .integer(Int(uptime)))
     ]
     statements += insert(changes)
     for operation in operations {

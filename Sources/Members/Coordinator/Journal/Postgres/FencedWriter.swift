@@ -33,7 +33,7 @@ final class FencedWriter: @unchecked Sendable {
   /// Called once, with the reason, if a commit shows that this coordinator no longer owns the journal.
   var onDeposed: (String) -> Void = { _ in }
   /// The total time that coordinators have run with this journal, in milliseconds. It is stored with the next commit.
-  var workedTime: Int64
+  var uptime: Int64
   /// The random token with which this coordinator won the election.
   let token: String
   /// The cause of the last failed attempt, if that cause would block any other coordinator too.
@@ -74,10 +74,10 @@ final class FencedWriter: @unchecked Sendable {
     client = try database.hosts.makeClient()
     self.loop = loop
     self.token = token
-    journal = (head.id, database.name, head.losses)
+    journal = (head.id, database.name, head.lossCount)
     seq = head.seq
     usedSeq = head.seq
-    workedTime = head.workedTime
+    uptime = head.uptime
     leaseEnd = loop.now
     watchLease(renewedAt: loop.now)
     sendNext()
@@ -142,7 +142,7 @@ final class FencedWriter: @unchecked Sendable {
     send(
       FencedCommit(
         journal: journal.id, token: token, previous: seq, seq: operations.isEmpty ? seq : usedSeq,
-        operations: operations, workedTime: workedTime))
+        operations: operations, uptime: uptime))
   }
 
   private func send(_ commit: FencedCommit) {
@@ -155,10 +155,10 @@ final class FencedWriter: @unchecked Sendable {
       obstacle = nil
       switch result {
       case .success(let result):
-        if let doubt = pacing.retryCause(in: result.warnings) { return retry(commit, cause: doubt) }
+        if let warning = pacing.retryCause(in: result.warnings) { return retry(commit, cause: warning) }
         finish(commit, result.rows, sentAt: start)
-      case .failure(let error) where error.isDiskFull: handleDiskFull(error.advice)
-      case .failure(let error): retry(commit, cause: error.advice)
+      case .failure(let error) where error.isDiskFull: handleDiskFull(error.messageWithAdvice)
+      case .failure(let error): retry(commit, cause: error.messageWithAdvice)
       }
     }
   }
@@ -171,7 +171,7 @@ final class FencedWriter: @unchecked Sendable {
       obstacle = DatabaseObstacle((try? result.get().rows) ?? [])
       let eviction = PostgresStatement.evictLockHolder(of: journal.name, token: token)
       client.execute([.limitLockWait, eviction], timeout: DatabaseLimits.timeout) { _ in }
-      retry(commit, cause: obstacle?.text ?? error.advice)
+      retry(commit, cause: obstacle?.text ?? error.messageWithAdvice)
     }
   }
 
@@ -215,7 +215,7 @@ final class FencedWriter: @unchecked Sendable {
   private func resend(_ commit: FencedCommit) {
     hosts.select { [self] failure in
       guard closeReason == nil else { return }
-      if let failure { retry(commit, cause: failure.advice) } else { send(commit) }
+      if let failure { retry(commit, cause: failure.messageWithAdvice) } else { send(commit) }
     }
   }
 

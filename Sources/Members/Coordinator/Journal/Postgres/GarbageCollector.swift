@@ -44,7 +44,7 @@ final class GarbageCollector: @unchecked Sendable {
       """
       DELETE FROM ignareo_changes WHERE ctid = ANY (ARRAY (
         SELECT ctid FROM ignareo_changes WHERE journal = $1 AND kind = 'drop' AND seq < least(
-          (SELECT seq - \(DatabaseLimits.horizon) FROM ignareo_journals WHERE id = $1),
+          (SELECT seq - \(DatabaseLimits.dropRetentionCommits) FROM ignareo_journals WHERE id = $1),
           (SELECT min(seq) FROM ignareo_garbage WHERE journal = $1))
         LIMIT \(16 * DatabaseLimits.maxRowsPerDelete)))
       """,

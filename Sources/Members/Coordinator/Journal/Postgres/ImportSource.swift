@@ -8,7 +8,7 @@ import Loop
 struct ImportSource {
   let identity: String
   /// The total time that coordinators have run with this journal, in milliseconds.
-  let workedTime: Int64
+  let uptime: Int64
   let batchCount: Int
   let poolCount: Int
   private let directory: JournalDirectory
@@ -26,7 +26,7 @@ struct ImportSource {
     var term = try opening.beginTerm(as: HostName.current ?? "coordinator")
     term.isImported = true
     identity = term.identity
-    workedTime = contents.workedTime
+    uptime = contents.uptime
     metadata = [.term(term)]
     batchCount = contents.batches.count
     poolCount = contents.ordinaryPools.count

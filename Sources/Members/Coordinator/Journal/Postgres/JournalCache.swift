@@ -93,17 +93,17 @@ final class JournalCache: @unchecked Sendable {
   }
 
   /// Waits until all pending writes and deletions have finished.
-  func settle() async {
+  func flush() async {
     await writer.run(on: loop) {}
     await janitor.run(on: loop) { [journalDirectory] in try? journalDirectory.finishRemovals() }
   }
 
   /// Saves the total time that coordinators have run with this journal, in milliseconds.
-  func save(workedTime: Int64) { janitor.run { [journalDirectory] in journalDirectory.save(workedTime: workedTime) } }
+  func save(uptime: Int64) { janitor.run { [journalDirectory] in journalDirectory.save(uptime: uptime) } }
 
   func close() async {
     if checkpointTimer?.isPending == true { checkpoint() }
-    await settle()
+    await flush()
     await syncer.run(on: loop) {}
   }
 

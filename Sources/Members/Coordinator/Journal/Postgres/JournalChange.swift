@@ -9,8 +9,9 @@ enum JournalChange: Sendable {
   case write(JournalWrite)
   /// Deletes the logs of a batch or a pool (a collection of input items).
   ///
-  /// - Parameter leavesEnd: whether the batch's `ended` log stays, marked as deleted, to preserve its idempotency key.
-  case drop(UUIDv7, leavesEnd: Bool)
+  /// - Parameter leavesTombstone: whether the batch's `ended` log stays, marked as deleted, to preserve its idempotency
+  ///   key.
+  case drop(UUIDv7, leavesTombstone: Bool)
 
   /// The values of the `kind` column for a drop, keyed by `leavesEnd`. All other values name a kind of log.
   private static let drops = [false: "drop", true: "expire"]
@@ -27,7 +28,7 @@ enum JournalChange: Sendable {
   var kind: String {
     switch self {
     case .write(let write): write.log.kind.rawValue
-    case .drop(_, let leavesEnd): Self.drops[leavesEnd]!
+    case .drop(_, let leavesTombstone): Self.drops[leavesTombstone]!
     }
   }
 
@@ -41,7 +42,7 @@ enum JournalChange: Sendable {
     if let kind = LogID.Kind(rawValue: kind) {
       self = .write(JournalWrite(log: LogID(owner, kind), offset: offset, parts: [bytes]))
     } else if let drop = Self.drops.first(where: { $0.value == kind }) {
-      self = .drop(owner, leavesEnd: drop.key)
+      self = .drop(owner, leavesTombstone: drop.key)
     } else {
       return nil
     }

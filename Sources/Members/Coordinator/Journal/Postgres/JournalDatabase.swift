@@ -58,7 +58,7 @@ final class JournalDatabase: @unchecked Sendable {
         return try await migrate()
       } catch {
         guard error.isTransientAtStart, loop.now < deadline else { throw await explain(error) }
-        if !exchange(&hasWaited, with: true) { onWait(error.advice) }
+        if !exchange(&hasWaited, with: true) { onWait(error.messageWithAdvice) }
         guard (try? await loop.sleep(for: DatabaseLimits.retryDelay)) != nil else { throw error }
       }
     }
@@ -121,7 +121,7 @@ final class JournalDatabase: @unchecked Sendable {
     let changes = rows.compactMap(JournalChange.init)
     guard changes.count == rows.count else { throw .journal("ignareo_changes has a row that this version cannot read") }
     var end = position
-    end.losses = head.losses
+    end.lossCount = head.lossCount
     let bytes = changes.reduce(0) { $0 + ($1.write?.byteCount ?? 0) }
     // A full page may end in the middle of a commit. Any other page reaches the head.
     if rows.count == DatabaseLimits.page.rows || bytes >= DatabaseLimits.page.bytes, let seq = rows.last?.integer(4) {
@@ -235,7 +235,7 @@ final class JournalDatabase: @unchecked Sendable {
     let head = try await claim(token: token, address: nil, keyID: nil, preempts: true)
     let commit = FencedCommit(
       journal: head.id, token: token, previous: head.seq, seq: head.seq + 1, operations: operations,
-      workedTime: head.workedTime)
+      uptime: head.uptime)
     let rows = try await client.execute([.limitLockWait] + commit.statements, timeout: DatabaseLimits.maxTimeout)
       .rows
     guard commit.outcome(rows) == .durable else { throw .journal("another coordinator is reporting lost commits") }

@@ -46,21 +46,21 @@ final class JournalFollower: @unchecked Sendable {
     let status = head.contains(cache.latest) ? cache.position?.status(at: head) ?? .outdated : .diverged
     // The database has lost commits of this journal. Record that, and save the lost idempotency keys before the reset.
     if status == .diverged, let position = cache.latest, position.identity == head.identity {
-      try await database.run(.limitLockWait, .reportLoss(of: head.id, after: position.losses))
+      try await database.run(.limitLockWait, .reportLoss(of: head.id, after: position.lossCount))
       for group in try await lostKeys(at: head) { try await database.forceCommit(group) }
     }
     if status == .outdated || status == .diverged { try await reset(for: head, hasDiverged: status == .diverged) }
     guard let position = cache.position, position.status(at: head) == .behind else { return true }
     let page = try await database.page(after: position, of: head)
     try await cache.apply(page.changes, reaching: page.end)
-    readAhead?.note(page.changes)
+    readAhead?.didApply(page.changes)
     return page.end.status(at: head) == .current
   }
 
   /// Returns commits that store the idempotency keys of requests that only this cache still has, so that every
   /// coordinator rejects a repeat of those requests. Commit them before `reset`.
   func lostKeys(at head: JournalHead) async throws -> [[FencedCommit.Operation]] {
-    await cache.settle()
+    await cache.flush()
     return try await LostRequests.records(
       in: cache.journalDirectory, missingFrom: database, at: head, on: database.loop)
   }

@@ -21,11 +21,11 @@ struct JournalHead: Sendable {
   /// The URL of the last elected coordinator.
   let address: String?
   /// The total time that coordinators have run with this journal, in milliseconds.
-  let workedTime: Int64
+  let uptime: Int64
   /// Identifies the key that encrypts the secrets.
   let keyID: String?
   /// How many times the database was found to have lost acknowledged commits.
-  var losses = 0
+  var lossCount = 0
   /// Whether the batches have yet to be paused in response to the last such loss.
   var hasUnhandledLoss = false
   /// Lets clients recognize coordinators that share idempotency keys. `identity` cannot serve that purpose, because two
@@ -56,7 +56,7 @@ extension JournalHead {
   init(_ rows: [PostgresRow], name: String) throws(PostgresError) {
     guard let row = rows.first, let id = row.integer(0), let identity = row.text(1), let seq = row.integer(3),
       let isLeased = row.bool(4),
-      let worked = row.integer(6)
+      let uptime = row.integer(6)
     else { throw .journal("the database has no journal named '\(name)' any more; a restart creates an empty one") }
     let elections = (row.text(8) ?? "").split(separator: ",").compactMap { election -> Election? in
       let words = election.split(separator: " ")
@@ -64,7 +64,7 @@ extension JournalHead {
     }
     self.init(
       id: id, identity: identity, token: row.text(2), seq: seq, isLeased: isLeased, address: row.text(5),
-      workedTime: Int64(worked), keyID: row.text(7), losses: row.integer(9) ?? 0,
+      uptime: Int64(uptime), keyID: row.text(7), lossCount: row.integer(9) ?? 0,
       hasUnhandledLoss: row.bool(10) ?? false, groupID: row.text(11) ?? "", expiry: row.text(12) ?? "",
       offer: row.text(13).flatMap(LeaseOffer.init), elections: elections)
   }

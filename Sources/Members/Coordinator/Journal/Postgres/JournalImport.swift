@@ -52,7 +52,7 @@ package enum JournalImport {
       throw StartError("another import into '\(options.name)' is running or has just ended; try again in 10 s")
     }
     let writer = try FencedWriter(database, head: head, token: token, on: loop)
-    writer.workedTime = source.workedTime
+    writer.uptime = source.uptime
     // Abandon the import if the database is still failing after this delay, because the writer would retry forever.
     writer.onFailureChanged = { [weak writer] in
       loop.schedule(after: DatabaseLimits.startWait) { if let failure = writer?.failure { writer?.abandon(failure) } }
@@ -94,7 +94,7 @@ extension StartError {
   init(journal error: any Error) {
     switch error {
     case let error as StartError: self = error
-    case let error as PostgresError: self.init(error.advice)
+    case let error as PostgresError: self.init(error.messageWithAdvice)
     case let error as JournalOpening.Refusal: self.init(error.text)
     case let error as FileError: self.init(error.text)
     case let error as FencedWriter.Failure: self.init(error.text)

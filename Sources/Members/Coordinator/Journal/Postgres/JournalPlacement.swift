@@ -17,10 +17,10 @@ enum JournalPlacement {
     // Older releases ignore PGOPTIONS, so a journal that they created is on the role's default search path.
     var url = database.url
     url.options = nil
-    let plain = try JournalDatabase(url, name: database.name, on: database.loop)
-    defer { plain.close() }
+    let defaultPathDatabase = try JournalDatabase(url, name: database.name, on: database.loop)
+    defer { defaultPathDatabase.close() }
     for table in ["ignareo_journals", "public.ignareo_journals"] {
-      guard let schema = try await schema(of: plain, in: table) else { continue }
+      guard let schema = try await schema(of: defaultPathDatabase, in: table) else { continue }
       // Another coordinator may have just created the journal in the configured schema.
       guard try await self.schema(of: database, in: "ignareo_journals") == nil else { return }
       throw .journal(

@@ -18,7 +18,7 @@ struct LostRequests: Sendable {
 
   private let directory: JournalDirectory
   /// The lengths of the logs in the database.
-  private let stored: [LogID: Int]
+  private let storedLengths: [LogID: Int]
 
   /// Returns the records of lost keys that the database does not have yet, in groups that each fit into a commit.
   static func records(
@@ -31,7 +31,7 @@ struct LostRequests: Sendable {
         ($0, $0.flatMap { [LogID($0, .tasks), LogID($0, .ended), LogID($0, .items)] })
       }
     }.get()
-    let search = LostRequests(directory: directory, stored: try await database.lengths(of: logs, in: head))
+    let search = LostRequests(directory: directory, storedLengths: try await database.lengths(of: logs, in: head))
     let (writes, ids) = try await BlockingCall.run("lost-keys", on: loop) {
       Result { try owners.flatMap(search.requests(of:)).map { record(of: $0, at: head) } }.map { ($0, $0.map(\.log)) }
     }.get()
@@ -46,9 +46,9 @@ struct LostRequests: Sendable {
 
   /// Returns the lost requests of one batch or pool. A batch whose end is in the database has lost none.
   private func requests(of owner: UUIDv7) throws -> [Request] {
-    guard stored[LogID(owner, .ended)] == 0 else { return [] }
+    guard storedLengths[LogID(owner, .ended)] == 0 else { return [] }
     // Read the manifest from the `ended` log, because retention may already have deleted the batch's task log.
-    if stored[LogID(owner, .tasks)] == 0, let ended = try directory.readEnded(owner) {
+    if storedLengths[LogID(owner, .tasks)] == 0, let ended = try directory.readEnded(owner) {
       return submission(ended.batch.manifest)
     }
     return try requests(ofBatch: owner) + requests(ofPool: owner)
@@ -68,9 +68,9 @@ struct LostRequests: Sendable {
       defer { isFirst = false }
       guard isLost, let manifest = (try? JSONValue.parse(bytes)).flatMap({ BatchManifest($0) }) else { return }
       if isFirst { found += submission(manifest) }
-      guard let call = manifest.addition else { return }
-      let key = manifest.queue.map { call.scopedKey.within(queue: $0.name) } ?? call.scopedKey.within(batch: id)
-      found.append(Request(owner: id, key: key, digest: call.digest))
+      guard let addition = manifest.addition else { return }
+      let key = manifest.queue.map { addition.scopedKey.within(queue: $0.name) } ?? addition.scopedKey.within(batch: id)
+      found.append(Request(owner: id, key: key, digest: addition.digest))
     }
     return found
   }
@@ -91,7 +91,7 @@ struct LostRequests: Sendable {
   /// Passes each record of the local log to `body`, along with whether the database has lost it. Skips a log that the
   /// database has in full.
   private func scan(_ log: LogID, _ body: (JournalRecord, _ isLost: Bool) -> Void) throws {
-    guard let length = stored[log], try directory.byteCount(of: log) ?? 0 > length else { return }
+    guard let length = storedLengths[log], try directory.byteCount(of: log) ?? 0 > length else { return }
     _ = try directory.scan(log) { offset, payload in
       if let record = JournalRecord(payload) { body(record, offset + RecordFrame.headerBytes + payload.count > length) }
       return true
@@ -108,7 +108,7 @@ struct LostRequests: Sendable {
     manifest.owner = request.key.owner
     let outcome = BatchOutcome(
       progress: BatchProgress(), finishedAt: id.time, resultCount: 0, nodeCounts: [:], durations: Histogram(),
-      uptimeAtEnd: head.workedTime, corruptionReport: LostKeys.corruptionMarker)
+      uptimeAtEnd: head.uptime, corruptionReport: LostKeys.corruptionMarker)
     var gone = RecordWriter()
     JournalRecord.gone.write(into: &gone)
     return JournalWrite(

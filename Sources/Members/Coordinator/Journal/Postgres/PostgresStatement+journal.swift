@@ -22,13 +22,13 @@ extension PostgresStatement {
   /// loss counts once, even if several coordinators report it. No election can happen for the duration of one lease,
   /// which gives the coordinators time to store the lost idempotency keys.
   ///
-  /// - Parameter known: the journal's loss count at the time of the lost commits.
-  static func reportLoss(of journal: Int, after known: Int) -> PostgresStatement {
+  /// - Parameter lossCount: the journal's loss count at the time of the lost commits.
+  static func reportLoss(of journal: Int, after lossCount: Int) -> PostgresStatement {
     PostgresStatement(
       """
       UPDATE ignareo_journals SET losses = $2 + 1, token = NULL, address = NULL, expires = clock_timestamp() + \(lease)
       WHERE id = $1 AND losses <= $2
-      """, [.integer(journal), .integer(known)])
+      """, [.integer(journal), .integer(lossCount)])
   }
 
   /// Ends the session that holds the lock on a journal's row, if the lease has expired or is the caller's own. A client
@@ -86,7 +86,7 @@ extension PostgresError {
   }
 
   /// The error message, plus a remedy if the server's text does not suggest one.
-  var advice: String {
+  var messageWithAdvice: String {
     switch sqlState {
     case "42501": "\(message) (it needs CREATE on its schema, and all privileges on the tables named ignareo_*)"
     case "53100": "the database is full: \(message)"

@@ -64,7 +64,7 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
   }
 
   func drop(_ owner: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {
-    commit([.drop(owner, leavesEnd: leavesTombstone)]) { [collector] failure in
+    commit([.drop(owner, leavesTombstone: leavesTombstone)]) { [collector] failure in
       guard failure == nil else { return }
       collector.collect()
       then()
@@ -72,9 +72,9 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
   }
 
   /// Saves the total time that coordinators have run with this journal, in milliseconds.
-  func save(workedTime: Int64) {
-    writer.workedTime = workedTime
-    if writer.isOpen { cache.save(workedTime: workedTime) }
+  func save(uptime: Int64) {
+    writer.uptime = uptime
+    if writer.isOpen { cache.save(uptime: uptime) }
   }
 
   /// Calls `then` after all pending commits. If the database does not respond, `FencedWriter.resign` ends the wait.

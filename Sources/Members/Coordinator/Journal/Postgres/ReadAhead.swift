@@ -15,7 +15,7 @@ final class ReadAhead: @unchecked Sendable {
     var results = 0
   }
 
-  /// The maximum number of bytes read in one step, which bounds how long `note` waits for the thread.
+  /// The maximum number of bytes read in one step, which bounds how long `didApply` waits for the thread.
   private static let stepBytes = 4 << 20
 
   private let directory: JournalDirectory
@@ -26,7 +26,7 @@ final class ReadAhead: @unchecked Sendable {
   private var unread: Set<UUIDv7> = []
   private var isStepQueued = false
 
-  /// The cache must not change until this initializer returns. After that, every change must be passed to `note`.
+  /// The cache must not change until this initializer returns. After that, every change must be passed to `didApply`.
   init(_ directory: JournalDirectory, on loop: EventLoop) async throws(LoopError) {
     self.directory = directory
     thread = try BackgroundThread("cache-read")
@@ -44,17 +44,17 @@ final class ReadAhead: @unchecked Sendable {
   }
 
   /// - Parameter changes: changes that have already been applied to the cache.
-  func note(_ changes: [JournalChange]) {
+  func didApply(_ changes: [JournalChange]) {
     // Capture only offsets and lengths, because the bytes would pile up while the thread is busy.
-    let notes = changes.map { (owner: $0.owner, write: $0.write.map { ($0.log.kind, $0.offset, $0.byteCount) }) }
+    let summaries = changes.map { (owner: $0.owner, write: $0.write.map { ($0.log.kind, $0.offset, $0.byteCount) }) }
     thread.run { [self] in
-      for note in notes {
+      for summary in summaries {
         // Any other change is a deletion, the end of a batch, or a write to a pool, none of which needs a scan.
-        guard let (kind, offset, count) = note.write, kind == .tasks || kind == .results else {
-          forget(note.owner)
+        guard let (kind, offset, count) = summary.write, kind == .tasks || kind == .results else {
+          forget(summary.owner)
           continue
         }
-        noteWrite(offset..<offset + count, to: kind, of: note.owner)
+        recordWrite(offset..<offset + count, to: kind, of: summary.owner)
       }
       queueStep()
     }
@@ -69,14 +69,14 @@ final class ReadAhead: @unchecked Sendable {
     }
   }
 
-  private func noteWrite(_ range: Range<Int>, to kind: LogID.Kind, of id: UUIDv7) {
+  private func recordWrite(_ range: Range<Int>, to kind: LogID.Kind, of id: UUIDv7) {
     let isNew = kind == .tasks && range.lowerBound == 0
     guard isNew || lengths[id] != nil else { return }
-    var known = lengths[id] ?? Lengths()
+    var readable = lengths[id] ?? Lengths()
     // A write that overwrites bytes which were already scanned invalidates the scan.
     if let scan = scans[id], range.lowerBound < (kind == .tasks ? scan.tasks : scan.results).bytes { scans[id] = nil }
-    if kind == .tasks { known.tasks = range.upperBound } else { known.results = range.upperBound }
-    lengths[id] = known
+    if kind == .tasks { readable.tasks = range.upperBound } else { readable.results = range.upperBound }
+    lengths[id] = readable
     unread.insert(id)
   }
 
@@ -97,18 +97,18 @@ final class ReadAhead: @unchecked Sendable {
   }
 
   private func step() {
-    guard let id = unread.first, let known = lengths[id] else { return }
+    guard let id = unread.first, let readable = lengths[id] else { return }
     var scan = scans.removeValue(forKey: id) ?? BatchScan(noteLimit: CoordinatorLimits.maxRecordedAttempts)
     // Read tasks first, because results refer to them.
-    let readsTasks = scan.tasks.bytes < known.tasks
-    let unreadBytes = readsTasks ? scan.tasks.bytes..<known.tasks : scan.results.bytes..<known.results
+    let readsTasks = scan.tasks.bytes < readable.tasks
+    let unreadBytes = readsTasks ? scan.tasks.bytes..<readable.tasks : scan.results.bytes..<readable.results
     let log = LogID(id, readsTasks ? .tasks : .results)
     let range = unreadBytes.prefix(Self.stepBytes)
     let reached = try? directory.readPieces(of: log, range) {
       if readsTasks { scan.feedTasks($0) } else { scan.feedResults($0) }
       return true
     }
-    // A log that is shorter than expected was just truncated or deleted, and `note` will report that change. A scan
+    // A log that is shorter than expected was just truncated or deleted, and `didApply` will report that change. A scan
     // that is not exact has met corrupt or skipped records, and is abandoned until failover.
     guard range.isEmpty || reached == range.upperBound, scan.isExact else {
       unread.remove(id)

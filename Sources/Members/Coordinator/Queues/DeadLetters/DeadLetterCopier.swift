@@ -18,7 +18,7 @@ final class DeadLetterCopier: @unchecked Sendable {
     /// that coordinators have run on this journal). Nil while the queue still needs the segment anyway.
     let delaysReleaseSince: Int64?
     /// Whether the segment may be released even though its failed tasks were not copied.
-    let isFinal: Bool
+    let allowsRelease: Bool
     /// Whether the next background attempt must wait for `sweep`.
     var awaitsSweep = true
   }
@@ -65,7 +65,7 @@ final class DeadLetterCopier: @unchecked Sendable {
   func hasUnsettledRetries(_ segment: UUIDv7) -> Bool { batchRetries[segment] != nil }
 
   func mayRelease(_ segment: QueueChain.Segment) -> Bool {
-    isUpToDate(segment) || failedUpdates[segment.id]?.isFinal == true
+    isUpToDate(segment) || failedUpdates[segment.id]?.allowsRelease == true
   }
 
   private func isUpToDate(_ segment: QueueChain.Segment) -> Bool {
@@ -172,7 +172,7 @@ final class DeadLetterCopier: @unchecked Sendable {
       then(problem)
     }
     guard !retries.isEmpty, let log = store[segment] else { return done(nil) }
-    let retriedTasks = RetriedFailures(takenBy: Array(retries.values))
+    let retriedTasks = RetriedFailures(copiedBy: Array(retries.values))
     // Select the pending dead letters that those batches have retried, and dismiss them.
     store.walk(log, .pending) { retriedTasks.contains($0) ? () : nil }
       .start(visit: { piece, next in log.settle(piece.map(\.item), as: .dismissed) { next(nil) } }, done: done)
@@ -181,8 +181,8 @@ final class DeadLetterCopier: @unchecked Sendable {
   private func finish(_ segment: UUIDv7, _ problem: Problem?) {
     let queue = registry.queues?.locate(segment)?.queue
     if let problem, queue != nil || hasUnsettledRetries(segment) {
-      let isReleasable = queue?.chain.releasable(at: registry.worked.now).contains { $0.id == segment } == true
-      recordFailure(of: segment, problem, isReleasable: isReleasable, holds: queue?.chain.holdsResults == true)
+      let isReleasable = queue?.chain.releasable(at: registry.uptime.now).contains { $0.id == segment } == true
+      recordFailure(of: segment, problem, isReleasable: isReleasable, holdsResults: queue?.chain.holdsResults == true)
     } else {
       failedUpdates[segment] = nil
     }
@@ -199,16 +199,16 @@ final class DeadLetterCopier: @unchecked Sendable {
   ///   while the journal fails for a reason other than a full disk.
   /// - On a full disk, a segment that a consumer has acknowledged may be released immediately, because producers are
   ///   waiting for its space.
-  private func recordFailure(of segment: UUIDv7, _ problem: Problem, isReleasable: Bool, holds: Bool) {
+  private func recordFailure(of segment: UUIDv7, _ problem: Problem, isReleasable: Bool, holdsResults: Bool) {
     if failedUpdates[segment] == nil {
       log.warning("dead_letters_not_copied", ["batch": segment.text, "cause": problem.title])
     }
-    let now = registry.worked.now
+    let now = registry.uptime.now
     let since = failedUpdates[segment]?.delaysReleaseSince ?? now
     let isOverdue = now - since >= registry.retentionPolicy.interval.inNanoseconds / 1_000_000
-    let freesSpace = isReleasable && holds && problem.code == JournalFailure.full.code
+    let freesSpace = isReleasable && holdsResults && problem.code == JournalFailure.full.code
     failedUpdates[segment] = FailedUpdate(
       delaysReleaseSince: isReleasable ? since : nil,
-      isFinal: freesSpace || isOverdue && [nil, .full].contains(registry.journal.engine.failure))
+      allowsRelease: freesSpace || isOverdue && [nil, .full].contains(registry.journal.engine.failure))
   }
 }

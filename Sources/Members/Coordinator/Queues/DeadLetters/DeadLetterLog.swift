@@ -81,10 +81,10 @@ final class DeadLetterLog {
   func read(_ items: [Int], upTo bytes: Int, _ then: @escaping (Result<Items, UnreadableLog>) -> Void) {
     journal.read(items, upTo: bytes) { read in
       then(
-        read.map { found, isCut in
+        read.map { bytesByItem, isCut in
           // If the read stopped at the byte limit, the items after the last one found are unread, not corrupt.
-          let last = isCut ? found.keys.max() ?? .max : .max
-          return items.prefix { $0 <= last }.map { ($0, found[$0]) }
+          let last = isCut ? bytesByItem.keys.max() ?? .max : .max
+          return items.prefix { $0 <= last }.map { ($0, bytesByItem[$0]) }
         })
     }
   }

@@ -22,7 +22,7 @@ final class DeadLetterStore {
   private(set) var retention: DeadLetterRetention
   /// Logs that are no longer needed. They are deleted a bounded number at a time.
   private var garbage = FIFO<DeadLetterLog>()
-  private var nextStep: LoopTimer?
+  private var sweepTimer: LoopTimer?
   /// The timestamps in the IDs of the batches and logs that were unreadable at startup. A log's ID has the same
   /// timestamp as its segment's ID, so a match means that the segment may have an unreadable log.
   private var unreadableTimes: Set<Int64> = []
@@ -81,8 +81,8 @@ final class DeadLetterStore {
   /// restored.
   func restore(_ pools: [PoolRecovery]) {
     unreadableTimes = Set(unreadableIDs.map(\.time.milliseconds))
-    let found = pools.compactMap { recovery in recovery.manifest.map { (manifest: $0, recovery: recovery) } }
-    for (manifest, recovery) in found.sorted(by: { $0.manifest.createdAt < $1.manifest.createdAt }) {
+    let recovered = pools.compactMap { recovery in recovery.manifest.map { (manifest: $0, recovery: recovery) } }
+    for (manifest, recovery) in recovered.sorted(by: { $0.manifest.createdAt < $1.manifest.createdAt }) {
       guard let name = DeadLetterLogName(manifest.name) else { continue }
       // A segment gets a second log if its first one is unreadable. If the first is later repaired, keep the newer log,
       // because that one was in use.
@@ -181,14 +181,14 @@ final class DeadLetterStore {
     for _ in 0..<CoordinatorLimits.maxDeletionsPerTurn {
       if let log = garbage.popFirst() {
         log.remove()
-      } else if let (name, cause) = retention.nextDrop(at: registry.worked.now) {
+      } else if let (name, cause) = retention.nextDrop(at: registry.uptime.now) {
         drop(name, cause)
       } else {
         return
       }
     }
-    guard nextStep?.isPending != true else { return }
-    nextStep = loop.schedule(after: CoordinatorLimits.retentionStep) { [weak self] in self?.sweep() }
+    guard sweepTimer?.isPending != true else { return }
+    sweepTimer = loop.schedule(after: CoordinatorLimits.retentionStep) { [weak self] in self?.sweep() }
   }
 
   /// Drops a log that exceeds the retention limits. A pinned log (one that is in use) is skipped, and is considered
@@ -201,5 +201,5 @@ final class DeadLetterStore {
     onDropped(name, log.index.pending, text)
   }
 
-  func close() { nextStep?.cancel() }
+  func close() { sweepTimer?.cancel() }
 }

@@ -47,15 +47,15 @@ final class DeadLetterWalk<Value: Sendable>: @unchecked Sendable {
     guard !items.isEmpty, !log.isRemoved else { return done(nil) }
     log.read(items, upTo: pieceBytes) { [self] read in
       guard !log.isRemoved else { return done(nil) }
-      guard case .success(let found) = read, let last = found.last else { return done(.unreadable) }
+      guard case .success(let readItems) = read, let last = readItems.last else { return done(.unreadable) }
       nextItem = last.item + 1
-      let corrupt = found.filter { $0.bytes == nil }.map(\.item)
+      let corrupt = readItems.filter { $0.bytes == nil }.map(\.item)
       if state == .pending, !corrupt.isEmpty { store.dropCorrupt(corrupt, of: log) }
-      choose(from: found)
+      visitSelected(from: readItems)
     }
   }
 
-  private func choose(from items: DeadLetterLog.Items) {
+  private func visitSelected(from items: DeadLetterLog.Items) {
     BackgroundThread.offloadIfLarge(items.reduce(0) { $0 + ($1.bytes?.count ?? 0) }, on: loop) { [select] () -> Piece in
       items.compactMap { item, bytes in bytes.flatMap { select(DeadLetter($0)) }.map { (item, $0) } }
     } then: { [self] piece in

@@ -88,10 +88,11 @@ final class DeadLetters {
   /// afterwards. Throws if another retry or discard is in progress.
   func lock(_ segments: [UUIDv7], owner: String?) throws(Problem) {
     // A retry batch that is not in the registry yet is still being submitted.
-    let drafts = segments.lazy.flatMap { [registry] in registry.retries.retries(of: $0, for: owner) }.filter {
+    let uncommittedRetries = segments.lazy.flatMap { [registry] in registry.retries.retries(of: $0, for: owner) }.filter
+    {
       [registry] in !registry.contains($0.id)
     }
-    guard !isLocked, drafts.isEmpty else { throw QueueProblem.retryInProgress }
+    guard !isLocked, uncommittedRetries.isEmpty else { throw QueueProblem.retryInProgress }
     isLocked = true
     store.suspendRetention(queue)
   }

@@ -13,9 +13,9 @@ final class SegmentCopy: @unchecked Sendable {
   private let loop: EventLoop
   private let done: (Problem?) -> Void
   /// The sequence number of the last result to examine.
-  private let last: Int
+  private let lastSeq: Int
   /// The sequence number of the last result that was read.
-  private var seq: Int
+  private var lastReadSeq: Int
   /// The failures that were read but are not in the log yet.
   private var failures: ArraySlice<ResultLine> = []
 
@@ -28,17 +28,18 @@ final class SegmentCopy: @unchecked Sendable {
     self.done = done
     self.registry = registry
     self.loop = loop
-    last = segment.resultCount
-    seq = log.index.lastExaminedSeq
+    lastSeq = segment.resultCount
+    lastReadSeq = log.index.lastExaminedSeq
   }
 
   func run() {
     guard failures.isEmpty else { return readTasks() }
-    log.skip(through: seq)
-    guard seq < last else { return done(nil) }
-    segment.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.deliveredBytes) { [self] read in
+    log.skip(through: lastReadSeq)
+    guard lastReadSeq < lastSeq else { return done(nil) }
+    segment.journal.readResults(after: lastReadSeq, through: lastSeq, upTo: CoordinatorLimits.copiedResultBytesPerStep)
+    { [self] read in
       guard case .success(let lines) = read, registry.contains(segment.id) else { return done(.unreadable) }
-      seq = lines.last?.seq ?? last
+      lastReadSeq = lines.last?.seq ?? lastSeq
       failures = lines.filter(\.status.makesDeadLetter)[...]
       loop.execute { self.run() }
     }
@@ -54,11 +55,11 @@ final class SegmentCopy: @unchecked Sendable {
       BackgroundThread.offloadIfLarge(lines.reduce(tasks.byteCount) { $0 + $1.bytes.count }, on: loop) {
         zip(indexes, lines).map { index, line in
           // A refused task was invalid, so only a stub is stored for it, which is not copied.
-          DeadLetter.item(task: tasks[index].flatMap { $0.isRefused ? nil : $0.bytes }, result: line)
+          DeadLetter.item(task: tasks[index].flatMap { $0.isInvalid ? nil : $0.bytes }, result: line)
         }
       } then: { [self] items in
         // The log is then complete up to just before the next failure that remains to be copied.
-        append(items, through: failures.first.map { $0.seq - 1 } ?? seq)
+        append(items, through: failures.first.map { $0.seq - 1 } ?? lastReadSeq)
       }
     }
   }
@@ -67,7 +68,7 @@ final class SegmentCopy: @unchecked Sendable {
     // If the segment was deleted in the meantime, its tasks would wrongly appear to be corrupt.
     guard registry.contains(segment.id) else { return done(.unreadable) }
     if let failure = registry.journal.engine.failure { return done(.noSpace(failure)) }
-    log.append(items, through: seq, at: registry.worked.now) { [self] problem in
+    log.append(items, through: seq, at: registry.uptime.now) { [self] problem in
       if let problem { done(problem) } else { loop.execute { self.run() } }
     }
   }

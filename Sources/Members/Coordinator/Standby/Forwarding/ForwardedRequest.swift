@@ -24,23 +24,23 @@ final class ForwardedRequest {
 
   private let exchange: HTTPExchange
   /// Builds the error response from a cause. Used only if the tasks were certainly not added.
-  private let refusal: (String) -> Problem
+  private let makeRefusal: (String) -> Problem
   /// The length of the request body; nil if it is not known in advance.
   private let length: Int?
   private let upload: HTTPUpload
   /// The outgoing request. Nil once it has ended.
   private var transfer: HTTPTransfer?
-  private var received = 0
+  private var receivedBytes = 0
   /// Whether the whole body was passed on. Adding tasks is atomic, so none can have been added before the last byte.
   private var hasWholeBody = false
   /// Why the client's request body could not be passed on.
   private var bodyError: HTTPError?
-  private var head: HTTPClientResponse.Head?
-  private var body: [UInt8] = []
+  private var responseHead: HTTPClientResponse.Head?
+  private var responseBody: [UInt8] = []
 
-  init(_ exchange: HTTPExchange, refusal: @escaping (String) -> Problem) {
+  init(_ exchange: HTTPExchange, makeRefusal: @escaping (String) -> Problem) {
     self.exchange = exchange
-    self.refusal = refusal
+    self.makeRefusal = makeRefusal
     length =
       switch exchange.request.framing {
       case .none: 0
@@ -60,9 +60,9 @@ final class ForwardedRequest {
     request.timeout = nil
     request.idleTimeout = .seconds(60)
     transfer = client.start(request) { [self] in
-      head = $0
+      responseHead = $0
     } onBody: { [self] in
-      body += $0
+      responseBody += $0
     } onEnd: { [self] result in
       transfer = nil
       upload.onDrain = nil
@@ -80,11 +80,11 @@ final class ForwardedRequest {
     guard transfer != nil else { return }
     switch event {
     case .chunk(let bytes):
-      received += bytes.count
-      do throws(HTTPError) { try exchange.setBufferedBytes(min(received, Self.bufferBytes)) } catch {
+      receivedBytes += bytes.count
+      do throws(HTTPError) { try exchange.setBufferedBytes(min(receivedBytes, Self.bufferBytes)) } catch {
         return fail(error)
       }
-      hasWholeBody = received == length
+      hasWholeBody = receivedBytes == length
       upload.write(bytes)
       if upload.isCongested { exchange.pauseBody() }
     case .end:
@@ -107,13 +107,14 @@ final class ForwardedRequest {
       return refuse(error.message)
     }
     // Released versions of the coordinator respond with a redirect after stepping down.
-    guard let head, head.status != 307 else { return refuse("it is no longer active") }
-    exchange.respond(status: head.status, headers: head.headers.only(Self.responseHeaders), body: body)
+    guard let responseHead, responseHead.status != 307 else { return refuse("it is no longer active") }
+    exchange.respond(
+      status: responseHead.status, headers: responseHead.headers.only(Self.responseHeaders), body: responseBody)
   }
 
   private func refuse(_ cause: String) {
     exchange.closeAfterResponse()
-    exchange.respond(refusal(cause))
+    exchange.respond(makeRefusal(cause))
   }
 }
 

@@ -46,14 +46,14 @@ final class Forwarder: @unchecked Sendable {
     if let active, !reachability.wasReached, let nextProbe, loop.now >= nextProbe { probe(active) }
   }
 
-  /// - Parameter refusal: builds the error response from a cause. Used only if the active coordinator has certainly
+  /// - Parameter makeRefusal: builds the error response from a cause. Used only if the active coordinator has certainly
   ///   added no tasks.
-  func forward(_ exchange: HTTPExchange, to active: String, refusal: @escaping (String) -> Problem) {
+  func forward(_ exchange: HTTPExchange, to active: String, makeRefusal: @escaping (String) -> Problem) {
     observe(active)
     guard let request = request(exchange.request.pathAndQuery, at: active, method: "POST") else {
-      return exchange.respond(refusal(Self.unverifiable))
+      return exchange.respond(makeRefusal(Self.unverifiable))
     }
-    let forwarded = ForwardedRequest(exchange, refusal: refusal)
+    let forwarded = ForwardedRequest(exchange, makeRefusal: makeRefusal)
     let id = ObjectIdentifier(forwarded)
     inFlight[id] = forwarded
     forwarded.start(request, from: membership.name, with: client) { [self] in inFlight[id] = nil }
@@ -112,9 +112,9 @@ final class Forwarder: @unchecked Sendable {
   private func finishProbe(of active: String, since start: Instant, failure: String?) {
     nextProbe = loop.now + DatabaseLimits.renewalInterval
     guard let failure else { return reachability.recordSuccess(at: active) }
-    let wasKnown = hasNoRoute
+    let hadNoRoute = hasNoRoute
     reachability.recordFailure(at: active, during: start..<loop.now)
-    guard hasNoRoute, !wasKnown else { return }
+    guard hasNoRoute, !hadNoRoute else { return }
     log.warning(
       "forwarding_unavailable",
       [

@@ -77,7 +77,7 @@ final class DatabaseHosts: @unchecked Sendable {
       // commits and is not on an older timeline.
       current != nil && report.head.contains(position) && cache?.timeline?.succeeds(report.timeline) != true
     } completion: { [self] in
-      completion(move(after: $0, position))
+      completion(switchHost(after: $0, position))
     }.start()
   }
 
@@ -87,7 +87,7 @@ final class DatabaseHosts: @unchecked Sendable {
   }
 
   /// Switches to the best host of a survey. Returns an error if no host may be used.
-  private func move(after outcomes: HostSurvey.Outcomes, _ position: CachePosition?) -> PostgresError? {
+  private func switchHost(after outcomes: HostSurvey.Outcomes, _ position: CachePosition?) -> PostgresError? {
     // A locked table or a rejected password is not a reason to switch hosts. The caller's own request reports that
     // error.
     if let current, case .failure(let error)? = outcomes[current], !error.isHostFailure { return nil }

@@ -6,30 +6,30 @@ import Loop
 /// year.
 ///
 /// Guarded by: the loop's thread.
-final class WorkedTime {
+final class CumulativeUptime {
   /// A batch whose end time is further ahead than this (10 minutes) was copied from another journal. It must not
   /// advance the clock, which would age the other batches.
   private static let maxLagMilliseconds: Int64 = 600_000
 
   /// The clock's value at the instant `since`.
-  private var before: Int64
+  private var baseMilliseconds: Int64
   private let loop: EventLoop
   private let since: Instant
 
-  init(before: Int64 = 0, on loop: EventLoop) {
-    self.before = before
+  init(baseMilliseconds: Int64 = 0, on loop: EventLoop) {
+    self.baseMilliseconds = baseMilliseconds
     self.loop = loop
     since = loop.now
   }
 
   /// The current time on the loop's monotonic clock.
   var instant: Instant { loop.now }
-  var now: Int64 { before + (loop.now - since).inNanoseconds / 1_000_000 }
+  var now: Int64 { baseMilliseconds + (loop.now - since).inNanoseconds / 1_000_000 }
 
   /// Moves the clock past the end time of a restored batch, so that batches that end later do not appear older. The
   /// clock is saved only once a minute, so after a crash it may lag that end time.
   func advance(past time: Int64) {
     let now = now
-    if (now..<now + Self.maxLagMilliseconds).contains(time) { before += time - now + 1 }
+    if (now..<now + Self.maxLagMilliseconds).contains(time) { baseMilliseconds += time - now + 1 }
   }
 }
