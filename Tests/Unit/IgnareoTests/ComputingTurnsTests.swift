@@ -9,7 +9,7 @@ struct ComputingTurnsTests {
   @Test("each long computation runs in its own event loop iteration")
   func turns() async throws {
     let turns = try await TaskContext.run { context in
-      let computing = context.runner.computing
+      let computing = context.runner.computeBudget
       let tasks = (0..<5).map { _ in
         context.spawn { context in
           while computing.isExhausted { try await context.sleep(.zero) }
@@ -29,8 +29,8 @@ struct ComputingTurnsTests {
   func quick() async throws {
     #expect(
       try await TaskContext.run { context in
-        context.runner.computing.compute {}
-        return !context.runner.computing.isExhausted
+        context.runner.computeBudget.compute {}
+        return !context.runner.computeBudget.isExhausted
       })
   }
 }

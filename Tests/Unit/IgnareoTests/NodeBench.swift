@@ -41,7 +41,7 @@ final class NodeBench: @unchecked Sendable {
         node: { $0.respond(json: member($1)) },
         nodeDrain: { $0.respond(status: 202, json: Array(#"{"name":"\#($1)","status":"draining"}"#.utf8)) },
         keys: { $0.respond(json: Array(#"{"ok":true,"keys":[],"members":[]}"#.utf8)) },
-        unready: { [unowned self] in unready },
+        unreadyReason: { [unowned self] in unready },
         drain: { [unowned self] in drainRequests += 1 }))
   }
 

@@ -272,11 +272,12 @@ struct KeptLinesTests {
     #expect(kept.lastDiscardedLine == 0)
     kept.discard(through: 3, downTo: 0)
     #expect(kept.lastDiscardedLine == 1 && all(kept, after: 1).utf8.elementsEqual(lines(2...9)))
-    let weight = kept.weight
+    let weight = kept.footprint
     kept.discard(through: 5, downTo: 0)
-    #expect(kept.lastDiscardedLine == 5 && kept.weight < weight && all(kept, after: 7).utf8.elementsEqual(lines(8...9)))
+    #expect(
+      kept.lastDiscardedLine == 5 && kept.footprint < weight && all(kept, after: 7).utf8.elementsEqual(lines(8...9)))
     kept.discard(through: 9, downTo: 0)
-    #expect(kept.lastDiscardedLine == 9 && kept.weight == 0 && kept.count == 9)
+    #expect(kept.lastDiscardedLine == 9 && kept.footprint == 0 && kept.count == 9)
     kept.append([lines(10...10)], count: 1)
     #expect(all(kept, after: 9) == "10\n")
   }

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("The order in which queued tasks start", .timeLimit(.minutes(2)))
 struct StartLinesTests {
-  private func drained(_ lines: inout StartLines<String>) -> [String] {
+  private func drained(_ lines: inout FairStartQueue<String>) -> [String] {
     var order: [String] = []
     while let next = lines.popFirst() { order.append(next) }
     return order
@@ -15,8 +15,8 @@ struct StartLinesTests {
 
   @Test("the tasks of one queue start in FIFO order")
   func oneLine() {
-    var lines = StartLines<String>()
-    let line = StartLine(sender: "c")
+    var lines = FairStartQueue<String>()
+    let line = StartGroup(sender: "c")
     let names = (0..<1_000).map { "\($0)" }
     for name in names { lines.append(name, to: line) }
     #expect(lines.count == 1_000)
@@ -26,13 +26,13 @@ struct StartLinesTests {
 
   @Test("a small shard overtakes large shards that have already started")
   func smallShard() throws {
-    var lines = StartLines<String>()
+    var lines = FairStartQueue<String>()
     for shard in 0..<10 {
-      let line = StartLine(sender: "c")
+      let line = StartGroup(sender: "c")
       for _ in 0..<1_000 { lines.append("large \(shard)", to: line) }
     }
     for _ in 0..<5_000 { _ = lines.popFirst() }
-    let small = StartLine(sender: "c")
+    let small = StartGroup(sender: "c")
     for _ in 0..<10 { lines.append("small", to: small) }
     let order = drained(&lines)
     let last = try #require(order.lastIndex(of: "small"))
@@ -42,12 +42,12 @@ struct StartLinesTests {
 
   @Test("an endless stream of new shards does not starve an old shard")
   func oldShard() {
-    var lines = StartLines<String>()
-    let old = StartLine(sender: "c")
+    var lines = FairStartQueue<String>()
+    let old = StartGroup(sender: "c")
     for _ in 0..<1_000 { lines.append("old", to: old) }
     var started = 0
     for _ in 0..<4_000 {
-      lines.append("new", to: StartLine(sender: "c"))
+      lines.append("new", to: StartGroup(sender: "c"))
       if lines.popFirst() == "old" { started += 1 }
     }
     #expect(started == 1_000)
@@ -55,13 +55,13 @@ struct StartLinesTests {
 
   @Test("coordinators get equal shares of starts, regardless of how many shards each has sent")
   func senders() {
-    var lines = StartLines<String>()
+    var lines = FairStartQueue<String>()
     for _ in 0..<50 {
-      let line = StartLine(sender: "greedy")
+      let line = StartGroup(sender: "greedy")
       for _ in 0..<100 { lines.append("greedy", to: line) }
     }
     for name in ["modest", nil] {
-      let line = StartLine(sender: name)
+      let line = StartGroup(sender: name)
       for _ in 0..<500 { lines.append(name ?? "own", to: line) }
     }
     let first = (0..<1_200).compactMap { _ in lines.popFirst() }
@@ -73,8 +73,8 @@ struct StartLinesTests {
 
   @Test("removing tasks preserves the order of the remaining tasks")
   func takenOut() {
-    var lines = StartLines<String>()
-    let line = StartLine(sender: "c")
+    var lines = FairStartQueue<String>()
+    let line = StartGroup(sender: "c")
     for index in 0..<100 { lines.append("\(index)", to: line) }
     lines.removeAll { Int($0)! % 2 == 0 }
     #expect(lines.count == 50)

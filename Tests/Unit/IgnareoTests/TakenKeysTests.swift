@@ -8,7 +8,7 @@ import Testing
 
   @Test("a cached deduplication key applies only to its batch and its coordinator process")
   func scopes() {
-    let cache = TakenKeys()
+    let cache = ReceivedKeys()
     let key = OnceKey("http://a.example/".utf8)
     #expect(!cache.scope(batch: "a", from: sender).contains(key))
     cache.scope(batch: "a", from: sender).insert(key)
@@ -21,7 +21,7 @@ import Testing
 
   @Test("a full cache evicts keys and has no false positives")
   func eviction() {
-    let scope = TakenKeys(capacity: 8).scope(batch: "a", from: sender)
+    let scope = ReceivedKeys(capacity: 8).scope(batch: "a", from: sender)
     let keys = (0..<1_000).map { OnceKey("\($0)".utf8) }
     for key in keys[..<500] { scope.insert(key) }
     #expect(keys[..<500].count(where: scope.contains) == 8)

@@ -185,7 +185,7 @@ struct TaskStreamTests {
   @Test("a stream over the concurrent stream limit is rejected with 503 until another stream ends")
   func tooMany() async throws {
     try await withNode { node async throws in
-      let endpoints = TaskEndpoints(pool: node.pool, values: WaitingValues(), streamLimit: 1)
+      let endpoints = TaskEndpoints(pool: node.pool, valueBudget: WaitingValues(), streamLimit: 1)
       let site = try Website(node.loop) { endpoints.post($1) }
       defer { site.close() }
       let url = "http://\(site.authority)"

@@ -45,9 +45,9 @@ final class CoordinatorClaims {
   ///   poll open with that coordinator, which the liveness check uses.
   func inspect(_ exchange: HTTPExchange, gate: (String) -> CoordinatorGate?) {
     let identity = exchange.request.query["coordinator"] ?? ""
-    let respond = { [self] (isActive: Bool) in
+    let respond = { [self] (isHolderAlive: Bool) in
       var record = table.record(of: identity)
-      record.isHolderAlive = isActive
+      record.isHolderAlive = isHolderAlive
       if exchange.isOpen { exchange.respond(json: record.bytes) }
     }
     let probe = exchange.request.query["probe"] ?? "false"

@@ -4,10 +4,10 @@ internal import Net
 /// Consumes the lines that a `LineStream` reads.
 protocol LineConsumer: AnyObject {
   /// - Parameter number: the line number, starting at 1.
-  func take(_ line: ArraySlice<UInt8>, number: Int) -> LineStream.Verdict
+  func consume(_ line: ArraySlice<UInt8>, number: Int) -> LineStream.Verdict
   /// Returns the error for a line that exceeds the size limit. Reading then ends, because the remaining body cannot be
   /// parsed.
-  func tooLong(line: Int) -> Problem
+  func problemForOversizedLine(line: Int) -> Problem
   /// Called after each run of lines, when the received data is used up or the consumer has paused. Returning a problem
   /// ends the reading.
   func chunkEnded() -> Problem?
@@ -89,7 +89,7 @@ final class LineStream {
     var lineBytes = 0
     func deliver(_ line: ArraySlice<UInt8>, _ number: Int) -> Bool {
       lineBytes = line.count
-      verdict = consumer.take(line, number: number)
+      verdict = consumer.consume(line, number: number)
       if case .next = verdict { return true } else { return false }
     }
     do throws(LineSplitter.TooLong) {
@@ -99,7 +99,7 @@ final class LineStream {
         try lines.finish { _ = deliver($0, $1) }
       }
     } catch {
-      verdict = .refuse(consumer.tooLong(line: error.line))
+      verdict = .refuse(consumer.problemForOversizedLine(line: error.line))
     }
     if case .refuse(let problem) = verdict { return finish(problem) }
     if let problem = consumer.chunkEnded() { return finish(problem) }
@@ -110,17 +110,17 @@ final class LineStream {
   ///
   /// - Parameter lineBytes: the size of the last line that the consumer received.
   private func applyVerdict(_ verdict: Verdict, _ lineBytes: Int) {
-    var held = lines.bufferedBytes
+    var bufferedBytes = lines.bufferedBytes
     if case .pause = verdict {
       state = .paused(lineBytes: lineBytes)
       // Copies the remainder, because the slice may retain a much larger buffer.
       unparsed = Array(unparsed)[...]
-      held += unparsed.count + lineBytes
+      bufferedBytes += unparsed.count + lineBytes
       exchange.pauseBody()
     } else if isLastLineConsumed {
       return finish(nil)
     }
-    do throws(HTTPError) { try exchange.setBufferedBytes(held) } catch { finish(Problem(error)) }
+    do throws(HTTPError) { try exchange.setBufferedBytes(bufferedBytes) } catch { finish(Problem(error)) }
   }
 
   private func finish(_ problem: Problem?) {

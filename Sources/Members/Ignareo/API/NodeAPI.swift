@@ -16,7 +16,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     let node: (HTTPExchange, _ name: String) -> Void
     let nodeDrain: (HTTPExchange, _ name: String) -> Void
     let keys: (HTTPExchange) -> Void
-    let unready: () -> String?
+    let unreadyReason: () -> String?
     let drain: () -> Void
 
     /// - Parameters:
@@ -26,13 +26,13 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     ///   - node: handles `GET /nodes/{name}`.
     ///   - nodeDrain: handles `POST /nodes/{name}/drain`.
     /// - keys: handles `/keys`, which manages the gossip encryption keys.
-    ///   - unready: returns the reason why this running node must not get work, or nil if it is ready.
+    ///   - unreadyReason: returns the reason why this running node must not get work, or nil if it is ready.
     ///   - drain: starts a graceful shutdown, as SIGTERM does.
     package init(
       status: @escaping () -> [UInt8], metrics: @escaping (inout MetricsWriter) -> Void,
       nodes: @escaping (HTTPExchange) -> Void, node: @escaping (HTTPExchange, _ name: String) -> Void,
       nodeDrain: @escaping (HTTPExchange, _ name: String) -> Void, keys: @escaping (HTTPExchange) -> Void,
-      unready: @escaping () -> String? = { nil }, drain: @escaping () -> Void
+      unreadyReason: @escaping () -> String? = { nil }, drain: @escaping () -> Void
     ) {
       self.status = status
       self.metrics = metrics
@@ -40,7 +40,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
       self.node = node
       self.nodeDrain = nodeDrain
       self.keys = keys
-      self.unready = unready
+      self.unreadyReason = unreadyReason
       self.drain = drain
     }
   }
@@ -50,7 +50,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
   private let sockets: SocketEndpoint
   private let shards: ShardEndpoints
   /// The shared memory budget for result values that are buffered for WebSocket and `?wait=` clients.
-  private let values: WaitingValues
+  private let valueBudget: WaitingValues
   /// The body of `GET /openapi.json`. It is built on first use to speed up startup.
   private lazy var openAPIDocument = NodeDescription.json(of: pool.types)
   /// Nil until the node has joined the cluster.
@@ -58,9 +58,9 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
 
   init(pool: TaskPool, shards bounds: ShardRegistry.Bounds, load: @escaping () -> NodeLoad) {
     self.pool = pool
-    values = WaitingValues(limit: pool.maxWaitingBytes)
-    tasks = TaskEndpoints(pool: pool, values: values)
-    sockets = SocketEndpoint(pool: pool, values: values)
+    valueBudget = WaitingValues(limit: pool.maxWaitingBytes)
+    tasks = TaskEndpoints(pool: pool, valueBudget: valueBudget)
+    sockets = SocketEndpoint(pool: pool, resultBacklog: valueBudget)
     shards = ShardEndpoints(pool: pool, bounds: bounds, load: load)
   }
 
@@ -96,7 +96,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
   var coordinatorCount: Int { shards.coordinatorCount }
 
   /// The ID of this process's `ShardHistory`, its record of the shards that it has accepted.
-  var shardHistory: UInt64 { shards.historyID }
+  var shardHistoryID: UInt64 { shards.historyID }
 
   /// Whether any shard has lost its connection and is waiting for its coordinator to reconnect.
   var awaitsCoordinators: Bool { shards.isAwaitingCoordinator }
@@ -116,7 +116,8 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     metrics.gauge(
       "ignareo_sockets_waiting_bytes", "Size of values buffered for WebSocket clients.", sockets.waitingBytes)
     metrics.gauge(
-      "ignareo_task_values_waiting_bytes", "Size of values buffered for WebSocket and ?wait= clients.", values.bytes)
+      "ignareo_task_values_waiting_bytes", "Size of values buffered for WebSocket and ?wait= clients.",
+      valueBudget.bytes)
   }
 
   private func dispatch(_ exchange: HTTPExchange, _ route: NodeRoute) {
@@ -146,7 +147,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     case (.keys, _): hooks.keys(exchange)
     case (.status, _): exchange.respond(json: hooks.status())
     case (.alive, _): exchange.respond(json: Self.alive)
-    case (.ready, _): respondToReadinessCheck(exchange, hooks.unready())
+    case (.ready, _): respondToReadinessCheck(exchange, hooks.unreadyReason())
     case (.metrics, _): exchange.respondMetrics(hooks.metrics)
     case (.openAPI, _): exchange.respond(json: openAPIDocument)
     case (.login, _): LoginPage.handle(exchange)

@@ -24,7 +24,7 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
 
   private let exchange: HTTPExchange
   private let pool: TaskPool
-  private let values: WaitingValues
+  private let valueBudget: WaitingValues
   private let wait: Duration?
   private var stage = Stage.gathering
 
@@ -41,15 +41,15 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
   /// because a stream may submit more tasks than the pool retains.
   private var sweepThreshold = Limits.identifiersBeforeSweep
   /// Whether the results were dropped because the shared limit was exceeded.
-  private var lostResults = false
-  private lazy var whenEnded: (TaskRecord) -> Void = { [weak self] in self?.ended($0) }
+  private var hasDroppedResults = false
+  private lazy var whenEnded: (TaskRecord) -> Void = { [weak self] in self?.taskEnded($0) }
 
   /// - Parameter wait: how long to wait for results after the last task is registered, or nil to respond without
   ///   results.
-  init(_ exchange: HTTPExchange, _ pool: TaskPool, _ values: WaitingValues, wait: Duration?) {
+  init(_ exchange: HTTPExchange, _ pool: TaskPool, _ valueBudget: WaitingValues, wait: Duration?) {
     self.exchange = exchange
     self.pool = pool
-    self.values = values
+    self.valueBudget = valueBudget
     self.wait = wait
     if wait != nil { records = FIFO() }
     exchange.onAbort { [self] in handleDisconnect() }
@@ -92,7 +92,7 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
     sweepThreshold = max(Limits.identifiersBeforeSweep, 2 * identifiers.count)
   }
 
-  private func ended(_ record: TaskRecord) {
+  private func taskEnded(_ record: TaskRecord) {
     guard records != nil else { return }
     unfinishedCount -= 1
     setBufferedBytes(waitingBytes + record.waitingBytes)
@@ -102,7 +102,7 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
   private func setBufferedBytes(_ bytes: Int) {
     let before = waitingBytes
     waitingBytes = bytes
-    values.changed(self, from: before)
+    valueBudget.changed(self, from: before)
   }
 
   // MARK: Responding
@@ -135,7 +135,7 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
     let isPartial = records == nil && identifiers.count < count
     send(status, ["Content-Type": "application/json"]) { object in
       if isPartial { object.member("registered", count) }
-      if lostResults { object.member("detail", Self.resultsDroppedDetail) }
+      if hasDroppedResults { object.member("detail", Self.resultsDroppedDetail) }
     }
   }
 
@@ -171,10 +171,10 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
     return writer.bytes
   }
 
-  private func finish(_ last: () -> Void) {
+  private func finish(_ finalAction: () -> Void) {
     stage = .finished
     dropResults()
-    last()
+    finalAction()
   }
 
   // MARK: Giving up
@@ -184,10 +184,10 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
     pool.log.warning("wait_too_large", ["peer": "\(exchange.peer)", "tasks": "\(count)", "bytes": "\(waitingBytes)"])
     switch stage {
     case .gathering:
-      lostResults = true
+      hasDroppedResults = true
       dropResults()
     case .waiting:
-      lostResults = true
+      hasDroppedResults = true
       dropResults()
       respond(202)
     case .responding:

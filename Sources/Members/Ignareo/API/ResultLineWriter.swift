@@ -55,11 +55,11 @@ final class ResultLineWriter: @unchecked Sendable {
     pendingLines += 1
     pendingLargeBytes += largeBytes
     // A failure is not delayed, because it may make the coordinator pause a host or retry the task on another node.
-    let mayWait = if case .ok = result.outcome { true } else { false }
-    if !mayWait { failures.append((deliveredLines + pendingLines, result.index)) }
+    let mayDelay = if case .ok = result.outcome { true } else { false }
+    if !mayDelay { failures.append((deliveredLines + pendingLines, result.index)) }
     // A large buffer is flushed immediately so that it counts toward backpressure.
     if pending.bytes.count > Limits.shardChunkBytes { return flush() }
-    guard !isFlushScheduled, !(mayWait && postpone()) else { return }
+    guard !isFlushScheduled, !(mayDelay && postpone()) else { return }
     isFlushScheduled = true
     loop.execute { [self] in
       isFlushScheduled = false

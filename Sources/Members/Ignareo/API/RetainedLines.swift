@@ -10,7 +10,7 @@ struct RetainedLines {
     let count: Int
     let parts: [ArraySlice<UInt8>]
     /// The memory footprint in bytes. It includes a fixed overhead per part, so that small parts are not undercounted.
-    let weight: Int
+    let footprint: Int
 
     var last: Int { first + count - 1 }
   }
@@ -19,17 +19,18 @@ struct RetainedLines {
   /// The number of lines ever appended, including discarded lines.
   private(set) var count = 0
   /// The memory footprint of the retained lines, in bytes.
-  private(set) var weight = 0
+  private(set) var footprint = 0
 
   /// The number of the last discarded line, or 0 if no line was discarded.
   var lastDiscardedLine: Int { chunks.first.map { $0.first - 1 } ?? count }
 
   /// - Parameter parts: buffers that together contain exactly `lines` complete lines, at least one.
   mutating func append(_ parts: [ArraySlice<UInt8>], count lines: Int) {
-    let chunk = Chunk(first: count + 1, count: lines, parts: parts, weight: parts.reduce(0) { $0 + $1.capacity + 64 })
+    let chunk = Chunk(
+      first: count + 1, count: lines, parts: parts, footprint: parts.reduce(0) { $0 + $1.capacity + 64 })
     chunks.append(chunk)
     count += lines
-    weight += chunk.weight
+    footprint += chunk.footprint
   }
 
   /// Returns the next group of lines after line `number`, and the number of the group's last line. Returns nil if no
@@ -57,15 +58,15 @@ struct RetainedLines {
   }
 
   /// Returns the memory footprint of the groups that end at or before line `number`.
-  func weight(through number: Int) -> Int {
-    chunks.prefix { $0.last <= number }.reduce(0) { $0 + $1.weight }
+  func footprint(through number: Int) -> Int {
+    chunks.prefix { $0.last <= number }.reduce(0) { $0 + $1.footprint }
   }
 
   /// Discards the oldest groups until at most `limit` bytes remain. Never discards a line after line `number`.
   mutating func discard(through number: Int, downTo limit: Int) {
     var discardCount = 0
-    while discardCount < chunks.count, weight > limit, chunks[discardCount].last <= number {
-      weight -= chunks[discardCount].weight
+    while discardCount < chunks.count, footprint > limit, chunks[discardCount].last <= number {
+      footprint -= chunks[discardCount].footprint
       discardCount += 1
     }
     chunks.removeFirst(discardCount)

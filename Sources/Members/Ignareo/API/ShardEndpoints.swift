@@ -20,7 +20,7 @@ final class ShardEndpoints {
   // Per-batch state that outlives a shard: the value that a batch's tasks share, their deduplication keys, cookies,
   // robots.txt files and compiled requests.
   private let contexts = ContextCache()
-  private let takenKeys = TakenKeys()
+  private let receivedKeys = ReceivedKeys()
   private let cookieJars = CookieJarCache()
   private let robots = RobotsCache()
   private var compilers = BatchCompilers()
@@ -61,7 +61,7 @@ final class ShardEndpoints {
   func releaseLeases() { for gate in gates.values { gate.drain() } }
 
   func abandonAll() {
-    for shard in Array(registry.shards.values) { shard.discard(isDone: false) }
+    for shard in Array(registry.shards.values) { shard.discard(isReleased: false) }
   }
 
   /// Whether a disconnected coordinator may still reconnect to fetch results.
@@ -101,7 +101,7 @@ final class ShardEndpoints {
     }
     let compiler = compilers.compiler(for: parameters.batch ?? "", at: pool.loop.now)
     let caches = ShardBatch.Caches(
-      takenKeys: takenKeys.scope(batch: parameters.batch, from: parameters.sender),
+      receivedKeys: receivedKeys.scope(batch: parameters.batch, from: parameters.sender),
       cookieJars: cookieJars.scope(batch: parameters.batch), robots: robots.scope(batch: parameters.batch))
     let reader = ShardReader(pool, contexts: contexts, compiler: compiler, caches: caches) { [self] reader, problem in
       if let problem { exchange.respond(problem) } else { start(parameters, reader, exchange) }
@@ -150,7 +150,7 @@ final class ShardEndpoints {
 
   private func discardFinishedShard(_ id: UUIDv7, of coordinator: String) {
     guard let shard = registry[id], shard.hasEnded, shard.sender.name == coordinator else { return }
-    shard.discard(isDone: true)
+    shard.discard(isReleased: true)
   }
 
   // MARK: PATCH /shards
@@ -260,8 +260,8 @@ final class ShardEndpoints {
   ///   time.
   /// - `neverAccepted` is this process's history ID. It proves this for a shard that was sent to this process.
   private func deny(_ id: String, _ exchange: HTTPExchange) {
-    let known = MonotonicClock.now - registry.completeSince
-    var headers: HTTPHeaders = [ShardResponseHeader.historyWindow: String(Int(known.inMilliseconds))]
+    let completePeriod = MonotonicClock.now - registry.completeSince
+    var headers: HTTPHeaders = [ShardResponseHeader.historyWindow: String(Int(completePeriod.inMilliseconds))]
     if let id = UUIDv7(id), registry[id] == nil {
       registry.deny(id)
       if let proof = registry.history.proof(ofMissing: id) {
@@ -312,7 +312,7 @@ final class ShardEndpoints {
     let cancelled =
       cancellation.returnsUnstarted ? shard.handBack(cancellation.indexes) : shard.cancel(cancellation.indexes)
     if hadEnded, cancellation.indexes == nil, !cancellation.keepsResults, !cancellation.returnsUnstarted {
-      shard.discard(isDone: true)
+      shard.discard(isReleased: true)
     }
     var writer = JSONWriter()
     writer.object {

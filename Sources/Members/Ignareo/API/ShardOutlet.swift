@@ -10,76 +10,77 @@ internal import Net
 final class ShardOutlet {
   enum Event {
     /// The exchange broke before all lines were sent.
-    case lost
+    case disconnected
     /// All available lines were written, and the exchange can accept more.
     case drained
     /// All lines were written, including the end marker.
-    case served
+    case finished
   }
 
-  private struct Reading {
+  private struct Attachment {
     let exchange: HTTPExchange
     /// Whether an `onDrain` callback is registered on the exchange.
     var waitsForDrain = false
   }
 
-  private enum Reader {
+  private enum ReaderState {
     /// No exchange is attached. The associated value is the memory footprint of the lines that were retained when the
     /// exchange broke.
-    case lost(weightBefore: Int)
-    case reading(Reading)
+    case detached(footprintBefore: Int)
+    case reading(Attachment)
     /// All lines were written, including the end marker.
-    case served
+    case finished
   }
 
   private var lines = RetainedLines()
-  private var reader = Reader.lost(weightBefore: 0)
+  private var reader = ReaderState.detached(footprintBefore: 0)
   /// The number of the last line that was written to the current exchange, or skipped when that exchange attached.
   private var lastSentLine = 0
   /// Whether `close()` was called, so that no more lines will be appended.
   private var isClosed = false
-  let backlog: Int
+  let maxBacklogBytes: Int
   private let onEvent: (Event) -> Void
 
-  /// - Parameter backlog: the bytes that may accumulate while no exchange is attached, before `isCongested` becomes
-  ///   true.
-  init(backlog: Int, _ onEvent: @escaping (Event) -> Void) {
-    self.backlog = backlog
+  /// - Parameter maxBacklogBytes: the bytes that may accumulate while no exchange is attached, before `isCongested`
+  ///   becomes true.
+  init(maxBacklogBytes: Int, _ onEvent: @escaping (Event) -> Void) {
+    self.maxBacklogBytes = maxBacklogBytes
     self.onEvent = onEvent
   }
 
   var count: Int { lines.count }
   /// The memory footprint of the retained lines, in bytes.
-  var weight: Int { lines.weight }
+  var footprint: Int { lines.footprint }
 
   /// The size of the lines that are not written yet, or are still in the exchange's send buffer.
   var unsentBytes: Int {
-    let waiting = if case .reading(let reading) = reader { reading.exchange.backlogBytes } else { 0 }
-    return waiting + (lastSentLine == lines.count ? 0 : lines.weight - lines.weight(through: lastSentLine))
+    let sendBufferBytes = if case .reading(let reading) = reader { reading.exchange.backlogBytes } else { 0 }
+    return sendBufferBytes
+      + (lastSentLine == lines.count ? 0 : lines.footprint - lines.footprint(through: lastSentLine))
   }
 
   var isReading: Bool { if case .reading = reader { true } else { false } }
-  var isLost: Bool { if case .lost = reader { true } else { false } }
+  var isDetached: Bool { if case .detached = reader { true } else { false } }
 
   /// Whether the shard should stop starting tasks, because their results would pile up here.
   var isCongested: Bool {
     switch reader {
-    case .lost(let before): lines.weight - before > backlog
+    case .detached(let before): lines.footprint - before > maxBacklogBytes
     case .reading(let reading): reading.exchange.isCongested
-    case .served: false
+    case .finished: false
     }
   }
 
   /// Streams the lines after line `number`, and all future lines, to `exchange`. Aborts the previous exchange, if any.
   func attach(_ exchange: HTTPExchange, after number: Int) {
-    let former = reader
+    let previous = reader
     let start = max(number, lines.lastDiscardedLine)
     var headers: HTTPHeaders = ["Content-Type": "application/x-ndjson"]
     // If some of the requested lines were discarded, a header reports where the stream really resumes.
     if start > number { headers.add(ShardResponseHeader.after, String(start)) }
     lastSentLine = start
-    reader = .reading(Reading(exchange: exchange))
-    if case .reading(let reading) = former { reading.exchange.abort() }
+    reader = .reading(Attachment(exchange: exchange))
+    if case .reading(let reading) = previous { reading.exchange.abort() }
     exchange.limitUnacknowledgedData(to: Limits.shardAckTimeout)
     exchange.startStream(status: 200, headers: headers)
     exchange.onAbort { [weak self, weak exchange] in self?.exchangeDidAbort(exchange) }
@@ -114,7 +115,7 @@ final class ShardOutlet {
   }
 
   /// The number of bytes that `discardSent` could free.
-  var sentWeight: Int { lines.weight(through: lastSentLine) }
+  var sentFootprint: Int { lines.footprint(through: lastSentLine) }
 
   /// Discards sent lines, oldest first, until at most `limit` bytes remain.
   func discardSent(downTo limit: Int) { lines.discard(through: lastSentLine, downTo: limit) }
@@ -125,14 +126,14 @@ final class ShardOutlet {
   /// Aborts the current exchange, if any.
   func abort() {
     guard case .reading(let reading) = reader else { return }
-    reader = .lost(weightBefore: lines.weight)
+    reader = .detached(footprintBefore: lines.footprint)
     reading.exchange.abort()
   }
 
   private func exchangeDidAbort(_ exchange: HTTPExchange?) {
     guard case .reading(let reading) = reader, reading.exchange === exchange else { return }
-    reader = .lost(weightBefore: lines.weight)
-    onEvent(.lost)
+    reader = .detached(footprintBefore: lines.footprint)
+    onEvent(.disconnected)
   }
 
   private func writePendingLines() {
@@ -150,13 +151,13 @@ final class ShardOutlet {
   }
 
   private func finish(_ exchange: HTTPExchange) {
-    reader = .served
+    reader = .finished
     exchange.write(ShardLine.endLine)
     exchange.finish()
-    onEvent(.served)
+    onEvent(.finished)
   }
 
-  private func waitForDrain(_ reading: Reading) {
+  private func waitForDrain(_ reading: Attachment) {
     guard !reading.waitsForDrain else { return }
     var reading = reading
     reading.waitsForDrain = true

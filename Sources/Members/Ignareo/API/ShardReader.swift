@@ -20,15 +20,15 @@ final class ShardReader: LineConsumer {
   /// Whether the memory budget is exhausted, so that all further tasks are returned to the coordinator.
   private var isFull = false
   private weak var stream: LineStream?
-  /// `tasks.expandedBytes` at the last pause.
-  private var expandedBefore = 0
+  /// `taskReader.expandedBytes` at the last pause.
+  private var expandedBytesAtLastPause = 0
   /// The batch's changed priority and rate limits, if the shard includes them.
   private(set) var override: BatchOverride?
   private var secrets: ShardSecrets?
   /// The value that all tasks of the batch share, if the shard includes one.
   private var context: SharedContext?
   private let contexts: ContextCache
-  @exclusivity(unchecked) private var tasks: ShardedTaskReader
+  @exclusivity(unchecked) private var taskReader: ShardedTaskReader
   private let caches: ShardBatch.Caches
 
   /// Returns the batch-wide state for the shard's tasks.
@@ -47,7 +47,7 @@ final class ShardReader: LineConsumer {
     self.pool = pool
     self.contexts = contexts
     self.done = done
-    tasks = ShardedTaskReader(types: pool.types, compiler: compiler)
+    taskReader = ShardedTaskReader(types: pool.types, compiler: compiler)
     self.caches = caches
     reservation = Reservation(pool)
   }
@@ -60,14 +60,14 @@ final class ShardReader: LineConsumer {
     stream.read()
   }
 
-  func take(_ line: ArraySlice<UInt8>, number: Int) -> LineStream.Verdict {
+  func consume(_ line: ArraySlice<UInt8>, number: Int) -> LineStream.Verdict {
     let verdict = add(line, number: number)
     // A variant (a task abbreviated to its URL and ID) can cost as much to parse as a whole task, so the bytes read do
     // not bound the work. Yields to the event loop once enough variants have been expanded.
-    guard case .next = verdict, tasks.expandedBytes - expandedBefore > Limits.expandedBytesPerTurn else {
+    guard case .next = verdict, taskReader.expandedBytes - expandedBytesAtLastPause > Limits.expandedBytesPerTurn else {
       return verdict
     }
-    expandedBefore = tasks.expandedBytes
+    expandedBytesAtLastPause = taskReader.expandedBytes
     pool.loop.schedule(after: .zero) { [stream] in stream?.resume() }
     return .pause
   }
@@ -78,16 +78,16 @@ final class ShardReader: LineConsumer {
       override = first
       return .next
     }
-    if lines.isEmpty, secrets == nil, let found = Secrets(line: line) {
-      secrets = ShardSecrets(found)
+    if lines.isEmpty, secrets == nil, let parsed = Secrets(line: line) {
+      secrets = ShardSecrets(parsed)
       return .next
     }
-    if lines.isEmpty, context == nil, let found = contexts.context(line: line, at: pool.loop.now) {
-      context = found
+    if lines.isEmpty, context == nil, let parsed = contexts.context(line: line, at: pool.loop.now) {
+      context = parsed
       return .next
     }
     do throws(TaskFailure) {
-      guard let task = try tasks.read(line, secrets: secrets) else { return .next }
+      guard let task = try taskReader.read(line, secrets: secrets) else { return .next }
       lines.append(task)
     } catch {
       return .refuse(Self.refusal(number, error))
@@ -101,7 +101,7 @@ final class ShardReader: LineConsumer {
     if case .success(let draft)? = lines.last?.draft {
       bytes += draft.bytes
       // Remembers the task's deduplication key, so that running tasks do not add the same task to the batch again.
-      if let key = draft.prepared.onceKey { caches.takenKeys.insert(key) }
+      if let key = draft.prepared.onceKey { caches.receivedKeys.insert(key) }
     } else {
       bytes += line.count
     }
@@ -113,7 +113,7 @@ final class ShardReader: LineConsumer {
     }
   }
 
-  func tooLong(line: Int) -> Problem { Self.refusal(line, CheckedTask.tooLarge) }
+  func problemForOversizedLine(line: Int) -> Problem { Self.refusal(line, CheckedTask.tooLarge) }
 
   func ended(_ problem: Problem?) {
     reservation.release()

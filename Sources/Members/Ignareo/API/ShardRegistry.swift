@@ -61,14 +61,14 @@ final class ShardRegistry {
   func add(_ shard: ShardRun) {
     shards[shard.id] = shard
     history.record(shard.id)
-    activeBytes += shard.weight
+    activeBytes += shard.footprint
   }
 
-  /// - Parameter isDone: whether the coordinator has confirmed that it no longer needs the shard.
-  func remove(_ shard: ShardRun, isDone: Bool) {
+  /// - Parameter isReleased: whether the coordinator has confirmed that it no longer needs the shard.
+  func remove(_ shard: ShardRun, isReleased: Bool) {
     guard shards.removeValue(forKey: shard.id) != nil else { return }
-    if !isDone { completeSince = max(completeSince, shard.receivedAt) }
-    if shard.isIdle { idleBytes -= shard.weight } else { activeBytes -= shard.weight }
+    if !isReleased { completeSince = max(completeSince, shard.receivedAt) }
+    if shard.isIdle { idleBytes -= shard.footprint } else { activeBytes -= shard.footprint }
     dequeue(shard)
   }
 
@@ -106,20 +106,22 @@ final class ShardRegistry {
 
   /// Frees the lines that are durable on the coordinator.
   func release(_ shard: ShardRun, through number: Int) {
-    let before = shard.weight
+    let before = shard.footprint
     shard.release(through: number)
-    if shard.isIdle { idleBytes -= before - shard.weight } else { activeBytes -= before - shard.weight }
+    if shard.isIdle { idleBytes -= before - shard.footprint } else { activeBytes -= before - shard.footprint }
   }
 
   /// While the active shards exceed their budget, discards the oldest sent lines of the shard that retains the most
   /// sent data.
   func trim() {
-    while activeBytes > bounds.maxActiveBytes, let heaviest = shards.values.max(by: { $0.sentWeight < $1.sentWeight }) {
-      let before = heaviest.weight
+    while activeBytes > bounds.maxActiveBytes,
+      let largest = shards.values.max(by: { $0.sentFootprint < $1.sentFootprint })
+    {
+      let before = largest.footprint
       // Frees half of the shard's sent data at a time.
-      heaviest.discardSent(by: heaviest.sentWeight / 2 + 1)
-      guard heaviest.weight < before else { return }
-      activeBytes -= before - heaviest.weight
+      largest.discardSent(by: largest.sentFootprint / 2 + 1)
+      guard largest.footprint < before else { return }
+      activeBytes -= before - largest.footprint
     }
   }
 
@@ -130,17 +132,17 @@ final class ShardRegistry {
     guard shards[shard.id] === shard, !shard.isIdle else { return }
     shard.isIdle = true
     if shard.isRepeatable { idleRepeatable.append(shard) } else { idleNonRepeatable.append(shard) }
-    activeBytes -= shard.weight
-    idleBytes += shard.weight
+    activeBytes -= shard.footprint
+    idleBytes += shard.footprint
     let budget = bounds.maxIdleBytes ?? bounds.maxActiveBytes
     while idleBytes > budget, let oldest = idleRepeatable.first ?? idleNonRepeatable.first {
       guard idleRepeatable.count + idleNonRepeatable.count == 1 else {
-        oldest.discard(isDone: false)
+        oldest.discard(isReleased: false)
         continue
       }
-      let before = oldest.weight
+      let before = oldest.footprint
       oldest.discardSent(by: idleBytes - budget)
-      idleBytes -= before - oldest.weight
+      idleBytes -= before - oldest.footprint
       return
     }
   }
@@ -149,7 +151,7 @@ final class ShardRegistry {
   func markActive(_ shard: ShardRun) {
     guard shard.isIdle else { return }
     dequeue(shard)
-    idleBytes -= shard.weight
-    activeBytes += shard.weight
+    idleBytes -= shard.footprint
+    activeBytes += shard.footprint
   }
 }

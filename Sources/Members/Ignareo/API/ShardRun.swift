@@ -32,9 +32,9 @@ final class ShardRun: @unchecked Sendable {
   /// Whether all of the shard's tasks are safe to run more than once.
   let isRepeatable: Bool
   /// The queue in which the shard's tasks wait to start.
-  let startLine: StartLine
+  let startGroup: StartGroup
   /// A hash of the batch ID, shared by all shards of the batch.
-  let group: Int
+  let batchHash: Int
   /// The priority and rate limits under which the shard's tasks start.
   private(set) var policy: ShardPolicy
   private let pool: TaskPool
@@ -61,14 +61,17 @@ final class ShardRun: @unchecked Sendable {
   /// The coordinator's `MessageVersion`, which determines the messages that it understands.
   private var version: Int
   /// Reports to the coordinator which tasks are held (have not started yet).
-  private lazy var starts = StartReporter(
-    startLine, on: pool.loop, scan: { [weak self] in self?.heldTasks }, send: { [weak self] in self?.send($0) ?? true })
+  private lazy var startReporter = StartReporter(
+    startGroup, on: pool.loop, scan: { [weak self] in self?.heldTasks }, send: { [weak self] in self?.send($0) ?? true }
+  )
   /// Hands back the tasks that have not started by `startDeadline`.
   private var startDeadlineTimer: LoopTimer?
   private var startDeadline: Instant?
   private var hasHandedBackUnstarted = false
   /// Retains the result lines, and streams them to the coordinator.
-  private lazy var outlet = ShardOutlet(backlog: registry?.bounds.maxBacklogBytes ?? 0) { [unowned self] in handle($0) }
+  private lazy var outlet = ShardOutlet(maxBacklogBytes: registry?.bounds.maxBacklogBytes ?? 0) { [unowned self] in
+    handle($0)
+  }
   /// Whether `ShardRegistry` accounts for this shard as finished and without a reader.
   var isIdle = false
 
@@ -83,14 +86,15 @@ final class ShardRun: @unchecked Sendable {
     self.pool = pool
     self.registry = registry
     self.policy = policy
-    group = parameters.batch.hashValue
+    batchHash = parameters.batch.hashValue
     indexes = lines.map(\.index)
     isRepeatable = lines.allSatisfy { (try? $0.draft.get())?.isRepeatable == true }
     // Additions are the child tasks and shared data that a task adds to its batch. Older coordinators lack them.
-    let takesAdditions = parameters.batch != nil && parameters.version >= MessageVersion.scraping
-    startLine = StartLine(
+    let supportsAdditions = parameters.batch != nil && parameters.version >= MessageVersion.scraping
+    startGroup = StartGroup(
       sender: parameters.sender.name, batchID: parameters.batch, trace: parameters.trace,
-      batch: takesAdditions ? contents.batch(version: parameters.version) : nil, hasStorePeer: parameters.hasStorePeer)
+      batch: supportsAdditions ? contents.batch(version: parameters.version) : nil,
+      hasStorePeer: parameters.hasStorePeer)
     receivedAt = MonotonicClock.now
     if let time = parameters.beginWithin { startDeadline = receivedAt + time }
   }
@@ -108,19 +112,19 @@ final class ShardRun: @unchecked Sendable {
         records[line.index] = pool.insert(
           draft, owner: .shard(self, index: line.index), attemptsBefore: line.attempt - 1)
       case .failure(let failure):
-        pool.noteUnfit(failure)
+        pool.recordInvalidTask(failure)
         write(line.index, .error(failure.truncated), startedAt: nil, duration: .zero, hasBegun: false)
       }
     }
     // The coordinator waits for non-repeatable tasks to start before it sends more, so starts are reported promptly.
-    starts.isUrgent = records.values.contains { $0.draft?.isRepeatable == false }
+    startReporter.isUrgent = records.values.contains { $0.checkedTask?.isRepeatable == false }
     handBack(ifDueBy: receivedAt)
     if let startDeadline {
       startDeadlineTimer = pool.loop.schedule(at: startDeadline) { [weak self] in self?.handBack(ifDueBy: startDeadline)
       }
     }
     pool.fillSlots()
-    starts.begin(acknowledges: version >= MessageVersion.leases || starts.isUrgent)
+    startReporter.begin(acknowledges: version >= MessageVersion.leases || startReporter.isUrgent)
     endIfDone()
   }
 
@@ -129,11 +133,11 @@ final class ShardRun: @unchecked Sendable {
   /// - Parameters:
   ///   - held: how long the task waited for a resource, such as a connection.
   ///   - remarks: details to report with the outcome, such as warnings and added tasks.
-  func ended(
+  func taskEnded(
     _ index: Int, _ result: TaskEnding, startedAt: Instant?, held: Duration, hasBegun: Bool, remarks: AttemptRemarks
   ) {
     records[index] = nil
-    starts.taskEnded(index)
+    startReporter.taskEnded(index)
     guard case .running = phase else { return }
     let outcome = hasBegun ? result.outcome : .error(Self.handedBack)
     write(
@@ -197,7 +201,7 @@ final class ShardRun: @unchecked Sendable {
     // started, it is handed back so that the coordinator sends it again.
     pool.handBack(
       records.values.filter { record in
-        guard let task = record.draft?.policy, record.holdReason != nil else { return false }
+        guard let task = record.checkedTask?.policy, record.holdReason != nil else { return false }
         return old.limit(of: task) == TaskLimit() && new.limit(of: task) != TaskLimit()
       })
     pool.apply(new, to: records.values.sorted { $0.serial < $1.serial })
@@ -205,7 +209,7 @@ final class ShardRun: @unchecked Sendable {
 
   // MARK: Start reports
 
-  func tasksProgressed() { if !hasEnded { starts.tasksProgressed() } }
+  func tasksProgressed() { if !hasEnded { startReporter.tasksProgressed() } }
 
   /// The tasks that have not started, each with the reason; nil if they cannot be reported to the coordinator.
   private var heldTasks: [HeldTask]? {
@@ -214,7 +218,7 @@ final class ShardRun: @unchecked Sendable {
     return records.compactMap { index, record in
       guard var reason = record.holdReason else { return nil }
       // For a task that waits for its rate-limit key, the rate limiter knows the more specific reason.
-      if reason == .limit, let key = record.draft?.policy.key {
+      if reason == .limit, let key = record.checkedTask?.policy.key {
         reason = policy.gate.read { $0.holdReason(key, at: pool.loop.now) }
       }
       return HeldTask(index: index, reason: reason)
@@ -236,24 +240,24 @@ final class ShardRun: @unchecked Sendable {
   /// Whether the shard is detached and within the grace period.
   var isAwaitingCoordinator: Bool { isDetached && graceTimer != nil }
   /// Whether the exchange broke before all results were sent.
-  var isDetached: Bool { if case .discarded = phase { false } else { outlet.isLost } }
+  var isDetached: Bool { if case .discarded = phase { false } else { outlet.isDetached } }
   /// The number of results so far.
   var lineCount: Int { outlet.count + writer.pendingLines }
   /// The shard's entry in the response to `GET /shards`.
   var listing: RetainedShard {
     // Omits unsuccessful tasks, including handed-back tasks, whose result lines were already acknowledged and freed. A
     // restarted coordinator would otherwise wait for their results.
-    let gone = writer.failedIndexes(through: durableLines)
+    let omitted = writer.failedIndexes(through: durableLines)
     return RetainedShard(
-      id: id, batch: nil, epoch: sender.epoch, indexes: indexes.filter { !gone.contains($0) },
-      finishedCount: endedCount - gone.count, isAttached: isAttached)
+      id: id, batch: nil, epoch: sender.epoch, indexes: indexes.filter { !omitted.contains($0) },
+      finishedCount: endedCount - omitted.count, isAttached: isAttached)
   }
   /// The shard's memory footprint in bytes, including its own overhead.
-  var weight: Int { Limits.recordOverheadBytes + indexes.count * MemoryLayout<Int>.stride + outlet.weight }
+  var footprint: Int { Limits.recordOverheadBytes + indexes.count * MemoryLayout<Int>.stride + outlet.footprint }
   /// The memory footprint of the lines that were already sent.
-  var sentWeight: Int { outlet.sentWeight }
+  var sentFootprint: Int { outlet.sentFootprint }
   /// Discards result lines that were already sent, until `bytes` bytes are freed or no sent lines remain.
-  func discardSent(by bytes: Int) { outlet.discardSent(downTo: outlet.weight - bytes) }
+  func discardSent(by bytes: Int) { outlet.discardSent(downTo: outlet.footprint - bytes) }
 
   /// Frees the lines that are durable on the coordinator.
   func release(through number: Int) {
@@ -267,7 +271,8 @@ final class ShardRun: @unchecked Sendable {
   /// Whether tasks must not start, because their results would pile up. The causes are a slow or absent reader, a
   /// backlog of results to serialize, and, for a detached shard, the node's full budget for retained results.
   var isCongested: Bool {
-    outlet.isCongested || writer.serializingBytes > outlet.backlog || (outlet.isLost && registry?.isFull == true)
+    outlet.isCongested || writer.serializingBytes > outlet.maxBacklogBytes
+      || (outlet.isDetached && registry?.isFull == true)
   }
 
   /// Keeps a task from starting until the coordinator has caught up on reading results.
@@ -283,7 +288,7 @@ final class ShardRun: @unchecked Sendable {
     registry?.markActive(self)
     version = resumption.version
     outlet.attach(exchange, after: resumption.after)
-    starts.begin(acknowledges: true)
+    startReporter.begin(acknowledges: true)
   }
 
   private func updateBodyReservation() { bodyReservation?.resize(writer.serializingBytes + outlet.unsentBytes) }
@@ -295,8 +300,8 @@ final class ShardRun: @unchecked Sendable {
     case .drained:
       registry?.trim()
       requeueHeld()
-    case .served: becomeIdle()
-    case .lost:
+    case .finished: becomeIdle()
+    case .disconnected:
       window?.release(through: .max)
       pool.log.info("shard_detached", ["shard": id.text, "coordinator": sender.name])
       graceTimer = pool.loop.schedule(after: registry?.bounds.grace ?? .zero) { [weak self] in self?.endGrace() }
@@ -316,10 +321,10 @@ final class ShardRun: @unchecked Sendable {
 
   /// Starts the retention period of a shard that has finished and has no reader.
   private func becomeIdle() {
-    if indexes.isEmpty { return discard(isDone: true) }
+    if indexes.isEmpty { return discard(isReleased: true) }
     retentionTimer?.cancel()
     retentionTimer = pool.loop.schedule(after: registry?.bounds.retention ?? .zero) { [weak self] in
-      self?.discard(isDone: false)
+      self?.discard(isReleased: false)
     }
     // From here on, the results count toward the budget for finished shards, so they do not delay the requests of other
     // tasks.
@@ -366,9 +371,9 @@ final class ShardRun: @unchecked Sendable {
     guard records.isEmpty, writer.serializingBytes == 0, case .running = phase else { return }
     flush()
     phase = .ended
-    starts.stop()
+    startReporter.stop()
     outlet.close()
-    if outlet.isLost { becomeIdle() }
+    if outlet.isDetached { becomeIdle() }
   }
 
   private func flush() { writer.flush() }
@@ -377,33 +382,33 @@ final class ShardRun: @unchecked Sendable {
     if lines.largeValueBytes > 0, isAttached, version >= ShardReceipt.version {
       window?.add(line: outlet.count + lines.count, bytes: lines.largeValueBytes, at: pool.loop.now)
     }
-    let before = weight
+    let before = footprint
     outlet.append(lines.parts, count: lines.count)
     updateBodyReservation()
-    registry?.recordGrowth(self, by: weight - before)
+    registry?.recordGrowth(self, by: footprint - before)
   }
 
   // MARK: Discarding
 
   /// Cancels the remaining tasks and discards the retained results, without notifying the coordinator.
   ///
-  /// - Parameter isDone: whether the coordinator has confirmed that it no longer needs the shard.
-  func discard(isDone: Bool) {
+  /// - Parameter isReleased: whether the coordinator has confirmed that it no longer needs the shard.
+  func discard(isReleased: Bool) {
     guard phase != .discarded else { return }
     cancelTimers()
-    registry?.remove(self, isDone: isDone)
+    registry?.remove(self, isReleased: isReleased)
     let wasRunning = phase == .running
-    let wasUnread = outlet.isLost
+    let wasUnread = outlet.isDetached
     phase = .discarded
     heldForBackpressure = []
     window = nil
     writer.close()
-    starts.stop()
+    startReporter.stop()
     startDeadlineTimer?.cancel()
     bodyReservation?.resize(0)
-    let left = cancel(nil)
+    let cancelledCount = cancel(nil)
     if wasRunning || wasUnread {
-      pool.log.info("shard_broken", ["shard": id.text, "coordinator": sender.name, "cancelled": "\(left)"])
+      pool.log.info("shard_broken", ["shard": id.text, "coordinator": sender.name, "cancelled": "\(cancelledCount)"])
     }
     if !wasRunning { outlet.abort() }
   }

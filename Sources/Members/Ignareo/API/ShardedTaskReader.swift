@@ -9,7 +9,7 @@ internal import Messages
 /// variant line for each task. All variants of a template share one compiled request plan.
 struct ShardedTaskReader {
   /// The first valid variant of the current template, fully parsed. Later variants are derived from it without parsing.
-  private struct Model {
+  private struct Prototype {
     let task: CheckedTask
     let template: HTTPTask.Template
     /// The host and port of the variant's URL, or nil if the URL had to be normalized.
@@ -20,7 +20,7 @@ struct ShardedTaskReader {
   private let compiler: FetchCompiler
   /// Expands variants to full tasks by using the current template. Nil if there is no valid template.
   private var variants: URLVariants?
-  private var model: Model?
+  private var prototype: Prototype?
   /// The total size of the variants that had to be expanded and parsed as full tasks.
   private(set) var expandedBytes = 0
 
@@ -32,7 +32,7 @@ struct ShardedTaskReader {
   /// - Returns: the task, or nil if the line is a template.
   mutating func read(_ line: ArraySlice<UInt8>, secrets: ShardSecrets?) throws(TaskFailure) -> ShardedTask? {
     if let variant = ShardVariant(line) {
-      guard let task = reuseModel(for: variant, bytes: line.count) else { return try parse(variant) }
+      guard let task = deriveFromPrototype(for: variant, bytes: line.count) else { return try parse(variant) }
       return ShardedTask(index: Int(variant.index), attempt: Int(variant.attempt), task)
     }
     guard line.first != UInt8(ascii: "[") else {
@@ -43,22 +43,22 @@ struct ShardedTaskReader {
       return try ShardedTask(line, types: types, secrets: secrets, compiler: compiler)
     }
     variants = URLVariants(model: template)
-    model = nil
+    prototype = nil
     return nil
   }
 
   /// Expands a variant to a full task and parses that task, so that an invalid variant fails with the same error as the
   /// full task.
   private mutating func parse(_ variant: ShardVariant) throws(TaskFailure) -> ShardedTask {
-    guard let whole = variants?.task(url: variant.url, id: variant.id ?? variant.url) else {
+    guard let expanded = variants?.task(url: variant.url, id: variant.id ?? variant.url) else {
       throw TaskFailure(.badArguments, "a variant needs an earlier template that is an http task", pointer: "")
     }
-    expandedBytes += whole.count
+    expandedBytes += expanded.count
     var line: [UInt8] = []
-    ShardTask.write(index: variant.index, attempt: variant.attempt, task: whole[...], into: &line)
-    let read = try ShardedTask(line.dropLast(), types: types, secrets: nil, compiler: compiler)
-    if model == nil, case .success(let task) = read.draft { adopt(task, JSONValue(trusted: whole[...])) }
-    return read
+    ShardTask.write(index: variant.index, attempt: variant.attempt, task: expanded[...], into: &line)
+    let parsed = try ShardedTask(line.dropLast(), types: types, secrets: nil, compiler: compiler)
+    if prototype == nil, case .success(let task) = parsed.draft { adopt(task, JSONValue(trusted: expanded[...])) }
+    return parsed
   }
 
   /// Makes a fully parsed variant the source of later variants, if it is a valid `http` task.
@@ -68,16 +68,16 @@ struct ShardedTaskReader {
     else { return }
     let host = url.withUTF8 { PlainURL.authority(of: $0.span) }
     variants = adopted
-    model = Model(task: task, template: HTTPTask.Template(plan), plainHost: host)
+    prototype = Prototype(task: task, template: HTTPTask.Template(plan), plainHost: host)
   }
 
-  /// Derives a task from `model` without parsing. Returns nil if `model` is not set yet, or the variant's URL is
-  /// invalid.
-  private func reuseModel(for variant: ShardVariant, bytes: Int) -> CheckedTask? {
-    guard let model, var url = variant.url.string else { return nil }
+  /// Derives a task from `prototype` without parsing. Returns nil if `prototype` is not set yet, or the variant's URL
+  /// is invalid.
+  private func deriveFromPrototype(for variant: ShardVariant, bytes: Int) -> CheckedTask? {
+    guard let prototype, var url = variant.url.string else { return nil }
     // Fast path: a URL on the same host whose path needs no normalization is used without being parsed.
     let target: URLTarget? =
-      if let host = model.plainHost, let start = variants?.pathStart(of: variant.url),
+      if let host = prototype.plainHost, let start = variants?.pathStart(of: variant.url),
         url.withUTF8({ PlainURL.isPlain($0.span, fromPath: start) })
       {
         URLTarget(url: url, host: host)
@@ -86,8 +86,8 @@ struct ShardedTaskReader {
       }
     guard let target else { return nil }
     // A variant has an ID only if the template has one. The ID defaults to the URL.
-    let name = model.task.name == nil ? nil : variant.id?.string ?? url
+    let name = prototype.task.name == nil ? nil : variant.id?.string ?? url
     return CheckedTask(
-      like: model.task, model.template.prepared(for: target), name: name, bytes: model.task.bytes + bytes)
+      like: prototype.task, prototype.template.prepared(for: target), name: name, bytes: prototype.task.bytes + bytes)
   }
 }

@@ -11,14 +11,14 @@ internal import Messages
 final class StartReporter {
   private let loop: EventLoop
   /// The queue in which the shard's tasks wait to start.
-  private let line: StartLine
+  private let queue: StartGroup
   private let scan: () -> [HeldTask]?
   private let send: ([HeldTask]) -> Bool
   /// The held tasks as the coordinator knows them, by task index; nil until the first report is sent.
   @exclusivity(unchecked) private var reported: [Int: HoldReason]?
   private var timer: LoopTimer?
   /// When `timer` fires, or `distantFuture` if no report is scheduled.
-  private var due = Instant.distantFuture
+  private var nextReportAt = Instant.distantFuture
   /// Whether the coordinator waits for tasks to start before it sends more, as it does for tasks that are unsafe to run
   /// twice.
   var isUrgent = false
@@ -27,9 +27,9 @@ final class StartReporter {
   ///   - scan: returns the held tasks, or nil if no coordinator is attached to receive a report.
   ///   - send: sends a report, and returns false if the connection is congested.
   init(
-    _ line: StartLine, on loop: EventLoop, scan: @escaping () -> [HeldTask]?, send: @escaping ([HeldTask]) -> Bool
+    _ queue: StartGroup, on loop: EventLoop, scan: @escaping () -> [HeldTask]?, send: @escaping ([HeldTask]) -> Bool
   ) {
-    self.line = line
+    self.queue = queue
     self.loop = loop
     self.scan = scan
     self.send = send
@@ -41,7 +41,7 @@ final class StartReporter {
   ///   which assumes that all tasks are running.
   func begin(acknowledges: Bool) {
     reported = acknowledges ? nil : [:]
-    if acknowledges, line.isPickedUp { return schedule(after: .zero) }
+    if acknowledges, queue.isPickedUp { return schedule(after: .zero) }
     // Until the event loops have picked up the tasks, this timer is only a fallback for `tasksProgressed()`.
     schedule(after: acknowledges ? Limits.heldReportInterval : Limits.heldReportDelay)
   }
@@ -57,21 +57,21 @@ final class StartReporter {
 
   func stop() {
     timer?.cancel()
-    due = .distantFuture
+    nextReportAt = .distantFuture
   }
 
   /// Schedules a report, unless an earlier one is already scheduled.
   private func schedule(after delay: Duration) {
-    guard loop.now + delay < due else { return }
+    guard loop.now + delay < nextReportAt else { return }
     timer?.cancel()
-    due = loop.now + delay
-    timer = loop.schedule(at: due) { [weak self] in self?.report() }
+    nextReportAt = loop.now + delay
+    timer = loop.schedule(at: nextReportAt) { [weak self] in self?.report() }
   }
 
   private func report() {
-    due = .distantFuture
+    nextReportAt = .distantFuture
     // Subscribes to the next start before the scan, so that a task that starts during the scan is not missed.
-    if isUrgent { line.watchStarts() }
+    if isUrgent { queue.watchStarts() }
     guard let held = scan() else { return }
     if held.count != reported?.count || held.contains(where: { reported?[$0.index] != $0.reason }) {
       let sorted = HoldReason.allCases.flatMap { reason in

@@ -95,21 +95,21 @@ private struct Slice: Sendable {
   var syntaxError: SyntaxError?
 
   init(_ elements: JSONElements, of bytes: [UInt8], _ types: TaskTypes) {
-    var next = elements
-    var sum = 0
+    var iterator = elements
+    var parsedBytes = 0
     do throws(JSONError) {
-      while tasks.count < Limits.tasksPerTurn, sum < Limits.taskBytesPerTurn {
-        guard let task = try next.next() else {
+      while tasks.count < Limits.tasksPerTurn, parsedBytes < Limits.taskBytesPerTurn {
+        guard let task = try iterator.next() else {
           isLast = true
           break
         }
         tasks.append(TaskSubmission.check(task, types))
-        sum += task.bytes.count
+        parsedBytes += task.bytes.count
       }
     } catch {
       syntaxError = SyntaxError(error: error, position: error.position(in: bytes))
     }
-    self.elements = next
+    self.elements = iterator
   }
 
   /// Parses a document that is a single task. A document above the task size limit is rejected without parsing.

@@ -11,14 +11,14 @@ internal import Net
 final class TaskEndpoints {
   private let pool: TaskPool
   /// The shared memory budget for result values that are buffered for clients.
-  private let values: WaitingValues
+  private let valueBudget: WaitingValues
   private var streams: [ObjectIdentifier: TaskStream] = [:]
 
   private let streamLimit: Int
 
-  init(pool: TaskPool, values: WaitingValues, streamLimit: Int = Limits.maxStreams) {
+  init(pool: TaskPool, valueBudget: WaitingValues, streamLimit: Int = Limits.maxStreams) {
     self.pool = pool
-    self.values = values
+    self.valueBudget = valueBudget
     self.streamLimit = streamLimit
   }
 
@@ -66,7 +66,7 @@ final class TaskEndpoints {
 
   private func readStream(_ exchange: HTTPExchange, _ wait: Duration?) {
     guard streams.count < streamLimit else { return exchange.respond(.tooManyStreams(streamLimit)) }
-    let registered = RegisteredTasks(exchange, pool, values, wait: wait)
+    let registered = RegisteredTasks(exchange, pool, valueBudget, wait: wait)
     let stream = TaskStream(exchange, pool, registered) { [weak self] in self?.streams[ObjectIdentifier($0)] = nil }
     streams[ObjectIdentifier(stream)] = stream
     stream.read()
@@ -79,7 +79,7 @@ final class TaskEndpoints {
     } catch {
       return exchange.respond(Problem(error))
     }
-    RegisteredTasks(exchange, pool, values, wait: wait).register(submission.tasks)
+    RegisteredTasks(exchange, pool, valueBudget, wait: wait).register(submission.tasks)
   }
 
   // MARK: GET /tasks, GET and DELETE /tasks/{id}

@@ -32,18 +32,18 @@ final class TaskListResponse: @unchecked Sendable {
     chunk += #""tasks":["#.utf8
   }
 
-  /// - Parameter sent: called after the last element is written. Not called if the client disconnects earlier.
-  func send(_ status: Int, _ headers: HTTPHeaders, sent: @escaping () -> Void) {
+  /// - Parameter completion: called after the last element is written. Not called if the client disconnects earlier.
+  func send(_ status: Int, _ headers: HTTPHeaders, completion: @escaping () -> Void) {
     fill()
     if isComplete {
       exchange.respond(status: status, headers: headers, body: chunk)
-      return sent()
+      return completion()
     }
     exchange.startStream(status: status, headers: headers)
-    sendRemaining(sent)
+    sendRemaining(completion)
   }
 
-  private func sendRemaining(_ sent: @escaping () -> Void) {
+  private func sendRemaining(_ completion: @escaping () -> Void) {
     while exchange.isOpen {
       exchange.write(chunk)
       for part in largeElementParts { exchange.write(part) }
@@ -51,17 +51,17 @@ final class TaskListResponse: @unchecked Sendable {
       largeElementParts = []
       if isComplete {
         exchange.finish()
-        return sent()
+        return completion()
       }
-      if exchange.isCongested { return exchange.onDrain { [self] in fillAndSend(sent) } }
+      if exchange.isCongested { return exchange.onDrain { [self] in fillAndSend(completion) } }
       fill()
     }
   }
 
-  private func fillAndSend(_ sent: @escaping () -> Void) {
+  private func fillAndSend(_ completion: @escaping () -> Void) {
     guard exchange.isOpen else { return }
     fill()
-    sendRemaining(sent)
+    sendRemaining(completion)
   }
 
   /// Appends elements to `chunk` until it is full, an element has several parts (is large), or the list ends.

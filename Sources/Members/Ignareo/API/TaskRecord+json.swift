@@ -169,7 +169,7 @@ extension TaskPool {
   func newest(_ limit: Int) -> [TaskRecord] { registry.newest(limit) }
 
   func newest(_ limit: Int, in states: [TaskRegistry.Category]) -> [TaskRecord] {
-    let found = states.flatMap { registry[$0].newest(limit) }
-    return Array(found.sorted { $0.serial > $1.serial }.prefix(limit))
+    let candidates = states.flatMap { registry[$0].newest(limit) }
+    return Array(candidates.sorted { $0.serial > $1.serial }.prefix(limit))
   }
 }

@@ -13,9 +13,9 @@ internal import Net
 final class TaskStream: LineConsumer, CapacityWaiter, @unchecked Sendable {
   private let pool: TaskPool
   private let exchange: HTTPExchange
-  private let registered: RegisteredTasks
+  private let registeredTasks: RegisteredTasks
   private let onFinished: (TaskStream) -> Void
-  private var lines: LineStream!
+  private var lineStream: LineStream!
   /// Validates each line, and collects the errors.
   private var validator: TaskSubmission
   /// Tasks that fit into the pool, and are registered together within the current event loop iteration.
@@ -28,40 +28,40 @@ final class TaskStream: LineConsumer, CapacityWaiter, @unchecked Sendable {
   private var hasPriority = false
 
   init(
-    _ exchange: HTTPExchange, _ pool: TaskPool, _ registered: RegisteredTasks,
+    _ exchange: HTTPExchange, _ pool: TaskPool, _ registeredTasks: RegisteredTasks,
     onFinished: @escaping (TaskStream) -> Void
   ) {
     self.exchange = exchange
     self.pool = pool
-    self.registered = registered
+    self.registeredTasks = registeredTasks
     self.onFinished = onFinished
     validator = TaskSubmission(types: pool.types)
-    lines = LineStream(exchange, limit: Limits.maxTaskBytes, consumer: self)
+    lineStream = LineStream(exchange, limit: Limits.maxTaskBytes, consumer: self)
   }
 
   func read() {
     // While the stream waits for capacity after its last line, only this callback detects that the client has
     // disconnected.
-    exchange.onAbort { [weak self] in self?.lines.stop(Self.interrupted) }
-    lines.read(mayIdle: true)
+    exchange.onAbort { [weak self] in self?.lineStream.stop(Self.interrupted) }
+    lineStream.read(mayIdle: true)
   }
 
   /// Ends the stream because the node accepts no more tasks. Tasks that are already registered are not affected.
-  func refuse(_ refusal: PoolRefusal) { lines.stop(Problem(refusal)) }
+  func refuse(_ refusal: PoolRefusal) { lineStream.stop(Problem(refusal)) }
 
   // MARK: Lines
 
-  func take(_ line: ArraySlice<UInt8>, number: Int) -> LineStream.Verdict {
+  func consume(_ line: ArraySlice<UInt8>, number: Int) -> LineStream.Verdict {
     guard let task = validator.read(line: number, line) else {
-      register()
+      registerPendingTasks()
       return validator.hasReachedErrorLimit ? .refuse(validator.problem ?? Self.interrupted) : .next
     }
     // After an invalid line, later lines are read only to report their errors too.
-    return validator.errors.isEmpty ? take(task) : .next
+    return validator.errors.isEmpty ? admit(task) : .next
   }
 
   /// Queues a valid task for registration, or pauses the stream until the pool has capacity for the task.
-  private func take(_ task: CheckedTask) -> LineStream.Verdict {
+  private func admit(_ task: CheckedTask) -> LineStream.Verdict {
     do throws(PoolRefusal) {
       guard hasPriority || !pool.hasCapacityWaiters else { return wait(with: task) }
       try pool.checkCapacity(tasks: pendingTasks.count + 1, bytes: pendingBytes + task.bytes)
@@ -69,28 +69,28 @@ final class TaskStream: LineConsumer, CapacityWaiter, @unchecked Sendable {
       pendingBytes += task.bytes
       return .next
     } catch {
-      register()
+      registerPendingTasks()
       return error == .draining ? .refuse(Problem(error)) : wait(with: task)
     }
   }
 
-  func tooLong(line: Int) -> Problem {
-    register()
+  func problemForOversizedLine(line: Int) -> Problem {
+    registerPendingTasks()
     validator.refuse(line: line, CheckedTask.tooLarge)
     return validator.problem ?? Self.interrupted
   }
 
   func chunkEnded() -> Problem? {
-    register()
+    registerPendingTasks()
     return validator.problem
   }
 
-  private func register() {
+  private func registerPendingTasks() {
     guard !pendingTasks.isEmpty else { return }
     let tasks = pendingTasks
     pendingTasks = []
     pendingBytes = 0
-    registered.add(pool.register(tasks, by: exchange.caller?.name))
+    registeredTasks.add(pool.register(tasks, by: exchange.caller?.name))
   }
 
   // MARK: Waiting for capacity
@@ -109,12 +109,12 @@ final class TaskStream: LineConsumer, CapacityWaiter, @unchecked Sendable {
     blockedTask = nil
     hasPriority = true
     defer { hasPriority = false }
-    switch take(task) {
+    switch admit(task) {
     case .next:
-      register()
-      lines.resume()
+      registerPendingTasks()
+      lineStream.resume()
     case .pause: break
-    case .refuse(let problem): lines.stop(problem)
+    case .refuse(let problem): lineStream.stop(problem)
     }
   }
 
@@ -125,9 +125,9 @@ final class TaskStream: LineConsumer, CapacityWaiter, @unchecked Sendable {
     pool.forget(capacityWaiter: self)
     onFinished(self)
     guard exchange.isOpen else {
-      return pool.log.info("stream_broken", ["peer": "\(exchange.peer)", "registered": "\(registered.count)"])
+      return pool.log.info("stream_broken", ["peer": "\(exchange.peer)", "registered": "\(registeredTasks.count)"])
     }
-    if let problem { registered.respond(problem) } else { registered.respondWhenReady() }
+    if let problem { registeredTasks.respond(problem) } else { registeredTasks.respondWhenReady() }
   }
 
   private static let interrupted = Problem(HTTPError(status: 400, reason: "The stream was interrupted."))

@@ -76,12 +76,12 @@ struct TaskSubmission {
   var problem: Problem? {
     guard let first = errors.first else { return nil }
     let code = codes.count == 1 ? codes.first?.rawValue : nil
-    let others =
+    let moreErrorsSuffix =
       errors.count == 1 ? "" : hasReachedErrorLimit ? " (and at least 9 more)" : " (and \(errors.count - 1) more)"
     let isTooLarge = codes.contains(.tooLarge)
     return Problem(
       status: isTooLarge ? 413 : 400, code: isTooLarge ? TaskFailure.Code.tooLarge.rawValue : code ?? "bad_request",
       title: "Invalid task; nothing was registered",
-      detail: first.detail + others, errors: errors)
+      detail: first.detail + moreErrorsSuffix, errors: errors)
   }
 }

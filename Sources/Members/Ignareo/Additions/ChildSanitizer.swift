@@ -10,7 +10,7 @@ internal import Messages
 /// response, and the server that sent it would then receive the secret.
 struct ChildSanitizer: Sendable {
   /// One encoding of a secret's value, and the placeholder that expands to it.
-  private struct Spelling {
+  private struct SecretEncoding {
     let text: [UInt8]
     let placeholder: [UInt8]
   }
@@ -19,12 +19,12 @@ struct ChildSanitizer: Sendable {
   private static let minSecretLength = 4
 
   /// The encodings of the secrets that a placeholder can reproduce exactly, longest first.
-  private let spellings: [Spelling]
+  private let encodings: [SecretEncoding]
   private let masks: [SecretMask]
 
   /// - Parameter masks: the masks for the secrets, and for any tokens that the attempt has used.
   init(secrets: Secrets?, masks: [SecretMask]) {
-    var spellings: [Spelling] = []
+    var encodings: [SecretEncoding] = []
     secrets?.json.forEachMember { name, value in
       guard let value = value.string, value.utf8.count >= Self.minSecretLength else { return }
       // Matches the plain value, its template-escaped form (used in the arguments of `flow` tasks), and its
@@ -33,11 +33,11 @@ struct ChildSanitizer: Sendable {
       suffixes[Secrets.escapedForTemplate(value)] = ""
       suffixes.merge([PercentEncoding.encoded(value): "|url"]) { plain, _ in plain }
       for (text, suffix) in suffixes {
-        spellings.append(
-          Spelling(text: Array(text.utf8), placeholder: Array("{{$secret.\(name.string)\(suffix)}}".utf8)))
+        encodings.append(
+          SecretEncoding(text: Array(text.utf8), placeholder: Array("{{$secret.\(name.string)\(suffix)}}".utf8)))
       }
     }
-    self.spellings = spellings.sorted { $0.text.count > $1.text.count }
+    self.encodings = encodings.sorted { $0.text.count > $1.text.count }
     self.masks = masks
   }
 
@@ -53,7 +53,7 @@ struct ChildSanitizer: Sendable {
     }
     return TaskAdditions(
       children: children, skipped: additions.skipped, context: additions.context.map(masked),
-      contextMembers: additions.contextMembers.map { rewritten($0, restoresSecrets: true) },
+      contextMembers: additions.contextMembers.map { rewritten($0, usesPlaceholders: true) },
       isBreadthFirst: additions.isBreadthFirst)
   }
 
@@ -61,63 +61,65 @@ struct ChildSanitizer: Sendable {
     // The check includes JSON-escaped placeholders, which would become active if the string were serialized again.
     let mayHavePlaceholder = SecretPlaceholder.occurrences(in: task) > 0
     guard mayHavePlaceholder || masked(task).bytes != task.bytes || mayHaveEscapedSecret(task) else { return task }
-    guard task.kind == .object else { return rewritten(task, restoresSecrets: false) }
+    guard task.kind == .object else { return rewritten(task, usesPlaceholders: false) }
     return .object { object in
       task.forEachMember { key, value in
         // The task's type name is not masked, even if a secret happens to match it.
         let isType = key == "task" && value.kind == .string
         object.member(
           sanitizedName(key),
-          isType ? SecretPlaceholder.escaped(value) : rewritten(value, restoresSecrets: key == "args"))
+          isType ? SecretPlaceholder.escaped(value) : rewritten(value, usesPlaceholders: key == "args"))
       }
     }
   }
 
   /// Whether the task may contain a secret whose braces are template-escaped. The masks do not recognize that form.
   private func mayHaveEscapedSecret(_ task: JSONValue) -> Bool {
-    !spellings.isEmpty && task.bytes.firstMatch(of: Array("{{".utf8)) != nil
+    !encodings.isEmpty && task.bytes.firstMatch(of: Array("{{".utf8)) != nil
   }
 
   /// Sanitizes a JSON value recursively.
   ///
-  /// - Parameter restoresSecrets: whether a secret in a string becomes its placeholder. If false, the secret is masked.
-  private func rewritten(_ value: JSONValue, restoresSecrets: Bool) -> JSONValue {
+  /// - Parameter usesPlaceholders: whether a secret in a string becomes its placeholder. If false, the secret is
+  ///   masked.
+  private func rewritten(_ value: JSONValue, usesPlaceholders: Bool) -> JSONValue {
     switch value.kind {
     case .object:
       return .object { object in
-        value.forEachMember { object.member(sanitizedName($0), rewritten($1, restoresSecrets: restoresSecrets)) }
+        value.forEachMember { object.member(sanitizedName($0), rewritten($1, usesPlaceholders: usesPlaceholders)) }
       }
     case .array:
       return .writing { writer in
-        writer.array { array in value.forEachElement { array.value(rewritten($0, restoresSecrets: restoresSecrets)) } }
+        writer.array { array in value.forEachElement { array.value(rewritten($0, usesPlaceholders: usesPlaceholders)) }
+        }
       }
-    case .string where restoresSecrets: return withPlaceholders(Array((value.string ?? "").utf8))
+    case .string where usesPlaceholders: return withPlaceholders(Array((value.string ?? "").utf8))
     default: return SecretPlaceholder.escaped(masked(value))
     }
   }
 
   /// Returns `text` as a JSON string in which each secret is replaced with its placeholder.
   private func withPlaceholders(_ text: [UInt8]) -> JSONValue {
-    var matches: [(start: Int, spelling: Spelling)] = []
-    for spelling in spellings {
+    var matches: [(start: Int, spelling: SecretEncoding)] = []
+    for encoding in encodings {
       var offset = 0
-      while let start = text[offset...].firstMatch(of: spelling.text) {
-        matches.append((start, spelling))
-        offset = start + spelling.text.count
+      while let start = text[offset...].firstMatch(of: encoding.text) {
+        matches.append((start, encoding))
+        offset = start + encoding.text.count
       }
     }
     var json = [UInt8(ascii: "\"")]
-    var end = 0
+    var copiedUpTo = 0
     func appendText(upTo start: Int) {
-      let piece = JSONValue.string(String(decoding: text[end..<start], as: UTF8.self))
+      let piece = JSONValue.string(String(decoding: text[copiedUpTo..<start], as: UTF8.self))
       // Appends the string without its quotes.
       json += SecretPlaceholder.escaped(masked(piece)).bytes.dropFirst().dropLast()
     }
     // The sort is stable, so the longest encoding wins at each offset.
-    for match in matches.sorted(by: { $0.start < $1.start }) where match.start >= end {
+    for match in matches.sorted(by: { $0.start < $1.start }) where match.start >= copiedUpTo {
       appendText(upTo: match.start)
       json += match.spelling.placeholder
-      end = match.start + match.spelling.text.count
+      copiedUpTo = match.start + match.spelling.text.count
     }
     appendText(upTo: text.count)
     return JSONValue(trusted: (json + [UInt8(ascii: "\"")])[...])

@@ -4,7 +4,7 @@ final class ShardBatch: Sendable {
   /// The batch's entries in the node's caches, which outlive a shard.
   struct Caches: Sendable {
     /// The deduplication keys of the batch's tasks that this node has received.
-    let takenKeys: TakenKeys.Scope
+    let receivedKeys: ReceivedKeys.Scope
     let cookieJars: CookieJarCache.Scope
     let robots: RobotsCache.Scope
   }

@@ -14,7 +14,7 @@ final class SharedContext: Sendable {
   func decoded<Decoded: Sendable>(_ decode: (JSONValue) -> Decoded) -> Decoded {
     decodings.withLock { decodings in
       let type = ObjectIdentifier(Decoded.self)
-      if let known = decodings[type], let decoded = known as? Decoded { return decoded }
+      if let cached = decodings[type], let decoded = cached as? Decoded { return decoded }
       let decoded = decode(value)
       decodings[type] = decoded
       return decoded

@@ -36,10 +36,10 @@ extension TaskRun.Shared {
     let sanitizer = ChildSanitizer(secrets: secrets?.secrets, masks: (secrets.map { [$0.mask] } ?? []) + otherMasks)
     let sanitized: TaskAdditions
     // Masking takes several times as long as copying, so it moves off the event loop at a quarter of the usual size.
-    if raw.byteCount > Limits.maxBytesOnLoop / 4, let reader = runner.backgroundThread {
+    if raw.byteCount > Limits.maxBytesOnLoop / 4, let thread = runner.backgroundThread {
       // The task's work is done, so this time does not count toward its timeout.
-      noteHeld(true)
-      sanitized = await reader.run(on: runner.loop) { sanitizer.sanitized(raw) }
+      setTimeoutPaused(true)
+      sanitized = await thread.run(on: runner.loop) { sanitizer.sanitized(raw) }
     } else {
       sanitized = sanitizer.sanitized(raw)
     }

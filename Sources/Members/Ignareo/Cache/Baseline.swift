@@ -11,21 +11,21 @@ final class Baseline: Sendable {
   private let cache: ResponseCache
   private let key: CacheKey
   /// The time at which the job began.
-  private let since: Timestamp
+  private let jobStart: Timestamp
 
-  init(in cache: ResponseCache, for key: CacheKey, since: Timestamp, source: String) {
+  init(in cache: ResponseCache, for key: CacheKey, jobStart: Timestamp, source: String) {
     self.source = source
     self.cache = cache
     self.key = key
-    self.since = since
+    self.jobStart = jobStart
   }
 
   /// Returns the baseline, or nil if the cache had no response before the job began.
-  func version() throws -> CacheEntry.Version? { try cache.entry(for: key)?.baseline(forJobSince: since) }
+  func version() throws -> CacheEntry.Version? { try cache.entry(for: key)?.baseline(forJobSince: jobStart) }
 
   /// Whether the resource of another request existed before the job began, according to the cache.
   func hasExisted(_ request: FetchRequest, masks: [SecretMask]) throws -> Bool {
     let key = CacheKey(request, isStatusOnly: false, masks: masks)
-    return try cache.entry(for: key)?.baseline(forJobSince: since)?.response.exists == true
+    return try cache.entry(for: key)?.baseline(forJobSince: jobStart)?.response.exists == true
   }
 }

@@ -12,7 +12,7 @@ struct CacheKey: Sendable {
   /// The hash of a second entry, which holds the final response if the request was redirected. It is nil if the request
   /// does not follow redirects. The entry at `hash` cannot hold that response, because a crawl stores the redirect
   /// itself there.
-  let followed: String?
+  let redirectedHash: String?
 
   /// - Parameter isStatusOnly: whether the request only checks a link. Such a request must not replace an entry that
   ///   has a body.
@@ -26,14 +26,14 @@ struct CacheKey: Sendable {
     let agent = request.headers["user-agent"].flatMap { $0 == CrawlArgument.userAgent ? nil : $0 } ?? ""
     // `FileOwner` hashes the request together with the identity of its credentials. If the job has an ID, credentials
     // count by name, so that rotating them keeps the entry. Otherwise they count by value.
-    let owner =
+    let requestIdentity =
       if let account = request.cache?.account {
         "names " + FileOwner(request, job: account, masks: masks).stableHash
       } else {
         "values " + FileOwner(request, job: nil, masks: []).stableHash + Self.otherCredentials(of: request)
       }
-    hash = Digest.identifier(owner, agent, isStatusOnly ? "status" : "")
-    followed = request.followsRedirects ? Digest.identifier(hash, "followed") : nil
+    hash = Digest.identifier(requestIdentity, agent, isStatusOnly ? "status" : "")
+    redirectedHash = request.followsRedirects ? Digest.identifier(hash, "followed") : nil
   }
 
   /// Returns the credentials that the hash of `FileOwner` never covers.

@@ -49,7 +49,7 @@ struct CacheLayer: FetchLayer {
       if fetch.isConfirmed(by: response), let replayed = try await replay(after: response, into: sink) {
         return replayed
       }
-    // If the 304 could not be used, the request is repeated without validators.
+      // If the 304 could not be used, the request is repeated without validators.
     }
     return try await record(request, into: sink)
   }
@@ -96,14 +96,14 @@ struct CacheLayer: FetchLayer {
   private func hasEnoughBody(_ stored: CachedResponse, for sink: any ReplaySink) -> Bool {
     // Only successful content needs a body; a redirect or an error does not.
     guard stored.kind == .content else { return true }
-    return switch use(of: HTTPClientResponse(stored, to: taskRequest, body: []), by: sink) {
+    return switch bodyUse(of: HTTPClientResponse(stored, to: taskRequest, body: []), by: sink) {
     case .kept, .truncated: stored.hasWholeBody || stored.storedBytes >= taskRequest.maxBodyBytes
     case .counted: stored.sha256 != nil
     case .dropped, .prefixOnly: true
     }
   }
 
-  private func use(of response: HTTPClientResponse, by sink: any ReplaySink) -> HTTPClientRequest.BodyUse {
+  private func bodyUse(of response: HTTPClientResponse, by sink: any ReplaySink) -> HTTPClientRequest.BodyUse {
     taskRequest.expected.contains(response.status) ? sink.use(of: response.head) : .prefixOnly
   }
 
@@ -128,10 +128,10 @@ struct CacheLayer: FetchLayer {
   }
 
   /// Trims a response to what the HTTP client would have returned without the cache.
-  private func trimmed(_ whole: HTTPClientResponse, to use: HTTPClientRequest.BodyUse) throws(HTTPClientError)
+  private func trimmed(_ fullResponse: HTTPClientResponse, to use: HTTPClientRequest.BodyUse) throws(HTTPClientError)
     -> HTTPClientResponse
   {
-    var response = whole
+    var response = fullResponse
     if fetch.acceptsRemoval, CachedResponse.isMissing(status: response.status) {
       // Drops the error page's body, because it contains none of the fields that the task extracts.
       response.body = []

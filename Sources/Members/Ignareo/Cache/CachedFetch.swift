@@ -45,7 +45,7 @@ final class CachedFetch {
 
   private let request: FetchRequest
   /// The time at which the job began.
-  private let since: Timestamp
+  private let jobStart: Timestamp
   private let store: DirectoryStore
   private let cache: ResponseCache
   private let key: CacheKey
@@ -74,21 +74,21 @@ final class CachedFetch {
     self.purpose = purpose
     self.context = context
     isOffline = argument.isOffline
-    since = argument.since ?? WallClock.now
+    jobStart = argument.since ?? WallClock.now
     store = try Self.store(named: argument.store, context)
     cache = ResponseCache(argument, in: store)
     let masks = context.run.shared.masks
     key = CacheKey(request, isStatusOnly: purpose == .link, masks: masks)
     source = CacheSource(context).hash(of: request, usesSecrets: isInCrawl || !masks.isEmpty || request.login != nil)
-    if let entry = try await onCacheThread({ cache, key in try cache.entry(for: key)?.withoutBodies }) { use(entry) }
+    if let entry = try await onCacheThread({ cache, key in try cache.entry(for: key)?.withoutBodies }) { load(entry) }
   }
 
-  private func use(_ entry: CacheEntry) {
+  private func load(_ entry: CacheEntry) {
     let (version, mayBeOtherSource) = isOffline ? entry.replay(for: source) : (entry.current, false)
     stored = ifComparable(version.response)
     storedSources = version.sources
     mayReplayOtherSource = mayBeOtherSource
-    baseline = entry.baseline(forJobSince: since).flatMap { ifComparable($0.response) }
+    baseline = entry.baseline(forJobSince: jobStart).flatMap { ifComparable($0.response) }
     acceptsRemoval = request.acceptsRemoval && entry.hasExisted
     storedContents = entry.versions.map(\.response).filter { $0.kind == .content }.compactMap(FileContent.init)
   }
@@ -121,8 +121,8 @@ final class CachedFetch {
   func acquireSlot() async throws {
     guard slot == nil else { return }
     // The wait does not count toward the attempt's timeout.
-    context.run.shared.noteHeld(true)
-    defer { context.run.shared.noteHeld(false) }
+    context.run.shared.setTimeoutPaused(true)
+    defer { context.run.shared.setTimeoutPaused(false) }
     slot = try await Self.slots.acquire(1)
   }
 
@@ -174,7 +174,7 @@ final class CachedFetch {
     // The last response of a resumed download describes only its own part.
     if headers.contains("content-range") { ["content-range", "content-length"].forEach { headers.remove($0) } }
     var version = CachedResponse(
-      since: since, status: response.status, httpVersion: response.httpVersion, headers: headers)
+      since: jobStart, status: response.status, httpVersion: response.httpVersion, headers: headers)
     version.finalURL = finalURL(of: response)
     version.setsCookies = response.headers.contains("set-cookie")
     version.choice = choice
@@ -220,7 +220,7 @@ final class CachedFetch {
   }
 
   /// A reader through which the task's page processing steps can load the baseline.
-  var baselineReader: Baseline { Baseline(in: cache, for: key, since: since, source: source) }
+  var baselineReader: Baseline { Baseline(in: cache, for: key, jobStart: jobStart, source: source) }
 
   /// Returns a step that compares the response with the baseline, or nil if no comparison is needed.
   ///
@@ -275,8 +275,8 @@ final class CachedFetch {
     guard !isReplayed else { return await saveConfirmation() }
     // A transient error is not stored, because it should not be replayed.
     guard !CookieLayer.isTransient(version.response.status) else { return }
-    let own = CacheEntry.Version(version.response, body: version.body, sources: SourceList([source]))
-    try await onCacheThread { cache, key in try cache.add(own, for: key) }
+    let versionWithSource = CacheEntry.Version(version.response, body: version.body, sources: SourceList([source]))
+    try await onCacheThread { cache, key in try cache.add(versionWithSource, for: key) }
   }
 
   /// Records that this source confirmed the stored version. Errors are ignored, because they only cause a later

@@ -23,39 +23,44 @@ struct ChangeStep: PageStep {
     // Restarts the processing on a background thread if it is on the event loop, because reading the baseline blocks.
     try page.leaveLoop()
     guard let baseline = try page.baseline?.version() else { return }
-    let whole = HTTPClientResponse(baseline.response, to: page.request, body: Array(baseline.body))
-    var read = whole
-    read.truncateBody(for: sink.use(of: whole.head), limit: page.request.maxBodyBytes)
-    let before = page.other(read)
-    let earlier = self.output(of: before)
-    if let earlier {
-      try addProbes(from: earlier, like: page, to: &output)
-      try warnOfNofollow(since: earlier, like: page, &output)
+    let fullBaseline = HTTPClientResponse(baseline.response, to: page.request, body: Array(baseline.body))
+    var truncatedBaseline = fullBaseline
+    truncatedBaseline.truncateBody(for: sink.use(of: fullBaseline.head), limit: page.request.maxBodyBytes)
+    let baselinePage = page.other(truncatedBaseline)
+    let baselineOutput = self.output(of: baselinePage)
+    if let baselineOutput {
+      try addProbes(from: baselineOutput, like: page, to: &output)
+      try warnOfNofollow(since: baselineOutput, like: page, &output)
     }
-    output.baselineMarkdown = earlier?.markdown.flatMap { $0 == output.markdown ? nil : MarkdownFile.content(of: $0) }
+    output.baselineMarkdown = baselineOutput?.markdown.flatMap {
+      $0 == output.markdown ? nil : MarkdownFile.content(of: $0)
+    }
     guard received.response.kind == .content, baseline.response.kind == .content, !received.body.isEmpty else { return }
     // Compares the extracted fields and Markdown if there are any, and otherwise the pages' text.
-    if Self.hasValues(output, of: page), !read.body.isEmpty {
-      output.hasSameContent = earlier.map { $0.fields?.bytes == output.fields?.bytes && $0.markdown == output.markdown }
+    if Self.hasValues(output, of: page), !truncatedBaseline.body.isEmpty {
+      output.hasSameContent = baselineOutput.map {
+        $0.fields?.bytes == output.fields?.bytes && $0.markdown == output.markdown
+      }
       if output.hasSameContent == true, output.fields == nil, output.isConverted {
-        try Self.checkScripts(of: page, since: before, &output)
+        try Self.checkScripts(of: page, since: baselinePage, &output)
       }
       return
     }
-    guard whole.head.isHTML, page.response.head.isHTML else { return }
-    let latest = Self.page(
+    guard fullBaseline.head.isHTML, page.response.head.isHTML else { return }
+    let fullPage = Self.page(
       page, whole: HTTPClientResponse(received.response, to: page.request, body: Array(received.body)))
-    let former = Self.page(before, whole: whole)
+    let fullBaselinePage = Self.page(baselinePage, whole: fullBaseline)
     output.hasSameContent =
-      try latest.document(for: nil).textForChangeDetection == former.document(for: nil).textForChangeDetection
-    if output.hasSameContent == true { try Self.checkScripts(of: latest, since: former, &output) }
+      try fullPage.document(for: nil).textForChangeDetection
+      == fullBaselinePage.document(for: nil).textForChangeDetection
+    if output.hasSameContent == true { try Self.checkScripts(of: fullPage, since: fullBaselinePage, &output) }
   }
 
   /// Warns if a page that JavaScript renders has the same text but different JSON in its scripts, where such a page
   /// keeps its data. This is only a warning, because the difference may be just a per-request token.
-  private static func checkScripts(of page: Page, since former: Page, _ output: inout PageOutput) throws {
+  private static func checkScripts(of page: Page, since baselinePage: Page, _ output: inout PageOutput) throws {
     guard try ScriptShell.matches(page.text() ?? [], links: page.links()),
-      try page.document(for: nil).jsonScripts != former.document(for: nil).jsonScripts
+      try page.document(for: nil).jsonScripts != baselinePage.document(for: nil).jsonScripts
     else { return }
     let cause = "\(URLTarget.forDisplay(page.response.url)) has the same text, but the JSON in its scripts has changed"
     let fix = "to watch a value there, name it as in --extract 'price=script::json(/props/price)'"
@@ -89,28 +94,28 @@ struct ChangeStep: PageStep {
 
   /// Adds a probe for each link that the baseline had and the page no longer has, if an earlier job found that its
   /// target existed. The baseline's links have already passed the crawl's filters.
-  private func addProbes(from earlier: PageOutput, like page: Page, to output: inout PageOutput) throws {
-    guard !earlier.children.isEmpty else { return }
+  private func addProbes(from baselineOutput: PageOutput, like page: Page, to output: inout PageOutput) throws {
+    guard !baselineOutput.children.isEmpty else { return }
     // `once` is a child's deduplication key, which identifies its URL.
     let linked = Set(output.children.compactMap(\.once) + output.skipped.map(\.key))
     var bytesLeft = TaskAdditions.maxBytes - output.children.reduce(0) { $0 + $1.json.bytes.count }
-    for child in earlier.children where child.once.map(linked.contains) == false {
+    for child in baselineOutput.children where child.once.map(linked.contains) == false {
       guard let probe = Probe.task(for: child), probe.json.bytes.count <= bytesLeft, try hasExisted(child, like: page)
       else { continue }
       bytesLeft -= probe.json.bytes.count
       output.probes.append(probe)
-      output.isBreadthFirst = output.isBreadthFirst || earlier.isBreadthFirst
+      output.isBreadthFirst = output.isBreadthFirst || baselineOutput.isBreadthFirst
     }
   }
 
   /// Warns if a link to a page that existed has become `nofollow`. A wiki marks links to deleted pages that way, and
   /// the crawl obeys the marker, so it would miss the deletion.
-  private func warnOfNofollow(since earlier: PageOutput, like page: Page, _ output: inout PageOutput) throws {
+  private func warnOfNofollow(since baselineOutput: PageOutput, like page: Page, _ output: inout PageOutput) throws {
     guard !output.isNofollow else { return }
-    let marked = Set(output.skipped.filter { $0.reason == SkipReason.nofollow.rawValue }.map(\.key))
+    let nofollowKeys = Set(output.skipped.filter { $0.reason == SkipReason.nofollow.rawValue }.map(\.key))
       .subtracting(output.children.compactMap(\.once))
-    let child = try earlier.children.first {
-      try $0.once.map(marked.contains) == true && hasExisted($0, like: page)
+    let child = try baselineOutput.children.first {
+      try $0.once.map(nofollowKeys.contains) == true && hasExisted($0, like: page)
     }
     guard let url = child?.json["args"]?["url"]?.string else { return }
     let cause = "the link to \(URLTarget.forDisplay(url)) has become nofollow, as a wiki marks a deleted page"

@@ -48,25 +48,27 @@ final class RecordingSink: BodySink {
 
   func bodyDestination(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyDestination {
     guard head.status != 304 else { return BodyDestination(.dropped) }
-    var route = sink.bodyDestination(head, of: transfer)
-    wantedUse = route.use
-    isCompressed = ResponseCoding(head.headers) != .identity && !route.decompresses && !decompressesAll
+    var destination = sink.bodyDestination(head, of: transfer)
+    wantedUse = destination.use
+    isCompressed = ResponseCoding(head.headers) != .identity && !destination.decompresses && !decompressesAll
     digest = nil
     if head.status / 100 == 2, readsBody {
-      if route.use == .counted || route.tee != nil { hash(&route) }
+      if destination.use == .counted || destination.tee != nil { hash(&destination) }
       // Keeps the body in memory for the cache, without failing the request if it exceeds the size limit.
-      if route.use != .kept, !isCompressed, Self.isWorthCaching(head, isRead: digest != nil) { route.use = .truncated }
+      if destination.use != .kept, !isCompressed, Self.isWorthCaching(head, isRead: digest != nil) {
+        destination.use = .truncated
+      }
     }
-    use = route.use
-    return route
+    use = destination.use
+    return destination
   }
 
   /// Adds a tee that hashes the body as it streams past.
-  private func hash(_ route: inout BodyDestination) {
+  private func hash(_ destination: inout BodyDestination) {
     let digest = Digest()
-    let tee = route.tee
+    let tee = destination.tee
     self.digest = digest
-    route.tee = {
+    destination.tee = {
       digest.update($0[...])
       tee?($0)
     }

@@ -23,21 +23,21 @@ struct ResponseCache: Sendable {
 
   /// Whether an entry's file exists. The file is not read, so the entry may be corrupt.
   func hasEntry(for key: CacheKey) -> Bool {
-    [key.followed, key.hash].contains { $0.map { Directory.exists(path(of: $0)) } == true }
+    [key.redirectedHash, key.hash].contains { $0.map { Directory.exists(path(of: $0)) } == true }
   }
 
   func add(_ version: CacheEntry.Version, for key: CacheKey) throws(FileError) {
-    let found = try find(key)
+    let existing = try find(key)
     // A response that was reached through redirects gets the key's second hash. Any other response updates the existing
     // entry, if there is one.
-    let hash = (version.response.finalURL == nil ? found?.hash : key.followed) ?? key.hash
-    guard let found else { return try write(CacheEntry(current: version), as: hash) }
-    if let entry = found.entry.adding(version) { try write(entry, as: hash) }
+    let hash = (version.response.finalURL == nil ? existing?.hash : key.redirectedHash) ?? key.hash
+    guard let existing else { return try write(CacheEntry(current: version), as: hash) }
+    if let entry = existing.entry.adding(version) { try write(entry, as: hash) }
   }
 
   /// Records that a 304 confirmed `response` for `source`, a hash of the request's secrets and proxy.
   func confirm(_ response: CachedResponse, by source: String, for key: CacheKey) throws(FileError) {
-    guard let (hash, found) = try find(key), let entry = found.confirming(response, by: source) else { return }
+    guard let (hash, existing) = try find(key), let entry = existing.confirming(response, by: source) else { return }
     try write(entry, as: hash)
   }
 
@@ -52,7 +52,7 @@ struct ResponseCache: Sendable {
 
   /// Returns the entry and the hash that it is stored under. An entry for the end of a redirect chain takes precedence.
   private func find(_ key: CacheKey) throws(FileError) -> (hash: String, entry: CacheEntry)? {
-    for case let hash? in [key.followed, key.hash] {
+    for case let hash? in [key.redirectedHash, key.hash] {
       guard let file = try File.openIfExists(path(of: hash), [.nonBlocking, .noFollow]) else { continue }
       let size = try file.status().size
       if size <= CacheFormat.byteLimit, let entry = CacheFormat.decode(try file.read(size, at: 0)) {

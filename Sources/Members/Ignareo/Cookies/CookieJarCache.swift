@@ -35,7 +35,7 @@ final class CookieJarCache: Sendable {
     ) async rethrows -> Value {
       let key = Key(batch: batch, sessionID: listing ?? site?.hash ?? 0, login: login?.identity)
       let jar = cache.jar(for: key, login: login)
-      defer { cache.update(jar, for: key, keepsUnchanged: listing == nil) }
+      defer { cache.update(jar, for: key, keepsUnusedJar: listing == nil) }
       return try await body(jar)
     }
   }
@@ -68,10 +68,10 @@ final class CookieJarCache: Sendable {
 
   /// Updates the cached size of a jar that has changed.
   ///
-  /// - Parameter keepsUnchanged: whether to keep a jar in which no response has ever set a cookie.
-  private func update(_ jar: SharedCookieJar, for key: Key, keepsUnchanged: Bool) {
+  /// - Parameter keepsUnusedJar: whether to keep a jar in which no response has ever set a cookie.
+  private func update(_ jar: SharedCookieJar, for key: Key, keepsUnusedJar: Bool) {
     guard jar.takeChange() else {
-      if !keepsUnchanged, !jar.hasReceived { jars.withLock { $0.remove(key) } }
+      if !keepsUnusedJar, !jar.hasReceived { jars.withLock { $0.remove(key) } }
       return
     }
     let bytes = Self.bytesOfEmptyJar + jar.byteCount

@@ -66,11 +66,12 @@ final class SharedCookieJar: CookieSource {
   /// Returns the `Cookie` header's value, without the cookies that exceed the size limit. Among cookies with the same
   /// path, the newest are omitted first.
   func cookieHeader(for origin: @autoclosure () -> CookieOrigin) -> [UInt8]? {
-    guard let field = state.withLock({ $0.jar.cookieHeader(for: origin()) }) else { return nil }
-    guard field.count > maxHeaderBytes, let end = field[...maxHeaderBytes].lastIndex(of: UInt8(ascii: ";")) else {
-      return field
+    guard let header = state.withLock({ $0.jar.cookieHeader(for: origin()) }) else { return nil }
+    guard header.count > maxHeaderBytes, let cutIndex = header[...maxHeaderBytes].lastIndex(of: UInt8(ascii: ";"))
+    else {
+      return header
     }
-    return Array(field[..<end])
+    return Array(header[..<cutIndex])
   }
 
   func isFilled(from url: String) -> Bool { state.withLock { $0.claims[OnceKey(url.utf8)] == .filled } }
@@ -79,7 +80,7 @@ final class SharedCookieJar: CookieSource {
   func claim(_ url: String, at now: Instant) -> Claim {
     let key = OnceKey(url.utf8)
     return state.withLock { state in
-      if case .failed(_, let end) = state.claims[key], end <= now { state.claims[key] = nil }
+      if case .failed(_, let retryAt) = state.claims[key], retryAt <= now { state.claims[key] = nil }
       if let claim = state.claims[key] { return claim }
       state.claims[key] = .inProgress
       return .granted

@@ -14,25 +14,25 @@ enum CrawlAlias {
     _ context: TaskContext
   ) async throws -> CrawlPlan {
     var site = alias
-    var fetch = RobotsFetch()
-    do { fetch = try await RobotsFetch(of: alias, like: request, plan.options, context) } catch let failure
+    var robots = RobotsFetch()
+    do { robots = try await RobotsFetch(of: alias, like: request, plan.options, context) } catch let failure
       as TaskFailure
     {
       guard plan.options.ignoresRobots else { throw RobotsFetch.explained(failure) }
     }
     // The robots.txt rules of all the crawl's sites share one size budget.
     var bytesLeft = CrawlSeed.maxRulesBytes - plan.sites.reduce(0) { $0 + $1.rules.byteCount }
-    fetch.apply(to: &site, plan.options, bytesLeft: &bytesLeft)
+    robots.apply(to: &site, plan.options, bytesLeft: &bytesLeft)
     let extended = plan.adding(site)
     try context.additions().addContextMembers(CrawlPlan.contextMembers(for: site))
     // Skips the sitemaps if this origin only redirects to a known alias, because the crawl already has that alias's
     // sitemaps.
-    guard plan.options.readsSitemaps, fetch.movedTo.flatMap(plan.site)?.aliasOf == nil else { return extended }
+    guard plan.options.readsSitemaps, robots.movedTo.flatMap(plan.site)?.aliasOf == nil else { return extended }
     var output = PageOutput()
     output.add(
-      try await context.offLoop { [site, fetch, masks = context.run.shared.masks] in
+      try await context.offLoop { [site, robots, masks = context.run.shared.masks] in
         var filter = LinkFilter(extended, at: url, step: step, masks: masks, steps: CrawlLimits.stepsPerPage)
-        fetch.addSitemaps(of: site, to: &filter)
+        robots.addSitemaps(of: site, to: &filter)
         return filter.children
       })
     try output.commit(to: context)

@@ -41,20 +41,20 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
   private let jar: SharedCookieJar
   private let url: CrawlURL
   /// Whether the request may use cookies even if its URL is an action link.
-  private let mayAct: Bool
+  private let allowsActionCookies: Bool
   private let sharesLocale: Bool
   private let role: Role
   private var overrides = Overrides()
   /// Whether cookies are withheld because the URL is an action link. Lazy, because the check is slow and most sites set
   /// no cookies.
-  private lazy var isWithheld = !mayAct && ActionLink.matches(url)
+  private lazy var isWithheld = !allowsActionCookies && ActionLink.matches(url)
 
   /// - Parameter sharesLocale: whether locale cookies go into the shared jar, because the user chose this URL and
   ///   therefore its language.
-  init(_ jar: SharedCookieJar, at url: CrawlURL, mayAct: Bool, sharesLocale: Bool, role: Role) {
+  init(_ jar: SharedCookieJar, at url: CrawlURL, allowsActionCookies: Bool, sharesLocale: Bool, role: Role) {
     self.jar = jar
     self.url = url
-    self.mayAct = mayAct
+    self.allowsActionCookies = allowsActionCookies
     self.sharesLocale = sharesLocale
     self.role = role
     guard case .marked(let mark) = role else { return }
@@ -82,10 +82,10 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
   }
 
   /// Restores the choices that were stored with a cached response, because the cache keeps no `Set-Cookie` header.
-  func restore(_ earlier: ChoiceMark) {
+  func restore(_ stored: ChoiceMark) {
     guard case .unmarked = role, !sharesLocale, choicesForChildren.isEmpty else { return }
-    choicesForChildren = earlier.choices
-    for choice in earlier.choices { jar.reserved.recordValue(of: choice, domain: Array(url.cookieHost.utf8)) }
+    choicesForChildren = stored.choices
+    for choice in stored.choices { jar.reserved.recordValue(of: choice, domain: Array(url.cookieHost.utf8)) }
   }
 
   // MARK: Reserved cookies
@@ -99,7 +99,8 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
 
   /// Returns a view that also sends the reserved cookies, for a probe of the same URL.
   func withReserved() -> CrawlCookies {
-    let probe = CrawlCookies(jar, at: url, mayAct: mayAct, sharesLocale: sharesLocale, role: role)
+    let probe = CrawlCookies(
+      jar, at: url, allowsActionCookies: allowsActionCookies, sharesLocale: sharesLocale, role: role)
     probe.addReserved()
     return probe
   }
@@ -119,7 +120,8 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
 
   /// Returns the view for the target of a redirect that the same task follows.
   func continuing(at position: CrawlPosition) -> CrawlCookies {
-    let next = CrawlCookies(jar, at: position.url, mayAct: position.mayAct, sharesLocale: sharesLocale, role: role)
+    let next = CrawlCookies(
+      jar, at: position.url, allowsActionCookies: position.allowsActionCookies, sharesLocale: sharesLocale, role: role)
     next.overrides = overrides
     next.choicesForChildren = choicesForChildren
     return next
@@ -140,10 +142,10 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
   }
 
   func cookieHeader(for origin: @autoclosure () -> CookieOrigin) -> [UInt8]? {
-    var field = jar.cookieHeader(for: origin())
-    if let mark = overrides.mark { field = CookieField.value(Array(mark.header.utf8), jar: field) }
-    if let locale = overrides.jar?.cookieHeader(for: origin()) { field = CookieField.value(locale, jar: field) }
-    return field.flatMap { isWithheld ? nil : $0 }
+    var header = jar.cookieHeader(for: origin())
+    if let mark = overrides.mark { header = CookieField.value(Array(mark.header.utf8), jar: header) }
+    if let locale = overrides.jar?.cookieHeader(for: origin()) { header = CookieField.value(locale, jar: header) }
+    return header.flatMap { isWithheld ? nil : $0 }
   }
 
   private func isChoice(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) -> Bool {

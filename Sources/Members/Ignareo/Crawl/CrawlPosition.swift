@@ -17,7 +17,7 @@ struct CrawlPosition: Sendable {
   private(set) var url: CrawlURL
   private(set) var crawl: CrawlPlan
   /// The deduplication keys of the batch's tasks that this node has already received.
-  let takenKeys: TakenKeys.Scope?
+  let receivedKeys: ReceivedKeys.Scope?
   /// Nil if the request does not use the crawl's cookie jar.
   var cookies: CrawlCookies?
   /// Looks up which links are cached. Set only in an offline crawl with a page limit.
@@ -50,7 +50,7 @@ struct CrawlPosition: Sendable {
     var step = step
     step.kind = kind
     addresses = crawl.guardsAddresses ? AddressLog() : nil
-    takenKeys = context.run.shared.batch?.caches.takenKeys
+    receivedKeys = context.run.shared.batch?.caches.receivedKeys
     self.step = step
     self.url = url
     self.crawl = crawl
@@ -59,7 +59,7 @@ struct CrawlPosition: Sendable {
 
   /// Whether the request gets the crawl's cookies even if its URL is an action link. A logged-in crawl has tasks for
   /// action links only if `follow_actions` is set.
-  var mayAct: Bool { step.kind == .start || hasCredentials && crawl.sendsCredentials(to: url) }
+  var allowsActionCookies: Bool { step.kind == .start || hasCredentials && crawl.sendsCredentials(to: url) }
 
   /// Whether the task checks a link to another site.
   var isAtOtherSite: Bool { step.kind == .external && crawl.isAtOtherSite(url) }
@@ -214,7 +214,7 @@ struct CrawlPosition: Sendable {
     let target = parsed.flatMap { CrawlURL($0) }
     var filter = filter(for: page, steps: .max)
     // Why the target is not followed, or nil if it is.
-    let reason = target.map { filter.redirect(to: $0) } ?? .scope
+    let skipReason = target.map { filter.redirect(to: $0) } ?? .scope
     let text = target?.text ?? head.headers.texts("location")[0]
     output.add(filter.children)
     // `evidence` is this page's contribution to a link check.
@@ -234,18 +234,18 @@ struct CrawlPosition: Sendable {
         (.check(.loginPage), "\(login.cause), so the crawl lacks that page; it needs a valid session"))
     }
     // A redirect loop counts as a dead link, whereas an overly long chain counts as a crawler trap.
-    let isLoop = reason == .redirects && step.redirects < CrawlLimits.redirects
+    let isLoop = skipReason == .redirects && step.redirects < CrawlLimits.redirects
     if isLoop, let target, mayTestCookies, cookies?.hasAny == true, crawl.site(of: target) != nil {
       throw CrawlVisit.CookieTest(target: target)
     }
     // If dead links are errors, then so is a link whose redirects reach no final URL that could be checked.
-    let isUnchecked = (reason == .redirects || parsed == nil) && !page.request.expected.contains(404)
+    let isUnchecked = (skipReason == .redirects || parsed == nil) && !page.request.expected.contains(404)
     if isLoop, step.kind == .external, head.headers.contains("set-cookie") {
       // A browser would send the cookie with its next request, and so might get the page.
       let link = URLTarget.forDisplay(url.text)
       output.warnings.append((.redirectLoop, "\(link) needs cookies, so it was not checked; open it in a browser"))
-    } else if let reason, step.kind == .start || step.kind == .sitemap || isLoop || isUnchecked {
-      var failure = TaskFailure(.httpStatus, "\(url.text) redirects to \(text), \(explanation(reason, target))")
+    } else if let skipReason, step.kind == .start || step.kind == .sitemap || isLoop || isUnchecked {
+      var failure = TaskFailure(.httpStatus, "\(url.text) redirects to \(text), \(explanation(skipReason, target))")
       failure.answer = TaskFailure.Answer(url: url.text, status: head.status)
       throw failure
     }

@@ -29,18 +29,18 @@ struct CrawlSeed: Sendable {
   }
 
   func run() async throws -> JSONValue {
-    let known = try context.crawlPlan(seed.id)
+    let existingPlan = try context.crawlPlan(seed.id)
     try refuseSecrets()
     try refuseOldCoordinator()
     try await context.waitForStartTime()
-    return seed.options.hasSeparateSites ? try await startRow(sharing: known) : try await startAll()
+    return seed.options.hasSeparateSites ? try await startRow(sharing: existingPlan) : try await startAll()
   }
 
   /// Starts one site of a crawl with separate sites. The sitemaps are left to the start URL's task, so that a failing
   /// site produces only one failed result.
-  private func startRow(sharing known: CrawlPlan?) async throws -> JSONValue {
+  private func startRow(sharing existingPlan: CrawlPlan?) async throws -> JSONValue {
     let start = seed.starts[0]
-    let shared = try sharedPlan(replacing: known)
+    let shared = try sharedPlan(replacing: existingPlan)
     let planner = RowPlanner(shared.options, like: request, context)
     let row = RowSite(origin: start.origin, followsActions: seed.options.followsActions == true)
     var plan = try await planner.plan(for: row, from: shared)
@@ -68,15 +68,15 @@ struct CrawlSeed: Sendable {
   }
 
   /// Returns the plan that all rows share, and sets it as the context unless another row has already set the same
-  /// options. `known` may also be the context that a rerun inherited from the earlier batch.
-  private func sharedPlan(replacing known: CrawlPlan?) throws(TaskFailure) -> CrawlPlan {
+  /// options. `existingPlan` may also be the context that a rerun inherited from the earlier batch.
+  private func sharedPlan(replacing existingPlan: CrawlPlan?) throws(TaskFailure) -> CrawlPlan {
     var options = seed.options
     // An existing plan with other options means that a rerun has changed the filters.
-    options.isAmended = known != nil
+    options.isAmended = existingPlan != nil
     // Each row sets `followsActions` for itself.
     options.followsActions = nil
     let shared = plan(options, sites: [])
-    if let known, known.hasSameOptions(as: shared) { return known }
+    if let existingPlan, existingPlan.hasSameOptions(as: shared) { return existingPlan }
     try context.additions().setContext(shared.json)
     return shared
   }
@@ -84,13 +84,13 @@ struct CrawlSeed: Sendable {
   /// Starts a crawl in which all origins share one plan.
   private func startAll() async throws -> JSONValue {
     let additions = try context.additions()
-    let found = try await readSites()
+    let sites = try await readSites()
     context.run.shared.begin()
-    let plan = plan(seed.options, sites: found.map(\.site))
+    let plan = plan(seed.options, sites: sites.map(\.site))
     let children = try await context.offLoop { [seed, masks = context.run.shared.masks] in
       var filter = LinkFilter(plan, at: seed.starts[0], step: nil, masks: masks, steps: CrawlLimits.stepsPerPage)
       for url in seed.starts { filter.start(at: url) }
-      for case (let site, let fetch?) in found where seed.options.readsSitemaps {
+      for case (let site, let fetch?) in sites where seed.options.readsSitemaps {
         fetch.addSitemaps(of: site, to: &filter)
       }
       return filter.children
@@ -103,7 +103,7 @@ struct CrawlSeed: Sendable {
     var output = PageOutput()
     output.add(children)
     try output.commit(to: context)
-    return value(plan.sites).appending(membersOf: output.reports ?? .null)
+    return resultValue(plan.sites).appending(membersOf: output.reports ?? .null)
   }
 
   private var coordinatorVersion: Int { context.run.shared.batch?.version ?? 1 }
@@ -120,7 +120,7 @@ struct CrawlSeed: Sendable {
     let sites = seed.origins.map { CrawlSite(origin: $0, isStart: startOrigins.contains($0)) }
     let fetches = sites.map { site in context.spawn { try await RobotsFetch(of: site, like: request, seed.options, $0) }
     }
-    var found = [(site: CrawlSite, fetch: RobotsFetch?)]()
+    var results = [(site: CrawlSite, fetch: RobotsFetch?)]()
     var failures = [TaskFailure]()
     var bytesLeft = Self.maxRulesBytes
     for (var site, handle) in zip(sites, fetches) {
@@ -132,19 +132,19 @@ struct CrawlSeed: Sendable {
         }
       }
       fetch.apply(to: &site, seed.options, bytesLeft: &bytesLeft)
-      found.append((site, fetch))
+      results.append((site, fetch))
     }
-    try check(failures, found.map(\.site))
+    try check(failures, results.map(\.site))
     // The first revision of the crawl rules has no aliases.
-    for index in found.indices where revision != .first {
-      guard let fetch = found[index].fetch, var alias = fetch.movedTo.flatMap(found[index].site.alias),
-        !found.contains(where: { $0.site.origin == alias.origin })
+    for index in results.indices where revision != .first {
+      guard let fetch = results[index].fetch, var alias = fetch.movedTo.flatMap(results[index].site.alias),
+        !results.contains(where: { $0.site.origin == alias.origin })
       else { continue }
       fetch.apply(to: &alias, seed.options, bytesLeft: &bytesLeft)
-      found[index].fetch = nil
-      found.append((alias, fetch))
+      results[index].fetch = nil
+      results.append((alias, fetch))
     }
-    return found
+    return results
   }
 
   /// Throws if the options need a newer coordinator.
@@ -180,8 +180,9 @@ struct CrawlSeed: Sendable {
   private func check(_ failures: [TaskFailure], _ sites: [CrawlSite]) throws(TaskFailure) {
     let haveAllStartSitesFailed = sites.allSatisfy { !$0.isStart || $0.failure != nil }
     let transient = failures.first(where: RobotsFetch.isTransient)
-    let retried = context.run.shared.attemptsLeft > 0 ? transient : nil
-    guard var failure = (retried ?? (haveAllStartSitesFailed ? failures.first : nil)).map(RobotsFetch.explained) else {
+    let failureToRetry = context.run.shared.attemptsLeft > 0 ? transient : nil
+    guard var failure = (failureToRetry ?? (haveAllStartSitesFailed ? failures.first : nil)).map(RobotsFetch.explained)
+    else {
       return
     }
     failure.isRetryable = transient != nil
@@ -195,7 +196,7 @@ struct CrawlSeed: Sendable {
     return CrawlPlan(id: seed.id, options: options, sites: sites, pace: pace, year: year, revision: revision)
   }
 
-  private func value(_ sites: [CrawlSite]) -> JSONValue {
+  private func resultValue(_ sites: [CrawlSite]) -> JSONValue {
     .object { value in
       value.member("crawl", "robots")
       value.array("origins") { list in

@@ -70,10 +70,10 @@ final class CrawlVisit {
     do { return try await fetch() } catch let failure as TaskFailure where isBrokenProbe(failure) {
       return ProbeStep.value
     } catch let failure as TaskFailure where position.crawl.row != nil {
-      // `withoutLongWait` keeps one site's long `Retry-After` from delaying the job.
-      if position.step.kind == .start { throw failure.withoutLongWait }
+      // `nonRetryableIfWaitIsLong` keeps one site's long `Retry-After` from delaying the job.
+      if position.step.kind == .start { throw failure.nonRetryableIfWaitIsLong }
       if position.step.kind == .external, position.wasRefused { return skipPrivateLink() }
-      let isFinal = !failure.withoutLongWait.isRetryable || context.run.shared.attemptsLeft == 0
+      let isFinal = !failure.nonRetryableIfWaitIsLong.isRetryable || context.run.shared.attemptsLeft == 0
       guard isGuessedSitemap, isFinal, [.httpStatus, .assertion].contains(failure.code) else { throw failure }
       return SitemapStep.value(urls: 0)
     }
@@ -113,7 +113,8 @@ final class CrawlVisit {
     return try await jars.withJar(site: position.crawl.row == nil ? nil : site.key, login: template.plan.request.login)
     { jar in
       let cookies = CrawlCookies(
-        jar, at: position.url, mayAct: position.mayAct, sharesLocale: isChosenByUser, role: role)
+        jar, at: position.url, allowsActionCookies: position.allowsActionCookies, sharesLocale: isChosenByUser,
+        role: role)
       var pipeline = try firstPipeline(cookies, jar, site: site, batch)
       // The loop terminates, because no pipeline throws the error that it was created to handle, and the pipeline that
       // follows a cookie test throws neither error.

@@ -97,11 +97,12 @@ struct LinkStep: PageStep {
       LinkSelection(links: charset?.encodingQueries(of: $0) ?? $0, itemsHash: output.itemsHash)
     }
     // Whether the batch is known to have a task with this deduplication key already.
-    let isTaken = { position.takenKeys?.contains($0) == true }
-    filter.follow(links, only: selection, isNofollow: isNofollow, decoder: charset?.decoder, isTaken: isTaken)
+    let isDuplicate = { position.receivedKeys?.contains($0) == true }
+    filter.follow(links, only: selection, isNofollow: isNofollow, decoder: charset?.decoder, isTaken: isDuplicate)
     if let references {
       filter.check(
-        references, isSelective: selection != nil, isNofollow: isNofollow, decoder: charset?.decoder, isTaken: isTaken)
+        references, isSelective: selection != nil, isNofollow: isNofollow, decoder: charset?.decoder,
+        isTaken: isDuplicate)
     }
     // If the filter used up its work budget for the event loop, the processing restarts on a background thread.
     if filter.isOutOfSteps { try page.leaveLoop() }
@@ -123,7 +124,7 @@ struct LinkStep: PageStep {
 
   /// Records the page's element IDs, against which a link check validates `#fragment` links. If the list may be
   /// incomplete, `doubt` records the reason.
-  private func recordIDs(_ found: PageReferences, of page: Page, _ output: inout PageOutput) throws {
+  private func recordIDs(_ references: PageReferences, of page: Page, _ output: inout PageOutput) throws {
     let response = page.response
     // A body without a content type may be any kind of file, in which a URL fragment need not refer to an element ID.
     let isHTML = response.head.isHTML || FileKind(Array(response.body.prefix(StoreLimits.sniffedBytes))) == .html
@@ -131,12 +132,12 @@ struct LinkStep: PageStep {
     var evidence = output.evidence ?? LinkEvidence()
     if response.bodyBytes > response.body.count {
       evidence.doubt = .truncated
-    } else if ScriptShell.matches(try page.text() ?? [], links: found.links) {
+    } else if ScriptShell.matches(try page.text() ?? [], links: references.links) {
       evidence.doubt = .scripts
-    } else if found.hasMetaRedirect || response.headers.contains("refresh") {
+    } else if references.hasMetaRedirect || response.headers.contains("refresh") {
       evidence.doubt = .forwarding
     }
-    evidence.setIDs(found.ids)
+    evidence.setIDs(references.ids)
     output.evidence = evidence
   }
 

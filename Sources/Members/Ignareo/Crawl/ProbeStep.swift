@@ -46,11 +46,11 @@ struct ProbeStep: PageStep {
     case .missing, .redirect: return true
     case .error: return false
     case .content:
-      let before = page.other(HTTPClientResponse(baseline.response, to: page.request, body: Array(baseline.body)))
+      let baselinePage = page.other(HTTPClientResponse(baseline.response, to: page.request, body: Array(baseline.body)))
       // A file that has turned into HTML counts as replaced. Two pages are compared by their headings.
-      guard before.response.head.isPage else { return response.head.isHTML }
-      guard !baseline.body.isEmpty, before.response.body != response.body else { return false }
-      return try before.document(for: nil).headings != page.document(for: nil).headings
+      guard baselinePage.response.head.isPage else { return response.head.isHTML }
+      guard !baseline.body.isEmpty, baselinePage.response.body != response.body else { return false }
+      return try baselinePage.document(for: nil).headings != page.document(for: nil).headings
     }
   }
 

@@ -35,15 +35,15 @@ final class RobotsCache: Sendable {
 
   /// A request that another task is sending.
   final class Flight: Sendable {
-    enum End {
+    enum Completion {
       case cancelled
       case completed(Outcome)
     }
 
-    fileprivate let state = Lock<End?>(nil)
+    fileprivate let state = Lock<Completion?>(nil)
 
     /// Nil while the request is in flight.
-    var end: End? { state.withLock { $0 } }
+    var completion: Completion? { state.withLock { $0 } }
   }
 
   private struct Key: Hashable {
@@ -79,6 +79,6 @@ final class RobotsCache: Sendable {
       if case .success(let fetch) = outcome { state.files.insert(fetch, bytes: fetch.byteCount, for: key) }
       return state.flights.removeValue(forKey: key)
     }
-    flight?.state.withLock { $0 = outcome.map(Flight.End.completed) ?? .cancelled }
+    flight?.state.withLock { $0 = outcome.map(Flight.Completion.completed) ?? .cancelled }
   }
 }

@@ -69,8 +69,10 @@ struct RobotsFetch: Sendable {
     }
     try await cache?.saveResponse()
     isPublic = !addresses.isPrivate
-    if let end = CrawlURL(response.url), end.origin != site.name, end.text == end.origin + "/robots.txt" {
-      movedTo = end
+    if let finalURL = CrawlURL(response.url), finalURL.origin != site.name,
+      finalURL.text == finalURL.origin + "/robots.txt"
+    {
+      movedTo = finalURL
     }
     guard response.status / 100 == 2 else { return }
     let body = response.body

@@ -35,7 +35,7 @@ struct RowPlanner {
   /// - Throws: if robots.txt is unreachable, unless the crawl ignores its rules.
   func robots(of site: CrawlSite) async throws -> RobotsFetch {
     do { return try await cachedRobots(of: site) } catch let failure as TaskFailure {
-      guard options.ignoresRobots else { throw RobotsFetch.explained(failure).withoutLongWait }
+      guard options.ignoresRobots else { throw RobotsFetch.explained(failure).nonRetryableIfWaitIsLong }
       return RobotsFetch()
     }
   }
@@ -47,9 +47,9 @@ struct RowPlanner {
       case .cached(let fetch): return fetch
       case .granted: return try await fetchRobots(of: site, into: cache)
       case .inFlight(let flight):
-        let end = try await context.poll { flight.end }
+        let completion = try await context.poll { flight.completion }
         // If the other task was cancelled, the loop tries again.
-        if case .completed(let outcome) = end { return try outcome.get() }
+        if case .completed(let outcome) = completion { return try outcome.get() }
       }
     }
   }
@@ -75,7 +75,7 @@ struct RowPlanner {
 extension TaskFailure {
   /// This failure, made non-retryable if its `Retry-After` is too long. Among thousands of sites, some reject crawlers
   /// with a long `Retry-After`, which would delay the end of the job by hours.
-  var withoutLongWait: TaskFailure {
+  var nonRetryableIfWaitIsLong: TaskFailure {
     guard isRetryable, let retryAfter, retryAfter > CrawlLimits.longestWaitForSite else { return self }
     var failure = self
     failure.isRetryable = false

@@ -11,7 +11,7 @@ internal import Net
 ///
 /// Guarded by: the event loop of the `TaskPool`.
 final class CoordinatorGate {
-  private struct Change {
+  private struct ReceivedOverride {
     /// Orders overrides by the coordinator's epoch, which grows with each takeover, and then by revision.
     let version: (epoch: Int, revision: Int)
     let policy: ShardPolicy
@@ -27,7 +27,7 @@ final class CoordinatorGate {
   private let session: LeaseSession
   /// The latest override of each batch, by batch ID. It is retained for shards that were sent before the override but
   /// arrive after it.
-  private var changes: [String: Change] = [:]
+  private var overrides: [String: ReceivedOverride] = [:]
   private var lastContactAt: Instant
 
   init(on loop: EventLoop) {
@@ -42,21 +42,22 @@ final class CoordinatorGate {
     lastContactAt = loop.now
     // A coordinator whose protocol predates leases enforces the limits itself.
     guard parameters.version >= MessageVersion.leases else { return ShardPolicy(gate: gate, enforcesLimits: false) }
-    return parameters.batch.flatMap { changes[$0]?.policy } ?? ShardPolicy(gate: gate, enforcesLimits: true)
+    return parameters.batch.flatMap { overrides[$0]?.policy } ?? ShardPolicy(gate: gate, enforcesLimits: true)
   }
 
   /// Records an override of a batch's priority and limits.
   ///
   /// - Returns: the batch's new policy, or nil if this override or a newer one is already known.
   func apply(_ override: BatchOverride, epoch: Int) -> ShardPolicy? {
-    if let known = changes[override.batch], known.version >= (epoch, override.revision) { return nil }
-    if changes.count >= Limits.maxBatchOverrides,
-      let oldest = changes.min(by: { $0.value.receivedAt < $1.value.receivedAt })
+    if let existing = overrides[override.batch], existing.version >= (epoch, override.revision) { return nil }
+    if overrides.count >= Limits.maxBatchOverrides,
+      let oldest = overrides.min(by: { $0.value.receivedAt < $1.value.receivedAt })
     {
-      changes[oldest.key] = nil
+      overrides[oldest.key] = nil
     }
     let policy = ShardPolicy(gate: gate, enforcesLimits: true, override: override)
-    changes[override.batch] = Change(version: (epoch, override.revision), policy: policy, receivedAt: loop.now)
+    overrides[override.batch] = ReceivedOverride(
+      version: (epoch, override.revision), policy: policy, receivedAt: loop.now)
     return policy
   }
 
@@ -76,7 +77,7 @@ final class CoordinatorGate {
   ///
   /// - Returns: whether this object is still needed.
   func prune(hasShards: @autoclosure () -> Bool) -> Bool {
-    changes = changes.filter { loop.now - $0.value.receivedAt < Self.retention }
+    overrides = overrides.filter { loop.now - $0.value.receivedAt < Self.retention }
     guard loop.now - lastContactAt > Self.retention, !hasShards() else { return true }
     session.abandon()
     lastContactAt = loop.now

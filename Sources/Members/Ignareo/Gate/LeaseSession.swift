@@ -23,7 +23,7 @@ final class LeaseSession {
   /// Numbers the reports and orders, and retains each report until the coordinator acknowledges it.
   private var stream = LeaseStream<LeaseReport>()
   /// The poll that is being held, and the timer that ends it.
-  private var poll: (exchange: HTTPExchange, timer: LoopTimer)?
+  private var heldPoll: (exchange: HTTPExchange, timer: LoopTimer)?
   /// When this node last responded to a poll. Nil if the coordinator has closed its connection since then.
   private var respondedAt: Instant?
   /// The liveness check in progress: the timestamp that the coordinator must echo, the timeout, and the callbacks.
@@ -63,7 +63,7 @@ final class LeaseSession {
     else {
       return respond(exchange)
     }
-    poll = (exchange, loop.schedule(after: GateLimits.poll) { [weak self] in self?.endPoll() })
+    heldPoll = (exchange, loop.schedule(after: GateLimits.poll) { [weak self] in self?.endPoll() })
   }
 
   /// Checks whether the coordinator is still running, by waiting for it to echo a new timestamp. An open connection
@@ -76,10 +76,10 @@ final class LeaseSession {
     let stamp = Self.currentTimestamp
     // Responding delivers the new timestamp. A live coordinator polls again within the timeout after a response.
     endPoll()
-    guard let respondedAt, case let end = respondedAt + ClaimRequest.probeTimeout, end > loop.now else {
+    guard let respondedAt, case let deadline = respondedAt + ClaimRequest.probeTimeout, deadline > loop.now else {
       return then(false)
     }
-    pendingProbe = (stamp, loop.schedule(at: end) { [self] in endProbe(isActive: false) }, [then])
+    pendingProbe = (stamp, loop.schedule(at: deadline) { [self] in endProbe(isActive: false) }, [then])
   }
 
   private func endProbe(isActive: Bool) {
@@ -103,7 +103,7 @@ final class LeaseSession {
   }
 
   private func endPoll() {
-    guard let (exchange, timer) = poll.take() else { return }
+    guard let (exchange, timer) = heldPoll.take() else { return }
     timer.cancel()
     if exchange.isOpen { respond(exchange) } else { respondedAt = nil }
   }

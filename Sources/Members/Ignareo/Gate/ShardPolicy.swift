@@ -46,14 +46,14 @@ final class ShardPolicy: Sendable {
   func limit(of task: TaskPolicy, at host: TaskKey) -> TaskLimit {
     guard enforcesLimits else { return TaskLimit() }
     guard task.hasCustomKey else { return hostLimits[host] ?? wildcardLimit ?? task.limit }
-    let own = limit(of: task)
-    return own.isAuto ? TaskLimit(isAuto: true, outageTimeout: own.outageTimeout) : TaskLimit()
+    let taskLimit = limit(of: task)
+    return taskLimit.isAuto ? TaskLimit(isAuto: true, outageTimeout: taskLimit.outageTimeout) : TaskLimit()
   }
 
-  /// The limit on a request that a worker process sends itself. A batch override replaces `own`, the limit that the
-  /// worker asked for.
-  func limit(of task: TaskPolicy, at host: TaskKey, within own: TaskLimit) -> TaskLimit {
-    if task.hasCustomKey { return hostLimits[host] ?? own }
-    return hostLimits[host] ?? wildcardLimit ?? own.intersection(task.limit)
+  /// The limit on a request that a worker process sends itself. A batch override replaces `workerLimit`, the limit that
+  /// the worker asked for.
+  func limit(of task: TaskPolicy, at host: TaskKey, within workerLimit: TaskLimit) -> TaskLimit {
+    if task.hasCustomKey { return hostLimits[host] ?? workerLimit }
+    return hostLimits[host] ?? wildcardLimit ?? workerLimit.intersection(task.limit)
   }
 }

@@ -106,10 +106,10 @@ final class SharedGate: @unchecked Sendable {
     let now = state.withLock { state in
       // Read the clock under the lock, so that the state machine never sees time run backward.
       let now = MonotonicClock.now
-      let asking = body(&state, now)
+      let requester = body(&state, now)
       for effect in state.effects {
         switch effect {
-        case .resume(let claim) where claim.id == asking?.claim.id: work.isGranted = true
+        case .resume(let claim) where claim.id == requester?.claim.id: work.isGranted = true
         case .resume(let claim):
           if let ticket = state.waiting.removeValue(forKey: claim.id) { work.resumed.append(ticket) }
         case .wake(let due): work.wakeup = due
@@ -119,7 +119,7 @@ final class SharedGate: @unchecked Sendable {
         }
       }
       if !state.effects.isEmpty { state.effects.removeAll(keepingCapacity: true) }
-      if let asking, !work.isGranted { state.waiting[asking.claim.id] = asking.ticket }
+      if let requester, !work.isGranted { state.waiting[requester.claim.id] = requester.ticket }
       return now
     }
     for ticket in work.resumed { ticket.loop.execute { ticket.granted(at: now) } }

@@ -45,8 +45,8 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   /// The tickets of the task's unfinished requests.
   @exclusivity(unchecked) private var hops = TicketSet()
   private var hasStarted = false
-  private var hasLeft = false
-  private var hasSent = false
+  private var hasLeftGate = false
+  private var hasSentRequest = false
   /// The reason why the attempt is waiting, as an index into `reasons`. Negative once the attempt has begun.
   private let holdReasonIndex = Atomic<Int>(0)
 
@@ -133,14 +133,14 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     ticket?.change(to: terms)
     for hop in hops.all { hop.change(to: terms(at: hop.key)) }
     // A task that is running without a ticket must count toward its new limit.
-    guard ticket == nil, holdReason == nil, !hasLeft, isLimited, let key = task.key else { return }
+    guard ticket == nil, holdReason == nil, !hasLeftGate, isLimited, let key = task.key else { return }
     ticket = GateTicket(key, terms, at: policy.gate, on: loop)
     hasStarted = true
     ticket?.countRunningTask()
   }
 
   func leave() {
-    hasLeft = true
+    hasLeftGate = true
     ticket.take()?.leave()
   }
 
@@ -153,7 +153,8 @@ final class TaskPass: RequestGate, @unchecked Sendable {
 
   private func terms(at host: TaskKey) -> Claim.Terms {
     Claim.Terms(
-      limit: policy.limit(of: task, at: host), priority: policy.priority(of: task) + (hasSent ? Self.runningBoost : 0),
+      limit: policy.limit(of: task, at: host),
+      priority: policy.priority(of: task) + (hasSentRequest ? Self.runningBoost : 0),
       order: order, timeoutSeconds: timeoutSeconds)
   }
 
@@ -188,15 +189,17 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   /// Pauses the task's key, and also the host that responded, which may differ after a redirect.
   func pause(for length: Duration, after hop: GateTicket?) {
     policy.gate.update { gate, now, effects in
-      let end = now + min(length, Limits.maxKeyPause)
-      if obeysRetryAfter, task.isKeyed, let key = task.key { gate.pause(key, until: end, at: now, into: &effects) }
-      if let hop, obeysRetryAfter || hop.terms.limit.isAuto { gate.pause(hop.key, until: end, at: now, into: &effects) }
+      let pauseEnd = now + min(length, Limits.maxKeyPause)
+      if obeysRetryAfter, task.isKeyed, let key = task.key { gate.pause(key, until: pauseEnd, at: now, into: &effects) }
+      if let hop, obeysRetryAfter || hop.terms.limit.isAuto {
+        gate.pause(hop.key, until: pauseEnd, at: now, into: &effects)
+      }
     }
   }
 
   /// Releases a hop's ticket and reports its outcome. If the hop failed in an outage, this also sets `healthCheckURL`.
   func finish(_ hop: GateTicket?, _ outcome: HostOutcome, wasSent: Bool) {
-    hasSent = hasSent || wasSent
+    hasSentRequest = hasSentRequest || wasSent
     if let hop { hops.remove(hop) }
     guard !isCheckingHealth else { return _ = hop?.leave(outcome, url: HealthCheck.identity) }
     isExcused = hop?.leave(outcome, url: identity) ?? false

@@ -49,7 +49,7 @@ final class PendingCompletions<Value: Sendable>: @unchecked Sendable {
   /// A queue of the indices of finished tasks that `next` has not returned yet.
   private let completionOrder: CompletionQueue
   /// An element becomes nil when its task is returned, so that this object does not keep the task's value alive.
-  private var handles: [TaskHandle<Value>?]
+  private var pendingHandles: [TaskHandle<Value>?]
   /// The number of tasks that have not been returned yet.
   private var remaining: Int
 
@@ -57,7 +57,7 @@ final class PendingCompletions<Value: Sendable>: @unchecked Sendable {
     loop.assertCurrent()
     self.loop = loop
     completionOrder = CompletionQueue(on: loop)
-    self.handles = handles
+    self.pendingHandles = handles
     remaining = handles.count
     for (index, handle) in handles.enumerated() {
       if handle.task.hasEnded {
@@ -74,13 +74,13 @@ final class PendingCompletions<Value: Sendable>: @unchecked Sendable {
     loop.assertCurrent()
     guard remaining > 0 else { return nil }
     try Task.checkCancellation()
-    if let index = completionOrder.take() { return takeTask(index) }
+    if let index = completionOrder.popFirst() { return takeTask(index) }
     return takeTask(try await wait())
   }
 
   private func takeTask(_ index: Int) -> EndedTask<Value> {
-    guard let handle = handles[index] else { preconditionFailure("task \(index) has ended twice") }
-    handles[index] = nil
+    guard let handle = pendingHandles[index] else { preconditionFailure("task \(index) has ended twice") }
+    pendingHandles[index] = nil
     remaining -= 1
     return EndedTask(index: index, handle: handle)
   }

@@ -55,7 +55,7 @@ public final class Node: Sendable {
   ) async throws {
     if arguments.contains(where: { $0 == "--help" || $0 == "-h" }) {
       let program = CommandLine.arguments.first?.split(separator: "/").last.map(String.init) ?? "node"
-      RoleThread.endProcess(printing: NodeRole.help(program: program, tasks))
+      RoleThread.exitProcess(printing: NodeRole.help(program: program, tasks))
     }
     let status = await RoleThread.run { NodeRole.run(arguments: arguments, tasks, started: started) }
     if status != 0 { RoleThread.exitProcess(status) }

@@ -47,7 +47,7 @@ public struct Retry: Sendable {
     when isTransient: @escaping @Sendable (any Error) -> Bool = Self.isTransient
   ) {
     self.tries = max(1, tries)
-    backoff = Backoff(first: delay, longest: maxDelay, factor: factor, jitter: jitter)
+    backoff = Backoff(initialPause: delay, maxPause: maxDelay, factor: factor, jitter: jitter)
     self.repeatable = repeatable
     self.isTransient = isTransient
   }

@@ -120,7 +120,7 @@ private struct JoinedFailures {
   /// The number of tasks that have failed or were cancelled.
   private var count = 0
   private var cancelledCount = 0
-  private var last: TaskFailure?
+  private var lastFailure: TaskFailure?
   private var isRetryable = false
   private var mayHaveTakenEffect = false
 
@@ -132,17 +132,17 @@ private struct JoinedFailures {
       return
     }
     let failure = TaskFailure(from: error)
-    last = failure
+    lastFailure = failure
     isRetryable = isRetryable || failure.isRetryable
     mayHaveTakenEffect = mayHaveTakenEffect || failure.mayHaveTakenEffect
   }
 
   var error: any Error {
-    guard let last else { return CancellationError() }
-    guard count > 1 else { return last }
+    guard let lastFailure else { return CancellationError() }
+    guard count > 1 else { return lastFailure }
     let others = cancelledCount == 0 ? "" : "\(cancelledCount) of them were cancelled; "
     return TaskFailure(
-      last.code, "none of \(count) tasks succeeded: \(others)the last failure was \(last.message)",
+      lastFailure.code, "none of \(count) tasks succeeded: \(others)the last failure was \(lastFailure.message)",
       isRetryable: isRetryable, mayHaveTakenEffect: mayHaveTakenEffect)
   }
 }

@@ -49,10 +49,10 @@ extension TaskContext {
     return try await withTaskCancellationHandler {
       try await loop.spawn {
         defer { runner.close() }
-        // `adopt` starts the child under the root, and `end` waits for the child's result.
+        // `adopt` starts the child under the root, and `waitForValue` waits for the child's result.
         let child = SpawnedTask(of: root, operation)
         root.adopt(child)
-        return try await child.end()
+        return try await child.waitForValue()
       }.value
     } onCancel: {
       loop.execute { root.cancel(.requested) }

@@ -36,7 +36,7 @@ extension TaskContext {
     _ limit: Duration, _ operation: @escaping @Sendable (TaskContext) async throws -> Value
   ) async throws -> Value {
     guard limit > .zero else { throw LimitedTask<Value>.timedOut(limit, mayHaveTakenEffect: false) }
-    let task = LimitedTask(of: run, limit: limit, operation)
+    let task = LimitedTask(of: run, timeLimit: limit, operation)
     run.adopt(task)
     return try await task.waitWithTimeout()
   }

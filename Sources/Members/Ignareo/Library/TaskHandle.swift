@@ -30,7 +30,7 @@ public struct TaskHandle<Value: Sendable>: Sendable {
   public var value: Value {
     get async throws {
       if task.hasEnded { return try task.result() }
-      return try await task.end()
+      return try await task.waitForValue()
     }
   }
 

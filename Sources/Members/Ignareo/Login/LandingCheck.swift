@@ -34,7 +34,7 @@ final class LandingCheck {
       let jar = CookieJar()
       for cookie in cookies.cookies { jar.set(cookie) }
       let response = try await Transport(context: context)
-        .sendSideRequest(probe(of: landing, jar), into: BufferSink(reading: .pages), context).response
+        .sendSideRequest(makeProbe(of: landing, jar), into: BufferSink(reading: .pages), context).response
       guard let response, !CookieLayer.isTransient(response.status) else { continue }
       if response.status / 100 == 2, !PasswordField.isIn(response) { renewedCookies = jar.cookies }
       return
@@ -44,7 +44,7 @@ final class LandingCheck {
       .check(.loginPage), "\(page) did not respond a second time, so a 404 after a lost login may count as a success")
   }
 
-  private func probe(of landing: ParsedURL, _ jar: CookieJar) -> HTTPClientRequest {
+  private func makeProbe(of landing: ParsedURL, _ jar: CookieJar) -> HTTPClientRequest {
     var baseRequest = lastRequest
     if ParsedURL(baseRequest.url)?.hasSameOrigin(as: landing) != true { baseRequest.removeCredentials() }
     var request = HTTPClientRequest(baseRequest.url)

@@ -62,7 +62,7 @@ package final class LoginRun: @unchecked Sendable {
     guard case .ok = ending.outcome, let session, let trail = session.trail else { throw CancellationError() }
     let mask = secrets.mask
     /// Returns the URLs as text, omitting any that contains a secret.
-    func texts(_ urls: [ParsedURL?]) -> [String] {
+    func secretFreeURLs(_ urls: [ParsedURL?]) -> [String] {
       urls.compactMap { $0?.withoutCredentials.text }.filter { !mask.matches($0) }
     }
     // A password that is written directly in the flow is not masked and may appear in a URL, so drop the query of any
@@ -70,8 +70,8 @@ package final class LoginRun: @unchecked Sendable {
     let forms = trail.forms.map { Sensitivity.mayContainAPIKey($0) ? ParsedURL($0.path, base: $0) : $0 }
     let renewed = session.landingCheck?.renewedCookies
     let cookies = LoginCookies(
-      cookies: renewed ?? session.cookies.cookies, account: account, formURLs: texts(forms),
-      landingURL: texts([trail.landing]).first, landingOpensAgain: renewed != nil,
+      cookies: renewed ?? session.cookies.cookies, account: account, formURLs: secretFreeURLs(forms),
+      landingURL: secretFreeURLs([trail.landing]).first, landingOpensAgain: renewed != nil,
       hasFormEverywhere: trail.endsWithPasswordField)
     return Outcome(cookies: cookies, verdict: trail.verdict, warnings: record.remarks.warnings ?? TaskWarnings())
   }

@@ -55,7 +55,8 @@ struct LoginVerifier {
   func verdict(on denial: LoginDenial, to request: HTTPClientRequest) async throws -> Verdict {
     let isNotFound = denial.kind == .missing
     let pages = pages(for: request, isNotFound: isNotFound)
-    let others = isNotFound ? (openedPages?.candidates ?? []).filter { url in !pages.contains { $0.url == url } } : []
+    let recentURLs =
+      isNotFound ? (openedPages?.candidates ?? []).filter { url in !pages.contains { $0.url == url } } : []
     var verdict = Verdict.unknown
     for page in pages {
       // A proof is an extra guest request that shows that the page needs the login. Without a proof, a valid login is
@@ -70,7 +71,7 @@ struct LoginVerifier {
       }
     }
     // Any of these pages may have been deleted or be single-use, so a later page can overrule an earlier one.
-    for url in others where Self.mayRequest(url, like: request) {
+    for url in recentURLs where Self.mayRequest(url, like: request) {
       switch try await check(of: Page(url: url), like: request, isNotFound: true, needsProof: true) {
       case .alive: return .alive
       case .lost:

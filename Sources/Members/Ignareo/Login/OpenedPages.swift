@@ -7,7 +7,7 @@ internal import Loop
 /// that lists private projects.
 final class OpenedPages: Sendable {
   private struct State {
-    var latest: [String] = []
+    var recentURLs: [String] = []
     /// A page that is known to open with the login, but not without it.
     var membersOnly: String?
     /// The number of pages that were tested and turned out to be public.
@@ -24,7 +24,7 @@ final class OpenedPages: Sendable {
   /// The pages to request in order to check the login, with the most promising page first.
   var candidates: [String] {
     state.withLock { state in
-      state.membersOnly.map { [$0] } ?? (state.publicCount < Self.maxPublicPages ? state.latest.reversed() : [])
+      state.membersOnly.map { [$0] } ?? (state.publicCount < Self.maxPublicPages ? state.recentURLs.reversed() : [])
     }
   }
 
@@ -32,8 +32,8 @@ final class OpenedPages: Sendable {
 
   func add(_ url: String) {
     state.withLock { state in
-      if state.latest.count == Self.maxRecentPages { state.latest.removeFirst() }
-      state.latest.append(url)
+      if state.recentURLs.count == Self.maxRecentPages { state.recentURLs.removeFirst() }
+      state.recentURLs.append(url)
     }
   }
 
@@ -41,8 +41,8 @@ final class OpenedPages: Sendable {
 
   func recordPublic(_ url: String) {
     state.withLock { state in
-      guard let index = state.latest.firstIndex(of: url) else { return }
-      state.latest.remove(at: index)
+      guard let index = state.recentURLs.firstIndex(of: url) else { return }
+      state.recentURLs.remove(at: index)
       state.publicCount += 1
     }
   }

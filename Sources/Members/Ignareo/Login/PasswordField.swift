@@ -13,10 +13,10 @@ enum PasswordField {
   static func isIn(_ response: HTTPClientResponse) -> Bool {
     guard response.head.isPage else { return false }
     // Convert ASCII to lowercase.
-    let start = response.body.prefix(maxSearchedBytes).map { $0 &- 0x41 < 26 ? $0 | 0x20 : $0 }
-    guard markers.contains(where: { start[...].firstMatch(of: $0) != nil }) else { return false }
+    let lowercasedPrefix = response.body.prefix(maxSearchedBytes).map { $0 &- 0x41 < 26 ? $0 | 0x20 : $0 }
+    guard markers.contains(where: { lowercasedPrefix[...].firstMatch(of: $0) != nil }) else { return false }
     // A budget that bounds the selector matching, which runs on the event loop.
     var work = Limits.maxPageStepsOnLoop
-    return selector?.values(in: HTMLDocument(start), limit: 1, work: &work)?.isEmpty == false
+    return selector?.values(in: HTMLDocument(lowercasedPrefix), limit: 1, work: &work)?.isEmpty == false
   }
 }

@@ -34,11 +34,11 @@ struct OAuthClient: Hashable, Sendable {
       throw failure
     }
     if let token = BearerToken(response, sentAt: sentAt, hadCredentialsInBody: inBody ?? false) { return token }
-    let first = refusal(response)
-    guard inBody == nil, (400...403).contains(response.status), !first.isRetryable else { throw first }
+    let firstFailure = refusal(response)
+    guard inBody == nil, (400...403).contains(response.status), !firstFailure.isRetryable else { throw firstFailure }
     do { return try await requestToken(like: apiRequest, inBody: true, with: client) } catch {
       // If the server accepts only `Basic`, its first response named the real cause, such as a missing audience.
-      throw error.isAccessDenied && error.message.contains("invalid_client") ? first : error
+      throw error.isAccessDenied && error.message.contains("invalid_client") ? firstFailure : error
     }
   }
 

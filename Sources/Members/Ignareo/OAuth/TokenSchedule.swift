@@ -11,23 +11,23 @@ struct TokenSchedule {
   /// How long tasks wait for an outage to end. The wait is shorter if the endpoint has never responded (`unknown`),
   /// because its URL is then more likely to be wrong.
   private static let outageTimeout = (known: Duration.seconds(120), unknown: Duration.seconds(15))
-  private static let backoff = Backoff(first: .milliseconds(250), longest: .seconds(4))
+  private static let backoff = Backoff(initialPause: .milliseconds(250), maxPause: .seconds(4))
   /// How long a non-retryable failure, such as a wrong secret, is returned to all tasks before the endpoint is asked
   /// again.
   private static let refusalRetention = Duration.seconds(5)
   /// After this long without a request, a failure counts as a new outage.
   private static let outageGap = Duration.seconds(60)
   /// The renewal interval while the endpoint keeps issuing tokens with `expires_in: 0`.
-  private static let zeroLifetimeBackoff = Backoff(first: .seconds(1), longest: .seconds(3_600), factor: 4)
+  private static let zeroLifetimeBackoff = Backoff(initialPause: .seconds(1), maxPause: .seconds(3_600), factor: 4)
   /// The lifetime of a token that has no expiry, about three years. Such a token is used until the API rejects it.
   private static let unlimitedSeconds = 1e8
 
   private(set) var nextRequestAt = Instant.zero
-  private var failure: TaskFailure?
+  private var lastFailure: TaskFailure?
   /// The number of consecutive failed requests.
-  private var failures = 0
+  private var failureCount = 0
   /// The number of consecutive tokens with `expires_in: 0`.
-  private var zeroLifetimes = 0
+  private var zeroLifetimeCount = 0
   /// When tasks began to wait for the current outage to end.
   private var blockedSince: Instant?
   private var hasResponded = false
@@ -35,25 +35,25 @@ struct TokenSchedule {
   /// Returns what a task without a valid token should do next.
   mutating func step(at now: Instant) -> Step {
     guard now < nextRequestAt else { return .request }
-    guard let failure else { return .wait(nextRequestAt - now) }
+    guard let lastFailure else { return .wait(nextRequestAt - now) }
     let since = blockedSince ?? now
     blockedSince = since
     let deadline = since + (hasResponded ? Self.outageTimeout.known : Self.outageTimeout.unknown)
     // Wait for the next request, unless the failure is permanent or the request would come after the deadline.
-    return failure.isRetryable && nextRequestAt <= deadline ? .wait(nextRequestAt - now) : .fail(failure)
+    return lastFailure.isRetryable && nextRequestAt <= deadline ? .wait(nextRequestAt - now) : .fail(lastFailure)
   }
 
   /// Records a failed token request, and schedules the next request.
   mutating func failed(_ cause: TaskFailure, at now: Instant) {
     // Restart the backoff unless this failure continues an outage.
-    if failure?.isRetryable != true || now > nextRequestAt + Self.outageGap {
-      failures = 0
+    if lastFailure?.isRetryable != true || now > nextRequestAt + Self.outageGap {
+      failureCount = 0
       blockedSince = nil
     }
-    failure = cause
-    failures = failures + 1
+    lastFailure = cause
+    failureCount = failureCount + 1
     hasResponded = hasResponded || cause.answer != nil
-    let pause = cause.isRetryable ? Self.backoff.basePause(afterFailures: failures) : Self.refusalRetention
+    let pause = cause.isRetryable ? Self.backoff.basePause(afterFailures: failureCount) : Self.refusalRetention
     nextRequestAt = now + max(pause, cause.retryAfter ?? .zero)
   }
 
@@ -64,21 +64,21 @@ struct TokenSchedule {
   mutating func received(
     expiresIn: Double?, sentAt: Instant, at now: Instant
   ) -> (renewAt: Instant, expiresAt: Instant)? {
-    failure = nil
+    lastFailure = nil
     hasResponded = true
     nextRequestAt = now
     let seconds = min(expiresIn ?? .infinity, Self.unlimitedSeconds)
     guard seconds > 0 else {
-      zeroLifetimes += 1
-      let renewAt = now + Self.zeroLifetimeBackoff.basePause(afterFailures: zeroLifetimes)
+      zeroLifetimeCount += 1
+      let renewAt = now + Self.zeroLifetimeBackoff.basePause(afterFailures: zeroLifetimeCount)
       // After the first such token, ask again soon. If the next has no lifetime either, assume that it never expires.
-      guard zeroLifetimes == 1 else { return (renewAt, now + Duration(secondsClamped: Self.unlimitedSeconds)) }
+      guard zeroLifetimeCount == 1 else { return (renewAt, now + Duration(secondsClamped: Self.unlimitedSeconds)) }
       nextRequestAt = renewAt
       return nil
     }
-    zeroLifetimes = 0
+    zeroLifetimeCount = 0
     // Renew one minute before the expiry, but not before three quarters of the lifetime have passed.
-    let early = max(seconds * 0.75, seconds - 60)
-    return (sentAt + Duration(secondsClamped: early), sentAt + Duration(secondsClamped: seconds))
+    let renewAfterSeconds = max(seconds * 0.75, seconds - 60)
+    return (sentAt + Duration(secondsClamped: renewAfterSeconds), sentAt + Duration(secondsClamped: seconds))
   }
 }

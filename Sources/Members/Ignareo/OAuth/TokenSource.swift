@@ -57,8 +57,8 @@ final class TokenSource: Sendable {
   func token(like apiRequest: HTTPClientRequest, _ context: TaskContext) async throws -> BearerToken {
     if let token = current(renewingLike: apiRequest, on: context.runner) { return token }
     // Pause the attempt's timeout during the wait.
-    context.run.shared.noteHeld(true)
-    defer { context.run.shared.noteHeld(false) }
+    context.run.shared.setTimeoutPaused(true)
+    defer { context.run.shared.setTimeoutPaused(false) }
     while true {
       switch next(like: apiRequest, on: context.runner) {
       case .use(let token): return token

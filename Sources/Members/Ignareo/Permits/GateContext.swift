@@ -19,8 +19,8 @@ struct GateContext: Sendable {
   /// The remaining time of a `Retry-After` pause on the task's rate-limit key.
   var remainingPause: Duration? {
     guard task.isKeyed, let key = task.key else { return nil }
-    let left = gate.read { $0.pausedUntil(key) } - MonotonicClock.now
-    return left > .zero ? left : nil
+    let remaining = gate.read { $0.pausedUntil(key) } - MonotonicClock.now
+    return remaining > .zero ? remaining : nil
   }
 
   /// Pauses the task's rate-limit key, if the task was submitted with one.

@@ -11,7 +11,7 @@ internal import Loop
 /// Guarded by: the thread of its loop.
 final class HoldWatch {
   /// The number of sampling intervals into which `threshold` is divided.
-  private static let samples = 5
+  private static let sampleCount = 5
 
   private let ticket: GateTicket
   private let interval: Duration
@@ -22,7 +22,7 @@ final class HoldWatch {
 
   init(_ ticket: GateTicket, threshold: Duration, report: @escaping (HostHold) -> Void) {
     self.ticket = ticket
-    interval = threshold / Self.samples
+    interval = threshold / Self.sampleCount
     self.report = report
     sample()
   }
@@ -31,7 +31,7 @@ final class HoldWatch {
 
   private func sample() {
     let hold = ticket.hostHold
-    if let hold, heldSamples == Self.samples { return report(hold) }
+    if let hold, heldSamples == Self.sampleCount { return report(hold) }
     heldSamples = hold == nil ? 0 : heldSamples + 1
     timer = ticket.loop.schedule(after: interval) { [weak self] in self?.sample() }
   }

@@ -19,7 +19,7 @@ package final class PermitServer {
   private var lines = LineSplitter(limit: Limits.permitLineBytes)
   private var input: PipeReader?
   private var output: PipeWriter?
-  private var unread = UnreadReplies()
+  private var unreadReplies = UnreadReplies()
   private var continuation: UnsafeContinuation<Void, any Error>?
 
   /// Serves permits until the other process closes either pipe.
@@ -36,7 +36,7 @@ package final class PermitServer {
     owner = PermitTable.Owner(context: .standalone(on: loop))
     table = PermitTable(on: loop) { [unowned self] number, reply in
       output?.write { $0 += reply.line(for: number) }
-      if unread.overflows(isCongested: output?.isCongested == true) {
+      if unreadReplies.overflows(isCongested: output?.isCongested == true) {
         end(Failure(description: "its replies are not read"))
       }
     }

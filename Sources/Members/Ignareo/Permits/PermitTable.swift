@@ -64,9 +64,9 @@ final class PermitTable {
     case .ask(let number, let task, let request):
       guard let owner = owner(task) else { return reply(number, .taskEnded) }
       guard let request else { return reply(number, .batch(owner.batch)) }
-      if let known = permits[number] {
+      if let existing = permits[number] {
         // A process asks again for a granted permit if it could not send its request before the grant expired.
-        if !known.isWaiting { start(number) }
+        if !existing.isWaiting { start(number) }
       } else {
         admit(number, request, for: owner)
       }

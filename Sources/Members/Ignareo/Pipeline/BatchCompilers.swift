@@ -13,8 +13,8 @@ struct BatchCompilers {
   private var entries: [(batch: String, compiler: FetchCompiler, usedAt: Instant)] = []
 
   mutating func compiler(for batch: String, at now: Instant) -> FetchCompiler {
-    let known = entries.lastIndex { $0.batch == batch }.map { entries.remove(at: $0).compiler }
-    let compiler = known ?? FetchCompiler(urls: .client)
+    let cached = entries.lastIndex { $0.batch == batch }.map { entries.remove(at: $0).compiler }
+    let compiler = cached ?? FetchCompiler(urls: .client)
     if entries.count == Self.capacity { entries.removeFirst() }
     entries.append((batch, compiler, now))
     return compiler

@@ -39,11 +39,11 @@ enum FetchFailure {
     let advice = RetryAdvice(
       status: response.status, headers: response.headers, body: response.body, now: WallClock.now)
     let text = BodyText.read(response.body, type: response.headers.firstValue("content-type")) ?? []
-    let words = PageText.beginning(of: text)
+    let excerpt = PageText.beginning(of: text)
     var failure = TaskFailure(
       .httpStatus,
       "\(host) responded \(response.status) to \(request.summary)\(redirect)"
-        + "\(words.isEmpty ? "" : ": '\(words)'"); expected \(request.expected.text)"
+        + "\(excerpt.isEmpty ? "" : ": '\(excerpt)'"); expected \(request.expected.text)"
         + hint(response, request),
       isRetryable: advice.isRetryable, mayHaveTakenEffect: advice.mayHaveExecuted || response.wasRedirected)
     failure.answer = TaskFailure.Answer(url: response.url, status: response.status)

@@ -113,7 +113,7 @@ final class FetchPipeline {
     }
     do { return try await download(save) } catch is S3Upload.KeyWasTaken
       // Another writer created the S3 object during the upload. Start over once if the task is safe to repeat.
-      where context.run.shared.saysRepeatable ?? plan.isRepeatable
+      where context.run.shared.declaredRepeatable ?? plan.isRepeatable
     {
       return try await download(save)
     }
@@ -137,9 +137,9 @@ final class FetchPipeline {
   /// Runs the steps, publishes the downloaded file, updates the cache, and builds the result value.
   private func finish(_ response: HTTPClientResponse, store: StoreSink?) async throws -> Fetched {
     // The cache delivers pages faster than they are parsed, so they must be queued to keep their order.
-    let isInOrder = fetcher.cache != nil && !steps.isEmpty
+    let keepsOrder = fetcher.cache != nil && !steps.isEmpty
     var (output, value) = try await makePage(response)
-      .process(context, isInOrder: isInOrder, makeProcessor(for: response))
+      .process(context, isInOrder: keepsOrder, makeProcessor(for: response))
     let file = try await store?.finish(
       response, publishes: output.hasBody, markdown: output.isConverted ? output.markdown : nil,
       replacing: output.baselineMarkdown)

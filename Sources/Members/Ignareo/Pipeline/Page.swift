@@ -69,7 +69,7 @@ final class Page: @unchecked Sendable {
       isOnLoop = true
       defer { isOnLoop = false }
       // `compute` charges the work to the CPU time budget of this event loop iteration.
-      do { return try context.runner.computing.compute { Result { try work(self) } }.get() } catch is TooSlow {}
+      do { return try context.runner.computeBudget.compute { Result { try work(self) } }.get() } catch is TooSlow {}
     }
     return try await context.offLoop { [self] in
       // Freeing a large tree takes time too.
@@ -82,8 +82,8 @@ final class Page: @unchecked Sendable {
   /// memory, so pages that arrive together stay unparsed until the coordinator has caught up with the results.
   private static func slotForLinks(_ context: TaskContext) async throws -> FairSemaphore.Permit {
     // Pause the attempt's timeout during the wait.
-    context.run.shared.noteHeld(true)
-    defer { context.run.shared.noteHeld(false) }
+    context.run.shared.setTimeoutPaused(true)
+    defer { context.run.shared.setTimeoutPaused(false) }
     let slot = try await context.runner.linkSlots.acquire(1)
     return try await context.poll { context.runner.isCongested ? nil : slot }
   }

@@ -77,19 +77,19 @@ struct PageOutput: Sendable {
   }
 
   /// Merges the tasks, skipped links, warnings and reports that a crawl's link filter produced for this page.
-  mutating func add(_ found: CrawlChildren) {
-    children = children.isEmpty ? found.tasks : children + found.tasks
-    isBreadthFirst = isBreadthFirst || found.mustWait
-    exhaustsQuota = exhaustsQuota || found.exhaustsQuota
-    skipped += found.skipped.map { ($0.key, $0.reason.rawValue) }
-    omissions = found.omissions ?? omissions
-    if let warning = found.actionWarning { warnings.append((.actionLinks, warning)) }
-    if let warning = found.mergeWarning { warnings.append((.mergedURLs, warning)) }
-    if let skips = found.skipReport {
+  mutating func add(_ links: CrawlChildren) {
+    children = children.isEmpty ? links.tasks : children + links.tasks
+    isBreadthFirst = isBreadthFirst || links.mustWait
+    exhaustsQuota = exhaustsQuota || links.exhaustsQuota
+    skipped += links.skipped.map { ($0.key, $0.reason.rawValue) }
+    omissions = links.omissions ?? omissions
+    if let warning = links.actionWarning { warnings.append((.actionLinks, warning)) }
+    if let warning = links.mergeWarning { warnings.append((.mergedURLs, warning)) }
+    if let skips = links.skipReport {
       evidence = evidence ?? LinkEvidence()
       evidence?.skipped = skips.isEmpty ? nil : skips.json
     }
-    guard let report = found.report else { return }
+    guard let report = links.report else { return }
     linkReport = report.json
     guard report.isTruncated else { return }
     let limit = "\(CrawlLimits.reportBytes >> 20) MiB"

@@ -17,16 +17,16 @@ struct PagingStep: PageStep {
   func apply(to page: Page, _ output: inout PageOutput) throws {
     let response = page.response
     let extracted = output.fields
-    var listed = PageResponse(
+    var listingPage = PageResponse(
       status: response.status, url: response.url, headers: response.headers, body: response.body,
       document: try extracted ?? document(of: page))
     // As in a browser, non-ASCII text in the next URL's query is encoded in the page's own charset.
     if extracted?.bytes.contains(where: { $0 >= 0x80 }) == true, let charset = try QueryCharset(of: page) {
-      listed.encodingQuery = { charset.encodingQuery(of: $0) }
+      listingPage.encodingQuery = { charset.encodingQuery(of: $0) }
     }
-    listed.hasCookies = jar?.hasReceived == true
+    listingPage.hasCookies = jar?.hasReceived == true
     // The closure reports whether a text contains a secret.
-    let outcome = paginator.outcome(of: listed, listing: listing) { text in
+    let outcome = paginator.outcome(of: listingPage, listing: listing) { text in
       page.masks.contains { $0.matches(text) }
     }
     if let (message, isRetryable) = outcome.failure { throw TaskFailure(.assertion, message, isRetryable: isRetryable) }

@@ -6,8 +6,8 @@ extension TaskContext {
   /// attempt's timeout.
   func reserve(_ bytes: Int, in reservation: BodyReservation) async throws {
     guard !reservation.tryResize(bytes) else { return }
-    run.shared.noteHeld(true)
-    defer { run.shared.noteHeld(false) }
+    run.shared.setTimeoutPaused(true)
+    defer { run.shared.setTimeoutPaused(false) }
     repeat { try await sleep(Limits.bodyBudgetPollInterval) } while !reservation.tryResize(bytes)
   }
 

@@ -14,8 +14,8 @@ extension TaskContext {
     var pause = Self.firstPause
     while true {
       if let value = value() { return value }
-      run.shared.noteHeld(true)
-      defer { run.shared.noteHeld(false) }
+      run.shared.setTimeoutPaused(true)
+      defer { run.shared.setTimeoutPaused(false) }
       // Records why the task is waiting, for the progress reports to its coordinator.
       run.shared.pass?.noteHold(.backoff)
       try await sleep(pause)

@@ -31,7 +31,7 @@ package enum TaskOutcome: Sendable {
   ///
   /// - Parameter ignoresURL: whether to ignore the value's `url` member, because the request's own URL contains a
   ///   secret.
-  func hasOtherData(than masked: TaskOutcome, ignoresURL: Bool) -> Bool {
+  func hasDifferentData(than masked: TaskOutcome, ignoresURL: Bool) -> Bool {
     guard case .ok(let before) = self, case .ok(let after) = masked, before.bytes != after.bytes else { return false }
     guard ignoresURL, let old = before.members, let new = after.members else { return before != after }
     return zip(old, new).contains { old, new in !(old.key == "url") && old.value != new.value }
@@ -88,11 +88,11 @@ final class Attempt: @unchecked Sendable {
   let runnerIndex: Int
   /// The group with which this attempt is queued on its runner: the tasks of one shard, or those submitted directly to
   /// this node.
-  let startLine: StartLine
+  let startGroup: StartGroup
   /// The task's index in its batch. Nil for a task that no coordinator sent.
   let index: UInt32?
 
-  /// Whether the runner has taken the attempt from its queue and counted that in `startLine`.
+  /// Whether the runner has taken the attempt from its queue and counted that in `startGroup`.
   var isPickedUp = false
   var phase = Phase.waiting
   /// When the attempt times out. Set when the attempt begins.
@@ -100,7 +100,7 @@ final class Attempt: @unchecked Sendable {
 
   init(record: TaskRecord, task: CheckedTask, number: Int, runnerIndex: Int, pass: TaskPass?) {
     self.record = record
-    startLine = record.startLine
+    startGroup = record.startGroup
     index = if case .shard(_, let index) = record.owner { UInt32(clamping: index) } else { nil }
     typeName = task.type.name
     prepared = task.prepared
@@ -144,7 +144,7 @@ final class Attempt: @unchecked Sendable {
   }
 
   /// The failure to report on a timeout. A request that was sent before the timeout may still have taken effect.
-  var timedOut: TaskFailure {
+  var timeoutFailure: TaskFailure {
     TaskFailure(.timeout, "the attempt took longer than its timeout_s of \(timeout.inSeconds)")
   }
 }

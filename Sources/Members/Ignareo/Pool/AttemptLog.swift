@@ -37,7 +37,7 @@ package final class AttemptLog: Sendable {
 
   func recordEnd(of attempt: Attempt, _ outcome: TaskOutcome, _ span: AttemptSpan) {
     guard let index = attempt.index else { return }
-    func result(_ status: String, _ name: String, _ detail: JSONValue) {
+    func appendResult(_ status: String, _ name: String, _ detail: JSONValue) {
       append {
         $0.member("index", index)
         $0.member("status", status)
@@ -50,14 +50,14 @@ package final class AttemptLog: Sendable {
     // A result that adds tasks is not logged, because recovering the result without those tasks would silently lose
     // them.
     case .ok(let value) where span.remarks.additions == nil && value.bytes.count <= Self.maxValueBytes:
-      result("ok", "value", value)
+      appendResult("ok", "value", value)
     case .error(let failure):
       let mayRunAgain = failure.isRetryable || failure.isAccessDenied || failure.pausesBatch
       if mayRunAgain, !failure.mayHaveTakenEffect { return append { $0.member("no_effect", index) } }
       // A failure is logged as a result only if the task is unsafe to repeat and the connection was not lost.
       guard failure.code != .lost, !(attempt.declaredRepeatable ?? attempt.prepared.isRepeatable) else { return }
       let error = JSONValue.writing { failure.write(into: &$0) }
-      result("error", "error", error.setting("may_have_executed", to: .bool(failure.mayHaveTakenEffect)))
+      appendResult("error", "error", error.setting("may_have_executed", to: .bool(failure.mayHaveTakenEffect)))
     case .ok, .cancelled: break
     }
   }

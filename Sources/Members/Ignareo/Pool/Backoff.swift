@@ -7,9 +7,9 @@ internal import Glibc
 /// Exponential backoff with jitter: Brooker, "Exponential Backoff And Jitter" (AWS Architecture Blog, 2015).
 struct Backoff: Sendable {
   /// The pause after the first failure, before jitter.
-  var first: Duration
+  var initialPause: Duration
   /// The maximum pause, before jitter.
-  var longest: Duration
+  var maxPause: Duration
   /// The factor by which each pause exceeds the previous one. A value below 1 is treated as 1.
   var factor = 2.0
   var jitter = Retry.Jitter.full
@@ -26,11 +26,11 @@ struct Backoff: Sendable {
 
   /// The pause before jitter is applied.
   func basePause(afterFailures failures: Int) -> Duration {
-    guard first > .zero else { return .zero }
-    guard first < longest else { return max(.zero, longest) }
+    guard initialPause > .zero else { return .zero }
+    guard initialPause < maxPause else { return max(.zero, maxPause) }
     // After enough failures, this overflows to infinity, which the comparison below handles correctly.
     let growth = pow(max(1, factor), Double(max(1, failures) - 1))
-    let nanoseconds = Double(first.inNanoseconds) * growth
-    return nanoseconds < Double(longest.inNanoseconds) ? .nanoseconds(Int64(nanoseconds)) : longest
+    let nanoseconds = Double(initialPause.inNanoseconds) * growth
+    return nanoseconds < Double(maxPause.inNanoseconds) ? .nanoseconds(Int64(nanoseconds)) : maxPause
   }
 }

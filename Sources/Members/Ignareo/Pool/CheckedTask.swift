@@ -62,7 +62,7 @@ package final class CheckedTask: Sendable {
       guard let secrets else { throw Self.noSecrets }
       // A flow's arguments are a template with placeholders of its own.
       prepared = try secrets.prepare(arguments, isTemplate: typeName == FlowTask.type.name) {
-        filled throws(TaskFailure) in try Self.prepare(type, filled, compiler)
+        filledArguments throws(TaskFailure) in try Self.prepare(type, filledArguments, compiler)
       }
     } else {
       prepared = try Self.prepare(type, fields.args, compiler)

@@ -21,7 +21,7 @@ final class CompletionQueue: AnyTaskWait, @unchecked Sendable {
 
   private let loop: EventLoop
   private var state = State.open
-  private var ended = FIFO<Int>()
+  private var endedTags = FIFO<Int>()
   /// Whether this queue was cancelled or closed. It is atomic because tasks on other event loops read it.
   private let isShutDown = Atomic<Bool>(false)
 
@@ -35,7 +35,7 @@ final class CompletionQueue: AnyTaskWait, @unchecked Sendable {
 
   func enqueue(_ tag: Int) {
     switch state {
-    case .open: ended.append(tag)
+    case .open: endedTags.append(tag)
     case .waiting(let continuation):
       state = .open
       continuation.resume(returning: tag)
@@ -44,7 +44,7 @@ final class CompletionQueue: AnyTaskWait, @unchecked Sendable {
   }
 
   /// Removes and returns the tag of the earliest task that has ended, or nil if the queue is empty.
-  func take() -> Int? { ended.popFirst() }
+  func popFirst() -> Int? { endedTags.popFirst() }
 
   /// Resumes the continuation with the tag of the next task that ends.
   func wait(_ continuation: UnsafeContinuation<Int, any Error>) {
@@ -56,15 +56,15 @@ final class CompletionQueue: AnyTaskWait, @unchecked Sendable {
   }
 
   /// Cancels the current wait and all later waits. Safe to call from any thread.
-  func cancel() { onLoop { $0.end(as: .cancelled) } }
+  func cancel() { onLoop { $0.shutDown(as: .cancelled) } }
 
   /// Discards the queued tags and ignores later ones. Safe to call from any thread.
-  func close() { onLoop { $0.end(as: .closed) } }
+  func close() { onLoop { $0.shutDown(as: .closed) } }
 
-  private func end(as state: State) {
+  private func shutDown(as state: State) {
     let before = self.state
     self.state = state
-    ended = FIFO()
+    endedTags = FIFO()
     isShutDown.store(true, ordering: .relaxed)
     if case .waiting(let continuation) = before { continuation.resume(throwing: CancellationError()) }
   }

@@ -35,12 +35,12 @@ final class ComputeBudget: @unchecked Sendable {
 extension TaskContext {
   /// Runs a long computation on the event loop's background thread, or inline if that thread could not be started.
   func offLoop<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
-    guard let reader = runner.backgroundThread else { return try work() }
-    return try await reader.perform(on: runner.loop, work)
+    guard let thread = runner.backgroundThread else { return try work() }
+    return try await thread.perform(on: runner.loop, work)
   }
 
   /// Waits for a later turn of the event loop if the current turn's budget is used up.
   func yieldIfTurnIsSpent() async throws {
-    while runner.computing.isExhausted { try await sleep(.zero) }
+    while runner.computeBudget.isExhausted { try await sleep(.zero) }
   }
 }

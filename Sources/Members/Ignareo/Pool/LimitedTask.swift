@@ -5,14 +5,14 @@ internal import Loop
 ///
 /// Guarded by: the thread of the task's event loop.
 final class LimitedTask<Value: Sendable>: SpawnedTask<Value>, @unchecked Sendable {
-  private let limit: Duration
+  private let timeLimit: Duration
   private let ownDeadline: Instant
   /// Whether this task's own timeout cancelled it, as opposed to the timeout of an ancestor.
   private var didTimeOut = false
 
-  init(of parent: TaskRun, limit: Duration, _ operation: @escaping Operation) {
-    self.limit = limit
-    ownDeadline = MonotonicClock.now + limit
+  init(of parent: TaskRun, timeLimit: Duration, _ operation: @escaping Operation) {
+    self.timeLimit = timeLimit
+    ownDeadline = MonotonicClock.now + timeLimit
     super.init(of: parent, operation)
   }
 
@@ -42,7 +42,7 @@ final class LimitedTask<Value: Sendable>: SpawnedTask<Value>, @unchecked Sendabl
   private func timedOut(_ error: any Error) -> any Error {
     // Prefer the operation's own timeout error, which may say more precisely what took so long.
     if let failure = error as? TaskFailure, failure.code == .timeout { return failure }
-    return Self.timedOut(limit)
+    return Self.timedOut(timeLimit)
   }
 
   static func timedOut(_ limit: Duration, mayHaveTakenEffect: Bool = true) -> TaskFailure {

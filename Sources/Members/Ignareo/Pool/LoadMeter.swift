@@ -16,7 +16,7 @@ struct LoadMeter {
 
   init(now: Instant) { lastTick = now }
 
-  mutating func note(_ outcome: TaskOutcome) {
+  mutating func record(_ outcome: TaskOutcome) {
     endedSinceTick += 1
     switch outcome {
     case .ok: done += 1

@@ -29,7 +29,7 @@ package final class LoopRunner: @unchecked Sendable {
   private let cleanupTimeout: Duration
 
   /// Limits the CPU time that tasks use in one loop iteration.
-  private(set) lazy var computing = ComputeBudget(loop)
+  private(set) lazy var computeBudget = ComputeBudget(loop)
   private(set) lazy var compiler = LoopCompiler(loop)
   /// The background thread that processes large responses and values, so that the loop is not blocked. Nil if the
   /// thread cannot be created, in which case the loop does that work.
@@ -38,7 +38,7 @@ package final class LoopRunner: @unchecked Sendable {
   private(set) lazy var linkSlots = FairSemaphore(Limits.maxConcurrentPageSearches)
   /// Attempts that have not been submitted to the loop's executor yet.
   /// The number of attempts that have been submitted to the executor but have not started running.
-  @exclusivity(unchecked) private var waiting = StartLines<AttemptRun>()
+  @exclusivity(unchecked) private var waiting = FairStartQueue<AttemptRun>()
   private var startingCount = 0
   @exclusivity(unchecked) private var reports: [AttemptReport] = []
   /// Attempts that may still be held, in the order in which they started to wait, each with the callback for its
@@ -92,12 +92,12 @@ package final class LoopRunner: @unchecked Sendable {
 
   // MARK: Starting
 
-  /// Starts the attempts. Attempts with the same `startLine` (those of one shard) start in order. `delivery` is called
+  /// Starts the attempts. Attempts with the same `startGroup` (those of one shard) start in order. `delivery` is called
   /// on this loop with their reports.
   func start(_ attempts: [Attempt], reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) {
     loop.assertCurrent()
     for attempt in attempts where isAdmitted(attempt, reportTo: delivery) {
-      waiting.append(AttemptRun(attempt, self, delivery), to: attempt.startLine)
+      waiting.append(AttemptRun(attempt, self, delivery), to: attempt.startGroup)
     }
     startNext()
   }
@@ -118,7 +118,7 @@ package final class LoopRunner: @unchecked Sendable {
   private func notePickedUp(_ attempt: Attempt, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) {
     guard attempt.pass != nil, !attempt.isPickedUp else { return }
     attempt.isPickedUp = true
-    if attempt.startLine.notePickedUp() { report(.progressed(attempt), to: delivery) }
+    if attempt.startGroup.notePickedUp() { report(.progressed(attempt), to: delivery) }
   }
 
   /// Keeps up to `Limits.maxPendingStarts` attempts submitted to the executor, which starts them in order.
@@ -143,14 +143,14 @@ package final class LoopRunner: @unchecked Sendable {
       self.delivery = delivery
       super.init(
         Shared(
-          runner: runner, attempt: attempt.number, saysRepeatable: attempt.declaredRepeatable,
-          pass: attempt.pass, trace: attempt.startLine.trace))
+          runner: runner, attempt: attempt.number, declaredRepeatable: attempt.declaredRepeatable,
+          pass: attempt.pass, trace: attempt.startGroup.trace))
       shared.attemptsLeft = attempt.attemptsLeft
-      shared.batch = attempt.startLine.batch
-      shared.origin = attempt.index.map { (attempt.startLine, $0) }
+      shared.batch = attempt.startGroup.batch
+      shared.origin = attempt.index.map { (attempt.startGroup, $0) }
     }
 
-    override var deadline: Instant { attempt.deadline + shared.heldTime(at: runner.loop.now) }
+    override var deadline: Instant { attempt.deadline + shared.pausedTime(at: runner.loop.now) }
 
     override var timeout: Duration? { attempt.timeout }
 
@@ -163,7 +163,7 @@ package final class LoopRunner: @unchecked Sendable {
       await finishBody()
       let isLarge = if case .success(let value) = result { value.bytes.count > Limits.maxBytesOnLoop } else { false }
       // The task's work is done, so the time that the node spends scanning the value does not count toward the timeout.
-      if isLarge { shared.noteHeld(true) }
+      if isLarge { shared.setTimeoutPaused(true) }
       var outcome =
         isLarge && !attempt.prepared.boundsDepth
         ? await runner.outcomeOffLoop(result) : LoopRunner.outcome(of: result, cancellation, attempt)
@@ -171,7 +171,7 @@ package final class LoopRunner: @unchecked Sendable {
       if shared.additions != nil { outcome = await shared.attachAdditions(to: outcome) }
       attempt.bodyReservation = shared.bodyReservation
       attempt.remarks = shared.remarks
-      runner.ended(attempt, shared.hasActed ? outcome.withEffect : outcome, reportTo: delivery)
+      runner.finish(attempt, shared.hasActed ? outcome.withEffect : outcome, reportTo: delivery)
     }
   }
 
@@ -230,7 +230,7 @@ package final class LoopRunner: @unchecked Sendable {
     attempt.deadline = now + attempt.timeout
     scheduleTimeout(attempt, run, startedAt: now, at: attempt.deadline, reportTo: delivery)
     attempt.pass?.noteBegun()
-    if attempt.startLine.noteStart() { report(.progressed(attempt), to: delivery) }
+    if attempt.startGroup.noteStart() { report(.progressed(attempt), to: delivery) }
     guard attempt.isReportedAsWaiting else { return }
     attempt.isReportedAsWaiting = false
     report(.waitingChanged(attempt, false), to: delivery)
@@ -244,7 +244,7 @@ package final class LoopRunner: @unchecked Sendable {
   ) {
     let timer = loop.schedule(at: due) { [self] in
       let now = MonotonicClock.now
-      let due = attempt.deadline + run.shared.heldTime(at: now)
+      let due = attempt.deadline + run.shared.pausedTime(at: now)
       guard due > now else { return stop(attempt, .timeout, reportTo: delivery) }
       scheduleTimeout(
         attempt, run, startedAt: startedAt, at: max(due, now + Limits.heldReportDelay), reportTo: delivery)
@@ -319,7 +319,7 @@ package final class LoopRunner: @unchecked Sendable {
     }
   }
 
-  private func ended(
+  private func finish(
     _ attempt: Attempt, _ outcome: TaskOutcome, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void
   ) {
     if let attemptLog, case .running = attempt.phase, let span = attempt.spanUntilNow {
@@ -349,9 +349,9 @@ package final class LoopRunner: @unchecked Sendable {
     reports.append(report)
     guard reports.count == 1 else { return }
     loop.execute { [self] in
-      let batch = exchange(&reports, with: [])
-      reports.reserveCapacity(min(batch.count, 1024))
-      delivery(batch)
+      let pendingReports = exchange(&reports, with: [])
+      reports.reserveCapacity(min(pendingReports.count, 1024))
+      delivery(pendingReports)
     }
   }
 
@@ -362,7 +362,7 @@ package final class LoopRunner: @unchecked Sendable {
     case (.success(let value), _): outcome(of: value, isShallow: attempt.prepared.boundsDepth)
     // Prefer the task's own timeout error, which may say more precisely what took so long.
     case (.failure(let failure as TaskFailure), .timeout) where failure.code == .timeout: .error(failure.truncated)
-    case (.failure, .timeout): .error(attempt.timedOut)
+    case (.failure, .timeout): .error(attempt.timeoutFailure)
     case (.failure, .requested): .cancelled
     case (.failure(let error), nil): .error(TaskFailure(from: error).truncated)
     }
@@ -382,7 +382,7 @@ package final class LoopRunner: @unchecked Sendable {
   private func masked(_ outcome: TaskOutcome, of attempt: TaskRun.Shared, isLarge: Bool) async -> TaskOutcome {
     let work: @Sendable () -> (TaskOutcome, Bool) = { [masks = attempt.masks, ignoresURL = attempt.hasSecretInURL] in
       let masked = masks.reduce(outcome) { $0.masked(by: $1) }
-      return (masked, outcome.hasOtherData(than: masked, ignoresURL: ignoresURL))
+      return (masked, outcome.hasDifferentData(than: masked, ignoresURL: ignoresURL))
     }
     let (masked, isAltered) =
       if isLarge, let backgroundThread { await backgroundThread.run(on: loop, work) } else { work() }

@@ -17,12 +17,12 @@ package final class LoopWatch: @unchecked Sendable {
   private let runners: [LoopRunner]
   private var reports: [Report]
   /// For each loop, a histogram of its peak lag, sampled once a second.
-  private(set) var peaks: [DurationHistogram]
+  private(set) var peakLags: [DurationHistogram]
 
   package init(_ runners: [LoopRunner]) {
     self.runners = runners
     reports = runners.map { _ in Report() }
-    peaks = runners.map { _ in DurationHistogram() }
+    peakLags = runners.map { _ in DurationHistogram() }
   }
 
   /// The lag of each loop, in the order of the loops.
@@ -43,7 +43,7 @@ package final class LoopWatch: @unchecked Sendable {
   package func poll() {
     let firstLoop = runners[0].loop
     firstLoop.assertCurrent()
-    for (index, lag) in lags.enumerated() { peaks[index].record(lag) }
+    for (index, lag) in lags.enumerated() { peakLags[index].record(lag) }
     for (index, runner) in runners.enumerated().dropFirst() where reports[index].polledAt == nil {
       reports[index].polledAt = MonotonicClock.now
       runner.loop.execute { [self] in

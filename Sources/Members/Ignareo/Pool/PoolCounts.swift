@@ -18,8 +18,8 @@ final class TaskTypeCounts {
 
   init(name: String) { self.name = name }
 
-  func note(queued duration: Duration) { queued.record(duration) }
-  func note(run duration: Duration) { run.record(duration) }
+  func record(queued duration: Duration) { queued.record(duration) }
+  func record(run duration: Duration) { run.record(duration) }
 }
 
 /// The metrics of all task types. Each type has its own object, so a task can reference its counters directly.
@@ -47,7 +47,7 @@ struct PoolCounts {
     return counts
   }
 
-  mutating func note(_ outcome: TaskOutcome, of type: TaskTypeCounts) {
+  mutating func record(_ outcome: TaskOutcome, of type: TaskTypeCounts) {
     switch outcome {
     case .ok: type.ok += 1
     case .error(let failure):
@@ -58,5 +58,5 @@ struct PoolCounts {
   }
 
   /// Counts a shard's task that could not start on this node.
-  mutating func noteUnfit(_ failure: TaskFailure) { unfit[failure.code, default: 0] += 1 }
+  mutating func recordInvalidTask(_ failure: TaskFailure) { unfit[failure.code, default: 0] += 1 }
 }

@@ -14,7 +14,7 @@ final class Reservation: @unchecked Sendable {
   /// unchanged. The bytes that it already holds do not count toward the pool's byte budget, because a request that is
   /// larger than the budget would otherwise be retried forever.
   func grow(tasks: Int, bytes: Int) throws(PoolRefusal) {
-    try pool.checkCapacity(tasks: tasks - self.tasks, bytes: bytes - self.bytes, exempt: self.bytes)
+    try pool.checkCapacity(tasks: tasks - self.tasks, bytes: bytes - self.bytes, exemptBytes: self.bytes)
     resize(tasks, bytes)
   }
 

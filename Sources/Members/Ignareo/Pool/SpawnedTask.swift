@@ -41,13 +41,13 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
 
   override func run(_ isolation: isolated LoopIsolation) async {
     do {
-      let value = try await begin()(TaskContext(self))
+      let value = try await takeOperation()(TaskContext(self))
       await finishBody()
-      end(value)
-    } catch { await end(error) }
+      succeed(value)
+    } catch { await fail(error) }
   }
 
-  private final func begin() -> Operation {
+  private final func takeOperation() -> Operation {
     guard phase == .waiting, let operation else { preconditionFailure("a task is begun twice") }
     phase = .running
     self.operation = nil
@@ -55,7 +55,7 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
   }
 
   @inline(never)
-  private final func end(_ value: Value) {
+  private final func succeed(_ value: Value) {
     let waits = takeWaits()
     // Owned by: this object.
     let storage = UnsafeMutablePointer<Value>.allocate(capacity: 1)
@@ -72,7 +72,7 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
   }
 
   @inline(never)
-  private final func end(_ error: any Error) async {
+  private final func fail(_ error: any Error) async {
     await finishBody()
     let waits = takeWaits()
     phase = .failed
@@ -102,14 +102,16 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
   // MARK: Waiters
 
   /// Waits for the task to end and returns its value. Cancelling the waiting task ends only the wait.
-  final func end() async throws -> Value { try await end(whenCancelled: { _, wait in wait.cancel() }) }
+  final func waitForValue() async throws -> Value {
+    try await waitForValue(whenCancelled: { _, wait in wait.cancel() })
+  }
 
   /// Waits for the task to end, including its cleanup. Cancelling the waiting task cancels this task too.
   final func waitPropagatingCancellation() async throws -> Value {
-    try await end(whenCancelled: { task, _ in task.cancel(.requested) })
+    try await waitForValue(whenCancelled: { task, _ in task.cancel(.requested) })
   }
 
-  private final func end(
+  private final func waitForValue(
     whenCancelled: @escaping @Sendable (SpawnedTask, TaskWait<Value>) -> Void,
     isolation: isolated (any Actor)? = #isolation
   ) async throws -> Value {

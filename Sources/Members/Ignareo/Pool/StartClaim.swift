@@ -16,7 +16,7 @@ final class StartClaim: Sendable {
   func withdraw() -> Bool { settle(as: .withdrawn) }
 
   private func settle(as outcome: State) -> Bool {
-    let (isExchanged, found) = state.compareExchange(expected: .open, desired: outcome, ordering: .relaxed)
-    return isExchanged || found == outcome
+    let (isExchanged, current) = state.compareExchange(expected: .open, desired: outcome, ordering: .relaxed)
+    return isExchanged || current == outcome
   }
 }

@@ -8,8 +8,8 @@ extension TaskContext {
   /// Sleeps until shortly before `time`, and delays the task's next request until exactly `time`.
   func sleepUntilShortlyBefore(_ time: Timestamp) async throws {
     let shared = run.shared
-    shared.noteHeld(true)
-    defer { shared.noteHeld(false) }
+    shared.setTimeoutPaused(true)
+    defer { shared.setTimeoutPaused(false) }
     // Sleep in steps, because the wall clock may be adjusted in the meantime.
     while case let remaining = WallClock.now.duration(to: time) - StartTime.leadTime, remaining > .zero {
       try await sleep(min(remaining, .seconds(10)))
@@ -24,8 +24,8 @@ extension TaskContext {
   func waitForStartTime() async throws {
     let shared = run.shared
     guard let time = shared.startTime.take() else { return }
-    shared.noteHeld(true)
-    defer { shared.noteHeld(false) }
+    shared.setTimeoutPaused(true)
+    defer { shared.setTimeoutPaused(false) }
     try await sleep(max(.zero, time - MonotonicClock.now))
     shared.remarks.recordLateness(MonotonicClock.now - time)
   }

@@ -27,8 +27,8 @@ struct AdmissionState {
 extension TaskPool {
   /// Throws unless the pool can accept all of `tasks` more tasks, with a total size of `bytes`.
   ///
-  /// - Parameter exempt: reserved bytes that do not count toward the budget.
-  package func checkCapacity(tasks: Int, bytes: Int, exempt: Int = 0) throws(PoolRefusal) {
+  /// - Parameter exemptBytes: reserved bytes that do not count toward the budget.
+  package func checkCapacity(tasks: Int, bytes: Int, exemptBytes: Int = 0) throws(PoolRefusal) {
     loop.assertCurrent()
     guard !isDraining else { throw .draining }
     let free = 2 * capacity - registry.running - registry.queued - admission.reservedTasks
@@ -36,7 +36,7 @@ extension TaskPool {
     // The pool accepts more bytes while it is within its budget, even if they then exceed that budget. The total has a
     // separate hard limit.
     let held = heldBytes + admission.reservedBytes
-    guard held - exempt <= admission.byteBudget, held + bytes <= max(Limits.maxArgumentBytes, admission.byteBudget)
+    guard held - exemptBytes <= admission.byteBudget, held + bytes <= max(Limits.maxArgumentBytes, admission.byteBudget)
     else {
       throw .overMemoryBudget(bytes: held)
     }

@@ -23,7 +23,7 @@ package final class TaskPool: @unchecked Sendable {
   // while they are mutated. The checks would account for an eighth of the cost of a task.
   @exclusivity(unchecked) var registry = TaskRegistry()
   /// The queued tasks, in the order in which they start. The queue may also contain stale entries for cancelled tasks.
-  @exclusivity(unchecked) private var startQueue = StartLines<TaskRecord>()
+  @exclusivity(unchecked) private var startQueue = FairStartQueue<TaskRecord>()
   private(set) var isDraining = false
   @exclusivity(unchecked) var meter: LoadMeter
   @exclusivity(unchecked) private(set) var counts: PoolCounts
@@ -65,32 +65,32 @@ package final class TaskPool: @unchecked Sendable {
 
   /// Registers tasks and starts as many as possible. `checkCapacity` must have succeeded for the tasks in the same loop
   /// iteration.
-  package func register(_ drafts: [CheckedTask], by submitter: String? = nil) -> [TaskRecord] {
-    let records = drafts.map { insert($0, owner: .node(submitter: submitter), attemptsBefore: 0) }
+  package func register(_ tasks: [CheckedTask], by submitter: String? = nil) -> [TaskRecord] {
+    let records = tasks.map { insert($0, owner: .node(submitter: submitter), attemptsBefore: 0) }
     fillSlots()
     return records
   }
 
   /// Registers one task without starting it. Call `fillSlots` after a series of inserts.
-  func insert(_ draft: CheckedTask, owner: TaskRecord.Owner, attemptsBefore: Int) -> TaskRecord {
+  func insert(_ task: CheckedTask, owner: TaskRecord.Owner, attemptsBefore: Int) -> TaskRecord {
     loop.assertCurrent()
     let time = WallClock.now
     registeredCount += 1
-    let type = counts[draft.type]
+    let type = counts[task.type]
     type.registered += 1
     let record = TaskRecord(
-      id: UUIDv7(at: time, using: &generator), serial: registeredCount, type: type, draft: draft, owner: owner,
+      id: UUIDv7(at: time, using: &generator), serial: registeredCount, type: type, checkedTask: task, owner: owner,
       attemptsBefore: attemptsBefore, createdAt: time, acceptedAt: MonotonicClock.now)
-    heldBytes += draft.bytes
+    heldBytes += task.bytes
     registry.insert(record)
-    if let deadline = draft.deadline {
+    if let deadline = task.deadline {
       record.deadlineTimer = loop.schedule(after: deadline) { [self, weak record] in
         guard let record else { return }
         record.isOverdue = true
         cancel(record)
       }
     }
-    if draft.delay > .zero { wait(record, for: draft.delay) } else { startQueue.append(record, to: record.startLine) }
+    if task.delay > .zero { wait(record, for: task.delay) } else { startQueue.append(record, to: record.startGroup) }
     return record
   }
 
@@ -104,7 +104,7 @@ package final class TaskPool: @unchecked Sendable {
   }
 
   /// Counts a shard's task that cannot run on this node. Such a task fails without being registered.
-  func noteUnfit(_ failure: TaskFailure) { counts.noteUnfit(failure) }
+  func recordInvalidTask(_ failure: TaskFailure) { counts.recordInvalidTask(failure) }
 
   package subscript(id: UUIDv7) -> TaskRecord? {
     loop.assertCurrent()
@@ -117,12 +117,12 @@ package final class TaskPool: @unchecked Sendable {
   func fillSlots() {
     loop.assertCurrent()
     guard registry[.queued].first != nil else { return }
-    var taken = slotsInUse.reduce(0, +)
+    var usedSlots = slotsInUse.reduce(0, +)
     var outboxes: [[Attempt]] = runners.map { _ in [] }
     // The last shard that was found not to be congested (its coordinator keeps up with reading the results). No results
     // are written during this call, so the check need not be repeated for each task of that shard.
     var uncongestedShard: ShardRun?
-    while taken < capacity, let record = nextQueued() {
+    while usedSlots < capacity, let record = nextQueued() {
       if case .shard(let shard, _) = record.owner, shard !== uncongestedShard {
         guard !shard.isCongested else {
           registry.move(record, to: .heldBack)
@@ -133,7 +133,7 @@ package final class TaskPool: @unchecked Sendable {
       }
       let loopIndex = chooseLoop(for: record)
       outboxes[loopIndex].append(begin(record, at: loopIndex))
-      taken += 1
+      usedSlots += 1
     }
     for (loopIndex, outbox) in outboxes.enumerated() where !outbox.isEmpty {
       let runner = runners[loopIndex]
@@ -145,16 +145,16 @@ package final class TaskPool: @unchecked Sendable {
   /// stay on one loop unless that would leave other loops idle.
   private func chooseLoop(for record: TaskRecord) -> Int {
     let leastLoaded = slotsInUse.indices.min { slotsInUse[$0] < slotsInUse[$1] }!
-    guard let task = record.draft?.policy, let host = task.host else { return leastLoaded }
-    let home = Int(host.hash >> 33) % runners.count
+    guard let policy = record.checkedTask?.policy, let host = policy.host else { return leastLoaded }
+    let hostLoop = Int(host.hash >> 33) % runners.count
     // The host's own loop may be up to a quarter busier than the least loaded loop, plus a constant allowance.
-    if slotsInUse[home] <= slotsInUse[leastLoaded] * 5 / 4 + Limits.maxLoopImbalance { return home }
+    if slotsInUse[hostLoop] <= slotsInUse[leastLoaded] * 5 / 4 + Limits.maxLoopImbalance { return hostLoop }
     guard case .shard(let shard, _) = record.owner else { return leastLoaded }
     // One loop can handle a host with a low rate or concurrency limit, however many of its tasks wait.
-    let limit = shard.policy.limit(of: task)
-    let isLight =
+    let limit = shard.policy.limit(of: policy)
+    let hasLowLimit =
       limit.ratePerSecond ?? .infinity <= Limits.oneLoopRate || limit.concurrency ?? .max <= Limits.oneLoopConcurrency
-    return isLight ? home : leastLoaded
+    return hasLowLimit ? hostLoop : leastLoaded
   }
 
   private func nextQueued() -> TaskRecord? {
@@ -166,22 +166,22 @@ package final class TaskPool: @unchecked Sendable {
 
   private func queue(_ record: TaskRecord) {
     registry.move(record, to: .queued)
-    startQueue.append(record, to: record.startLine)
+    startQueue.append(record, to: record.startGroup)
   }
 
   private func begin(_ record: TaskRecord, at loopIndex: Int) -> Attempt {
-    guard let draft = record.draft else { preconditionFailure("task \(record.id.text) runs after its end") }
+    guard let task = record.checkedTask else { preconditionFailure("task \(record.id.text) runs after its end") }
     record.attemptsBegun += 1
     record.type.attempts += 1
     slotsInUse[loopIndex] += 1
     // A pass is the attempt's ticket for the node's rate and concurrency limits. Only a shard's tasks have one.
     var pass: TaskPass?
     if case .shard(let shard, let index) = record.owner {
-      shard.startLine.noteHandedOut()
+      shard.startGroup.noteHandedOut()
       pass = TaskPass(
-        draft, shard.policy, group: shard.group, index: index, order: record.serial, on: runners[loopIndex].loop)
+        task, shard.policy, group: shard.batchHash, index: index, order: record.serial, on: runners[loopIndex].loop)
     }
-    let attempt = Attempt(record: record, task: draft, number: record.attemptsBegun, runnerIndex: loopIndex, pass: pass)
+    let attempt = Attempt(record: record, task: task, number: record.attemptsBegun, runnerIndex: loopIndex, pass: pass)
     registry.move(record, to: attempt.isReportedAsWaiting ? .waitingToStart(attempt) : .running(attempt))
     return attempt
   }
@@ -227,10 +227,10 @@ package final class TaskPool: @unchecked Sendable {
 
   /// Receives a runner's reports. Called on the runner's loop.
   @Sendable private func receive(_ reports: [AttemptReport]) {
-    if loop.isCurrent { take(reports) } else { loop.execute { [self] in take(reports) } }
+    if loop.isCurrent { handle(reports) } else { loop.execute { [self] in handle(reports) } }
   }
 
-  private func take(_ reports: [AttemptReport]) {
+  private func handle(_ reports: [AttemptReport]) {
     let now = MonotonicClock.now
     for report in reports {
       switch report {
@@ -239,7 +239,7 @@ package final class TaskPool: @unchecked Sendable {
         conclude(attempt.record, outcome, span, at: now)
       case .progressed(let attempt): if case .shard(let shard, _) = attempt.record.owner { shard.tasksProgressed() }
       case .slotReleased(let attempt): slotsInUse[attempt.runnerIndex] -= 1
-      case .waitingChanged(let attempt, let waits): note(attempt, waits: waits)
+      case .waitingChanged(let attempt, let isWaiting): updateState(attempt, isWaiting: isWaiting)
       }
     }
     fillSlots()
@@ -247,17 +247,19 @@ package final class TaskPool: @unchecked Sendable {
     if isDraining { notifyIfIdle() }
   }
 
-  private func note(_ attempt: Attempt, waits: Bool) {
+  private func updateState(_ attempt: Attempt, isWaiting: Bool) {
     let record = attempt.record
     switch record.state {
-    case .running(let current) where waits && current === attempt: registry.move(record, to: .waitingToStart(attempt))
-    case .waitingToStart(let current) where !waits && current === attempt: registry.move(record, to: .running(attempt))
+    case .running(let current) where isWaiting && current === attempt:
+      registry.move(record, to: .waitingToStart(attempt))
+    case .waitingToStart(let current) where !isWaiting && current === attempt:
+      registry.move(record, to: .running(attempt))
     default: break
     }
   }
 
   private func conclude(_ record: TaskRecord, _ outcome: TaskOutcome, _ span: AttemptSpan?, at now: Instant) {
-    if let span { note(span, of: record) }
+    if let span { recordSpan(span, of: record) }
     switch (record.state, outcome) {
     case (.stopping, .error): end(record, .cancelled, span: span, at: now)
     case (_, .error(let failure)) where mayRetry(record, failure): backOff(record, failure)
@@ -265,22 +267,22 @@ package final class TaskPool: @unchecked Sendable {
     }
   }
 
-  private func note(_ span: AttemptSpan, of record: TaskRecord) {
-    record.type.note(run: span.duration)
+  private func recordSpan(_ span: AttemptSpan, of record: TaskRecord) {
+    record.type.record(run: span.duration)
     record.remarks = span.remarks
     // The retry of a step in a flow (a multi-step task) uses up an attempt too.
     record.attemptsBegun += span.remarks.stepRetries
     guard record.firstStart == nil else { return }
     record.firstStart = span.begin
-    record.held = span.held
-    record.type.note(queued: span.begin - record.acceptedAt)
+    record.heldDuration = span.held
+    record.type.record(queued: span.begin - record.acceptedAt)
   }
 
   /// Only directly registered tasks are retried here. A shard's task is retried by its coordinator.
   private func mayRetry(_ record: TaskRecord, _ failure: TaskFailure) -> Bool {
-    guard case .node = record.owner, let draft = record.draft else { return false }
-    return failure.isRetryable && record.attemptsBegun < draft.attempts
-      && (draft.isRepeatable || !failure.mayHaveTakenEffect)
+    guard case .node = record.owner, let task = record.checkedTask else { return false }
+    return failure.isRetryable && record.attemptsBegun < task.attempts
+      && (task.isRepeatable || !failure.mayHaveTakenEffect)
   }
 
   private func backOff(_ record: TaskRecord, _ failure: TaskFailure) {
@@ -291,7 +293,7 @@ package final class TaskPool: @unchecked Sendable {
     wait(record, for: pause)
   }
 
-  private static let backoff = Backoff(first: Limits.initialBackoff, longest: Limits.maxBackoff)
+  private static let backoff = Backoff(initialPause: Limits.initialBackoff, maxPause: Limits.maxBackoff)
 
   /// Removes cancelled tasks from the queue once they are numerous and outnumber the queued tasks.
   private func purgeCancelled() {
@@ -309,9 +311,9 @@ package final class TaskPool: @unchecked Sendable {
     heldBytes -= record.bytes
     record.deadlineTimer?.cancel()
     record.deadlineTimer = nil
-    meter.note(outcome)
-    counts.note(outcome, of: record.type)
-    record.draft = nil
+    meter.record(outcome)
+    counts.record(outcome, of: record.type)
+    record.checkedTask = nil
     switch record.owner {
     case .node:
       registry.move(record, to: .ended(result))
@@ -321,8 +323,9 @@ package final class TaskPool: @unchecked Sendable {
       record.state = .ended(result)
       // Only a task that is handed back to its coordinator without having started is reported as not begun.
       let hasBegun = record.firstStart != nil || !record.isHandedBack
-      shard.ended(
-        index, result, startedAt: record.firstStart, held: record.held, hasBegun: hasBegun, remarks: record.remarks)
+      shard.taskEnded(
+        index, result, startedAt: record.firstStart, held: record.heldDuration, hasBegun: hasBegun,
+        remarks: record.remarks)
     }
     let joins = record.joins
     record.joins = []

@@ -46,13 +46,13 @@ package final class TaskRecord: @unchecked Sendable {
   let acceptedAt: Instant
 
   /// Everything that is needed to run the task. Set to nil when the task ends, so that only the result is retained.
-  var draft: CheckedTask?
+  var checkedTask: CheckedTask?
   var state = State.queued
   /// The number of attempts that have begun. For a shard's task, this includes the attempts before this shard.
   var attemptsBegun: Int
   var firstStart: Instant?
   /// How long the task had waited for a limit, a connection or a worker process before `firstStart`.
-  var held = Duration.zero
+  var heldDuration = Duration.zero
   /// The details, such as warnings, that the last attempt reported in addition to its outcome.
   var remarks = AttemptRemarks()
   /// Whether the task is to be returned to its coordinator unless it has begun, for example because the node is
@@ -72,27 +72,27 @@ package final class TaskRecord: @unchecked Sendable {
   var registryLinks = TaskListLinks()
 
   init(
-    id: UUIDv7, serial: Int, type: TaskTypeCounts, draft: CheckedTask, owner: Owner, attemptsBefore: Int,
+    id: UUIDv7, serial: Int, type: TaskTypeCounts, checkedTask: CheckedTask, owner: Owner, attemptsBefore: Int,
     createdAt: Timestamp, acceptedAt: Instant
   ) {
     self.id = id
     self.serial = serial
-    self.draft = draft
+    self.checkedTask = checkedTask
     self.owner = owner
     self.type = type
     self.createdAt = createdAt
     self.acceptedAt = acceptedAt
-    name = draft.name
-    meta = draft.meta
-    bytes = draft.bytes
+    name = checkedTask.name
+    meta = checkedTask.meta
+    bytes = checkedTask.bytes
     attemptsBegun = attemptsBefore
   }
 
   /// The group in which all directly registered tasks queue to start.
-  private static let ownLine = StartLine(sender: nil)
+  private static let directTaskGroup = StartGroup(sender: nil)
 
-  var startLine: StartLine {
-    if case .shard(let shard, _) = owner { shard.startLine } else { Self.ownLine }
+  var startGroup: StartGroup {
+    if case .shard(let shard, _) = owner { shard.startGroup } else { Self.directTaskGroup }
   }
 
   /// The reason why a shard's task has not begun. Nil once the task has begun.

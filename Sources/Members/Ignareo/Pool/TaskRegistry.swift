@@ -39,13 +39,13 @@ struct TaskList {
 
   /// Returns up to `limit` matching records, newest first.
   func newest(_ limit: Int, where isWanted: (TaskRecord) -> Bool = { _ in true }) -> [TaskRecord] {
-    var found: [TaskRecord] = []
+    var matches: [TaskRecord] = []
     var record = last
-    while let current = record, found.count < limit {
-      if isWanted(current) { found.append(current) }
+    while let current = record, matches.count < limit {
+      if isWanted(current) { matches.append(current) }
       record = current[field].previous
     }
-    return found
+    return matches
   }
 }
 

@@ -43,28 +43,30 @@ class TaskRun: PooledJob, @unchecked Sendable {
       guard let whenBegun else { return }
       // Waits before the start must not extend the timeout.
       self.whenBegun = nil
-      heldBefore = .zero
-      heldSince = MonotonicClock.now
+      pausedBefore = .zero
+      pausedSince = MonotonicClock.now
       whenBegun()
     }
 
     /// The number of active waits that do not count toward the timeout, such as responses that wait for memory.
     private var activeWaitCount = 0
     /// When `activeWaitCount` last changed.
-    private var heldSince = Instant.zero
-    /// The total duration of such waits up to `heldSince`.
-    private var heldBefore = Duration.zero
+    private var pausedSince = Instant.zero
+    /// The total duration of such waits up to `pausedSince`.
+    private var pausedBefore = Duration.zero
 
     /// Pauses the timeout (true) or resumes it (false). Calls can be nested, and must be balanced.
-    func noteHeld(_ isHeld: Bool) {
+    func setTimeoutPaused(_ isPaused: Bool) {
       let now = MonotonicClock.now
-      if activeWaitCount > 0 { heldBefore += now - heldSince }
-      activeWaitCount = activeWaitCount + (isHeld ? 1 : -1)
-      heldSince = now
+      if activeWaitCount > 0 { pausedBefore += now - pausedSince }
+      activeWaitCount = activeWaitCount + (isPaused ? 1 : -1)
+      pausedSince = now
     }
 
     /// Returns the total duration of the waits that do not count toward the timeout.
-    func heldTime(at now: Instant) -> Duration { activeWaitCount > 0 ? heldBefore + (now - heldSince) : heldBefore }
+    func pausedTime(at now: Instant) -> Duration {
+      activeWaitCount > 0 ? pausedBefore + (now - pausedSince) : pausedBefore
+    }
 
     /// The next request is written no earlier than this.
     @exclusivity(unchecked) var startTime: Instant?
@@ -84,7 +86,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
 
     /// The group (the shard) that the task belongs to, and the task's index in its batch. Nil for a task that no
     /// coordinator sent.
-    var origin: (line: StartLine, index: UInt32)?
+    var origin: (line: StartGroup, index: UInt32)?
     /// Nil unless the task belongs to a batch to which running tasks can add more tasks.
     var batch: ShardBatch?
     /// The tasks that this attempt adds to its batch. Nil until the attempt adds one.
@@ -95,7 +97,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
 
     /// Whether the submitter declared the task safe to repeat. Nil if unspecified. If false, none of the task's
     /// requests is sent twice, even if its HTTP method is idempotent.
-    let saysRepeatable: Bool?
+    let declaredRepeatable: Bool?
     /// The attempt's access to the gate, which enforces rate and concurrency limits per key (typically a host). Nil for
     /// a task that no coordinator sent.
     let pass: TaskPass?
@@ -104,11 +106,12 @@ class TaskRun: PooledJob, @unchecked Sendable {
     let trace: TraceParent?
 
     init(
-      runner: LoopRunner, attempt: Int, saysRepeatable: Bool? = nil, pass: TaskPass? = nil, trace: TraceParent? = nil
+      runner: LoopRunner, attempt: Int, declaredRepeatable: Bool? = nil, pass: TaskPass? = nil,
+      trace: TraceParent? = nil
     ) {
       self.runner = runner
       self.attempt = attempt
-      self.saysRepeatable = saysRepeatable
+      self.declaredRepeatable = declaredRepeatable
       self.pass = pass
       self.trace = trace
     }
@@ -243,7 +246,7 @@ extension TaskRun.Shared: TransferObserver {
   /// Pauses the timeout while a request waits in one of the HTTP client's queues, and records the reason for progress
   /// reports.
   func transferWaitDidChange(from old: RequestWait?, to new: RequestWait?) {
-    if (old == nil) != (new == nil) { noteHeld(new != nil) }
+    if (old == nil) != (new == nil) { setTimeoutPaused(new != nil) }
     switch new {
     case .dns: pass?.noteHold(.dns)
     case .gate: pass?.noteHold(.limit)

@@ -21,10 +21,10 @@ final class WaitingValues {
   /// Records a change of the holder's `waitingBytes`. This may call `dropSlowClient()` on any holder, including this
   /// one, before it returns.
   func changed(_ holder: any ValueHolder, from before: Int) {
-    let now = holder.waitingBytes
-    bytes += now - before
-    holders[ObjectIdentifier(holder)] = now > 0 ? holder : nil
-    guard now > before, bytes > limit else { return }
+    let after = holder.waitingBytes
+    bytes += after - before
+    holders[ObjectIdentifier(holder)] = after > 0 ? holder : nil
+    guard after > before, bytes > limit else { return }
     holders.values.max { $0.waitingBytes < $1.waitingBytes }?.dropSlowClient()
   }
 }

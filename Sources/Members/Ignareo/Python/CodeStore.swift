@@ -19,7 +19,7 @@ final class CodeStore: Sendable {
   /// How long code may stay unused before `evictUnused()` removes it.
   private static let lifetime = Duration.seconds(3600)
   /// When the cache is full, code that has been unused for this long is evicted.
-  private static let shortestLifetime = Duration.seconds(60)
+  private static let minLifetime = Duration.seconds(60)
 
   private let directory: String
   private let disk: BackgroundThread
@@ -52,7 +52,7 @@ final class CodeStore: Sendable {
     func noSpace(_ cause: String) -> Problem {
       Problem(status: 507, code: "no_space", title: "The code was not stored", detail: "\(cause).")
     }
-    if !hasCapacity(for: code) { evict(unusedFor: Self.shortestLifetime) }
+    if !hasCapacity(for: code) { evict(unusedFor: Self.minLifetime) }
     guard hasCapacity(for: code) else { return noSpace("The node holds 1 GiB or 10,000 files of code that is in use") }
     do { try AtomicFile.write(code.bytes, to: path(of: code.hash)) } catch { return noSpace("\(error)") }
     entries.withLock { $0[code.hash] = Entry(byteCount: code.bytes.count, usedAt: MonotonicClock.now) }

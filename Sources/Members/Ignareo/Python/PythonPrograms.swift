@@ -27,7 +27,7 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
   private let settings: PythonSettings
   private let log: Log
   /// The rate limiter for tasks that no coordinator sent.
-  private let ownGate: GateContext?
+  private let defaultGate: GateContext?
   private var entries: [PythonProgram: Entry] = [:]
   /// If the node serves only the client program that started it, the hash of the most recently received code. That
   /// code's processes keep running while idle, because they hold its global variables.
@@ -42,8 +42,8 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
   /// A snapshot for `GET /status`, which is served on another loop.
   private let summary: Mutex<Summary>
 
-  init(_ runtime: PythonRuntime, on loop: EventLoop, log: Log, ownGate: GateContext?) {
-    self.ownGate = ownGate
+  init(_ runtime: PythonRuntime, on loop: EventLoop, log: Log, defaultGate: GateContext?) {
+    self.defaultGate = defaultGate
     settings = runtime.settings
     store = runtime.store
     self.loop = loop
@@ -82,17 +82,17 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
     if settings.isLocal, !entries.keys.contains(where: { $0.code == program.code }) { latestCode = program.code }
     // The process imports the first call's function before it sends its hello message, so that the import does not
     // count toward any task's timeout.
-    let words = [
+    let commandWords = [
       settings.interpreter, store.path(of: program.code), program.engine.rawValue,
       firstCall.arguments["function"]?.string.map { String($0.prefix(500).filter { $0 != "\0" }) } ?? "",
     ]
     var worker = WorkerSpecification(
-      name: ShippedCode.taskType, command: "exec " + words.map(Self.quoted).joined(separator: " "))
+      name: ShippedCode.taskType, command: "exec " + commandWords.map(Self.quoted).joined(separator: " "))
     worker.processes = settings.processes
     worker.tasksPerProcess = settings.tasksPerProcess(program.engine)
-    worker.resourceLimits = settings.bounds
+    worker.resourceLimits = settings.resourceLimits
     worker.startsOnDemand = true
-    let pool = WorkerPool(worker, on: loop, log: log, defaultGate: ownGate)
+    let pool = WorkerPool(worker, on: loop, log: log, defaultGate: defaultGate)
     entries[program] = Entry(pool: pool, usedAt: loop.now)
     pool.start()
     summarize()

@@ -27,7 +27,7 @@ package struct PythonSettings: Sendable {
   /// The maximum number of processes for each program (uploaded code plus a concurrency engine).
   let processes: Int
   /// The resource limits and the environment of each process.
-  let bounds: WorkerResourceLimits
+  let resourceLimits: WorkerResourceLimits
   /// Whether the node serves only the client program that started it. If so, the code sees the node's whole
   /// environment.
   let isLocal: Bool
@@ -38,7 +38,7 @@ package struct PythonSettings: Sendable {
 
   package init(_ flags: ScannedFlags, isLocal: Bool = false) throws(UsageError) {
     self.isLocal = isLocal
-    let name = flags.text("python-interpreter") ?? Self.ownInterpreter ?? "python3"
+    let name = flags.text("python-interpreter") ?? Self.virtualEnvironmentInterpreter ?? "python3"
     guard let path = Self.executable(name) else {
       throw UsageError(
         origin: "flag --python-interpreter", reason: "'\(name)' is not an executable; name a Python 3.9+")
@@ -46,9 +46,9 @@ package struct PythonSettings: Sendable {
     interpreter = path
     processes = try flags.integer("python-processes", in: Limits.workerProcesses) ?? NodeConfiguration.cores
     tasks = try flags.integer("python-tasks", in: Limits.workerTasks)
-    var bounds = try WorkerFlags.bounds(flags)
-    if !isLocal { bounds.environment = Self.minimalEnvironment + (bounds.environment ?? []) }
-    self.bounds = bounds
+    var resourceLimits = try WorkerFlags.resourceLimits(flags)
+    if !isLocal { resourceLimits.environment = Self.minimalEnvironment + (resourceLimits.environment ?? []) }
+    self.resourceLimits = resourceLimits
   }
 
   func tasksPerProcess(_ engine: PythonProgram.Engine) -> Int {
@@ -56,7 +56,7 @@ package struct PythonSettings: Sendable {
   }
 
   /// The interpreter of the virtual environment into which pip installed this executable, if any.
-  private static var ownInterpreter: String? {
+  private static var virtualEnvironmentInterpreter: String? {
     guard let program = try? Directory.resolve("/proc/self/exe") else { return nil }
     let directory = program[..<(program.lastIndex(of: "/") ?? program.startIndex)]
     return Directory.exists("\(directory)/../pyvenv.cfg") ? "\(directory)/python3" : nil

@@ -25,12 +25,12 @@ package final class EmbeddedNode: Sendable {
       attemptLog: configuration.attemptLog, log: log)
     _ = try service.listen(.inProcess(port: port))
     // The endpoints for cluster membership respond with 404, because this node is not in a cluster.
-    let absent = { (exchange: HTTPExchange) in exchange.respond(.notFound(exchange.request.path)) }
+    let notFound = { (exchange: HTTPExchange) in exchange.respond(.notFound(exchange.request.path)) }
     service.serve(
       NodeAPI.ProcessHooks(
-        status: { [unowned self] in status }, metrics: { _ in }, nodes: absent,
-        node: { exchange, _ in absent(exchange) },
-        nodeDrain: { exchange, _ in absent(exchange) }, keys: absent, unready: { nil }, drain: {}))
+        status: { [unowned self] in status }, metrics: { _ in }, nodes: notFound,
+        node: { exchange, _ in notFound(exchange) },
+        nodeDrain: { exchange, _ in notFound(exchange) }, keys: notFound, unreadyReason: { nil }, drain: {}))
   }
 
   package var loop: EventLoop { service.loop }

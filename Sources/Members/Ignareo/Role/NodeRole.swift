@@ -100,7 +100,7 @@ package enum NodeRole {
         nodeDrain: {
           nodes.drain($0, name: $1, service.client, lifecycle.credentials.requestBuilder) { lifecycle.requestDrain() }
         },
-        keys: { keys.respond(to: $0) }, unready: { membership.nameConflict },
+        keys: { keys.respond(to: $0) }, unreadyReason: { membership.nameConflict },
         drain: { lifecycle.requestDrain() }))
   }
 }

@@ -17,12 +17,12 @@ extension NodeService {
     metrics.histogram(
       "ignareo_loop_lag_peak_seconds", "Peak lag of each event loop, sampled every second."
     ) {
-      for (index, peaks) in watch.peaks.enumerated() { $0.sample(peaks, ["loop": "\(index)"]) }
+      for (index, peaks) in loopWatch.peakLags.enumerated() { $0.sample(peaks, ["loop": "\(index)"]) }
     }
     metrics.gauge("ignareo_slow", "1 while a loop lags so much that this node gets no new work.", load.isSlow ? 1 : 0)
     server?.write(into: &metrics)
     api.write(into: &metrics)
-    watch.clientStatistics.write(into: &metrics)
+    loopWatch.clientStatistics.write(into: &metrics)
     workers.write(into: &metrics)
     ProcessUsage().write(into: &metrics)
   }

@@ -15,7 +15,7 @@ package final class NodeService: @unchecked Sendable {
   private let loops: [EventLoop]
   private let runners: [LoopRunner]
   let workers: WorkerPools
-  let watch: LoopWatch
+  let loopWatch: LoopWatch
   let api: NodeAPI
   private(set) var server: HTTPServer?
   private var tickTimer: LoopTimer?
@@ -26,7 +26,7 @@ package final class NodeService: @unchecked Sendable {
   /// Whether the API is unauthenticated and bound to a non-loopback address.
   var isExposedUnauthenticated = false
   /// A random number by which coordinators detect that this process has restarted or stalled.
-  private var process = ProcessIdentity()
+  private var processIdentity = ProcessIdentity()
   /// The value that was last passed to `onSlownessChange`.
   private var isReportedSlow = false
   private var lastSlowAt: Instant?
@@ -76,7 +76,7 @@ package final class NodeService: @unchecked Sendable {
         loop: $0, types: types, log: log, http: http, workers: workers, stores: stores, tokens: tokens,
         breakers: breakers, attemptLog: attemptLog)
     }
-    let watch = LoopWatch(runners)
+    let loopWatch = LoopWatch(runners)
     let pool = TaskPool(runners: runners, capacity: capacity, types: types, memory: memory, log: log)
     pool.bodyBudget = http.bodyBudget
     pool.admission.byteBudget = memory / 4
@@ -92,10 +92,10 @@ package final class NodeService: @unchecked Sendable {
     self.loops = loops
     self.runners = runners
     self.workers = workers
-    self.watch = watch
+    self.loopWatch = loopWatch
     self.pool = pool
     loop = loops[0]
-    api = NodeAPI(pool: pool, shards: shards) { pool.load(lags: watch.lags) }
+    api = NodeAPI(pool: pool, shards: shards) { pool.load(lags: loopWatch.lags) }
   }
 
   /// Opens the API's port and starts the worker processes. Until `serve` is called, only `/healthz` is served.
@@ -118,13 +118,13 @@ package final class NodeService: @unchecked Sendable {
   /// The HTTP client of the first loop, which the node uses for its own requests to other cluster members.
   package var client: HTTPClient { runners[0].client }
 
-  package func serve(_ surroundings: NodeAPI.ProcessHooks) { api.serve(surroundings) }
+  package func serve(_ hooks: NodeAPI.ProcessHooks) { api.serve(hooks) }
 
   /// The number of open connections to the API.
   var connections: Int { server?.connectionCount ?? 0 }
 
   package var load: NodeLoad {
-    var load = pool.load(lags: watch.lags)
+    var load = pool.load(lags: loopWatch.lags)
     load.coordinators = api.coordinatorCount
     return load
   }
@@ -137,8 +137,8 @@ package final class NodeService: @unchecked Sendable {
     memberLoad.connectionsPerHost = connectionsPerHost
     memberLoad.readStores = runners[0].stores.readableNames
     memberLoad.stores = runners[0].stores.names
-    memberLoad.process = process.update(lag: loop.lag)
-    memberLoad.shardHistory = api.shardHistory
+    memberLoad.process = processIdentity.update(lag: loop.lag)
+    memberLoad.shardHistory = api.shardHistoryID
     memberLoad.clockMicroseconds = WallClock.microseconds
     memberLoad.taskTypes = pool.types.names
     memberLoad.repeatableTypes = pool.types.repeatableNames
@@ -150,7 +150,7 @@ package final class NodeService: @unchecked Sendable {
       object.member("version", version)
       memberLoad.write(into: &object)
       object.member("open", isExposedUnauthenticated)
-      object.member("connections", connections + watch.clientStatistics.openConnections)
+      object.member("connections", connections + loopWatch.clientStatistics.openConnections)
       object.member("rss_bytes", ResidentMemory.bytes)
       object.array("loops") { array in
         for lag in load.lags { array.object { $0.member("lag_ms", lag.inMilliseconds.rounded(toPlaces: 3)) } }
@@ -163,9 +163,9 @@ package final class NodeService: @unchecked Sendable {
   private func tick() {
     tickTimer = loop.schedule(after: .seconds(1)) { [weak self] in
       guard let self else { return }
-      process.update(lag: loop.lag)
+      processIdentity.update(lag: loop.lag)
       pool.tick()
-      watch.poll()
+      loopWatch.poll()
       api.tick()
       reportSlowness()
       tick()
@@ -217,7 +217,7 @@ package final class NodeService: @unchecked Sendable {
       }
     }
     await workers.close()
-    await workers.endStrays(on: loop)
+    await workers.terminateStrays(on: loop)
     await loop.yield()
     tickTimer?.cancel()
     server?.stopAccepting()

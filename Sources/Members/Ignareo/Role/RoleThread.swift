@@ -44,7 +44,7 @@ enum RoleThread {
   static func exitProcess(_ status: Int32) -> Never { exit(status) }
 
   /// Prints `text` to standard output and exits with status 0.
-  static func endProcess(printing text: String) -> Never {
+  static func exitProcess(printing text: String) -> Never {
     let bytes = Array(text.utf8)
     _ = write(STDOUT_FILENO, bytes, bytes.count)
     exit(0)

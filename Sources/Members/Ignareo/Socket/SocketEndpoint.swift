@@ -19,7 +19,7 @@ internal import Net
 final class SocketEndpoint {
   let pool: TaskPool
   /// Limits the total size of the results that are buffered for slow clients.
-  let values: WaitingValues
+  let resultBacklog: WaitingValues
   private var sockets: [ObjectIdentifier: TaskSocket] = [:]
   /// The total size of the results that are buffered for slow clients on all sockets, in bytes.
   var waitingBytes: Int { sockets.values.reduce(0) { $0 + $1.waitingBytes } }
@@ -29,9 +29,9 @@ final class SocketEndpoint {
   /// The number of sockets that have ever been opened.
   private(set) var opened = 0
 
-  init(pool: TaskPool, values: WaitingValues) {
+  init(pool: TaskPool, resultBacklog: WaitingValues) {
     self.pool = pool
-    self.values = values
+    self.resultBacklog = resultBacklog
   }
 
   func open(_ exchange: HTTPExchange) {

@@ -11,21 +11,21 @@ enum SocketMessage {
   /// - Throws: a 400 problem with a JSON Pointer to the invalid part of the message.
   init(_ message: JSONValue) throws(Problem) {
     guard message.kind == .object else { throw Self.invalidMessage("", "a message must be an object") }
-    var found: SocketMessage?
+    var parsed: SocketMessage?
     try message.forEachMember { (key, value) throws(Problem) in
       let pointer = "\(JSONPointer(tokens: [key.string]))"
-      switch (key.string, found) {
-      case ("register", nil): found = .register(value)
+      switch (key.string, parsed) {
+      case ("register", nil): parsed = .register(value)
       case ("cancel", nil):
         guard let id = value.string else { throw Self.invalidMessage(pointer, "\(pointer) must be a string") }
-        found = .cancel(id)
+        parsed = .cancel(id)
       case ("register", _), ("cancel", _):
         throw Self.invalidMessage(pointer, "a message must have exactly one field; remove \(pointer)")
       default: throw Self.invalidMessage(pointer, "\(pointer) is not a known field")
       }
     }
-    guard let found else { throw Self.invalidMessage("", "this message is empty") }
-    self = found
+    guard let parsed else { throw Self.invalidMessage("", "this message is empty") }
+    self = parsed
   }
 
   private static func invalidMessage(_ pointer: String, _ cause: String) -> Problem {

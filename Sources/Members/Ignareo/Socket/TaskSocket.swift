@@ -17,13 +17,13 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
   private let endpoint: SocketEndpoint
   private let caller: Caller?
   private var pool: TaskPool { endpoint.pool }
-  private lazy var whenEnded: (TaskRecord) -> Void = { [weak self] in self?.ended($0) }
+  private lazy var whenEnded: (TaskRecord) -> Void = { [weak self] in self?.taskDidEnd($0) }
 
   /// The number of unfinished tasks that were registered over this socket.
   private var unfinishedCount = 0
   /// Finished tasks whose results have not been sent yet, oldest first.
-  private var waiting = FIFO<TaskRecord>()
-  /// The total size of the results in `waiting`, in bytes.
+  private var unsentResults = FIFO<TaskRecord>()
+  /// The total size of the results in `unsentResults`, in bytes.
   private var heldBytes = 0
   /// The value of `heldBytes` that was last counted toward the node-wide limit on buffered results.
   private(set) var waitingBytes = 0
@@ -43,7 +43,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
   private func updateWaitingBytes() {
     let before = waitingBytes
     waitingBytes = heldBytes
-    if before != heldBytes { endpoint.values.changed(self, from: before) }
+    if before != heldBytes { endpoint.resultBacklog.changed(self, from: before) }
   }
 
   // MARK: Receiving messages
@@ -62,7 +62,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
     isHandlingMessage = true
     body()
     isHandlingMessage = false
-    push()
+    sendResults()
   }
 
   private func handleMessage(_ bytes: [UInt8]) {
@@ -99,7 +99,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
     }
     isParsingTasks = true
     socket.pause()
-    let document = SubmissionBodyReader(Array(tasks.bytes), pool, isClientConnected: { [socket] in socket.isOpen }) {
+    let reader = SubmissionBodyReader(Array(tasks.bytes), pool, isClientConnected: { [socket] in socket.isOpen }) {
       [self] result in
       whileHandlingMessage {
         isParsingTasks = false
@@ -107,7 +107,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
       }
       socket.resume()
     }
-    document.read()
+    reader.read()
   }
 
   private func accept(_ result: Result<TaskSubmission, Problem>, _ message: JSONValue, asList: Bool) {
@@ -143,17 +143,17 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
 
   // MARK: Sending results
 
-  private func ended(_ record: TaskRecord) {
+  private func taskDidEnd(_ record: TaskRecord) {
     unfinishedCount -= 1
     guard socket.isOpen else { return }
-    waiting.append(record)
+    unsentResults.append(record)
     heldBytes += record.waitingBytes
-    push()
+    sendResults()
   }
 
   /// Sends buffered results for as long as the client keeps up.
-  private func push() {
-    while !isHandlingMessage, socket.isOpen, !socket.isCongested, let record = waiting.popFirst() {
+  private func sendResults() {
+    while !isHandlingMessage, socket.isOpen, !socket.isCongested, let record = unsentResults.popFirst() {
       heldBytes -= record.waitingBytes
       socket.send(textIn: SocketResponse.result(record))
     }
@@ -161,7 +161,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
     closeIfDrained()
   }
 
-  func socketDrained(_ socket: WebSocketConnection) { push() }
+  func socketDrained(_ socket: WebSocketConnection) { sendResults() }
 
   // MARK: Ending
 
@@ -174,7 +174,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
   }
 
   private func closeIfDrained() {
-    guard shouldClose, !isHandlingMessage, !isParsingTasks, unfinishedCount == 0, waiting.isEmpty else { return }
+    guard shouldClose, !isHandlingMessage, !isParsingTasks, unfinishedCount == 0, unsentResults.isEmpty else { return }
     socket.close(.goingAway, reason: "this node is draining")
   }
 
@@ -183,8 +183,9 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
   func dropSlowClient() {
     pool.log.warning(
       "socket_too_slow",
-      ["peer": "\(socket.peer)", "waiting": "\(waiting.count)", "waiting_bytes": "\(waitingBytes)"])
-    socket.close(.policyViolation, reason: "\(waiting.count) unread results exceed the buffer; use GET /tasks/{id}")
+      ["peer": "\(socket.peer)", "waiting": "\(unsentResults.count)", "waiting_bytes": "\(waitingBytes)"])
+    socket.close(
+      .policyViolation, reason: "\(unsentResults.count) unread results exceed the buffer; use GET /tasks/{id}")
     dropWaiting()
   }
 
@@ -193,14 +194,14 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
       "socket_ended",
       [
         "peer": "\(socket.peer)", "code": "\(code)", "reason": reason, "unended": "\(unfinishedCount)",
-        "unsent": "\(waiting.count)",
+        "unsent": "\(unsentResults.count)",
       ])
     dropWaiting()
     endpoint.forget(self)
   }
 
   private func dropWaiting() {
-    waiting = FIFO()
+    unsentResults = FIFO()
     heldBytes = 0
     updateWaitingBytes()
   }

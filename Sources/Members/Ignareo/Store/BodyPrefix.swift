@@ -19,7 +19,7 @@ struct BodyPrefix {
   }
 
   /// The bytes from which the file type is detected.
-  var start: [UInt8] { Array(bytes.prefix(StoreLimits.sniffedBytes)) }
+  var sniffedBytes: [UInt8] { Array(bytes.prefix(StoreLimits.sniffedBytes)) }
 
   mutating func append(_ piece: [UInt8]) { bytes += piece.prefix(maxBytes - bytes.count) }
 

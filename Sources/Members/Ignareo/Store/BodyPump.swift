@@ -61,7 +61,7 @@ final class BodyPump: @unchecked Sendable {
       if buffer.capacity < expectedBytes { buffer.reserveCapacity(expectedBytes) }
       buffer += bytes
     }
-    advance()
+    writeIfNeeded()
   }
 
   /// Waits until no write is in progress, and throws the destination's error if a write failed.
@@ -90,7 +90,7 @@ final class BodyPump: @unchecked Sendable {
 
   /// Starts a write if a block is full or the memory budget is exceeded. Pauses the transfer if the budget is exceeded,
   /// or if the previous write is still in progress.
-  private func advance() {
+  private func writeIfNeeded() {
     let isOverBudget =
       !buffer.isEmpty && Self.totalBufferedBytes.load(ordering: .relaxed) > StoreLimits.maxBufferedBytes
     guard failure == nil, isOverBudget || buffer.count >= StoreLimits.blockBytes else { return }
@@ -119,7 +119,7 @@ final class BodyPump: @unchecked Sendable {
       pendingOperation = nil
       guard failure == nil else { return transfer?.cancel() ?? () }
       // Start writing the next block first, because resuming the transfer can deliver more bytes immediately.
-      advance()
+      writeIfNeeded()
       if pendingOperation == nil || Self.totalBufferedBytes.load(ordering: .relaxed) <= StoreLimits.maxBufferedBytes {
         transfer?.resume()
       }

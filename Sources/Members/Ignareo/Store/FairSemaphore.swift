@@ -50,7 +50,7 @@ final class FairSemaphore: Sendable {
   /// cancelled. An amount above the capacity is clamped to the capacity.
   func acquire(_ amount: Int) async throws -> Permit {
     let amount = min(amount, capacity)
-    if let share = tryAcquire(amount) { return share }
+    if let permit = tryAcquire(amount) { return permit }
     let ticket = Lock<Int?>(nil)
     try await withTaskCancellationHandler {
       try await withUnsafeThrowingContinuation { (continuation: UnsafeContinuation<Void, any Error>) in

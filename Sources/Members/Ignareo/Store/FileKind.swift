@@ -13,9 +13,11 @@ enum FileKind {
   private static let tags = "!doctype html,html,head,body,script,meta,title,form,div,h1,p".split(separator: ",")
     .map { Array("<\($0)".utf8) }
 
-  init(_ start: [UInt8]) {
+  init(_ firstBytes: [UInt8]) {
     // Skip leading whitespace and a UTF-8 byte order mark, and convert ASCII letters to lowercase.
-    let text = start.drop { $0 <= 0x20 || [0xEF, 0xBB, 0xBF].contains($0) }.map { $0 &- 0x41 < 26 ? $0 | 0x20 : $0 }
+    let text = firstBytes.drop { $0 <= 0x20 || [0xEF, 0xBB, 0xBF].contains($0) }.map {
+      $0 &- 0x41 < 26 ? $0 | 0x20 : $0
+    }
     let root = Self.skippingProlog(text[...])
     // Whether the document's first tag is `tag`, and not just a tag whose name starts the same way.
     func opens(_ tag: [UInt8]) -> Bool {
@@ -23,13 +25,13 @@ enum FileKind {
     }
     // 0x1F 0x8B is the magic number of gzip. Text contains no control character below the tab (0x09).
     self =
-      if start.isEmpty {
+      if firstBytes.isEmpty {
         .empty
-      } else if start.starts(with: [0x1F, 0x8B]) {
+      } else if firstBytes.starts(with: [0x1F, 0x8B]) {
         .gzip
       } else if Self.tags.contains(where: opens) {
         .html
-      } else if start.contains(where: { $0 < 0x09 }) || Self.signatures.contains(where: start.starts)
+      } else if firstBytes.contains(where: { $0 < 0x09 }) || Self.signatures.contains(where: firstBytes.starts)
         || opens(Array("<svg".utf8))
       {
         .media

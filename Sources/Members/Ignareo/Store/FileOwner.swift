@@ -26,16 +26,18 @@ final class FileOwner: Sendable {
     var account: [String]
 
     /// The hash without `account`. An older release (bcc77c34) stored this hash as the owner.
-    var anonymous: String { Digest.identifier(method, url, (fields.sorted() + users).joined(separator: "\n"), body) }
+    var anonymousHash: String {
+      Digest.identifier(method, url, (fields.sorted() + users).joined(separator: "\n"), body)
+    }
 
-    /// The hash including `account`. Its prefix, which appears in file names, comes from `anonymous`, so a file keeps
-    /// its name when an account takes it over.
+    /// The hash including `account`. Its prefix, which appears in file names, comes from `anonymousHash`, so a file
+    /// keeps its name when an account takes it over.
     var hash: String {
-      let anonymous = anonymous
-      let prefix = SavePath.shortSuffixLength
-      guard !account.isEmpty else { return anonymous }
-      let whole = Digest.identifier(anonymous, account.joined(separator: "\n"))
-      return String(anonymous.prefix(prefix) + whole.dropFirst(prefix))
+      let anonymousHash = anonymousHash
+      let prefixLength = SavePath.shortSuffixLength
+      guard !account.isEmpty else { return anonymousHash }
+      let accountHash = Digest.identifier(anonymousHash, account.joined(separator: "\n"))
+      return String(anonymousHash.prefix(prefixLength) + accountHash.dropFirst(prefixLength))
     }
   }
 
@@ -98,7 +100,7 @@ final class FileOwner: Sendable {
     } else {
       hashes = [exact.hash]
     }
-    aliases = exact.account.isEmpty ? hashes : hashes + [exact.anonymous]
+    aliases = exact.account.isEmpty ? hashes : hashes + [exact.anonymousHash]
   }
 
   /// The identifier that is stored with a file.

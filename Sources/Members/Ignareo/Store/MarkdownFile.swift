@@ -20,7 +20,7 @@ struct MarkdownFile {
   {
     var target = target
     if let earlier { target.cachedContents = [earlier] }
-    if markdown.isEmpty, try await store.start(ofFileAt: target, context)?.isEmpty == false {
+    if markdown.isEmpty, try await store.firstBytes(ofFileAt: target, context)?.isEmpty == false {
       context.run.shared.warn(.nothingSaved, "\(URLTarget.forDisplay(url)) has no text; the earlier file was kept")
       return nil
     }

@@ -30,7 +30,9 @@ extension RemoteVersion {
   }
 
   private static func validator(_ headers: HTTPHeaders) -> String? {
-    if let tag = headers["etag"], tag.hasPrefix("\"") || tag.hasPrefix("W/") { return tag.hasPrefix("W/") ? nil : tag }
+    if let etag = headers["etag"], etag.hasPrefix("\"") || etag.hasPrefix("W/") {
+      return etag.hasPrefix("W/") ? nil : etag
+    }
     guard let modified = headers["last-modified"], let seconds = HTTPDate.unixSeconds(modified) else { return nil }
     // The date is weak if it is in the same second as the response, because the file can change again within that
     // second.

@@ -23,8 +23,9 @@ enum SavedEncoding {
     self = .plain
     guard ResponseCoding(head.headers) != .identity else { return }
     let type = head.mediaType ?? "application/octet-stream"
-    let offered = head.headers["content-disposition"]?.split(whereSeparator: "\";".contains).map(String.init) ?? []
-    let names = ([name, String(head.url.prefix { $0 != "?" && $0 != "#" })] + offered).map { $0.lowercased() }
+    let dispositionParts =
+      head.headers["content-disposition"]?.split(whereSeparator: "\";".contains).map(String.init) ?? []
+    let names = ([name, String(head.url.prefix { $0 != "?" && $0 != "#" })] + dispositionParts).map { $0.lowercased() }
     // An HTML response under an archive's name may be a login page, which can be detected only after decompression.
     let hasArchiveName = names.contains {
       Self.extensions.contains(where: $0.hasSuffix) && (type != "text/html" || $0.contains(".htm"))

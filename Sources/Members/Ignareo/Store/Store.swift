@@ -7,7 +7,7 @@ protocol Store: Sendable {
   func destination(for target: SaveTarget, _ context: TaskContext) -> any Destination
   /// Returns the first `StoreLimits.sniffedBytes` bytes of the file that a download would replace, or nil if there is
   /// no such file.
-  func start(ofFileAt target: SaveTarget, _ context: TaskContext) async throws -> [UInt8]?
+  func firstBytes(ofFileAt target: SaveTarget, _ context: TaskContext) async throws -> [UInt8]?
   /// Returns the file that a download would replace, if that file already has the given content.
   func file(at target: SaveTarget, with content: FileContent, _ context: TaskContext) async throws -> SavedFile?
 }

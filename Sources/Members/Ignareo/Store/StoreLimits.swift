@@ -14,7 +14,7 @@ enum StoreLimits {
   static let idleTimeout = Duration.seconds(60)
   /// The maximum number of consecutive requests that make no progress on a download. One more fails the attempt.
   static let maxStalledResumes = 3
-  static let resumeBackoff = Backoff(first: .milliseconds(100), longest: .seconds(2), factor: 4, jitter: .equal)
+  static let resumeBackoff = Backoff(initialPause: .milliseconds(100), maxPause: .seconds(2), factor: 4, jitter: .equal)
   /// The number of leading bytes from which a file's type is detected.
   static let sniffedBytes = 1_024
   /// The default size limit for a decompressed file: 200 times its compressed length, clamped to between 64 MiB and 4
@@ -47,7 +47,7 @@ enum StoreLimits {
   static let maxPartMemoryBytes = 48 << 20
   static let maxS3Connections = 64
   static let maxS3Tries = 7
-  static let s3Backoff = Backoff(first: .milliseconds(200), longest: .seconds(20), jitter: .equal)
+  static let s3Backoff = Backoff(initialPause: .milliseconds(200), maxPause: .seconds(20), jitter: .equal)
   /// The timeout is long because S3 can take minutes to assemble an object from its parts.
   static let s3Timeout = Duration.seconds(1_800)
   /// The timeout for aborting an S3 upload. It is shorter than `Limits.cleanupTimeout` (the time that a cancelled task

@@ -21,7 +21,7 @@ final class StoreSink: ReplaySink {
   }
 
   /// How the body of the latest response is handled, as decided from the response head.
-  private enum Verdict {
+  private enum BodyHandling {
     /// No response with an expected status has arrived.
     case pending
     case saving
@@ -41,7 +41,7 @@ final class StoreSink: ReplaySink {
   private var request: FetchRequest
   private let maxBytes: Int?
   /// Detects responses that are not the requested file, such as login pages.
-  private let check: SubstituteCheck
+  private let substituteCheck: SubstituteCheck
   private let destination: any Destination
   private let markdownFile: MarkdownFile?
   private let buffer: BufferSink
@@ -57,7 +57,7 @@ final class StoreSink: ReplaySink {
   private var prefix: BodyPrefix?
   /// The size limit for the decompressed body. Nil unless the body is being decompressed.
   private var decompressionLimit: Int?
-  private var verdict = Verdict.pending
+  private var handling = BodyHandling.pending
   /// Whether this attempt has started to save any response.
   private var hasSaved = false
   /// Whether the latest request asks for the remainder of the file.
@@ -83,12 +83,12 @@ final class StoreSink: ReplaySink {
     self.buffer = buffer
     self.fetcher = fetcher
     maxBytes = save.maxBytes
-    check = SubstituteCheck(
+    substituteCheck = SubstituteCheck(
       request: request, target: try target(isMarkdown: false), store: store, context: context,
       isMirror: placement.layout != .flat)
     markdownFile =
       placement.convertsPages ? MarkdownFile(target: try target(isMarkdown: true), store: store, context: context) : nil
-    destination = store.destination(for: check.target, context)
+    destination = store.destination(for: substituteCheck.target, context)
     pump = BodyPump(to: destination, on: context.runner.loop)
     self.request.idleTimeout = StoreLimits.idleTimeout
   }
@@ -97,7 +97,7 @@ final class StoreSink: ReplaySink {
   /// Whether the sink may send its own `Range` header. If the task requests a range itself, that range is the file to
   /// save.
   private var mayUseRanges: Bool { request.method == "GET" && !request.headers.contains("range") }
-  private var mayResend: Bool { context.run.shared.saysRepeatable != false }
+  private var mayResend: Bool { context.run.shared.declaredRepeatable != false }
   private var canResume: Bool { offset > 0 && version.validator != nil }
 
   /// Receives the whole body. Call `finish` or `abandon` next.
@@ -107,7 +107,7 @@ final class StoreSink: ReplaySink {
     {
       (version, offset) = partial
     }
-    var furthest = offset
+    var maxOffset = offset
     var stalls = 0
     while true {
       var failure: TaskFailure
@@ -121,7 +121,7 @@ final class StoreSink: ReplaySink {
         return response
       case .failure(let error): failure = error
       }
-      if case .mismatched = verdict {
+      if case .mismatched = handling {
         offset = 0
         continue
       }
@@ -129,7 +129,7 @@ final class StoreSink: ReplaySink {
       // file.
       if hasSaved { failure.hadResponse = true }
       // A stall is a request that gets no further into the file than any earlier request did.
-      (furthest, stalls) = offset > furthest ? (offset, 0) : (furthest, stalls + 1)
+      (maxOffset, stalls) = offset > maxOffset ? (offset, 0) : (maxOffset, stalls + 1)
       guard stalls <= StoreLimits.maxStalledResumes, shouldResume(after: failure) else { throw failure }
       guard stalls > 0 else { continue }
       try await context.sleep(StoreLimits.resumeBackoff.pause(afterFailures: stalls, using: &context.runner.generator))
@@ -151,7 +151,8 @@ final class StoreSink: ReplaySink {
     if publishes, markdown == nil { file = try await publishBody(of: response.head) }
     if file == nil { await abandon(keepingPartial: false) }
     if publishes, let markdown,
-      try await check.shouldSave(response.head, start: Array(response.body.prefix(StoreLimits.sniffedBytes)))
+      try await substituteCheck.shouldSave(
+        response.head, firstBytes: Array(response.body.prefix(StoreLimits.sniffedBytes)))
     {
       file = try await markdownFile?.publish(
         markdown, of: response.url, reusesFile: fetcher.cache != nil, replacing: earlier)
@@ -165,15 +166,17 @@ final class StoreSink: ReplaySink {
   }
 
   private func publishBody(of head: HTTPClientResponse.Head) async throws -> SavedFile? {
-    switch verdict {
+    switch handling {
     case .saving:
       if let file = try await unchangedFile() {
         await abandon(keepingPartial: false)
         return file
       }
-      return try await check.shouldSave(head, start: prefix?.start) ? pump.publish() : nil
+      return try await substituteCheck.shouldSave(head, firstBytes: prefix?.sniffedBytes) ? pump.publish() : nil
     case .replaying(let body):
-      guard try await check.shouldSave(head, start: Array(body.prefix(StoreLimits.sniffedBytes))) else { return nil }
+      guard try await substituteCheck.shouldSave(head, firstBytes: Array(body.prefix(StoreLimits.sniffedBytes))) else {
+        return nil
+      }
       return try await destination.publish(whole: body, contentType: head.headers["content-type"])
     case .unchanged(let file): return file
     case .pending, .converting, .skipped, .mismatched, .failed: return nil
@@ -198,26 +201,26 @@ final class StoreSink: ReplaySink {
       request.headers.add("Range", "bytes=\(offset)-")
       request.headers.add("If-Range", validator)
     }
-    verdict = .pending
+    handling = .pending
     pump.detach()
     let outcome: Result<HTTPClientResponse, any Error>
     do {
       outcome = .success(try await fetcher.response(to: request, into: self))
     } catch { outcome = .failure(error) }
     try await pump.settle()
-    if case .failed(let failure) = verdict { throw failure }
+    if case .failed(let failure) = handling { throw failure }
     switch outcome {
     case .success(let response):
-      guard case .saving = verdict, offset < version.length ?? 0 else { return .success(response) }
+      guard case .saving = handling, offset < version.length ?? 0 else { return .success(response) }
       return .failure(TaskFailure.badResponse("\(request.host) sent only \(offset) of \(version.length ?? 0) bytes"))
     case .failure(let failure as TaskFailure):
-      if isResuming, let status = failure.answer?.status, Self.rejectsRange(status) { verdict = .mismatched }
+      if isResuming, let status = failure.answer?.status, Self.rejectsRange(status) { handling = .mismatched }
       return .failure(failure)
     case .failure(let error):
       if pump.didDisconnect {
         return .failure(TaskFailure.badResponse("the store was too slow to keep the connection"))
       }
-      guard case .mismatched = verdict else { throw error }
+      guard case .mismatched = handling else { throw error }
       return .failure(TaskFailure.badResponse("\(request.host) sent a range of a different file"))
     }
   }
@@ -233,25 +236,27 @@ final class StoreSink: ReplaySink {
   /// - Parameter isWhole: whether the response includes its entire body.
   func replay(_ response: HTTPClientResponse, isWhole: Bool) async throws -> Bool {
     if response.status / 100 != 2 {
-      verdict = .skipped
-    } else if let failure = check.failure(response.head) {
-      verdict = .failed(failure)
+      handling = .skipped
+    } else if let failure = substituteCheck.failure(response.head) {
+      handling = .failed(failure)
     } else if markdownFile != nil, response.head.isHTML {
-      verdict = .converting
+      handling = .converting
     } else if let failure = sizeFailure(response.bodyBytes) {
-      verdict = .failed(failure)
+      handling = .failed(failure)
     } else if let file = try await unchangedFile() {
-      verdict = .unchanged(file)
-    } else if request.cache?.isOffline == true, try await check.store.start(ofFileAt: check.target, context) != nil {
+      handling = .unchanged(file)
+    } else if request.cache?.isOffline == true,
+      try await substituteCheck.store.firstBytes(ofFileAt: substituteCheck.target, context) != nil
+    {
       // The file may be newer than the cache.
-      let cause = "'\(check.target.path.candidates[0])' differs from the cached response, and was kept"
+      let cause = "'\(substituteCheck.target.path.candidates[0])' differs from the cached response, and was kept"
       context.run.shared.warn(.nothingSaved, "\(cause); run without --offline to update both")
-      verdict = .skipped
+      handling = .skipped
     } else {
       // The cache holds only decompressed bodies, so it cannot supply an archive, which must be saved as it was sent.
-      let encoding = SavedEncoding(response.head, name: check.target.path.names[0])
+      let encoding = SavedEncoding(response.head, name: substituteCheck.target.path.names[0])
       guard isWhole, encoding == .plain || decompresses(encoding) else { return false }
-      verdict = .replaying(response.body)
+      handling = .replaying(response.body)
     }
     return true
   }
@@ -259,8 +264,8 @@ final class StoreSink: ReplaySink {
   /// Returns the existing file, if it already has the content that the cache knows for this response.
   private func unchangedFile() async throws -> SavedFile? {
     guard let content = fetcher.cache?.knownContent else { return nil }
-    try check.target.verify(sha256: content.sha256)
-    return try await check.store.file(at: check.target, with: content, context)
+    try substituteCheck.target.verify(sha256: content.sha256)
+    return try await substituteCheck.store.file(at: substituteCheck.target, with: content, context)
   }
 
   // MARK: Receiving
@@ -270,20 +275,20 @@ final class StoreSink: ReplaySink {
     // `dropped`. In addition, `route.tee` passes the bytes to the store.
     var route = BodyDestination(buffer.use(of: head))
     if head.status / 100 != 2 {
-      verdict = isResuming && Self.rejectsRange(head.status) ? .mismatched : .skipped
+      handling = isResuming && Self.rejectsRange(head.status) ? .mismatched : .skipped
       route.decompresses = true
-    } else if let failure = check.failure(head) {
-      verdict = .failed(failure)
+    } else if let failure = substituteCheck.failure(head) {
+      handling = .failed(failure)
     } else if markdownFile != nil, head.isHTML {
-      verdict = convert(head, &route)
+      handling = convert(head, &route)
     } else if head.status == 206, isResuming {
-      verdict = resume(head)
+      handling = resume(head)
       route.use = .counted
     } else {
-      verdict = begin(head, &route)
+      handling = begin(head, &route)
     }
-    if case .saving = verdict, let failure = sizeFailure(version.length ?? 0) { verdict = .failed(failure) }
-    switch verdict {
+    if case .saving = handling, let failure = sizeFailure(version.length ?? 0) { handling = .failed(failure) }
+    switch handling {
     case .saving:
       hasSaved = true
       pump.attach(transfer, isResumable: version.validator != nil && mayResend)
@@ -296,20 +301,20 @@ final class StoreSink: ReplaySink {
   }
 
   /// Starts saving the body from its first byte, and decides whether it is decompressed and whether it can be resumed.
-  private func begin(_ head: HTTPClientResponse.Head, _ route: inout BodyDestination) -> Verdict {
+  private func begin(_ head: HTTPClientResponse.Head, _ route: inout BodyDestination) -> BodyHandling {
     let isPartial = head.status == 206 && mayUseRanges
     if isPartial, ContentRange(head.headers)?.first != 0 {
       return .failed(TaskFailure.badResponse("\(request.host) sent a range that was not requested"))
     }
-    let encoding = SavedEncoding(head, name: check.target.path.names[0])
+    let encoding = SavedEncoding(head, name: substituteCheck.target.path.names[0])
     // An archive is not a page, so the task does not need its first bytes in memory.
     if encoding == .archive, head.mediaType != "text/html", route.use == .truncated { route.use = .counted }
-    let isRead = route.use == .kept || route.use == .truncated
-    route.decompresses = encoding != .plain && isRead || decompresses(encoding)
+    let isReadByTask = route.use == .kept || route.use == .truncated
+    route.decompresses = encoding != .plain && isReadByTask || decompresses(encoding)
     // Request the file again with libcurl's decompression enabled, if the request can be repeated.
     if route.decompresses, cannotDecompress(head) {
       if enableDecompression() { return .mismatched }
-      route.decompresses = isRead
+      route.decompresses = isReadByTask
     }
     let isDecompressed = route.decompresses || request.headers.acceptCompression
     if !isDecompressed, encoding == .transfer || encoding == .unknown { warnOfCompression(head) }
@@ -322,7 +327,7 @@ final class StoreSink: ReplaySink {
     version.contentType = head.headers["content-type"]
     version.contentEncoding = isDecompressed || encoding == .archive ? nil : head.headers["content-encoding"]
     decompressionLimit = isDecompressed ? StoreLimits.maxDecompressedBytes(from: announced.length) : nil
-    prefix = BodyPrefix(head, pageBytes: isRead && version.validator != nil ? request.maxBodyBytes : nil)
+    prefix = BodyPrefix(head, pageBytes: isReadByTask && version.validator != nil ? request.maxBodyBytes : nil)
     offset = 0
     pump.begin(version)
     return .saving
@@ -330,7 +335,7 @@ final class StoreSink: ReplaySink {
 
   /// Prepares to receive an HTML page for conversion to Markdown. The request starts over if the response is only the
   /// remainder of the page, or if decompression must be enabled first.
-  private func convert(_ head: HTTPClientResponse.Head, _ route: inout BodyDestination) -> Verdict {
+  private func convert(_ head: HTTPClientResponse.Head, _ route: inout BodyDestination) -> BodyHandling {
     route.decompresses = true
     return head.status == 206 && isResuming || cannotDecompress(head) && enableDecompression()
       ? .mismatched : .converting
@@ -350,9 +355,9 @@ final class StoreSink: ReplaySink {
   }
 
   /// Continues the download with a 206 response, or starts over if that range does not continue the saved bytes.
-  private func resume(_ head: HTTPClientResponse.Head) -> Verdict {
+  private func resume(_ head: HTTPClientResponse.Head) -> BodyHandling {
     guard version.isContinued(by: head.headers, at: offset), let total = ContentRange(head.headers)?.total,
-      !decompresses(SavedEncoding(head, name: check.target.path.names[0]))
+      !decompresses(SavedEncoding(head, name: substituteCheck.target.path.names[0]))
     else { return .mismatched }
     if prefix == nil {
       var whole = head
@@ -368,7 +373,7 @@ final class StoreSink: ReplaySink {
   /// Returns whether a body with this encoding is saved decompressed. In a crawl that mirrors a site, an ambiguous
   /// encoding counts as compression for the transfer. A range that the task requested is saved as it arrives.
   private func decompresses(_ encoding: SavedEncoding) -> Bool {
-    (encoding == .transfer || encoding == .unknown && check.isMirror) && !request.headers.contains("range")
+    (encoding == .transfer || encoding == .unknown && substituteCheck.isMirror) && !request.headers.contains("range")
   }
 
   private func warnOfCompression(_ head: HTTPClientResponse.Head) {
@@ -383,7 +388,7 @@ final class StoreSink: ReplaySink {
     meter.record(bytes.count, remaining: version.length.map { $0 - offset })
     prefix?.append(bytes)
     guard let failure = sizeFailure(offset) else { return pump.append(bytes) }
-    verdict = .failed(failure)
+    handling = .failed(failure)
     transfer?.cancel()
   }
 

@@ -24,18 +24,18 @@ struct SubstituteCheck {
 
   /// Returns whether the response should be saved. Throws if the body is an HTML page where another file was expected.
   ///
-  /// - Parameter start: the first bytes of the body, or nil if only an earlier attempt received them.
-  func shouldSave(_ head: HTTPClientResponse.Head, start: [UInt8]?) async throws -> Bool {
+  /// - Parameter firstBytes: the first bytes of the body, or nil if only an earlier attempt received them.
+  func shouldSave(_ head: HTTPClientResponse.Head, firstBytes: [UInt8]?) async throws -> Bool {
     // If the task has an expected checksum, that checksum is more reliable than any of these heuristics.
-    guard target.sha256 == nil, let start else { return true }
+    guard target.sha256 == nil, let firstBytes else { return true }
     // These responses do not contain a file (RFC 9110, sections 15.3.3, 15.3.5 and 15.3.6).
-    if head.status == 204 || head.status == 205 || head.status == 202 && start.isEmpty {
+    if head.status == 204 || head.status == 205 || head.status == 202 && firstBytes.isEmpty {
       context.run.shared.warn(.nothingSaved, "\(Self.cause(head)); any earlier file was kept")
       return false
     }
-    try await checkForPage(head, start)
+    try await checkForPage(head, firstBytes)
     // An empty file is valid, so an error while reading the earlier file must not fail the download.
-    if start.isEmpty, let earlier = try? await store.start(ofFileAt: target, context), !earlier.isEmpty {
+    if firstBytes.isEmpty, let earlier = try? await store.firstBytes(ofFileAt: target, context), !earlier.isEmpty {
       let cause = "\(URLTarget.forDisplay(head.url)) sent an empty body"
       // The remote file may really have become empty, but an HTML content type suggests an error page instead.
       guard head.mediaType != "text/html" else {
@@ -45,7 +45,7 @@ struct SubstituteCheck {
       context.run.shared.warn(.savedSubstitute, "\(cause), which replaced the earlier file")
     }
     // Save a 202 response with a warning, because the user may want the acknowledgment of an accepted POST.
-    if head.status == 202, let earlier = try await store.start(ofFileAt: target, context), earlier != start {
+    if head.status == 202, let earlier = try await store.firstBytes(ofFileAt: target, context), earlier != firstBytes {
       context.run.shared.warn(.savedSubstitute, "\(Self.cause(head)), and its receipt replaced the earlier file")
     }
     return true
@@ -62,20 +62,20 @@ struct SubstituteCheck {
   }
 
   /// Throws or warns if the body is an HTML page although the file's name does not end in `.html` or `.htm`.
-  private func checkForPage(_ head: HTTPClientResponse.Head, _ start: [UInt8]) async throws {
+  private func checkForPage(_ head: HTTPClientResponse.Head, _ firstBytes: [UInt8]) async throws {
     let isLabeledHTML = head.mediaType == "text/html"
     // As a cheap first test, the body must be labeled as HTML, or its first visible ASCII character must be `<`.
-    guard isLabeledHTML || start.first(where: { (0x21..<0x80).contains($0) }) == UInt8(ascii: "<"),
+    guard isLabeledHTML || firstBytes.first(where: { (0x21..<0x80).contains($0) }) == UInt8(ascii: "<"),
       case let targetExtension = Self.fileExtension(of: target.path.names[0]), targetExtension != "html",
       targetExtension != "htm",
-      case let kind = FileKind(start), kind == .html || isLabeledHTML && (kind == .text || kind == .empty)
+      case let kind = FileKind(firstBytes), kind == .html || isLabeledHTML && (kind == .text || kind == .empty)
     else { return }
     let expectsData = Self.dataExtensions.contains(targetExtension)
     let isMisnamed = expectsData && kind == .html
-    let earlier = try await store.start(ofFileAt: target, context).map(FileKind.init)
+    let earlierKind = try await store.firstBytes(ofFileAt: target, context).map(FileKind.init)
     // Whether the page is a substitute depends on the type of the file that it would replace.
-    let isWrong =
-      switch earlier {
+    let isSubstitute =
+      switch earlierKind {
       case .media: true
       // The earlier file may be a page too, because an older release (bcc77c34) saved compressed pages without
       // decompressing them.
@@ -88,16 +88,16 @@ struct SubstituteCheck {
       }
     let cause =
       "\(URLTarget.forDisplay(head.url)) sent an HTML page, perhaps a login page, for '\(target.path.candidates[0])'"
-    guard isWrong else {
+    guard isSubstitute else {
       if isMisnamed, !isMirror {
         context.run.shared.warn(.savedSubstitute, "\(cause); check the URL and the credentials")
       }
       return
     }
     guard !request.ignoredChecks.has(.htmlForFile) else { return context.run.shared.warn(.check(.htmlForFile), cause) }
-    let outcome = earlier == nil ? "nothing was saved" : "the earlier file was kept"
+    let outcome = earlierKind == nil ? "nothing was saved" : "the earlier file was kept"
     let check = CheckFailure([.htmlForFile], "\(cause); \(outcome). Renew the credentials, or save the page as .html")
-    var failure = TaskFailure(.assertion, check.message + (earlier == nil ? "" : " (which replaces that file)"))
+    var failure = TaskFailure(.assertion, check.message + (earlierKind == nil ? "" : " (which replaces that file)"))
     failure.answer = TaskFailure.Answer(url: head.url, status: head.status)
     throw failure
   }

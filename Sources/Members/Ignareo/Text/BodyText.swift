@@ -43,21 +43,25 @@ enum BodyText {
     if let (charset, length) = wideEncoding ?? byteOrderMark(body) {
       return charset == .utf8 && isUTF8(body, from: length) ? .plain(from: length) : .coded(charset, from: length)
     }
-    let named = type.flatMap { CharsetName.value(of: "charset", in: $0) }.flatMap { Charset(label: $0) }
-    if named == nil || named == .utf8 || kind == .json {
+    let headerCharset = type.flatMap { CharsetName.value(of: "charset", in: $0) }.flatMap { Charset(label: $0) }
+    if headerCharset == nil || headerCharset == .utf8 || kind == .json {
       if let repertoire = validated ?? JSONWriter.Repertoire(of: body.span) {
         // The body is valid UTF-8. It is read as such, unless the header names no charset and the document itself
         // declares another. An all-ASCII page needs no search, because it is the same in every charset except
         // ISO-2022-JP, which uses escape sequences.
-        guard named == nil, repertoire != .ascii || hasEscape(body), kind.mayNameCharset else { return .plain(from: 0) }
+        guard headerCharset == nil, repertoire != .ascii || hasEscape(body), kind.mayDeclareCharset else {
+          return .plain(from: 0)
+        }
         let inDocument = PageCharset.find(in: body, .first) ?? .utf8
         return inDocument == .utf8 ? .plain(from: 0) : .coded(inDocument, from: 0)
       }
     }
     // Some servers declare a charset even for binary content.
-    if kind == .other, named == .utf8 || named?.isASCIICompatible == true && hasControls(body) { return .none }
-    let inDocument = named == nil && kind.mayNameCharset ? charsetInDocument(body) : nil
-    return (named ?? inDocument ?? guess(body, kind)).map { .coded($0, from: 0) } ?? .none
+    if kind == .other, headerCharset == .utf8 || headerCharset?.isASCIICompatible == true && hasControls(body) {
+      return .none
+    }
+    let inDocument = headerCharset == nil && kind.mayDeclareCharset ? charsetInDocument(body) : nil
+    return (headerCharset ?? inDocument ?? guess(body, kind)).map { .coded($0, from: 0) } ?? .none
   }
 
   private static func hasEscape(_ body: [UInt8]) -> Bool {
@@ -91,7 +95,7 @@ enum BodyText {
       }
     }
 
-    var mayNameCharset: Bool { self == .page || self == .unknown }
+    var mayDeclareCharset: Bool { self == .page || self == .unknown }
   }
 
   // MARK: Detection from the first bytes

@@ -74,17 +74,17 @@ struct PageCharset {
   }
 
   private mutating func charsetOfMeta() -> Charset? {
-    var isPragma: Bool = false
-    var named: Range<Int>? = nil
+    var hasContentTypePragma: Bool = false
+    var charsetAttribute: Range<Int>? = nil
     var inContent: ArraySlice<UInt8>? = nil
     while let (name, value) = attribute() {
-      if equal(name, "http-equiv") { isPragma = equal(value, "content-type") }
-      if equal(name, "charset"), named == nil { named = value }
+      if equal(name, "http-equiv") { hasContentTypePragma = equal(value, "content-type") }
+      if equal(name, "charset"), charsetAttribute == nil { charsetAttribute = value }
       if equal(name, "content"), inContent == nil { inContent = CharsetName.value(of: "charset", in: bytes[value]) }
     }
     // Ignore a tag that extends past the scanned bytes.
     guard position <= end else { return nil }
-    let label = named.map { bytes[$0] } ?? (isPragma || scanLength == .long ? inContent : nil)
+    let label = charsetAttribute.map { bytes[$0] } ?? (hasContentTypePragma || scanLength == .long ? inContent : nil)
     return label.flatMap { Charset(label: $0) }
   }
 

@@ -35,8 +35,8 @@ final class SchemaNode {
   /// Returns the node of the named property, adding the property if needed.
   func member(_ name: String, isRequired: Bool) -> SchemaNode {
     var members: [Member] = []
-    if case .object(let known) = shape { members = known }
-    if let known = members.first(where: { $0.name == name }) { return known.node }
+    if case .object(let existing) = shape { members = existing }
+    if let existing = members.first(where: { $0.name == name }) { return existing.node }
     let node = SchemaNode()
     shape = .object(members + [Member(name: name, node: node, isRequired: isRequired)])
     return node

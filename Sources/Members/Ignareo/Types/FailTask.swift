@@ -42,8 +42,8 @@ enum FailTask {
 
   private static func code(_ argument: Argument) throws(ArgumentError) -> TaskFailure.Code {
     guard let code = TaskFailure.Code(rawValue: try argument.string()) else {
-      let known = TaskFailure.Code.allCases.map(\.rawValue).joined(separator: ", ")
-      throw argument.invalid("must be one of \(known)")
+      let validCodes = TaskFailure.Code.allCases.map(\.rawValue).joined(separator: ", ")
+      throw argument.invalid("must be one of \(validCodes)")
     }
     return code
   }

@@ -12,7 +12,7 @@ internal import Messages
 ///
 /// The start time comes from `start_at` or `wait_until`. The next request must not be sent before that time.
 struct FlowRun {
-  private static let backoff = Backoff(first: Limits.initialBackoff, longest: Limits.maxBackoff)
+  private static let backoff = Backoff(initialPause: Limits.initialBackoff, maxPause: Limits.maxBackoff)
 
   private let context: TaskContext
   private var machine: FlowMachine
@@ -57,9 +57,9 @@ struct FlowRun {
       try await context.yieldIfTurnIsSpent()
       switch step(input) {
       case .request(let request): input = try await perform(request)
-      case .sleep(let end):
+      case .sleep(let deadline):
         shared.begin()
-        input = try await sleep(until: end)
+        input = try await sleep(until: deadline)
       case .waitUntil(let time): input = try await wait(until: time)
       case .add(let child): input = add(child)
       case .rounds(let rounds): input = .joined(try await run(rounds))
@@ -84,9 +84,9 @@ struct FlowRun {
   /// current time.
   private mutating func step(_ input: FlowMachine.Input) -> FlowMachine.Effect {
     let now = MonotonicClock.now
-    let lead = max(.zero, (shared.startTime ?? now) - now)
-    let date = Timestamp(milliseconds: WallClock.now.milliseconds + Int64(lead.inMilliseconds))
-    return context.runner.computing.compute { machine.handle(input, at: now + lead, date: date) }
+    let timeUntilStart = max(.zero, (shared.startTime ?? now) - now)
+    let date = Timestamp(milliseconds: WallClock.now.milliseconds + Int64(timeUntilStart.inMilliseconds))
+    return context.runner.computeBudget.compute { machine.handle(input, at: now + timeUntilStart, date: date) }
   }
 
   // MARK: Requests
@@ -118,7 +118,7 @@ struct FlowRun {
   /// retried.
   private func retryDelay(after failure: TaskFailure, of request: FlowRequest) -> Duration? {
     // The submitter's declaration of whether the task is safe to repeat overrides the HTTP method.
-    let isRepeatable = shared.saysRepeatable ?? HTTPMethod.isIdempotent(request.verb.uppercased())
+    let isRepeatable = shared.declaredRepeatable ?? HTTPMethod.isIdempotent(request.verb.uppercased())
     guard hasProgress, !request.isPoll, failure.isRetryable, isRepeatable || !failure.mayHaveTakenEffect,
       shared.remarks.stepRetries < shared.attemptsLeft, context.cancellation == nil
     else { return nil }
@@ -193,10 +193,10 @@ struct FlowRun {
 
   /// Passes a timeout to the machine instead of throwing, so that the failure names the sleep step, which has no side
   /// effects.
-  private func sleep(until end: Instant) async throws -> FlowMachine.Input {
+  private func sleep(until deadline: Instant) async throws -> FlowMachine.Input {
     do {
       try await context.waitForStartTime()
-      try await context.sleep(max(.zero, end - MonotonicClock.now))
+      try await context.sleep(max(.zero, deadline - MonotonicClock.now))
       return .woke
     } catch {
       guard context.cancellation == .timeout else { throw error }

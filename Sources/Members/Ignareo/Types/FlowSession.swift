@@ -72,12 +72,12 @@ final class FlowSession {
   }
 
   private func record(_ response: HTTPClientResponse, to request: FetchRequest, after earlier: [StoredCookie]) {
-    guard let url = ParsedURL(request.url), let end = ParsedURL(response.url) else { return }
+    guard let url = ParsedURL(request.url), let finalURL = ParsedURL(response.url) else { return }
     landingCheck = LandingCheck(after: request)
     let hasNewCookie = cookies.cookies.contains { new in !earlier.contains { $0.value == new.value } }
     trail?.add(
       LoginTrail.Step(
-        method: request.method, url: url, end: end, wasRedirected: response.wasRedirected,
+        method: request.method, url: url, end: finalURL, wasRedirected: response.wasRedirected,
         hasPasswordField: PasswordField.isIn(response), changedCookies: hasNewCookie))
   }
 
@@ -116,8 +116,8 @@ final class FlowSession {
     do { plan = try context.runner.compiler.current.plan(arguments) } catch { throw TaskFailure(error) }
     if let deadline = request.deadline {
       // The last request of a polling step must not run past the step's deadline.
-      let left = max(.milliseconds(1), deadline - MonotonicClock.now)
-      plan.request.timeout = min(left, plan.request.timeout ?? left)
+      let timeLeft = max(.milliseconds(1), deadline - MonotonicClock.now)
+      plan.request.timeout = min(timeLeft, plan.request.timeout ?? timeLeft)
     }
     plan.request.login = overrides?.login
     let pipeline = FetchPipeline(plan, context)

@@ -38,7 +38,7 @@ struct ListingVisit {
 
   /// Whether the request is a plain GET that the submitter has not declared unsafe to repeat.
   private var isRepeatableRead: Bool {
-    plan.request.method == "GET" && plan.request.body == nil && context.run.shared.saysRepeatable != false
+    plan.request.method == "GET" && plan.request.body == nil && context.run.shared.declaredRepeatable != false
   }
 
   /// Describes how a node whose jar lacks the listing's cookies gets them, by requesting the first page. A node lacks

@@ -9,8 +9,8 @@ internal import Net
 final class FileUpload: UploadSource {
   /// The memory budget for the current blocks of all active uploads. Blocks shrink as the number of uploads grows, so
   /// no upload has to wait for memory.
-  private static let sharedBytes = 8 << 20
-  private static let blockBytes = (8 << 10)...(256 << 10)
+  private static let memoryBudgetBytes = 8 << 20
+  private static let blockSizeRange = (8 << 10)...(256 << 10)
   private static let activeCount = Lock(0)
   private static let thread = try? BackgroundThread("uploads")
 
@@ -53,8 +53,9 @@ final class FileUpload: UploadSource {
   var inlineBytes: [UInt8] { reader.inlineBytes }
 
   func read(at offset: Int, completion: @escaping ([UInt8]?) -> Void) {
-    let share = Self.sharedBytes / setActive(true)
-    let end = offset + min(byteCount - offset, Self.blockBytes.upperBound, max(Self.blockBytes.lowerBound, share))
+    let share = Self.memoryBudgetBytes / setActive(true)
+    let end =
+      offset + min(byteCount - offset, Self.blockSizeRange.upperBound, max(Self.blockSizeRange.lowerBound, share))
     thread.run(on: loop) { [reader] in
       Result { () throws(TaskFailure) in try reader.read(offset..<end) }
     } then: { [self] result in

@@ -19,7 +19,7 @@ struct LogRateLimiter {
     case drop(summaryDue: Instant?)
   }
 
-  mutating func take(at now: Instant) -> Verdict {
+  mutating func recordLine(at now: Instant) -> Verdict {
     if now - windowStart >= Self.window {
       windowStart = now
       linesInWindow = 0

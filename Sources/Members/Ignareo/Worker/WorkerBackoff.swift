@@ -16,12 +16,12 @@ struct WorkerBackoff {
   /// Whether the process has crashed so many times in a row that queued tasks should not wait for it.
   var isCrashLooping: Bool { consecutiveCrashes >= Limits.maxWorkerCrashes }
 
-  mutating func noteResponse() { consecutiveCrashes = 0 }
+  mutating func recordResponse() { consecutiveCrashes = 0 }
 
   /// Records a crash.
   ///
   /// - Returns: the delay before the restart.
-  mutating func noteCrash(_ generator: inout SplitMix64) -> Duration {
+  mutating func recordCrash(_ generator: inout SplitMix64) -> Duration {
     consecutiveCrashes += 1
     // The exponent is capped to avoid overflow.
     return generator.jitter(upTo: min(longest, first * (1 << min(consecutiveCrashes - 1, 30))))

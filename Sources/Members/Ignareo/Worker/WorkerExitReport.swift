@@ -6,23 +6,23 @@ struct WorkerExitReport {
   /// The position of the process in its pool, starting at 1.
   let number: Int
   let pid: Int32
-  let end: ProcessTermination
+  let termination: ProcessTermination
   /// The last line of the process's standard error, or an empty string.
   let lastLine: String
 
-  init(_ worker: String, _ number: Int, _ pid: Int32, _ end: ProcessTermination, _ lastLine: String) {
+  init(_ worker: String, _ number: Int, _ pid: Int32, _ termination: ProcessTermination, _ lastLine: String) {
     self.worker = worker
     self.number = number
     self.pid = pid
-    self.end = end
+    self.termination = termination
     self.lastLine = lastLine
   }
 
   /// Describes the exit status. A shell that runs a compound command reports death by signal N as exit status 128 + N.
   private var exitDescription: String {
-    guard case .exited(let status) = end, status > 128, status <= 192 else { return "\(end)" }
+    guard case .exited(let status) = termination, status > 128, status <= 192 else { return "\(termination)" }
     let signal = ProcessTermination.killed(signal: status - 128)
-    return "\(end), which in a shell means that its command \(signal)"
+    return "\(termination), which in a shell means that its command \(signal)"
   }
 
   private var subject: String { "the worker '\(worker)' (process \(number), pid \(pid))" }
@@ -50,8 +50,8 @@ struct WorkerExitReport {
   }
 
   /// The message for a task that several processes in a row, including this one, exited without reading.
-  func unreadMessage(_ processes: Int) -> String {
-    "\(processes) processes in a row exited without reading this task; the last one: "
+  func unreadMessage(_ processCount: Int) -> String {
+    "\(processCount) processes in a row exited without reading this task; the last one: "
       + "\(subject) \(exitDescription)\(lastLineSuffix); \(WorkerErrorMessages.suggestedFix)"
   }
 

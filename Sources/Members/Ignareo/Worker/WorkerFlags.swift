@@ -42,18 +42,18 @@ enum WorkerFlags {
     for (index, count) in try counts("worker-tasks", of: workers, in: Limits.workerTasks, flags) {
       workers[index].tasksPerProcess = count
     }
-    let bounds = try bounds(flags)
-    for index in workers.indices { workers[index].resourceLimits = bounds }
+    let resourceLimits = try resourceLimits(flags)
+    for index in workers.indices { workers[index].resourceLimits = resourceLimits }
     return workers
   }
 
-  static func bounds(_ flags: ScannedFlags) throws(UsageError) -> WorkerResourceLimits {
-    var bounds = WorkerResourceLimits()
-    bounds.memoryBytes = try flags.bytes("worker-memory")
-    bounds.cpuTime = try flags.seconds("worker-cpu")
-    bounds.openFiles = try flags.integer("worker-files", in: 16...1_048_576)
-    if flags.has("worker-env") { bounds.environment = flags.values("worker-env") }
-    return bounds
+  static func resourceLimits(_ flags: ScannedFlags) throws(UsageError) -> WorkerResourceLimits {
+    var limits = WorkerResourceLimits()
+    limits.memoryBytes = try flags.bytes("worker-memory")
+    limits.cpuTime = try flags.seconds("worker-cpu")
+    limits.openFiles = try flags.integer("worker-files", in: 16...1_048_576)
+    if flags.has("worker-env") { limits.environment = flags.values("worker-env") }
+    return limits
   }
 
   /// Parses the `NAME=N` values of a flag, and returns each count by the worker's index in `workers`.

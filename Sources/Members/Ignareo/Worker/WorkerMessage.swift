@@ -25,8 +25,8 @@ enum WorkerMessage {
   ///   - isTruncated: whether the process exited before writing the line break, so that the line may be incomplete.
   ///   - now: the current time, for interpreting dates in the HTTP headers that the worker reports.
   init(_ line: ArraySlice<UInt8>, isTruncated: Bool = false, now: @autoclosure () -> Timestamp) {
-    let whole: JSONValue
-    do throws(JSONError) { whole = try JSONValue.parse(line) } catch {
+    let document: JSONValue
+    do throws(JSONError) { document = try JSONValue.parse(line) } catch {
       // If the line has an ID, fail that task now. A truncated line is ignored instead, because the process's exit
       // explains the failure, unless the line is nested too deeply.
       guard error.code == .tooDeep || !isTruncated, let id = Self.id(inUnreadable: line) else {
@@ -39,7 +39,7 @@ enum WorkerMessage {
     }
     // `add` lists the tasks that the response adds to the batch.
     var (id, value, error, add): (JSONValue?, JSONValue?, JSONValue?, JSONValue?)
-    whole.forEachMember { key, member in
+    document.forEachMember { key, member in
       switch key {
       case "id": id = member
       case "value": value = member
@@ -48,20 +48,20 @@ enum WorkerMessage {
       default: break
       }
     }
-    if value == nil, error == nil, let message = PermitMessage(whole, now: now()) {
+    if value == nil, error == nil, let message = PermitMessage(document, now: now()) {
       self = .permit(message)
       return
     }
     guard let text = id?.string, let number = Int(text) else {
-      let hello = whole["hello"].flatMap(WorkerHello.init)
+      let hello = document["hello"].flatMap(WorkerHello.init)
       self = hello.map(Self.hello) ?? .invalid("it has no id, which must be the task's id as a string")
       return
     }
-    if value == nil, error == nil, let progress = Self.progress(of: number, whole) {
+    if value == nil, error == nil, let progress = Self.progress(of: number, document) {
       self = progress
       return
     }
-    let result = Self.result(value, error, whole, now: now).flatMap { value in
+    let result = Self.result(value, error, document, now: now).flatMap { value in
       Result { () throws(TaskFailure) in try WorkerSuccess(value: value, add: add) }
     }
     self = .response(id: number, result)
@@ -97,20 +97,20 @@ enum WorkerMessage {
   }
 
   private static func result(
-    _ value: JSONValue?, _ error: JSONValue?, _ whole: JSONValue, now: () -> Timestamp
+    _ value: JSONValue?, _ error: JSONValue?, _ document: JSONValue, now: () -> Timestamp
   ) -> Result<JSONValue, TaskFailure> {
     switch (value, error) {
     case (let value?, nil): .success(value)
     case (nil, let error?): .failure(failure(error, now: now()))
     case (let value?, let error?) where value.isNull: .failure(failure(error, now: now()))
-    case (.some, .some): .failure(malformedResponse("both a value and an error", whole))
-    case (nil, nil): .failure(malformedResponse("neither a value nor an error", whole))
+    case (.some, .some): .failure(malformedResponse("both a value and an error", document))
+    case (nil, nil): .failure(malformedResponse("neither a value nor an error", document))
     }
   }
 
   /// The failure for a malformed response. It is not retryable, because the worker would respond in the same way again.
-  private static func malformedResponse(_ problem: String, _ whole: JSONValue) -> TaskFailure {
-    let names = whole.members?.map(\.key.string).joined(separator: ", ") ?? ""
+  private static func malformedResponse(_ problem: String, _ document: JSONValue) -> TaskFailure {
+    let names = document.members?.map(\.key.string).joined(separator: ", ") ?? ""
     return TaskFailure(
       .internal, "the worker responded with \(problem); the response's fields are \(names)", isRetryable: false)
   }
@@ -120,12 +120,12 @@ enum WorkerMessage {
     guard error.kind == .object else { return TaskFailure(.internal, error.string ?? error.text) }
     var message = error["message"]?.string ?? error.text
     var code = TaskFailure.Code.internal
-    if let given = error["code"], !given.isNull {
-      if let known = given.string.flatMap(TaskFailure.Code.init(rawValue:)) {
-        code = known
+    if let rawCode = error["code"], !rawCode.isNull {
+      if let parsedCode = rawCode.string.flatMap(TaskFailure.Code.init(rawValue:)) {
+        code = parsedCode
       } else {
         let codes = TaskFailure.Code.allCases.map(\.rawValue).joined(separator: ", ")
-        message += " (the worker's code \(given.text) is not one of \(codes))"
+        message += " (the worker's code \(rawCode.text) is not one of \(codes))"
       }
     }
     let retryable = error["retryable"].flatMap { $0.isNull ? nil : $0 }

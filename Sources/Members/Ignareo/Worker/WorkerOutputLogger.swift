@@ -75,7 +75,7 @@ final class WorkerOutputLogger: @unchecked Sendable {
   }
 
   private func mayLog() -> Bool {
-    switch rateLimiter.take(at: loop.now) {
+    switch rateLimiter.recordLine(at: loop.now) {
     case .allow: return true
     case .drop(let due):
       if let due { summaryTimer = loop.schedule(at: due) { [weak self] in self?.logDroppedCount() } }

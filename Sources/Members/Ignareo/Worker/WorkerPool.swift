@@ -82,7 +82,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   /// Terminates the leftover descendants of a process. `mark` is an environment variable that they have inherited,
   /// which identifies them even in another session. If the background thread could not be started, the descendants
   /// survive until the node exits.
-  func endStrays(of mark: ProcessMark) {
+  func terminateStrays(of mark: ProcessMark) {
     strayCleanupThread?.run { [gracePeriod = specification.limits.killGracePeriod] in
       StrayProcesses.terminate(with: mark, gracePeriod: gracePeriod)
     }
@@ -253,17 +253,17 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
 
   // MARK: Events from processes
 
-  func noteStart(isFirst: Bool) {
+  func processDidStart(isFirst: Bool) {
     running.wrappingAdd(1, ordering: .relaxed)
     if !isFirst { restarts.wrappingAdd(1, ordering: .relaxed) }
     dispatchQueuedCalls()
   }
 
-  func noteEnd() { running.wrappingSubtract(1, ordering: .relaxed) }
+  func processDidExit() { running.wrappingSubtract(1, ordering: .relaxed) }
 
-  func noteResponse() { isFailing = false }
+  func processDidRespond() { isFailing = false }
 
-  func noteCrash(_ cause: String) {
+  func processDidCrash(_ cause: String) {
     lastCrash = cause
     failQueuedCallsIfUnavailable()
   }
@@ -290,12 +290,12 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     }
     for process in processes + retired { process.close() }
     dispatchQueuedCalls()
-    noteClosed()
+    removeClosedProcesses()
   }
 
   /// Removes the retired processes that have exited, which lets others be retired. Finishes the shutdown if no process
   /// remains.
-  func noteClosed() {
+  func removeClosedProcesses() {
     retired.removeAll(where: \.isClosed)
     for process in processes where process.cancels.hasOverdue { retire(process) }
     if isClosing, retired.isEmpty, processes.allSatisfy(\.isClosed) { finishClosing() }

@@ -18,10 +18,10 @@ final class WorkerPools: Sendable {
 
   /// Identifies all descendants of this node's workers, even after they have been reparented or changed their session.
   static let mark = ProcessMark("IGNAREO_NODE_PROCESS")
-  private static let starts = Atomic<UInt>(0)
+  private static let launchCount = Atomic<UInt>(0)
 
   /// Returns a mark that identifies the descendants of a single launch of one worker process.
-  static func nextMark() -> ProcessMark { mark.subID(starts.wrappingAdd(1, ordering: .relaxed).oldValue) }
+  static func nextMark() -> ProcessMark { mark.subID(launchCount.wrappingAdd(1, ordering: .relaxed).oldValue) }
 
   /// An empty instance, for event loops that run tasks outside a node.
   static let none = WorkerPools([], on: [], log: .silent)
@@ -31,7 +31,7 @@ final class WorkerPools: Sendable {
   init(_ specifications: [WorkerSpecification], python: PythonRuntime? = nil, on loops: [EventLoop], log: Log) {
     // All pools share one rate limiter for the tasks that did not come from a coordinator.
     let gate = loops.last.map(GateContext.standalone)
-    self.python = python.map { PythonPrograms($0, on: loops[loops.count - 1], log: log, ownGate: gate) }
+    self.python = python.map { PythonPrograms($0, on: loops[loops.count - 1], log: log, defaultGate: gate) }
     pools = specifications.enumerated().map { number, specification in
       WorkerPool(specification, on: loops[loops.count - 1 - number % loops.count], log: log, defaultGate: gate)
     }
@@ -63,7 +63,7 @@ final class WorkerPools: Sendable {
   }
 
   /// Terminates all strays when the node stops, including those in their own sessions, such as browser drivers.
-  func endStrays(on loop: EventLoop) async {
+  func terminateStrays(on loop: EventLoop) async {
     guard !pools.isEmpty || python != nil else { return }
     let gracePeriod = pools.map(\.specification.limits.killGracePeriod).max() ?? Limits.workerKillTimeout
     try? await BlockingCall.run("worker-strays", on: loop) {

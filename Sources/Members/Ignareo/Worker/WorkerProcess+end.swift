@@ -5,27 +5,31 @@ internal import Net
 /// Handles the exit of a worker process: finishes or requeues its calls (task attempts), and decides whether and when
 /// to restart the process.
 extension WorkerProcess {
-  func child(_ child: ChildProcess, ended end: ProcessTermination) {
-    if state.acceptsOutput { try? lines.finish { line, _ in take(line, isTruncated: true) } }
+  func child(_ child: ChildProcess, ended termination: ProcessTermination) {
+    if state.acceptsOutput { try? lines.finish { line, _ in handleLine(line, isTruncated: true) } }
     // Responses that were written before the exit still count, so wait until they have been parsed.
-    if linesBeingParsed > 0 { afterParsing = { [self] in handleExit(child, end) } } else { handleExit(child, end) }
+    if linesBeingParsed > 0 {
+      afterParsing = { [self] in handleExit(child, termination) }
+    } else {
+      handleExit(child, termination)
+    }
   }
 
-  private func handleExit(_ child: ChildProcess, _ end: ProcessTermination) {
+  private func handleExit(_ child: ChildProcess, _ termination: ProcessTermination) {
     outputLogger.end()
     cancels.removeAll()
     permits.releaseAll()
     let calls = inFlight.takeAll(readBytes: child.writtenBytes - child.unreadBytes)
     let previousState = state
-    let report = WorkerExitReport(specification.name, number, child.pid, end, outputLogger.lastLine)
+    let report = WorkerExitReport(specification.name, number, child.pid, termination, outputLogger.lastLine)
     if case .awaitingExit(_, let timer) = previousState { timer.cancel() }
-    pool.noteEnd()
+    pool.processDidExit()
     for call in calls.read { call.finish(outcomeOfLostCall(call, report, previousState)) }
     requeueUnread(calls.unread, report, previousState)
     // A killed process could not clean up its children, such as browsers, which would accumulate with each timeout.
     // `mark` is the inherited environment variable that identifies them.
-    if previousState.cause != nil || end.wasSignaled { pool.endStrays(of: mark) }
-    restartOrClose(after: previousState, report, lost: calls.read.count)
+    if previousState.cause != nil || termination.wasSignaled { pool.terminateStrays(of: mark) }
+    restartOrClose(after: previousState, report, lostCallCount: calls.read.count)
     pool.dispatchQueuedCalls()
   }
 
@@ -53,41 +57,42 @@ extension WorkerProcess {
     }
   }
 
-  private func restartOrClose(after previousState: State, _ report: WorkerExitReport, lost: Int) {
+  private func restartOrClose(after previousState: State, _ report: WorkerExitReport, lostCallCount: Int) {
     if pool.isClosing || isRetired {
       let closing = specification.startsOnDemand ? "it is idle, or the node is stopping" : "the node is stopping"
-      logExit(report, because: isRetired ? "it ran a task that could not be stopped" : closing, lost: lost)
+      logExit(
+        report, because: isRetired ? "it ran a task that could not be stopped" : closing, lostCallCount: lostCallCount)
       state = .closed
-      pool.noteClosed()
+      pool.removeClosedProcesses()
     } else if case .stop? = previousState.cause {
-      logExit(report, because: "one of its tasks was cancelled or timed out", lost: lost)
+      logExit(report, because: "one of its tasks was cancelled or timed out", lostCallCount: lostCallCount)
       start()
     } else {
-      backOff(after: report.summary(previousState.cause), lost: lost)
+      backOff(after: report.summary(previousState.cause), lostCallCount: lostCallCount)
     }
   }
 
-  private func logExit(_ report: WorkerExitReport, because reason: String, lost: Int) {
+  private func logExit(_ report: WorkerExitReport, because reason: String, lostCallCount: Int) {
     log.info(
       "worker_ended",
       [
-        "worker": specification.name, "number": "\(number)", "pid": "\(report.pid)", "how": "\(report.end)",
-        "cause": reason, "tasks_lost": "\(lost)",
+        "worker": specification.name, "number": "\(number)", "pid": "\(report.pid)", "how": "\(report.termination)",
+        "cause": reason, "tasks_lost": "\(lostCallCount)",
       ])
   }
 
   /// Logs a crash and schedules a restart after a backoff delay.
   ///
   /// - Parameter how: a phrase that completes the sentence "process N …", such as "cannot be started".
-  func backOff(after how: String, lost: Int = 0) {
-    let delay = backoff.noteCrash(&pool.generator)
+  func backOff(after how: String, lostCallCount: Int = 0) {
+    let delay = backoff.recordCrash(&pool.generator)
     state = .backingOff(pool.loop.schedule(after: delay) { [weak self] in self?.start() })
     log.warning(
       "worker_down",
       [
-        "worker": specification.name, "number": "\(number)", "cause": how, "tasks_lost": "\(lost)",
+        "worker": specification.name, "number": "\(number)", "cause": how, "tasks_lost": "\(lostCallCount)",
         "deaths_without_answer": "\(backoff.consecutiveCrashes)", "again_in_ms": "\(Int(delay.inMilliseconds))",
       ])
-    pool.noteCrash("process \(number) \(how)")
+    pool.processDidCrash("process \(number) \(how)")
   }
 }

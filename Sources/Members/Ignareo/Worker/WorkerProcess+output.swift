@@ -12,7 +12,7 @@ extension WorkerProcess {
     guard stream == .output else { return outputLogger.receiveStandardError(bytes) }
     guard state.acceptsOutput else { return }
     let piece = bytes.withUnsafeBufferPointer { Array($0) }
-    do throws(LineSplitter.TooLong) { try lines.feed(piece) { line, _ in take(line) } } catch {
+    do throws(LineSplitter.TooLong) { try lines.feed(piece) { line, _ in handleLine(line) } } catch {
       outputLogger.ignore(error.beginning, because: "the line has more than \(lines.limit) bytes")
       terminate(.misbehaviour("wrote a line of more than \(lines.limit) bytes on its standard output"))
     }
@@ -22,10 +22,10 @@ extension WorkerProcess {
   ///
   /// - Parameter isTruncated: whether the process exited before writing the line break, so that the line may be
   ///   incomplete.
-  func take(_ line: ArraySlice<UInt8>, isTruncated: Bool = false) {
+  func handleLine(_ line: ArraySlice<UInt8>, isTruncated: Bool = false) {
     guard state.acceptsOutput else { return }
     guard line.count > Limits.maxBytesOnLoop else {
-      return take(WorkerMessage(line, isTruncated: isTruncated, now: WallClock.now), of: line)
+      return handle(WorkerMessage(line, isTruncated: isTruncated, now: WallClock.now), of: line)
     }
     linesBeingParsed += 1
     // Pause reading, or further output would pile up without limit while this line is parsed.
@@ -37,26 +37,26 @@ extension WorkerProcess {
       // An idle pool may have been closed and released meanwhile.
       defer { withExtendedLifetime(pool) {} }
       linesBeingParsed -= 1
-      if state.acceptsOutput { take(message, of: line) }
+      if state.acceptsOutput { handle(message, of: line) }
       if linesBeingParsed == 0 { didFinishParsing() }
     }
   }
 
   /// Runs the work that was deferred while long lines were being parsed.
   private func didFinishParsing() {
-    let mayStop = stopsAfterParsing
+    let hasDeferredStop = stopsAfterParsing
     stopsAfterParsing = false
     if let afterParsing {
       self.afterParsing = nil
       return afterParsing()
     }
     child?.resumeOutput()
-    guard mayStop else { return }
+    guard hasDeferredStop else { return }
     // Terminate only if a stopped call still has no response.
     if inFlight.hasStopped { terminate(.stop) } else { pool.dispatchQueuedCalls() }
   }
 
-  private func take(_ message: WorkerMessage, of line: ArraySlice<UInt8>) {
+  private func handle(_ message: WorkerMessage, of line: ArraySlice<UInt8>) {
     switch message {
     case .invalid(let reason): ignore(line, because: reason)
     case .hello(let hello): didReceiveHello(from: hello)
@@ -79,8 +79,8 @@ extension WorkerProcess {
       permits.release(task: id)
       invalidLineCount = 0
       responseCount += 1
-      backoff.noteResponse()
-      pool.noteResponse()
+      backoff.recordResponse()
+      pool.processDidRespond()
       call.source = hello?.source
       switch result {
       case .success(var success):

@@ -63,7 +63,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   /// The number of invalid output lines since the last response.
   var invalidLineCount = 0
   var backoff: WorkerBackoff
-  private var starts = 0
+  private var launchCount = 0
   /// The last time at which the process was seen to have read all of its input.
   private var caughtUpAt = Instant.zero
   /// An inherited environment variable that identifies the descendants of the current child process.
@@ -161,8 +161,8 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
       outputLogger.begin(pid: child.pid)
       log.info("worker_started", ["worker": specification.name, "number": "\(number)", "pid": "\(child.pid)"])
       if specification.startsOnDemand { awaitHello(from: child) }
-      pool.noteStart(isFirst: starts == 0)
-      starts += 1
+      pool.processDidStart(isFirst: launchCount == 0)
+      launchCount += 1
     } catch {
       backOff(after: "cannot be started: \(error)")
     }

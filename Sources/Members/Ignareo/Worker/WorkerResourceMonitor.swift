@@ -7,7 +7,7 @@ internal import Loop
 ///
 /// Guarded by: the thread of the worker pool's loop.
 final class WorkerResourceMonitor: @unchecked Sendable {
-  private let bounds: WorkerResourceLimits
+  private let limits: WorkerResourceLimits
   private let loop: EventLoop
   private var timer: LoopTimer?
   private var isMeasuring = false
@@ -15,15 +15,15 @@ final class WorkerResourceMonitor: @unchecked Sendable {
   /// responded.
   private var baselines: [pid_t: (responseCount: Int, time: Duration)] = [:]
 
-  init(_ bounds: WorkerResourceLimits, on loop: EventLoop) {
-    self.bounds = bounds
+  init(_ limits: WorkerResourceLimits, on loop: EventLoop) {
+    self.limits = limits
     self.loop = loop
   }
 
   /// - Parameter processes: returns the processes that are currently running.
   func start(_ processes: @escaping () -> [(WorkerProcess, ChildProcess)]) {
-    guard bounds.memoryBytes != nil || bounds.cpuTime != nil, timer == nil else { return }
-    timer = loop.schedule(after: bounds.checkInterval) { [weak self] in
+    guard limits.memoryBytes != nil || limits.cpuTime != nil, timer == nil else { return }
+    timer = loop.schedule(after: limits.checkInterval) { [weak self] in
       guard let self else { return }
       timer = nil
       check(usageOf: processes())
@@ -50,16 +50,17 @@ final class WorkerResourceMonitor: @unchecked Sendable {
 
   /// Describes the limit that the process has exceeded, or returns nil if there is none.
   private func excess(of used: ProcessTrees.Usage, _ process: WorkerProcess, _ pid: pid_t) -> String? {
-    if let limit = bounds.memoryBytes, used.memoryBytes > limit {
+    if let limit = limits.memoryBytes, used.memoryBytes > limit {
       return "used \(used.memoryBytes >> 20) MiB of memory, over the --worker-memory limit of \(limit >> 20) MiB,"
     }
-    guard let limit = bounds.cpuTime else { return nil }
+    guard let limit = limits.cpuTime else { return nil }
     // Reset the baseline if the process is new or idle, or has responded since the last check.
-    guard let known = baselines[pid], known.responseCount == process.responseCount, process.inFlightCount > 0 else {
+    guard let baseline = baselines[pid], baseline.responseCount == process.responseCount, process.inFlightCount > 0
+    else {
       baselines[pid] = (process.responseCount, used.cpuTime)
       return nil
     }
-    guard used.cpuTime - known.time > limit else { return nil }
+    guard used.cpuTime - baseline.time > limit else { return nil }
     return "used more than \(limit.inSeconds) s of CPU time (--worker-cpu) without a response"
   }
 }

@@ -63,8 +63,8 @@ enum WorkerTask {
     // The timeout starts when a process gets the call, and excludes the time that its requests wait for the rate
     // limiter.
     let call = WorkerCall(arguments) { loop.execute { attempt.begin() } }
-    call.onPermitWait = { isWaiting in loop.execute { attempt.noteHeld(isWaiting) } }
-    if let (line, index) = attempt.origin, let batch = line.batchID { call.origin = (batch, index) }
+    call.onPermitWait = { isWaiting in loop.execute { attempt.setTimeoutPaused(isWaiting) } }
+    if let (startLine, index) = attempt.origin, let batch = startLine.batchID { call.origin = (batch, index) }
     call.masks = attempt.masks
     call.gateContext = attempt.pass?.context
     call.ticket = attempt.pass?.delegateStart(to: poolLoop)

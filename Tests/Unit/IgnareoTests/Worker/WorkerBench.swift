@@ -58,7 +58,7 @@ final class WorkerBench: @unchecked Sendable {
     pool.cancelAll()
     await withUnsafeContinuation { (idle: UnsafeContinuation<Void, Never>) in pool.drain { idle.resume() } }
     await workers.close()
-    await workers.endStrays(on: loop)
+    await workers.terminateStrays(on: loop)
   }
 
   fileprivate func start() { workers.start(on: loop) }

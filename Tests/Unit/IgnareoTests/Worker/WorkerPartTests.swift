@@ -27,12 +27,12 @@ import Testing
   func allowance() {
     var allowance = LogRateLimiter(linesPerSecond: 2)
     let start = Instant.zero + .seconds(10)
-    #expect(allowance.take(at: start) == .allow)
-    #expect(allowance.take(at: start + .milliseconds(1)) == .allow)
-    #expect(allowance.take(at: start + .milliseconds(2)) == .drop(summaryDue: start + .seconds(1)))
-    #expect(allowance.take(at: start + .milliseconds(999)) == .drop(summaryDue: nil))
+    #expect(allowance.recordLine(at: start) == .allow)
+    #expect(allowance.recordLine(at: start + .milliseconds(1)) == .allow)
+    #expect(allowance.recordLine(at: start + .milliseconds(2)) == .drop(summaryDue: start + .seconds(1)))
+    #expect(allowance.recordLine(at: start + .milliseconds(999)) == .drop(summaryDue: nil))
     #expect(allowance.takeDroppedCount() == 2 && allowance.takeDroppedCount() == 0)
-    #expect(allowance.take(at: start + .seconds(1)) == .allow)
+    #expect(allowance.recordLine(at: start + .seconds(1)) == .allow)
   }
 
   @Test("the restart backoff doubles up to its maximum, with jitter, and a response resets it")
@@ -46,10 +46,10 @@ import Testing
       var backoff = WorkerBackoff(limits)
       for death in longest.indices {
         #expect(backoff.isCrashLooping == (death >= Limits.maxWorkerCrashes))
-        longest[death] = max(longest[death], backoff.noteCrash(&generator))
+        longest[death] = max(longest[death], backoff.recordCrash(&generator))
       }
-      backoff.noteResponse()
-      #expect(!backoff.isCrashLooping && backoff.noteCrash(&generator) <= .milliseconds(100))
+      backoff.recordResponse()
+      #expect(!backoff.isCrashLooping && backoff.recordCrash(&generator) <= .milliseconds(100))
     }
     for (death, pause) in longest.enumerated() {
       let bound = min(Duration.seconds(30), .milliseconds(100) * (1 << min(death, 20)))

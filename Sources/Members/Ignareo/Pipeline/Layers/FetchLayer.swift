@@ -18,8 +18,8 @@ extension FetchLayer {
   {
     var side = side
     side.timeout = [side.timeout, context.run.timeout, Limits.sideRequestTimeout].compactMap(\.self).min()
-    context.run.shared.noteHeld(true)
-    defer { context.run.shared.noteHeld(false) }
+    context.run.shared.setTimeoutPaused(true)
+    defer { context.run.shared.setTimeoutPaused(false) }
     do { return (try await send(&side, into: sink), nil) } catch let error as HTTPClientError {
       guard context.cancellation == nil else { throw error }
       return (nil, TaskFailure(error)?.message)

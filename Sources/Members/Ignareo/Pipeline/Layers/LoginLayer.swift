@@ -35,15 +35,15 @@ struct LoginLayer: FetchLayer {
     async throws
   {
     // A denial is a sign of an expired login, such as a 401, a redirect to a login page or a password field.
-    let redirected = LoginDenial(request, like: originalRequest, response)
-    let hasForm = redirected == nil && !login.hasFormEverywhere && PasswordField.isIn(response)
-    guard let denial = hasForm ? .passwordField : redirected ?? notFound(response, with: cookies) else {
+    let headDenial = LoginDenial(request, like: originalRequest, response)
+    let hasPasswordField = headDenial == nil && !login.hasFormEverywhere && PasswordField.isIn(response)
+    guard let denial = hasPasswordField ? .passwordField : headDenial ?? notFound(response, with: cookies) else {
       // Remember the pages that opened normally, so that a later check can request them again.
       if response.head.isPage || response.status == 304, !response.wasRedirected { openedPages?.add(request.url) }
       return warnIfSentBack(response, request)
     }
     let verifier = LoginVerifier(
-      login: login, originalRequest: originalRequest, earlierPage: hasForm ? nil : earlierPage(for: denial),
+      login: login, originalRequest: originalRequest, earlierPage: hasPasswordField ? nil : earlierPage(for: denial),
       openedPages: openedPages,
       context: context, next: next, suspectedAt: MonotonicClock.now)
     let event = "\(request.method) \(URLTarget.forDisplay(request.url)) \(denial.cause)"
@@ -56,7 +56,7 @@ struct LoginLayer: FetchLayer {
     case (.unavailable, .missing):
       let cause = "\(event), and no page responded that shows whether the login still works"
       let shared = context.run.shared
-      if request.method == "GET", shared.saysRepeatable != false, shared.attemptsLeft > 0 {
+      if request.method == "GET", shared.declaredRepeatable != false, shared.attemptsLeft > 0 {
         throw TaskFailure.badResponse(cause)
       }
       shared.warn(.check(.loginPage), cause)

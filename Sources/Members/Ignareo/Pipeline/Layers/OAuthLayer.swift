@@ -37,10 +37,10 @@ struct OAuthLayer: FetchLayer {
     let runner = context.runner
     let shared = context.run.shared
     var request = originalRequest
-    var withdrawn = 0
+    var withdrawalCount = 0
     while true {
       let use = TokenUse(
-        try await source.token(like: originalRequest, context), mayWithdraw: withdrawn < Self.maxWithdrawals)
+        try await source.token(like: originalRequest, context), mayWithdraw: withdrawalCount < Self.maxWithdrawals)
       // The HTTP client calls this just before it sends the request. Returning nil withdraws the request.
       request.authorizationProvider = {
         guard use.proceeds(with: source.current(renewingLike: originalRequest, on: runner)) else { return nil }
@@ -50,7 +50,7 @@ struct OAuthLayer: FetchLayer {
       do {
         let response = try await next.send(&request, into: sink)
         return (response, use.token)
-      } catch is HTTPClientError where use.isWithdrawn && context.cancellation == nil { withdrawn += 1 }
+      } catch is HTTPClientError where use.isWithdrawn && context.cancellation == nil { withdrawalCount += 1 }
     }
   }
 }

@@ -25,7 +25,7 @@ struct OtherSiteLayer: FetchLayer {
   let next: any FetchLayer
 
   /// Each batch has its own circuit breaker for each origin. `group` identifies the batch.
-  private var key: CircuitBreakers.Key { .init(batch: context.run.shared.pass?.group ?? 0, origin: origin) }
+  private var breakerKey: CircuitBreakers.Key { .init(batch: context.run.shared.pass?.group ?? 0, origin: origin) }
 
   func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
     try await waitForAdmission()
@@ -52,10 +52,10 @@ struct OtherSiteLayer: FetchLayer {
     var cause = crawl.abandonedOrigins[origin]
     if cause == nil {
       let admission = try await context.poll {
-        let admission = context.runner.breakers.admit(key)
+        let admission = context.runner.breakers.admit(breakerKey)
         return admission == .busy ? nil : admission
       }
-      if case .refused(let own) = admission { cause = own }
+      if case .refused(let breakerCause) = admission { cause = breakerCause }
     }
     guard let cause else { return }
     // Marks the attempt as begun, because no request will do so.
@@ -66,7 +66,7 @@ struct OtherSiteLayer: FetchLayer {
   /// Reports the outcome to the circuit breaker. If the breaker is open, records the origin in the batch's context (a
   /// JSON object that all tasks of the batch share), so that other nodes skip the origin too.
   private func finish(_ outcome: CircuitBreaker.Outcome) {
-    guard let cause = context.runner.breakers.finish(key, outcome), outcome != .other,
+    guard let cause = context.runner.breakers.finish(breakerKey, outcome), outcome != .other,
       let members = crawl.contextMembers(abandoning: origin, because: cause)
     else { return }
     try? context.additions().addContextMembers(members)

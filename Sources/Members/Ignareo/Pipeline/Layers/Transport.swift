@@ -19,7 +19,7 @@ struct Transport: FetchLayer {
     request.gate = attempt.pass
     // DNS lookups are queued fairly by group, and each batch is one group.
     request.lookupGroup = attempt.pass?.group ?? 0
-    request.isIdempotent = attempt.saysRepeatable
+    request.isIdempotent = attempt.declaredRepeatable
     if case .none = request.body {} else { request.requiresCompleteUpload = true }
     return attempt.runner.client.transfer(for: request, observer: attempt)
   }
@@ -38,7 +38,7 @@ struct Transport: FetchLayer {
       pass?.isWithdrawn = false
       transfer = makeTransfer(&request, into: sink)
       await context.runner.client.run(transfer)
-    // The request is withdrawn, and sent again, if a `Retry-After` pause began while it was queued.
+      // The request is withdrawn, and sent again, if a `Retry-After` pause began while it was queued.
     } while pass?.isWithdrawn == true && context.cancellation == nil
     // Only a request with a scheduled start time has a lateness. That start time does not apply to later requests.
     if let late = transfer.lateness {

@@ -22,7 +22,7 @@ struct AWSEndpoint: Sendable {
   static func bucket(_ name: String, in region: String, _ settings: AWSSettings) throws(StoreSetupError) -> AWSEndpoint
   {
     let custom = try settings.endpointURL(of: "s3").map(parse)
-    var endpoint = custom ?? AWSEndpoint(host: s3Host(in: region, isLabel: isLabel(name[...]), settings))
+    var endpoint = custom ?? AWSEndpoint(host: s3Host(in: region, isBucketDNSLabel: isLabel(name[...]), settings))
     let style = settings["s3.addressing_style"]
     // A wildcard certificate does not cover a bucket name with dots.
     let labels = endpoint.scheme == "http" ? name.split(separator: ".") : [name[...]]
@@ -47,13 +47,14 @@ struct AWSEndpoint: Sendable {
 
   private var isIPAddress: Bool { host.hasPrefix("[") || host.allSatisfy { $0.isNumber || $0 == "." || $0 == ":" } }
 
-  private static func s3Host(in region: String, isLabel: Bool, _ settings: AWSSettings) -> String {
+  private static func s3Host(in region: String, isBucketDNSLabel: Bool, _ settings: AWSSettings) -> String {
     let isDualStack = settings.isEnabled("s3.use_dualstack_endpoint") ?? settings.isEnabled("use_dualstack_endpoint")
     let stack = isDualStack == true ? ".dualstack" : ""
     let domain = domain(of: region, isDualStack: false)
     if settings.isEnabled("use_fips_endpoint") == true { return "s3-fips\(stack).\(region).\(domain)" }
     let isAccelerated =
-      settings.isEnabled("s3.use_accelerate_endpoint") == true && isLabel && settings["s3.addressing_style"] != "path"
+      settings.isEnabled("s3.use_accelerate_endpoint") == true && isBucketDNSLabel
+      && settings["s3.addressing_style"] != "path"
     return isAccelerated ? "s3-accelerate\(stack).\(domain)" : "s3\(stack).\(region).\(domain)"
   }
 

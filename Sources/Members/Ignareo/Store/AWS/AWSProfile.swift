@@ -14,12 +14,12 @@ struct AWSProfile {
       guard let first = content.first, !"#;".utf8.contains(first) else { continue }
       if first == UInt8(ascii: "[") {
         let section = Self.trimmed(content.dropFirst().prefix { $0 != UInt8(ascii: "]") })
-        let isPlain = section == "\(kind) \(name)" || kind == "profile" && section == name
-        isSelected = isPlain || CommandWords.split(section) == [kind, name]
+        let matchesUnquoted = section == "\(kind) \(name)" || kind == "profile" && section == name
+        isSelected = matchesUnquoted || CommandWords.split(section) == [kind, name]
         parent = nil
-      } else if isSelected, let sign = content.firstIndex(where: "=:".utf8.contains) {
-        let key = Self.trimmed(content[..<sign]).lowercased()
-        let value = Self.trimmed(content[(sign + 1)...])
+      } else if isSelected, let separator = content.firstIndex(where: "=:".utf8.contains) {
+        let key = Self.trimmed(content[..<separator]).lowercased()
+        let value = Self.trimmed(content[(separator + 1)...])
         let indent = line.count - content.count
         if let parent, indent > parent.indent {
           settings["\(parent.key).\(key)"] = value

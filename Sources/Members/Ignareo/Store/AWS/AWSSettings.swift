@@ -73,8 +73,8 @@ struct AWSSettings: Sendable {
   /// Returns the source of the credentials. Static keys from any location take precedence over other sources, so that a
   /// node that has such keys keeps its identity after an upgrade. The instance metadata service is never queried.
   func credentialSource() throws(StoreSetupError) -> CredentialSource {
-    let found = [Self.keys { variable($0.uppercased()) }] + profiles.map { profile in Self.keys { profile[$0] } }
-    if let keys = found.compactMap(\.self).first { return .keys(keys) }
+    let candidates = [Self.keys { variable($0.uppercased()) }] + profiles.map { profile in Self.keys { profile[$0] } }
+    if let keys = candidates.compactMap(\.self).first { return .keys(keys) }
     if let file = option("web_identity_token_file") {
       guard let role = option("role_arn") else {
         throw StoreSetupError("web identity needs a role: set AWS_ROLE_ARN, or role_arn in the AWS profile")

@@ -33,11 +33,11 @@ final class CredentialProcess: ChildProcessDelegate {
     let timer = loop.schedule(after: .seconds(Self.timeoutSeconds)) { [self] in
       kill(child, because: "did not finish within \(Self.timeoutSeconds) s")
     }
-    let end = await withUnsafeContinuation { waiter = $0 }
+    let termination = await withUnsafeContinuation { waiter = $0 }
     timer.cancel()
     // The status is `unknown` if other code reaped the child first. The output alone then decides.
-    guard killReason == nil, end == .exited(status: 0) || end == .unknown else {
-      throw failure(killReason ?? end.description)
+    guard killReason == nil, termination == .exited(status: 0) || termination == .unknown else {
+      throw failure(killReason ?? termination.description)
     }
     guard let json = try? JSONValue.parse(output), json["Version"]?.int == 1,
       let credentials = SignatureV4.Credentials(fields: { json[$0]?.string })

@@ -35,7 +35,7 @@ struct WebIdentity: Sendable {
       case .success(let response):
         let document = S3Document(response.body)
         let status = response.status
-        if status == 200, let found = SignatureV4.Credentials(fields: { document[$0] }) { return found }
+        if status == 200, let credentials = SignatureV4.Credentials(fields: { document[$0] }) { return credentials }
         let code = document.errorCode ?? "without credentials"
         cause = "responded \(status) \(code)"
         if status >= 500 || status == 429 || Self.transientCodes.contains(code) { continue }

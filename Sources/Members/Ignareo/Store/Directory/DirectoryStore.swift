@@ -31,17 +31,18 @@ final class DirectoryStore: Store {
   }
 
   /// Returns the first bytes of the existing file that the download would replace, or nil if there is no such file.
-  func start(ofFileAt target: SaveTarget, _ context: TaskContext) async -> [UInt8]? {
+  func firstBytes(ofFileAt target: SaveTarget, _ context: TaskContext) async -> [UInt8]? {
     await writer.run(on: context.runner.loop) { [root] in try? Publisher(root: root).start(ofFileAt: target) }
   }
 
   /// Returns the existing file that the download would replace, if that file already has the given content.
   func file(at target: SaveTarget, with content: FileContent, _ context: TaskContext) async throws -> SavedFile? {
     let loop = context.runner.loop
-    let found = await writer.run(on: loop) { [root] in try? Publisher(root: root).file(at: target, size: content.bytes)
+    let existing = await writer.run(on: loop) { [root] in
+      try? Publisher(root: root).file(at: target, size: content.bytes)
     }
-    guard let found else { return nil }
-    let hasher = FileHasher(found.file, size: content.bytes)
+    guard let existing else { return nil }
+    let hasher = FileHasher(existing.file, size: content.bytes)
     while true {
       try Task.checkCancellation()
       // A step returns nil until the hash is complete. A read error yields an empty hash, which never matches, so the
@@ -49,7 +50,7 @@ final class DirectoryStore: Store {
       guard let sha256 = await writer.run(on: loop, { do { return try hasher.step() } catch { return "" } }) else {
         continue
       }
-      return sha256 == content.sha256 ? SavedFile(path: found.path, bytes: content.bytes, sha256: sha256) : nil
+      return sha256 == content.sha256 ? SavedFile(path: existing.path, bytes: content.bytes, sha256: sha256) : nil
     }
   }
 
@@ -61,8 +62,8 @@ final class DirectoryStore: Store {
       $0 = $0 ?? (try? BackgroundThread("cache"))
       return $0 ?? writer
     }
-    context.run.shared.noteHeld(true)
-    defer { context.run.shared.noteHeld(false) }
+    context.run.shared.setTimeoutPaused(true)
+    defer { context.run.shared.setTimeoutPaused(false) }
     return try await translatingErrors { try await thread.perform(on: context.runner.loop, work) }
   }
 
@@ -131,7 +132,7 @@ final class DirectoryStore: Store {
       guard staged.isOpen else { return }
       await store.writer.run(on: loop) { [store, staged] in
         staged.close(keepingPartial: keepingPartial)
-        store.area.tidy()
+        store.area.cleanUp()
       }
     }
 

@@ -63,7 +63,7 @@ final class GroupCommit: Sendable {
       results = written.map { $0.flatMap { _ in .failure(error) } }
     }
     // Clean up before any task reports its result, so that a finished job leaves no hidden staging directory.
-    if pending.withLock({ $0.isEmpty }) { area.tidy() }
+    if pending.withLock({ $0.isEmpty }) { area.cleanUp() }
     for (entry, result) in zip(entries, results) { entry.continuation.resume(with: result) }
   }
 

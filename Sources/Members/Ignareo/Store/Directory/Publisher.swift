@@ -108,12 +108,12 @@ struct Publisher {
   func file(at target: SaveTarget, size: Int) -> (file: File, path: String)? {
     guard let directory = existingDirectory(of: target) else { return nil }
     for name in target.path.knownNames.reversed() {
-      guard let found = Self.regularFile(name, in: directory),
-        Self.owner(of: found.file).map(target.owner.owns) != false
+      guard let existing = Self.regularFile(name, in: directory),
+        Self.owner(of: existing.file).map(target.owner.owns) != false
       else { continue }
-      guard found.size == size else { return nil }
-      if Self.owner(of: found.file) == nil { FileClaim(on: found.file).add(target.owner) }
-      return (found.file, target.path.path(of: name))
+      guard existing.size == size else { return nil }
+      if Self.owner(of: existing.file) == nil { FileClaim(on: existing.file).add(target.owner) }
+      return (existing.file, target.path.path(of: name))
     }
     return nil
   }

@@ -18,7 +18,7 @@ final class StagedFile: @unchecked Sendable {
   let target: SaveTarget
   private let area: StagingArea
   /// The open file. Its `name` is its path in the staging directory.
-  private var opened: File?
+  private var openFile: File?
   private var digest = Digest()
   /// The version of the remote file that the next write starts. Non-nil from `begin` until the first write.
   private var newVersion: RemoteVersion?
@@ -35,7 +35,7 @@ final class StagedFile: @unchecked Sendable {
 
   /// The base name of the partial file. It depends only on the request, so every later attempt finds the file.
   private var key: String { target.owner.stableHash }
-  var isOpen: Bool { opened != nil }
+  var isOpen: Bool { openFile != nil }
   var mayHavePartial: Bool { area.mayHavePartial(key) }
 
   // MARK: Resuming
@@ -46,7 +46,7 @@ final class StagedFile: @unchecked Sendable {
     guard let text = try? File.contents(at: area.recordPath(key)), let file = try area.lockPartial(key) else {
       return nil
     }
-    opened = file
+    openFile = file
     hasResumeRecord = true
     // Read the record again, because the first read happened before the lock was taken.
     guard text == (try? File.contents(at: area.recordPath(key))), let record = try? JSONValue.parse(text),
@@ -62,7 +62,7 @@ final class StagedFile: @unchecked Sendable {
   /// Hashes the next piece of a recovered file.
   func rehash(upTo offset: Int) throws(FileError) {
     let end = min(offset, size + StoreLimits.rehashStepBytes)
-    if let opened { try digest.update(size..<end, of: opened) }
+    if let openFile { try digest.update(size..<end, of: openFile) }
     size = end
   }
 
@@ -98,11 +98,11 @@ final class StagedFile: @unchecked Sendable {
   }
 
   /// Call this after the file has been moved out of the staging directory.
-  func didPublish() { opened = nil }
+  func didPublish() { openFile = nil }
 
   /// Closes and deletes the file. With `keepingPartial`, a file that can be resumed is not deleted.
   func close(keepingPartial: Bool) {
-    guard let file = opened.take(), !(keepingPartial && hasResumeRecord) else { return }
+    guard let file = openFile.take(), !(keepingPartial && hasResumeRecord) else { return }
     // Keep the file open, and therefore locked, until it has been deleted.
     withExtendedLifetime(file) {
       removeResumeRecord()
@@ -112,21 +112,21 @@ final class StagedFile: @unchecked Sendable {
 
   private func write(_ bytes: [UInt8], isLast: Bool) throws(FileError) -> File {
     if let version = newVersion.take() { try restart(version, isResumable: !isLast) }
-    guard let opened else { preconditionFailure("a download wrote before it began") }
-    try opened.write(bytes[...], at: size)
+    guard let openFile else { preconditionFailure("a download wrote before it began") }
+    try openFile.write(bytes[...], at: size)
     digest.update(bytes[...])
     size += bytes.count
-    return opened
+    return openFile
   }
 
   /// Creates or empties the file, and writes a resume record if the download is worth resuming.
   private func restart(_ version: RemoteVersion, isResumable: Bool) throws(FileError) {
     let isResumable = isResumable && version.validator != nil && version.length ?? .max >= StoreLimits.minResumableBytes
-    if opened == nil, isResumable, let file = try area.lockPartial(key) {
-      opened = file
+    if openFile == nil, isResumable, let file = try area.lockPartial(key) {
+      openFile = file
       hasResumeRecord = true
     }
-    guard let file = opened else { return opened = try area.createTemporary() }
+    guard let file = openFile else { return openFile = try area.createTemporary() }
     // Remove the record before truncating, so that a crash never leaves a record that describes different bytes.
     removeResumeRecord()
     try file.truncate(to: 0)

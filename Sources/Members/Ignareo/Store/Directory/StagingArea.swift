@@ -49,7 +49,7 @@ final class StagingArea: Sendable {
   }
 
   /// Removes the directory if it is empty. If not, deletes stale files, at most once per sweep interval.
-  func tidy() {
+  func cleanUp() {
     do { return try Directory.removeEmpty(path) } catch { guard error.code == ENOTEMPTY else { return } }
     let now = MonotonicClock.now
     guard now - lastSweep.withLock({ $0 }) > StoreLimits.sweepInterval else { return }

@@ -39,8 +39,8 @@ final class KeyRegistry: Sendable {
       return entry.semaphore
     }
     defer { writers.withLock { if $0[key]?.count == 1 { $0[key] = nil } else { $0[key]?.count -= 1 } } }
-    let share = try await semaphore.acquire(1)
-    defer { withExtendedLifetime(share) {} }
+    let permit = try await semaphore.acquire(1)
+    defer { withExtendedLifetime(permit) {} }
     return try await body()
   }
 }

@@ -44,8 +44,8 @@ struct S3Client: Sendable {
         let code = document.errorCode
         if response.status / 100 == 2, code == nil, element.map({ document[$0] != nil }) ?? true { return response }
         // If the response shows that the bucket is in another region, switch to that region and retry.
-        let actual = response.headers["x-amz-bucket-region"] ?? document["Region"] ?? region
-        if tries < StoreLimits.maxS3Tries, store.adopt(region: actual, insteadOf: region) { continue }
+        let bucketRegion = response.headers["x-amz-bucket-region"] ?? document["Region"] ?? region
+        if tries < StoreLimits.maxS3Tries, store.adopt(region: bucketRegion, insteadOf: region) { continue }
         failure = self.failure(status: response.status, code: code ?? "", request)
         // A transient error on a write is retried even if the caller tolerates its status.
         if tolerated.contains(response.status), !request.isWrite || !failure.isRetryable { return response }

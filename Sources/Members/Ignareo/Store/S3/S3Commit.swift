@@ -46,43 +46,43 @@ struct S3Commit {
   /// with weaker conditions.
   private func write(_ onAlreadyStored: () async -> Void) async throws -> Outcome {
     var conditions = client.store.conditions(for: request.method)
-    var key = try await lookUp()
+    var keyState = try await lookUp()
     var isUploadGone = false
     for _ in 0..<Self.maxTries {
       // `hidden` means that S3 refused the HEAD, so an object may exist. Without `If-None-Match`, a write could replace
       // that object, so repeat the lookup and fail if it is refused again.
-      if key == .hidden, !conditions.protectsNewKeys { key = try await lookUp(mayBeHidden: false) }
-      if isSatisfied(by: key, ignoringMetadata: isUploadGone) {
+      if keyState == .hidden, !conditions.protectsNewKeys { keyState = try await lookUp(mayBeHidden: false) }
+      if isSatisfied(by: keyState, ignoringMetadata: isUploadGone) {
         await onAlreadyStored()
         return .stored
       }
-      if case .foreign = key { return .taken }
-      let response = try await send(conditions.headers(replacing: key.etag), expecting: key)
+      if case .foreign = keyState { return .taken }
+      let response = try await send(conditions.headers(replacing: keyState.etag), expecting: keyState)
       if let response, response.status / 100 == 2 {
         // Remember weakened conditions only after a success, which proves that the stronger ones caused the refusal.
         client.store.restrictConditions(for: request.method, to: conditions)
         return .stored
       }
-      let earlier = key
-      key = try await lookUp()
+      let earlier = keyState
+      keyState = try await lookUp()
       guard let response else { continue }
       let status = response.status
       let code = S3Document(response.body).errorCode
       // An earlier try may have completed the upload, even though its response was lost.
       isUploadGone = isMultipart && status == 404
-      guard key == earlier else { continue }
+      guard keyState == earlier else { continue }
       // Both the HEAD and the write were rejected, so the conditional headers are probably not the cause.
-      if key == .hidden, status == 400, code != "NotImplemented" {
+      if keyState == .hidden, status == 400, code != "NotImplemented" {
         throw client.failure(status: status, code: code ?? "", request)
       }
-      conditions.weaken(afterStatus: status, code: code, isReplacing: key.etag != nil)
+      conditions.weaken(afterStatus: status, code: code, isReplacing: keyState.etag != nil)
     }
     return .contended
   }
 
   /// Whether the existing object already has the content, so that no write is needed.
-  private func isSatisfied(by key: S3KeyState, ignoringMetadata: Bool) -> Bool {
-    switch key {
+  private func isSatisfied(by keyState: S3KeyState, ignoringMetadata: Bool) -> Bool {
+    switch keyState {
     case .free, .hidden: false
     // Another owner's identical object is reused, except by a PUT with a name derived from the URL, which can try a
     // fallback name instead.
@@ -97,14 +97,14 @@ struct S3Commit {
   }
 
   /// Sends the write with the given conditional headers. Returns nil if the object changed before a retry.
-  private func send(_ condition: [String: String], expecting key: S3KeyState) async throws -> HTTPClientResponse? {
+  private func send(_ condition: [String: String], expecting keyState: S3KeyState) async throws -> HTTPClientResponse? {
     var request = request
     request.headers.merge(condition) { $1 }
     var tolerated: Set = isMultipart ? [404, 409, 412] : [409, 412]
     if !condition.isEmpty { tolerated.formUnion(WriteConditions.refusalStatuses.union([404])) }
     do {
       return try await client.send(request, tolerating: tolerated, requiring: isMultipart ? "ETag" : nil) {
-        guard try await lookUp() == key else { throw KeyChanged() }
+        guard try await lookUp() == keyState else { throw KeyChanged() }
       }
     } catch is KeyChanged { return nil }
   }

@@ -6,7 +6,7 @@ internal import Net
 /// means that the object's metadata shows that the same request saved it.
 extension S3Store {
   /// Returns the first bytes of the object that the download would replace, or nil if there is no such object.
-  func start(ofFileAt target: SaveTarget, _ context: TaskContext) async throws -> [UInt8]? {
+  func firstBytes(ofFileAt target: SaveTarget, _ context: TaskContext) async throws -> [UInt8]? {
     let client = S3Client(store: self, runner: context.runner)
     // Try the name that an earlier run may have used, then the preferred name and its fallbacks.
     let former = target.path.formerName.map(target.path.path)

@@ -122,10 +122,10 @@ final class S3Upload: Destination, @unchecked Sendable {
   /// Empties the buffer into a part, which is hashed off the event loop.
   private func takePart() async -> S3Part {
     let bytes = exchange(&buffer, with: [])
-    let share = reservation.take()
+    let permit = reservation.take()
     return await client.store.thread.run(on: client.runner.loop) { [self] in
       digest.update(bytes[...])
-      return S3Part(bytes: bytes, md5: Digest.md5(bytes), reservation: share)
+      return S3Part(bytes: bytes, md5: Digest.md5(bytes), reservation: permit)
     }
   }
 

@@ -30,11 +30,14 @@ struct SignatureV4 {
     headers["x-amz-security-token"] = credentials.token
     let sorted = headers.sorted { $0.key < $1.key }
     let names = sorted.map(\.key).joined(separator: ";")
-    let request = [method, path, query, sorted.map { "\($0.key):\($0.value)\n" }.joined(), names, payloadHash]
+    let canonicalRequest = [method, path, query, sorted.map { "\($0.key):\($0.value)\n" }.joined(), names, payloadHash]
     let scope = [String(time.prefix(8)), region, "s3", "aws4_request"]
     let scopeText = scope.joined(separator: "/")
-    let text = "AWS4-HMAC-SHA256\n\(time)\n\(scopeText)\n\(Digest.sha256(Array(request.joined(separator: "\n").utf8)))"
-    let signature = (scope + [text]).reduce(Array("AWS4\(credentials.secret)".utf8)) { Digest.hmac($1, key: $0) }
+    let stringToSign =
+      "AWS4-HMAC-SHA256\n\(time)\n\(scopeText)\n\(Digest.sha256(Array(canonicalRequest.joined(separator: "\n").utf8)))"
+    let signature = (scope + [stringToSign]).reduce(Array("AWS4\(credentials.secret)".utf8)) {
+      Digest.hmac($1, key: $0)
+    }
     let authorization =
       "AWS4-HMAC-SHA256 Credential=\(credentials.key)/\(scopeText), SignedHeaders=\(names), "
       + "Signature=\(Digest.hex(signature))"

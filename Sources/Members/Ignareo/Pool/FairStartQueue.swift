@@ -5,7 +5,7 @@ internal import Synchronization
 
 /// Identifies a group of tasks that wait to start in FIFO order, and holds the data that those tasks share. Each shard
 /// is one group, and the tasks that clients register directly with this node form another.
-final class StartLine: Sendable {
+final class StartGroup: Sendable {
   /// The name of the coordinator that sent the shard. Nil for directly registered tasks.
   let sender: String?
   let batchID: String?
@@ -59,36 +59,36 @@ final class StartLine: Sendable {
 ///
 /// This is the scheduling of FQ-CoDel (RFC 8290, section 4.2), with tasks instead of bytes. Unlike in FQ-CoDel, old
 /// queues get every second turn, so that new queues cannot starve them.
-struct StartLines<Element> {
-  private final class Line {
-    let id: StartLine
+struct FairStartQueue<Element> {
+  private final class GroupQueue {
+    let group: StartGroup
     @exclusivity(unchecked) var elements = FIFO<Element>()
 
-    init(_ id: StartLine) { self.id = id }
+    init(_ group: StartGroup) { self.group = group }
   }
 
   private final class Sender {
     let name: String?
-    var newLines = FIFO<Line>()
-    var oldLines = FIFO<Line>()
+    var newQueues = FIFO<GroupQueue>()
+    var oldQueues = FIFO<GroupQueue>()
     /// The queue that is being served.
-    var currentLine: Line?
-    /// How many more elements `currentLine` may dequeue in this turn.
+    var currentQueue: GroupQueue?
+    /// How many more elements `currentQueue` may dequeue in this turn.
     var remainingInTurn = 0
-    /// Whether the most recently selected queue came from `newLines`.
+    /// Whether the most recently selected queue came from `newQueues`.
     var wasNew = false
 
     init(_ name: String?) { self.name = name }
 
-    var isEmpty: Bool { currentLine == nil && newLines.isEmpty && oldLines.isEmpty }
+    var isEmpty: Bool { currentQueue == nil && newQueues.isEmpty && oldQueues.isEmpty }
   }
 
   /// The senders that have queued elements. The first sender is being served.
   private var senders = FIFO<Sender>()
   private var byName: [String?: Sender] = [:]
-  private var lines: [ObjectIdentifier: Line] = [:]
+  private var queues: [ObjectIdentifier: GroupQueue] = [:]
   /// The queue of the most recently appended element, cached because the next element usually joins the same queue.
-  private var latestLine: Line?
+  private var latestQueue: GroupQueue?
   /// How many more elements the first sender may dequeue in this turn. Zero between turns.
   private var remainingInTurn = 0
   private(set) var count = 0
@@ -97,55 +97,55 @@ struct StartLines<Element> {
 
   var isEmpty: Bool { count == 0 }
 
-  mutating func append(_ element: Element, to id: StartLine) {
+  mutating func append(_ element: Element, to group: StartGroup) {
     count += 1
-    if let latestLine, latestLine.id === id { return latestLine.elements.append(element) }
-    let line = lines[ObjectIdentifier(id)] ?? open(id)
-    line.elements.append(element)
-    latestLine = line
+    if let latestQueue, latestQueue.group === group { return latestQueue.elements.append(element) }
+    let queue = queues[ObjectIdentifier(group)] ?? open(group)
+    queue.elements.append(element)
+    latestQueue = queue
   }
 
-  private mutating func open(_ id: StartLine) -> Line {
-    let line = Line(id)
-    lines[ObjectIdentifier(id)] = line
-    if let sender = byName[id.sender] {
-      sender.newLines.append(line)
+  private mutating func open(_ group: StartGroup) -> GroupQueue {
+    let queue = GroupQueue(group)
+    queues[ObjectIdentifier(group)] = queue
+    if let sender = byName[group.sender] {
+      sender.newQueues.append(queue)
     } else {
-      let sender = Sender(id.sender)
-      byName[id.sender] = sender
-      sender.newLines.append(line)
+      let sender = Sender(group.sender)
+      byName[group.sender] = sender
+      sender.newQueues.append(queue)
       senders.append(sender)
     }
-    return line
+    return queue
   }
 
   mutating func popFirst() -> Element? {
     guard let sender = senders.first else { return nil }
-    let line = line(of: sender)
-    guard let element = line.elements.popFirst() else { preconditionFailure("an empty line waits") }
+    let queue = nextQueue(of: sender)
+    guard let element = queue.elements.popFirst() else { preconditionFailure("an empty line waits") }
     count -= 1
     sender.remainingInTurn -= 1
-    if line.elements.isEmpty {
-      close(line)
-      sender.currentLine = nil
+    if queue.elements.isEmpty {
+      close(queue)
+      sender.currentQueue = nil
     } else if sender.remainingInTurn == 0 {
-      sender.oldLines.append(line)
-      sender.currentLine = nil
+      sender.oldQueues.append(queue)
+      sender.currentQueue = nil
     }
     passTurn(sender)
     return element
   }
 
-  private mutating func line(of sender: Sender) -> Line {
-    if let line = sender.currentLine { return line }
+  private mutating func nextQueue(of sender: Sender) -> GroupQueue {
+    if let queue = sender.currentQueue { return queue }
     // Alternate between new and old queues while there are both.
-    sender.wasNew = sender.oldLines.isEmpty || !sender.wasNew && !sender.newLines.isEmpty
-    guard let line = sender.wasNew ? sender.newLines.popFirst() : sender.oldLines.popFirst() else {
+    sender.wasNew = sender.oldQueues.isEmpty || !sender.wasNew && !sender.newQueues.isEmpty
+    guard let queue = sender.wasNew ? sender.newQueues.popFirst() : sender.oldQueues.popFirst() else {
       preconditionFailure("a sender without a line waits")
     }
-    sender.currentLine = line
+    sender.currentQueue = queue
     sender.remainingInTurn = sender.wasNew ? Limits.startsPerNewQueue : Limits.startsPerQueue
-    return line
+    return queue
   }
 
   /// Counts one element toward the sender's turn, and moves on to the next sender when that turn is over.
@@ -157,17 +157,17 @@ struct StartLines<Element> {
     if sender.isEmpty { byName[sender.name] = nil } else { senders.append(sender) }
   }
 
-  private mutating func close(_ line: Line) {
-    lines[ObjectIdentifier(line.id)] = nil
-    if latestLine === line { latestLine = nil }
+  private mutating func close(_ queue: GroupQueue) {
+    queues[ObjectIdentifier(queue.group)] = nil
+    if latestQueue === queue { latestQueue = nil }
   }
 
   /// Removes the elements that no longer need to start.
   mutating func removeAll(where isUnwanted: (Element) -> Bool) {
-    var kept: [(Element, StartLine)] = []
-    while let line = senders.first.map({ self.line(of: $0).id }), let element = popFirst() {
-      if !isUnwanted(element) { kept.append((element, line)) }
+    var remaining: [(Element, StartGroup)] = []
+    while let group = senders.first.map({ self.nextQueue(of: $0).group }), let element = popFirst() {
+      if !isUnwanted(element) { remaining.append((element, group)) }
     }
-    for (element, line) in kept { append(element, to: line) }
+    for (element, group) in remaining { append(element, to: group) }
   }
 }

@@ -8,11 +8,11 @@ internal import Messages
 ///
 /// All batches share one direct-mapped cache. An eviction is harmless, because the node then only sends a child that
 /// the coordinator drops.
-final class TakenKeys: Sendable {
+final class ReceivedKeys: Sendable {
   /// The keys of one batch from one coordinator process. Keys are not shared between processes, because a later process
   /// may have restored a backup that lacks those tasks.
   struct Scope: Sendable {
-    fileprivate let cache: TakenKeys
+    fileprivate let cache: ReceivedKeys
     /// Mixed into each key's hash, so that the scopes can share the cache.
     fileprivate let salt: UInt64
 
