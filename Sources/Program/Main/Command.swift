@@ -59,8 +59,8 @@ struct Command: Sendable {
   /// - Throws: a `UsageError` if the name is unknown. The error suggests the most similar command, if there is one.
   static func named(_ name: String) throws(UsageError) -> Command {
     if let command = all.first(where: { $0.name == name }) { return command }
-    let meant = synonyms[name] ?? name
-    let nearest = all.map { (distance: FlagScanner.editDistance($0.name, meant), name: $0.name) }.min { $0 < $1 }
+    let intendedName = synonyms[name] ?? name
+    let nearest = all.map { (distance: FlagScanner.editDistance($0.name, intendedName), name: $0.name) }.min { $0 < $1 }
     // Suggest a command only if it is at most two edits away, or half the length of a longer name.
     guard let nearest, nearest.distance <= max(2, name.count / 2) else {
       throw UsageError("no command '\(Table.printable(name))'; `ignareo help` lists them")
@@ -75,8 +75,8 @@ struct Command: Sendable {
   /// - Parameter width: the available width, in terminal columns.
   func page(width: Int) -> String {
     let width = min(width, HelpTable.maxHelpWidth)
-    let head = "ignareo \(name)\(operands.isEmpty ? "" : " " + operands)\(flags.isEmpty ? "" : " [flags]")"
-    var sections = [head, "\(summary.prefix(1).uppercased())\(summary.dropFirst())."]
+    let usageLine = "ignareo \(name)\(operands.isEmpty ? "" : " " + operands)\(flags.isEmpty ? "" : " [flags]")"
+    var sections = [usageLine, "\(summary.prefix(1).uppercased())\(summary.dropFirst())."]
     if !examples.isEmpty { sections.append("Examples:\n  " + examples.joined(separator: "\n  ")) }
     for (heading, flags) in FlagGroup.sections(of: self) {
       sections.append("\(heading):\n" + String(Flag.table(flags, width: width).dropLast()))

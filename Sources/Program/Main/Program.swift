@@ -29,7 +29,7 @@ import Loop
     do throws(UsageError) {
       command = try Command.named(name)
     } catch {
-      return usage("ignareo: \(error)")
+      return reportUsageError("ignareo: \(error)")
     }
     do {
       if arguments.prefix(while: { $0 != "--" }).contains(where: { $0 == "--help" || $0 == "-h" }) {
@@ -38,7 +38,7 @@ import Loop
       }
       return try command.run(try scan(arguments, for: command))
     } catch let error as UsageError {
-      return usage("ignareo \(name): \(error)")
+      return reportUsageError("ignareo \(name): \(error)")
     } catch {
       Terminal.say("ignareo \(name): \(error)")
       return Failure(wrapping: error).status
@@ -60,7 +60,7 @@ import Loop
     return try FlagDocument(bytes, declared: command.flags).scan(with: arguments)
   }
 
-  private static func usage(_ line: String) -> ExitCode {
+  private static func reportUsageError(_ line: String) -> ExitCode {
     Terminal.say(line)
     return .usage
   }

@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct DrainProgressTests {
   /// - Parameter rows: the node's JSON fields before the drain, and then after each second.
-  private func follow(_ rows: [String]) throws -> (end: DrainProgress.End?, seconds: Int, lost: Int?) {
+  private func follow(_ rows: [String]) throws -> (end: DrainProgress.Outcome?, seconds: Int, lost: Int?) {
     var progress = DrainProgress(before: try JSONValue.parse("{\(rows[0])}"))
     for (second, row) in rows.enumerated().dropFirst() {
       guard let end = progress.update(try JSONValue.parse("{\(row)}"), elapsed: .seconds(second)) else { continue }

@@ -98,7 +98,7 @@ import Testing
         loop: client.loop, http: client.http, base: client.base, failoverTimeout: .milliseconds(100))
       let reader = ResultReader(hasty, "b", after: 0) { _ in }
       try await reader.read(follow: true)
-      return reader.after
+      return reader.cursor
     }
     #expect(after == 1)
   }

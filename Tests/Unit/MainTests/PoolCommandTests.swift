@@ -72,10 +72,10 @@ import Testing
 
   @Test("uploads go to the right endpoint, and an open batch may start without tasks")
   func open() throws {
-    #expect(UploadTarget.batches(isOpen: false).address(name: nil) == "/batches")
-    #expect(UploadTarget.batches(isOpen: false, resultsTo: "p").address(name: nil) == "/batches?results_to=p")
-    #expect(UploadTarget.batches(isOpen: true).address(name: "a b") == "/batches?open=true&name=a%20b")
-    #expect(UploadTarget.tasks(batch: "b1").address(name: nil) == "/batches/b1/tasks")
+    #expect(UploadTarget.batches(isOpen: false).pathAndQuery(name: nil) == "/batches")
+    #expect(UploadTarget.batches(isOpen: false, resultsTo: "p").pathAndQuery(name: nil) == "/batches?results_to=p")
+    #expect(UploadTarget.batches(isOpen: true).pathAndQuery(name: "a b") == "/batches?open=true&name=a%20b")
+    #expect(UploadTarget.tasks(batch: "b1").pathAndQuery(name: nil) == "/batches/b1/tasks")
     let target = try FakeCoordinator.serve { exchange, _ in
       exchange.collectBody(upTo: 1_000) { _ in exchange.respond(text: #"{"id":"b"}"#) }
     } _: { client, fake in

@@ -53,7 +53,7 @@ import Testing
         exchange.respond(text: "{}")
       }
     } _: { client, fake in
-      _ = try await Upload(client, Submission(order: source.conversionOptions)).send(input)
+      _ = try await Upload(client, Submission(conversionOptions: source.conversionOptions)).send(input)
       return (body.text, fake.targets.joined())
     }
   }

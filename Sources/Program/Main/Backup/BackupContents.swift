@@ -17,8 +17,8 @@ struct BackupContents {
   private var omitted = (count: 0, lines: [UInt8]())
 
   /// Consumes the next chunk of the archive, and returns the file names and file data found in it.
-  mutating func read(_ piece: [UInt8]) throws(BackupReader.Failure) -> [BackupReader.Event] {
-    let events = try reader.read(piece[...])
+  mutating func read(_ chunk: [UInt8]) throws(BackupReader.Failure) -> [BackupReader.Event] {
+    let events = try reader.read(chunk[...])
     for event in events {
       switch event {
       case .member(let name):
@@ -33,7 +33,7 @@ struct BackupContents {
       case .data(let bytes): inspectPool(bytes)
       }
     }
-    totals.bytes += piece.count
+    totals.bytes += chunk.count
     return events
   }
 

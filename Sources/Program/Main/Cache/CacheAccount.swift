@@ -19,16 +19,16 @@ struct CacheAccount: Sendable {
   private let credentialsHash: String
   private let jobHash: String?
 
-  init(in cache: String, _ given: JobCredentials) {
+  init(in cache: String, _ credentials: JobCredentials) {
     let files = HashFiles(directory: "\(cache)/accounts")
     self.files = files
-    headers = given.names
-    credentialsHash = Digest.identifier("credentials", given.text)
-    jobHash = given.jobID.map { Digest.identifier("job", $0) }
-    let known = headers.isEmpty ? "" : files[credentialsHash]
-    let inherited = jobHash.flatMap { files[$0] }
-    isRotated = known == nil && inherited != nil
-    id = known ?? inherited ?? Digest.identifier("account", String(UInt64.random(in: 0 ... .max)))
+    headers = credentials.names
+    credentialsHash = Digest.identifier("credentials", credentials.text)
+    jobHash = credentials.jobID.map { Digest.identifier("job", $0) }
+    let existingID = headers.isEmpty ? "" : files[credentialsHash]
+    let inheritedID = jobHash.flatMap { files[$0] }
+    isRotated = existingID == nil && inheritedID != nil
+    id = existingID ?? inheritedID ?? Digest.identifier("account", String(UInt64.random(in: 0 ... .max)))
   }
 
   /// The value of `cache.account` in the tasks' arguments.

@@ -21,16 +21,16 @@ struct CacheFlags: Sendable {
 
   /// The cache of an embedded job: its directory, and the IDs that keep responses separate by credentials (`account`)
   /// and by secrets and proxy (`source`).
-  private struct Local {
+  private struct EmbeddedCache {
     let directory: String
     let account: CacheAccount
     let source: JobSource
 
     init(_ directory: String, _ submit: SubmitPlan, _ flags: ScannedFlags) {
-      let given = JobCredentials(submit.request.overrides, template: submit.source.task, flags)
+      let credentials = JobCredentials(submit.request.overrides, template: submit.source.task, flags)
       self.directory = directory
-      account = CacheAccount(in: directory, given)
-      source = JobSource(in: directory, given, submit.secrets)
+      account = CacheAccount(in: directory, credentials)
+      source = JobSource(in: directory, credentials, submit.secrets)
     }
   }
 
@@ -41,7 +41,7 @@ struct CacheFlags: Sendable {
   /// The value of `cache` in the tasks' arguments.
   let argument: JSONValue
   /// Nil if the job runs on a cluster.
-  private let local: Local?
+  private let embedded: EmbeddedCache?
 
   /// Returns nil if `--cache` is not given.
   init?(_ flags: ScannedFlags, _ submit: SubmitPlan, isEmbedded: Bool) throws(UsageError) {
@@ -53,26 +53,26 @@ struct CacheFlags: Sendable {
     try Self.check(path, flags, submit)
     if isEmbedded { try Self.checkDirectory(path, flags) }
     let store = isEmbedded ? Self.embeddedStore : try Self.clusterStore(for: path, flags)
-    let local = isEmbedded ? Local(path, submit, flags) : nil
+    let embedded = isEmbedded ? EmbeddedCache(path, submit, flags) : nil
     self.isOffline = isOffline
-    self.local = local
+    self.embedded = embedded
     argument = .object {
       $0.member("store", store)
-      if let local { $0.member("account", local.account.argument) } else { $0.member("path", path) }
+      if let embedded { $0.member("account", embedded.account.argument) } else { $0.member("path", path) }
       if isOffline { $0.member("offline", true) }
     }
   }
 
   /// Identifies the job's secrets and proxy to the embedded node. Nil if the job runs on a cluster.
-  var source: CacheSource? { local?.source.source }
+  var source: CacheSource? { embedded?.source.source }
 
   /// A notice that the job's credentials, secrets or proxy have changed, or nil if they have not. Only the user knows
   /// whether the new values belong to the same account.
   var rotationNotice: String? {
-    guard let local, local.account.isRotated || local.source.isRotated else { return nil }
+    guard let embedded, embedded.account.isRotated || embedded.source.isRotated else { return nil }
     let (changed, other) =
-      local.account.isRotated ? ("credentials", "account") : ("secrets or the proxy", "account or country")
-    return "the \(changed) have changed, and keep this job's responses in \(Table.printable(local.directory)); "
+      embedded.account.isRotated ? ("credentials", "account") : ("secrets or the proxy", "account or country")
+    return "the \(changed) have changed, and keep this job's responses in \(Table.printable(embedded.directory)); "
       + "if they belong to another \(other), use another --cache directory"
   }
 
@@ -113,16 +113,16 @@ struct CacheFlags: Sendable {
   /// - Returns: the name and directory of the store to configure on the embedded node, or nil if the job runs on a
   ///   cluster.
   func openStore() throws(Failure) -> (key: String, value: String)? {
-    guard let local, case let directory = local.directory else { return nil }
+    guard let embedded, case let directory = embedded.directory else { return nil }
     do throws(FileError) {
       if !isOffline {
         try Directory.createWithParents(directory)
         // Restrict only an empty directory, because other users may need to read existing files. The cache's own
         // subdirectories are always private.
         if try Directory.names(in: directory).isEmpty { try Directory(directory).file.restrictToOwner() }
-        try local.account.record()
+        try embedded.account.record()
         // A failure here is harmless: each run then gets a new source ID, which only causes extra downloads.
-        try? local.source.record()
+        try? embedded.source.record()
       }
     } catch { throw Failure(error, "--cache cannot use the directory \(Table.printable(directory))") }
     return (Self.embeddedStore, directory)

@@ -20,19 +20,19 @@ struct JobSource: Sendable {
   /// The hash of the job's previous values, if the new values inherit their source ID.
   private let replaced: String?
 
-  init(in cache: String, _ given: JobCredentials, _ secrets: Secrets) {
+  init(in cache: String, _ credentials: JobCredentials, _ secrets: Secrets) {
     let files = HashFiles(directory: "\(cache)/sources")
     self.files = files
-    valuesHash = Digest.identifier("values", secrets.json.text, given.proxy ?? "")
-    jobHash = given.jobID.map { Digest.identifier("job", $0) }
+    valuesHash = Digest.identifier("values", secrets.json.text, credentials.proxy ?? "")
+    jobHash = credentials.jobID.map { Digest.identifier("job", $0) }
     // A job with neither secrets nor a proxy has the empty ID, which is never stored.
-    let known = secrets.isEmpty && given.proxy == nil ? "" : files[valuesHash]
+    let existingID = secrets.isEmpty && credentials.proxy == nil ? "" : files[valuesHash]
     // No ID is inherited if another job has since taken over that ID, which removes the previous values' mapping.
-    let earlier = jobHash.flatMap { files[$0] }
-    let inherited = earlier.flatMap { files[$0] }
-    replaced = known == nil && inherited != nil ? earlier : nil
-    id = known ?? inherited ?? Digest.identifier("source", String(UInt64.random(in: 0 ... .max)))
-    source = CacheSource(id: id, includesProxy: given.proxy != nil)
+    let previousValuesHash = jobHash.flatMap { files[$0] }
+    let inheritedID = previousValuesHash.flatMap { files[$0] }
+    replaced = existingID == nil && inheritedID != nil ? previousValuesHash : nil
+    id = existingID ?? inheritedID ?? Digest.identifier("source", String(UInt64.random(in: 0 ... .max)))
+    source = CacheSource(id: id, includesProxy: credentials.proxy != nil)
   }
 
   /// Whether the secrets or the proxy have changed since the job's last run, and inherited its source ID.

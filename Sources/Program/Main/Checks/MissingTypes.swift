@@ -9,10 +9,11 @@ enum MissingTypes {
   /// Returns the reason why an embedded run (a single in-process node, which no other node will join) can never run the
   /// batch's queued tasks. Returns nil if there is no such reason, or if the node is still starting.
   static func obstacle(to batch: BatchStatus, _ client: ClusterClient) async -> String? {
-    guard let known = await known(client), !known.isEmpty else { return nil }
-    if let type = batch.missingTypes.first(where: { !known.contains($0) }) {
-      let hint = NearestName.of(type, among: known).map { "; did you mean \($0)?" } ?? "."
-      return "unknown task type '\(type)'\(hint) Available: \(known.joined(separator: ", ")); --worker adds others"
+    guard let supportedTypes = await known(client), !supportedTypes.isEmpty else { return nil }
+    if let type = batch.missingTypes.first(where: { !supportedTypes.contains($0) }) {
+      let hint = NearestName.of(type, among: supportedTypes).map { "; did you mean \($0)?" } ?? "."
+      return
+        "unknown task type '\(type)'\(hint) Available: \(supportedTypes.joined(separator: ", ")); --worker adds others"
     }
     // The reason `where` means that no node meets the tasks' placement constraints: their tags, or their store (a named
     // file directory).
@@ -36,18 +37,20 @@ enum MissingTypes {
   static func report(
     _ types: [String], _ client: ClusterClient, hasBatch: Bool = true, say: (String) -> Void = Terminal.say
   ) async {
-    guard !types.isEmpty, let known = await known(client) else { return }
-    if known.isEmpty, let nodes = try? await client.fetchJSON("/nodes"),
-      let start = ClusterHealth.firstNodeCommand(nodes, isSecured: client.access.caBundle != nil)
+    guard !types.isEmpty, let supportedTypes = await known(client) else { return }
+    if supportedTypes.isEmpty, let nodes = try? await client.fetchJSON("/nodes"),
+      let startCommand = ClusterHealth.firstNodeCommand(nodes, isSecured: client.access.caBundle != nil)
     {
-      return say("there is no node yet\(hasBatch ? ", and the batch waits" : ""): start one with `\(start)`")
+      return say("there is no node yet\(hasBatch ? ", and the batch waits" : ""): start one with `\(startCommand)`")
     }
-    let missing = types.prefix(maxReportedTypes).filter { !known.contains($0) }
+    let missing = types.prefix(maxReportedTypes).filter { !supportedTypes.contains($0) }
     for type in missing {
-      let hint = NearestName.of(type, among: known).map { "; did you mean \($0)?" } ?? "."
+      let hint = NearestName.of(type, among: supportedTypes).map { "; did you mean \($0)?" } ?? "."
       let wait = hasBatch ? " The batch waits for one that has it." : ""
       say("no node has the task type '\(Table.printable(type))'\(hint)\(wait)")
     }
-    if !missing.isEmpty, !known.isEmpty { say("the nodes have \(Table.printable(known.joined(separator: ", ")))") }
+    if !missing.isEmpty, !supportedTypes.isEmpty {
+      say("the nodes have \(Table.printable(supportedTypes.joined(separator: ", ")))")
+    }
   }
 }

@@ -13,7 +13,7 @@ struct ClusterAccess: Sendable {
   /// The CA bundle in PEM format, or nil to use the system's CAs.
   var caBundle: String?
   /// The `--ca` and `--secure` flags as the user gave them, for inclusion in suggested follow-up commands.
-  private(set) var flags = ""
+  private(set) var flagsText = ""
   /// Whether the coordinator's URL has a password and comes from `IGNAREO_COORDINATOR`.
   private(set) var hasPasswordInEnvironment = false
 
@@ -30,8 +30,8 @@ struct ClusterAccess: Sendable {
       hasPasswordInEnvironment = urls.contains("@") && urls == flags.text("coordinator")
     }
     let directory = flags.text("secure")
-    if let file = flags.text("ca") { self.flags += " --ca \(Table.printable(file))" }
-    if let directory { self.flags += " --secure \(Table.printable(directory))" }
+    if let file = flags.text("ca") { self.flagsText += " --ca \(Table.printable(file))" }
+    if let directory { self.flagsText += " --secure \(Table.printable(directory))" }
     if let file = flags.text("ca") ?? directory.map({ "\($0)/\(CredentialFiles.Name.caBundle)" }) {
       do { caBundle = try Self.text(file) } catch {
         throw flags.error(flags.has("ca") ? "ca" : "secure", "\(file) cannot be read: \(error.reason)")

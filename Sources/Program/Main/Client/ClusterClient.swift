@@ -30,7 +30,7 @@ struct ClusterClient: Sendable {
     // Omit `--coordinator` if the environment variable has a password, because the flag would override the variable and
     // lacks the password.
     let isImplied = access.hasPasswordInEnvironment || group.text == "http://127.0.0.1:55555"
-    return (isImplied ? "" : " --coordinator \(group.text)") + access.flags
+    return (isImplied ? "" : " --coordinator \(group.text)") + access.flagsText
   }
 
   static let flags =
@@ -151,17 +151,17 @@ struct ClusterClient: Sendable {
     return value
   }
 
-  /// Streams the body of a response to `chunk`, until the body ends or `chunk` returns false. `silence` is the idle
-  /// timeout.
-  /// - Throws: a `Failure`. If the coordinator rejects the request, `chunk` is never called.
+  /// Streams the body of a response to `onChunk`, until the body ends or `onChunk` returns false. `idleTimeout` is the
+  /// idle timeout.
+  /// - Throws: a `Failure`. If the coordinator rejects the request, `onChunk` is never called.
   func follow(
-    _ path: String, silence: Duration? = Self.streamIdleTimeout, while chunk: @escaping ([UInt8]) -> Bool
+    _ path: String, idleTimeout: Duration? = Self.streamIdleTimeout, while onChunk: @escaping ([UInt8]) -> Bool
   ) async throws(Failure) {
     var request = request(path)
     request.timeout = nil
-    request.idleTimeout = silence
+    request.idleTimeout = idleTimeout
     var failover = Failover(request, self)
-    _ = try await failover.run { call throws(Failure) in try await call.stream(chunk) }
+    _ = try await failover.run { call throws(Failure) in try await call.stream(onChunk) }
   }
 }
 

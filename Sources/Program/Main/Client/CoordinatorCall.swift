@@ -41,10 +41,10 @@ struct CoordinatorCall: Sendable {
 
   /// Sends the request and streams the response.
   ///
-  /// - Parameter chunk: called with each chunk of a 2xx response's body, until it returns false.
+  /// - Parameter onChunk: called with each chunk of a 2xx response's body, until it returns false.
   /// - Throws: a `Failure` if that body is cut off. This is not retried, because only the caller knows where to resume.
-  func stream(_ chunk: @escaping ([UInt8]) -> Bool) async throws(Failure) -> Outcome {
-    let stream = ResponseStream(chunk)
+  func stream(_ onChunk: @escaping ([UInt8]) -> Bool) async throws(Failure) -> Outcome {
+    let stream = ResponseStream(onChunk)
     let probe = LivenessProbe(url, client) { stream.cancel() }
     defer { probe.stop() }
     guard let error = await stream.run(request, client.http), !stream.isStopped else {

@@ -18,8 +18,8 @@ final class CoordinatorFeatures: @unchecked Sendable {
 
   /// Returns advice to upgrade if the coordinator rejected a submission because it predates the `stop_after` parameter
   /// (commit bcc77c34); otherwise nil.
-  func upgradeAdvice(for refusal: Failure) -> String? {
-    guard refusal.text.contains("?stop_after=") else { return nil }
+  func upgradeAdvice(for rejection: Failure) -> String? {
+    guard rejection.text.contains("?stop_after=") else { return nil }
     return "\(url) runs an older release; upgrade it to use run, --secret and --stop-after"
   }
 

@@ -27,7 +27,7 @@ struct Failover {
   /// The coordinators that remain to be tried in the current round (one pass over all coordinators).
   private var round: FailoverRound
   /// Remembers the coordinator whose response was lost, and so decides where the request may be resent.
-  private var resends = ResendGuard()
+  private var resendGuard = ResendGuard()
   /// For each coordinator tried in this round, the reason why it did not serve the request.
   private var causes: [String] = []
   /// A suggested fix to append to the error message.
@@ -64,12 +64,12 @@ struct Failover {
         case .failure(let error):
           // `isRefused` means that the TCP connection was refused, so the request cannot have arrived.
           hasConnected = hasConnected || !error.isRefused
-          if !error.isRefused { resends.recordLostResponse(from: url, journal: client.group.journalIDs[url]) }
+          if !error.isRefused { resendGuard.recordLostResponse(from: url, journal: client.group.journalIDs[url]) }
           if error.code == .timeout || error.code == .closed {
             mayHaveArrived = mayHaveArrived || !error.isKnownUnprocessed
             if mayHaveArrived, request.method != "GET" { isWorthWaiting = true }
           }
-          try record(error, at: url)
+          try recordFailure(error, at: url)
           if sendsOnce, !error.isKnownUnprocessed { throw responseLost }
         }
         if sendsOnce, mayHaveArrived { throw responseLost }
@@ -77,11 +77,11 @@ struct Failover {
         guard rewind() else { throw notResent }
       }
       guard isWorthWaiting else { throw unavailable }
-      let start = client.group.recordOutage(client.isEmbedded ? nil : "\(unavailable)", at: MonotonicClock.now)
+      let outageStart = client.group.recordOutage(client.isEmbedded ? nil : "\(unavailable)", at: MonotonicClock.now)
       // A load balancer picks a coordinator per connection, so a kept-alive connection could stay pinned to a standby.
       request.headers["Connection"] = "close"
       // This request keeps its first deadline, even if other requests succeed in the meantime and end the outage.
-      backoff = backoff ?? RetryBackoff(client, since: start)
+      backoff = backoff ?? RetryBackoff(client, since: outageStart)
       try await backoff?.wait(after: unavailable)
       round = FailoverRound(client.group.listed, first: client.group.preferred)
       causes = []
@@ -98,7 +98,7 @@ struct Failover {
       guard !Task.isCancelled else { throw Failure("interrupted", status: .interrupted) }
       switch outcome {
       case .failure(let error):
-        try record(error, at: url)
+        try recordFailure(error, at: url)
         return false
       // These statuses come from a proxy that cannot reach the coordinator.
       case .success(let response) where (502...504).contains(response.status):
@@ -109,8 +109,11 @@ struct Failover {
         client.group.journalIDs[url] = (try? JSONValue.parse(response.body))?["journal_id"]?.string
       }
     }
-    guard let origin = resends.origin, !resends.allows(url, journal: client.group.journalIDs[url]) else { return true }
-    causes.append("\(url) is skipped: it does not share the journal of \(origin), which may have accepted the request")
+    guard let firstRecipient = resendGuard.firstRecipient,
+      !resendGuard.allows(url, journal: client.group.journalIDs[url])
+    else { return true }
+    causes.append(
+      "\(url) is skipped: it does not share the journal of \(firstRecipient), which may have accepted the request")
     return false
   }
 
@@ -126,24 +129,24 @@ struct Failover {
       client.group.recordActive(url)
       return true
     }
-    let refusal = Self.refusal(response, from: url)
+    let rejection = Self.failure(response, from: url)
     // An in-process coordinator has no standby, so only these two errors are worth a retry.
-    if client.isEmbedded, !["starting", "key_in_use"].contains(refusal.code) { throw refusal.forEmbeddedRun }
-    let isProxy = (502...504).contains(response.status) && refusal.code == nil
+    if client.isEmbedded, !["starting", "key_in_use"].contains(rejection.code) { throw rejection.forEmbeddedRun }
+    let isProxyError = (502...504).contains(response.status) && rejection.code == nil
     // An earlier attempt of this request holds the idempotency key until the coordinator commits or discards that
     // attempt.
-    let isOwnKey = refusal.code == "key_in_use" && mayHaveArrived
+    let isOwnKeyInUse = rejection.code == "key_in_use" && mayHaveArrived
     // If the only URL is a coordinator that runs on a copy of live data, do not wait, because the command would take
     // effect on the copy as soon as the live coordinator stops.
-    let isTrialCopy = refusal.code == "twin_active" && client.group.listed.count == 1
-    guard isProxy || isOwnKey || Self.transientCodes.contains(refusal.code ?? "") && !isTrialCopy else {
-      if refusal.status != .unreachable { client.group.recordActive(url) }
-      throw refusal
+    let isOnlyACopy = rejection.code == "twin_active" && client.group.listed.count == 1
+    guard isProxyError || isOwnKeyInUse || Self.transientCodes.contains(rejection.code ?? "") && !isOnlyACopy else {
+      if rejection.status != .unreachable { client.group.recordActive(url) }
+      throw rejection
     }
     isWorthWaiting = true
-    mayHaveArrived = mayHaveArrived || isProxy
-    if isProxy { resends.recordLostResponse(from: url, journal: client.group.journalIDs[url]) }
-    causes.append(isProxy ? "the proxy at \(url) responds with \(response.status)" : "\(url): \(refusal)")
+    mayHaveArrived = mayHaveArrived || isProxyError
+    if isProxyError { resendGuard.recordLostResponse(from: url, journal: client.group.journalIDs[url]) }
+    causes.append(isProxyError ? "the proxy at \(url) responds with \(response.status)" : "\(url): \(rejection)")
     return false
   }
 
@@ -165,7 +168,7 @@ struct Failover {
   }
 
   /// Records why a coordinator could not be reached. Throws if the error is one that no retry can fix.
-  private mutating func record(_ error: HTTPClientError, at url: CoordinatorURL) throws(Failure) {
+  private mutating func recordFailure(_ error: HTTPClientError, at url: CoordinatorURL) throws(Failure) {
     switch error.code {
     case .badURL, .badRequest, .tooLarge, .headTooLarge, .tooManyRedirects, .forbidden: throw Failure(error.message)
     case .tls where client.access.caBundle == nil:
@@ -182,8 +185,8 @@ struct Failover {
   /// The error for a round in which no coordinator served the request.
   private var unavailable: Failure {
     guard !client.isEmbedded else { return .stalled }
-    let start = "Start a cluster with `ignareo up`, or set its address: --coordinator URL or IGNAREO_COORDINATOR."
-    let advice = advice ?? (isWorthWaiting ? nil : start)
+    let startAdvice = "Start a cluster with `ignareo up`, or set its address: --coordinator URL or IGNAREO_COORDINATOR."
+    let advice = advice ?? (isWorthWaiting ? nil : startAdvice)
     return Failure((causes + [advice].compactMap(\.self)).joined(separator: "\n"), status: .unreachable)
   }
 
@@ -199,7 +202,7 @@ struct Failover {
   }
 
   /// Converts an error response to a `Failure`.
-  private static func refusal(_ response: Response, from url: CoordinatorURL) -> Failure {
+  private static func failure(_ response: Response, from url: CoordinatorURL) -> Failure {
     let status = response.status
     guard let problem = try? JSONValue.parse(response.body), problem.kind == .object else {
       return status == 404 ? .notACoordinator(url.description) : Failure(explain(status, ofProxy: url))

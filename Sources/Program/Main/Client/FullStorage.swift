@@ -8,13 +8,13 @@ struct FullStorage {
   private let runningBytes: Int
   /// The bytes used by finished segments (the batches that make up a queue) that cannot be deleted yet.
   private let queueBytes: Int?
-  private let largest: (id: String, bytes: Int)?
+  private let largestBatch: (id: String, bytes: Int)?
 
   init(_ json: JSONValue) {
     limitBytes = json["limit_bytes"]?.int ?? 0
     runningBytes = json["running_bytes"]?.int ?? 0
     queueBytes = json["queue_bytes"]?.int
-    largest = json["largest_batch"]?.string.map { ($0, json["largest_batch_bytes"]?.int ?? 0) }
+    largestBatch = json["largest_batch"]?.string.map { ($0, json["largest_batch_bytes"]?.int ?? 0) }
   }
 
   /// The message for the user: first the cause, then the fix.
@@ -28,15 +28,15 @@ struct FullStorage {
     }
     let fix =
       "Restart the coordinator with a larger --keep, or free space: drop a pool, or cancel a batch."
-    let batch = largest.map {
+    let batchSentence = largestBatch.map {
       "The largest batch holds \(Quantity.bytes($0.bytes)). `ignareo cancel \($0.id)` gives up its unfinished tasks, "
         + "and retention may then delete its results."
     }
-    let pinned = queueBytes.map {
+    let queueSentence = queueBytes.map {
       "Finished segments of queues hold \(Quantity.bytes($0)) of that. They stay until they are acknowledged, and the "
         + "last one of a queue for up to ten minutes."
     }
     return ["\(cause), and running batches and pools hold \(Quantity.bytes(runningBytes)).", fix]
-      + [pinned, batch].compactMap(\.self)
+      + [queueSentence, batchSentence].compactMap(\.self)
   }
 }

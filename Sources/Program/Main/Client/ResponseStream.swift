@@ -15,11 +15,11 @@ final class ResponseStream: @unchecked Sendable {
   private(set) var errorBody: [UInt8] = []
   /// Whether the callback has returned false to stop the stream.
   private(set) var isStopped = false
-  private let chunk: ([UInt8]) -> Bool
+  private let onChunk: ([UInt8]) -> Bool
   private var transfer: HTTPTransfer?
 
-  /// - Parameter chunk: called with each chunk of the body, until it returns false.
-  init(_ chunk: @escaping ([UInt8]) -> Bool) { self.chunk = chunk }
+  /// - Parameter onChunk: called with each chunk of the body, until it returns false.
+  init(_ onChunk: @escaping ([UInt8]) -> Bool) { self.onChunk = onChunk }
 
   /// Sends the request and waits for the response to end. Cancelling the Swift task cancels the request.
   /// - Returns: the error, or nil if the response arrived completely.
@@ -32,7 +32,7 @@ final class ResponseStream: @unchecked Sendable {
             status = head.status
             headers = head.headers
           },
-          onBody: { [self] bytes in take(bytes) },
+          onBody: { [self] bytes in handleBodyChunk(bytes) },
           onEnd: { [self] result in
             transfer = nil
             switch result {
@@ -48,9 +48,9 @@ final class ResponseStream: @unchecked Sendable {
 
   func cancel() { transfer?.cancel() }
 
-  private func take(_ bytes: [UInt8]) {
+  private func handleBodyChunk(_ bytes: [UInt8]) {
     if (200..<300).contains(status) {
-      guard !isStopped, !chunk(bytes) else { return }
+      guard !isStopped, !onChunk(bytes) else { return }
       isStopped = true
       transfer?.cancel()
     } else if errorBody.count < Self.maxErrorBodyBytes {

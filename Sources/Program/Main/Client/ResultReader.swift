@@ -4,15 +4,16 @@ import Loop
 import Net
 
 /// Streams a batch's results from a given position. If the connection drops or times out, the reader resumes from its
-/// cursor, possibly at another coordinator. Results have consecutive sequence numbers (`seq`), so none is missed or
-/// delivered twice.
+/// cursor, possibly at another coordinator. Results have consecutive sequence numbers (`cursorValue`), so none is
+/// missed or delivered twice.
 ///
 /// Guarded by: the loop's thread, on which commands run.
 final class ResultReader: @unchecked Sendable {
   private let client: ClusterClient
   private let id: String
-  /// The cursor: the `seq` of the last delivered result or, if `isInOrder` is true, that result's task index plus 1.
-  private(set) var after: Int
+  /// The cursor: the `cursorValue` of the last delivered result or, if `isInOrder` is true, that result's task index
+  /// plus 1.
+  private(set) var cursor: Int
   /// Only results with one of these statuses are read. Empty means all results.
   private let statuses: [String]
   /// Whether results are read in input order instead of completion order.
@@ -37,7 +38,7 @@ final class ResultReader: @unchecked Sendable {
   ) {
     self.client = client
     self.id = id
-    self.after = after
+    self.cursor = after
     self.statuses = statuses
     self.isInOrder = isInOrder
     self.validates = validates
@@ -53,16 +54,16 @@ final class ResultReader: @unchecked Sendable {
     // Whether the latest status check showed that the batch has ended.
     var hadEnded = false
     while true {
-      let start = after
+      let previousCursor = cursor
       var failure: Failure?
       do throws(Failure) { try await readOnce(follow: follow) } catch {
         guard error.status == .unreachable, !Task.isCancelled else { throw error }
         failure = error
       }
       // When following, stop only after a clean read of an ended batch has returned nothing new.
-      if failure == nil, !follow || hadEnded && after == start { return }
-      if after > start || failure?.code == ClusterClient.idleTimeoutCode { backoff = nil }
-      if follow, failure == nil || after == start {
+      if failure == nil, !follow || hadEnded && cursor == previousCursor { return }
+      if cursor > previousCursor || failure?.code == ClusterClient.idleTimeoutCode { backoff = nil }
+      if follow, failure == nil || cursor == previousCursor {
         // A response also ends when the coordinator shuts down, so check the batch's status to see whether more results
         // remain.
         guard let batch = BatchStatus(try await client.poll("/batches/\(id)")) else { return }
@@ -70,7 +71,7 @@ final class ResultReader: @unchecked Sendable {
         if !hadEnded { backoff = nil }
         if hadEnded, failure == nil {
           // With a status filter, the cursor may never reach `batch.done`, so read once more instead.
-          if statuses.isEmpty, after >= batch.done { return }
+          if statuses.isEmpty, cursor >= batch.done { return }
           continue
         }
       }
@@ -92,7 +93,7 @@ final class ResultReader: @unchecked Sendable {
   }
 
   /// Returns the cursor value of a result line, or nil if the line is not a result.
-  private func seq(of line: ArraySlice<UInt8>) -> Int? {
+  private func cursorValue(of line: ArraySlice<UInt8>) -> Int? {
     if isInOrder { return Self.index(of: line).map { $0 + 1 } }
     var layout = FixedLayoutReader(line)
     if !validates, line.last == UInt8(ascii: "}"), layout.skip("{\"seq\":"), let seq = layout.nonNegativeInteger(),
@@ -110,16 +111,17 @@ final class ResultReader: @unchecked Sendable {
   private func readOnce(follow: Bool) async throws(Failure) {
     var lines = LineSplitter()
     var isEmpty = true
-    let wanted = statuses.isEmpty ? "" : "&status=\(statuses.joined(separator: ","))"
-    let query = "\(isInOrder ? "order=index&from" : "after")=\(after)\(follow ? "&follow=true" : "")\(wanted)"
+    let statusFilter = statuses.isEmpty ? "" : "&status=\(statuses.joined(separator: ","))"
+    let query = "\(isInOrder ? "order=index&from" : "after")=\(cursor)\(follow ? "&follow=true" : "")\(statusFilter)"
     do throws(Failure) {
-      try await client.follow("/batches/\(id)/results?\(query)&heartbeat=true", silence: idleTimeout) { [self] chunk in
+      try await client.follow("/batches/\(id)/results?\(query)&heartbeat=true", idleTimeout: idleTimeout) {
+        [self] chunk in
         isEmpty = false
         idleTimeout = ClusterClient.streamIdleTimeout
         try? lines.feed(chunk) { line, _ in
           // A line without a sequence number is a heartbeat or the final summary, not a result.
-          guard let seq = seq(of: line), seq > after else { return }
-          after = seq
+          guard let seq = cursorValue(of: line), seq > cursor else { return }
+          cursor = seq
           self.onResult(line)
         }
         onIdle()

@@ -66,11 +66,11 @@ enum BackupCommand {
     var failure: Failure?
     var hasBegun = false
     do throws(Failure) {
-      try await client.follow("/backup", silence: ClusterClient.responseTimeout) { piece in
+      try await client.follow("/backup", idleTimeout: ClusterClient.responseTimeout) { chunk in
         hasBegun = true
         do {
-          _ = try contents.read(piece)
-          try file.write(piece)
+          _ = try contents.read(chunk)
+          try file.write(chunk)
         } catch {
           failure = error as? Failure ?? Failure("the response is not usable: \(error)", code: incompleteDownloadCode)
         }

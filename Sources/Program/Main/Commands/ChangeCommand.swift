@@ -15,7 +15,7 @@ extension Command {
       """,
     flags: ClusterClient.flags + [
       ChangeCommand.priorityFlag,
-      Flag("limit", .repeated("KEY=LIMIT"), LimitText.forms),
+      Flag("limit", .repeated("KEY=LIMIT"), LimitText.syntaxExamples),
       LimitText.outageFlag, SecretFlag.flag,
     ]
   ) { flags in

@@ -41,7 +41,7 @@ extension Command {
     if start.isFile || given.has("max-pages-per-site") {
       plan.newestFeature = (start.isFile ? "a FILE of sites" : "--max-pages-per-site", MessageVersion.sites)
     }
-    plan.caution = CrawlFlags.caution(for: plan, flags)
+    plan.loginWarning = CrawlFlags.caution(for: plan, flags)
     if !plan.submit.source.isDryRun {
       plan.coverage = try CrawlCoverage(given, hasSeparateSites: start.isFile)
       plan.audit = try LinkAudit(given)

@@ -31,7 +31,7 @@ enum DoctorCommand {
     for diagnosis in diagnoses {
       let mark = !diagnosis.isOK ? "✗" : diagnosis.remedy == nil ? "✓" : "!"
       table.add([mark, diagnosis.subject, diagnosis.text])
-      if let wayOut = diagnosis.remedy { table.add(["", "", "→ \(wayOut)"]) }
+      if let remedy = diagnosis.remedy { table.add(["", "", "→ \(remedy)"]) }
     }
     return table.text()
   }

@@ -56,16 +56,16 @@ enum DrainCommand {
     let start = MonotonicClock.now
     while true {
       try await client.loop.sleep(for: pollInterval)
-      let row: JSONValue
-      do throws(Failure) { row = try await client.poll(path) } catch {
+      let nodeStatus: JSONValue
+      do throws(Failure) { nodeStatus = try await client.poll(path) } catch {
         guard error.code == "no_member" else { throw error }
         throw Failure(
           "\(Table.printable(name)) is no longer listed, as after a restart of the coordinator, so how its drain "
             + "ended is not known. Its log has the event `stopped` if it has left")
       }
-      guard let end = progress.update(row, elapsed: MonotonicClock.now - start) else { continue }
-      if wantsJSON { Terminal.write(summary(end, of: name, progress).line) }
-      try check(end, of: Table.printable(name), progress)
+      guard let outcome = progress.update(nodeStatus, elapsed: MonotonicClock.now - start) else { continue }
+      if wantsJSON { Terminal.write(summary(outcome, of: name, progress).line) }
+      try check(outcome, of: Table.printable(name), progress)
       if !wantsJSON { Terminal.write("\(Table.printable(name)) has left\n") }
       if progress.lostBatchTasks == nil {
         Terminal.say(
@@ -76,23 +76,27 @@ enum DrainCommand {
     }
   }
 
-  private static func summary(_ end: DrainProgress.End, of name: String, _ progress: DrainProgress) -> JSONValue {
+  private static func summary(_ outcome: DrainProgress.Outcome, of name: String, _ progress: DrainProgress) -> JSONValue
+  {
     .object {
       $0.member("name", name)
-      $0.member("status", "\(end)")
+      $0.member("status", "\(outcome)")
       // Report lost tasks only after a clean exit, because the coordinator determines the outcome of a crashed node's
       // tasks later.
-      guard end == .left else { return }
+      guard outcome == .left else { return }
       $0.member("lost_tasks", ifPresent: progress.lostBatchTasks)
       $0.member("lost_direct_tasks", progress.lostDirectTasks)
     }
   }
 
   /// Throws if the node did not leave the cluster cleanly, or if tasks were lost.
-  private static func check(_ end: DrainProgress.End, of node: String, _ progress: DrainProgress) throws(Failure) {
-    guard end == .left else {
+  private static func check(_ outcome: DrainProgress.Outcome, of node: String, _ progress: DrainProgress)
+    throws(Failure)
+  {
+    guard outcome == .left else {
       throw Failure(
-        "\(node) \(end) without leaving the cluster. See its log, and `ignareo batches` for tasks that ended unknown")
+        "\(node) \(outcome) without leaving the cluster. See its log, and `ignareo batches` for tasks that ended unknown"
+      )
     }
     let losses = [
       (progress.lostBatchTasks ?? 0, "of batches, which `ignareo batches` counts as unknown"),

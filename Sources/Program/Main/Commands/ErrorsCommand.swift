@@ -44,22 +44,25 @@ enum ErrorsCommand {
     -> String
   {
     // `groups` has the causes of tasks that failed for good, and `failing` those of attempts that are being retried.
-    let final = FailureCause.all(in: response["groups"])
-    let failing = FailureCause.all(in: response["failing"])
+    let finalFailures = FailureCause.all(in: response["groups"])
+    let retriedFailures = FailureCause.all(in: response["failing"])
     var sections: [String] = []
-    if !final.isEmpty {
+    if !finalFailures.isEmpty {
       let others = response["others"]?.int ?? 0
       sections.append(
-        list(final, showsExamples, width: width) + (others > 0 ? "and \(Quantity.count(others)) of other kinds\n" : ""))
+        list(finalFailures, showsExamples, width: width)
+          + (others > 0 ? "and \(Quantity.count(others)) of other kinds\n" : ""))
     }
-    if !failing.isEmpty {
-      sections.append("recent failed attempts, which are retried:\n" + list(failing, showsExamples, width: width))
+    if !retriedFailures.isEmpty {
+      sections.append(
+        "recent failed attempts, which are retried:\n" + list(retriedFailures, showsExamples, width: width))
     }
     if sections.isEmpty { sections.append("nothing has failed\n") }
     let advice =
-      final.compactMap { $0.nodeAdvice(retrying: response["id"]?.string) }
-      + failing.compactMap { $0.nodeAdvice(retrying: nil) }
-    let problems = nodes.map { WhyCommand.problems($0, of: Set((final + failing).flatMap(\.nodes))) } ?? []
+      finalFailures.compactMap { $0.nodeAdvice(retrying: response["id"]?.string) }
+      + retriedFailures.compactMap { $0.nodeAdvice(retrying: nil) }
+    let problems =
+      nodes.map { WhyCommand.problems($0, of: Set((finalFailures + retriedFailures).flatMap(\.nodes))) } ?? []
     let notes = advice.prefix(maxAdviceCount) + problems
     if !notes.isEmpty {
       sections.append(notes.map { HelpTable.wrappingLongLines(Table.printable($0), to: width) + "\n" }.joined())

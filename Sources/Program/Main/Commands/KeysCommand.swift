@@ -37,11 +37,11 @@ private func runKeys(_ flags: ScannedFlags) throws -> ExitCode {
   let isSecured = flags.has("secure") || flags.has("ca")
   return try ClusterClient.run(flags) { client in
     let before = try await client.fetchJSON("/keys")
-    guard case .change(let change, let held, let file) = plan.action else {
+    guard case .change(let change, let userKeys, let file) = plan.action else {
       Terminal.write(plan.wantsJSON ? before.line : KeysCommand.table(before))
       return KeysCommand.exitCode(before)
     }
-    let body = try KeysCommand.body(change, isForced: plan.isForced, held, file, before)
+    let body = try KeysCommand.body(change, isForced: plan.isForced, userKeys, file, before)
     var request = client.request("/keys", method: "POST")
     request.headers.add("Content-Type", "application/json")
     request.body = .bytes(body)
@@ -50,9 +50,9 @@ private func runKeys(_ flags: ScannedFlags) throws -> ExitCode {
     if let remark = KeysCommand.remark(change, before, after) { Terminal.say("ignareo keys: \(remark)") }
     // Also update the key files in the CA directory.
     if isSecured, after["ok"]?.bool == true {
-      var known = held.keys
+      var known = userKeys.keys
       if case .install(let key) = change { known.append(key) }
-      Terminal.say("ignareo keys: \(IssuedKeys.update(in: directory, known: known, after))")
+      Terminal.say("ignareo keys: \(IssuedKeys.update(in: directory, givenKeys: known, after))")
     }
     return KeysCommand.exitCode(after)
   }
@@ -61,13 +61,13 @@ private func runKeys(_ flags: ScannedFlags) throws -> ExitCode {
 enum KeysCommand {
   /// Builds the body of `POST /keys`: the key change, encrypted with a key that both the user and the cluster have.
   ///
-  /// `held` contains the user's keys, which were read from `file`. `response` comes from `GET /keys`; it lists the
+  /// `userKeys` contains the user's keys, which were read from `file`. `response` comes from `GET /keys`; it lists the
   /// cluster's keys and includes a single-use challenge that prevents replay.
   static func body(
-    _ change: KeyChange, isForced: Bool, _ held: Keyring, _ file: String, _ response: JSONValue
+    _ change: KeyChange, isForced: Bool, _ userKeys: Keyring, _ file: String, _ response: JSONValue
   ) throws(Failure) -> [UInt8] {
-    let known = Set((response["keys"]?.elements ?? []).compactMap { $0["fingerprint"]?.string })
-    guard let key = held.keys.first(where: { known.contains($0.fingerprint.text) }) else {
+    let clusterFingerprints = Set((response["keys"]?.elements ?? []).compactMap { $0["fingerprint"]?.string })
+    guard let key = userKeys.keys.first(where: { clusterFingerprints.contains($0.fingerprint.text) }) else {
       throw Failure(
         "no key in \(file) is one that the cluster has (`ignareo keys list` shows those): is it the right file?")
     }

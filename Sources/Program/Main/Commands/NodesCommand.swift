@@ -104,14 +104,15 @@ enum NodesCommand {
     for node in nodes {
       func text(_ key: String) -> String { node[key]?.string ?? "-" }
       func count(_ key: String) -> String { node[key]?.int.map(Quantity.count) ?? "-" }
-      func number(_ key: String, _ words: (Double) -> String) -> String { node[key]?.double.map(words) ?? "-" }
+      func number(_ key: String, _ format: (Double) -> String) -> String { node[key]?.double.map(format) ?? "-" }
       let pairs = (node["tags"]?.members ?? []).map { "\($0.key.string)=\($0.value.string ?? "")" }
       table.add(
         [
           text("name"), text("role"), state(node, isBrief: width < .max), text("http"), text("gossip"),
           count("capacity"), count("running"),
-          count("queued"), count("done"), number("rate_per_s", Quantity.rate), text("since"), number("rtt_ms", brief),
-          number("loop_lag_ms", brief), text("version"),
+          count("queued"), count("done"), number("rate_per_s", Quantity.rate), text("since"),
+          number("rtt_ms", formatMilliseconds),
+          number("loop_lag_ms", formatMilliseconds), text("version"),
         ] + (hasFailures ? [count("failed")] : []) + resources.map { $0.cell(of: node) ?? "-" }
           + (hasTags ? [pairs.isEmpty ? "-" : pairs.joined(separator: " ")] : []))
     }
@@ -121,8 +122,8 @@ enum NodesCommand {
   /// Returns the names of the dead or departed members to omit, which are all but the most recent few. A fleet of spot
   /// instances has hundreds of such members.
   static func oldDepartedMembers(_ response: JSONValue) -> Set<String> {
-    let gone = (response["nodes"]?.elements ?? []).filter { ["dead", "left"].contains($0["state"]?.string) }
-    let oldestFirst = gone.sorted { $0["since"]?.string ?? "" < $1["since"]?.string ?? "" }
+    let departed = (response["nodes"]?.elements ?? []).filter { ["dead", "left"].contains($0["state"]?.string) }
+    let oldestFirst = departed.sorted { $0["since"]?.string ?? "" < $1["since"]?.string ?? "" }
     return Set(oldestFirst.dropLast(maxDepartedShown).compactMap { $0["name"]?.string })
   }
 
@@ -159,7 +160,7 @@ enum NodesCommand {
   }
 
   /// Formats milliseconds with one decimal place.
-  private static func brief(_ milliseconds: Double) -> String { "\((milliseconds * 10).rounded() / 10)" }
+  private static func formatMilliseconds(_ milliseconds: Double) -> String { "\((milliseconds * 10).rounded() / 10)" }
 
   /// Formats the STATE cell, such as `alive, slow`: the member's state, any further conditions, and the members that
   /// suspect it of having failed.
@@ -175,12 +176,14 @@ enum NodesCommand {
       words.append("certificate expired")
     }
     let suspecting = node["suspected_by"]
-    let accusers = suspecting?.string.map { [$0] } ?? suspecting?.elements?.compactMap(\.string) ?? []
-    let names = accusers.joined(separator: " ")
+    let suspectingMembers = suspecting?.string.map { [$0] } ?? suspecting?.elements?.compactMap(\.string) ?? []
+    let names = suspectingMembers.joined(separator: " ")
     // Show a count instead of a long list of names. One long cell would widen the column and push the load columns off
     // the terminal.
     let isCounted = isBrief && names.count > maxSuspectedByWidth
-    if !accusers.isEmpty { words.append("by \(isCounted ? Quantity.counted(accusers.count, "member") : names)") }
+    if !suspectingMembers.isEmpty {
+      words.append("by \(isCounted ? Quantity.counted(suspectingMembers.count, "member") : names)")
+    }
     return words.joined(separator: ", ")
   }
 }

@@ -6,11 +6,11 @@ import Messages
 ///
 /// A batch is "in doubt" if it comes from restored or outdated data, so its unfinished tasks may already have run.
 extension Command {
-  static let pause = pausing(
+  static let pause = pauseOrResume(
     "pause", "pauses a batch until `ignareo resume`; tasks already dispatched continue", true)
-  static let resume = pausing("resume", "resumes a paused batch", false)
+  static let resume = pauseOrResume("resume", "resumes a paused batch", false)
 
-  private static func pausing(_ name: String, _ summary: String, _ isPaused: Bool) -> Command {
+  private static func pauseOrResume(_ name: String, _ summary: String, _ isPaused: Bool) -> Command {
     Command(
       name, "ID", summary, examples: ["ignareo \(name) ID"],
       flags: ClusterClient.flags + (isPaused ? [] : [SecretFlag.flag, PauseCommand.resendFlag])

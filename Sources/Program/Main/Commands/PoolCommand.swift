@@ -47,13 +47,13 @@ extension Command {
 
 /// The parsed arguments of `ignareo pool`.
 struct PoolPlan: Sendable {
-  enum Work: Sendable {
+  enum Action: Sendable {
     case show, close, drop
     case add(AddPlan, reuse: Int?)
   }
 
   let name: String
-  let work: Work
+  let action: Action
   let wantsJSON: Bool
 
   init(_ flags: ScannedFlags) throws(UsageError) {
@@ -61,18 +61,18 @@ struct PoolPlan: Sendable {
     try Self.check(name, of: "pool")
     self.name = name
     wantsJSON = flags.has("json")
-    let word = flags.operands.dropFirst().first
-    switch word {
-    case nil: work = .show
-    case "close"?: work = .close
-    case "drop"?: work = .drop
+    let verb = flags.operands.dropFirst().first
+    switch verb {
+    case nil: action = .show
+    case "close"?: action = .close
+    case "drop"?: action = .drop
     case "add"?:
       let operands = try flags.operands("NAME", "add", "FILE")
-      work = .add(try AddPlan(flags, file: operands[2], makesItems: true), reuse: try Self.reuse(flags))
+      action = .add(try AddPlan(flags, file: operands[2], makesItems: true), reuse: try Self.reuse(flags))
     case let other?:
       throw UsageError(origin: "'\(Table.printable(other))'", reason: "must be add, close or drop")
     }
-    if word != "add" {
+    if verb != "add" {
       try flags.expectOperands(atMost: 2)
       for flag in ["reuse", "idempotency-key", "format", "dry-run"] where flags.has(flag) {
         throw flags.error(flag, "applies only to add")
@@ -99,7 +99,7 @@ struct PoolPlan: Sendable {
   ///
   /// - Returns: the pool's status, or nil if there is none to show, as after `drop`.
   func run(_ client: ClusterClient) async throws(Failure) -> JSONValue? {
-    switch work {
+    switch action {
     case .show: return try await client.fetchJSON("/pools/\(name)")
     case .close: return try await client.fetchJSON("/pools/\(name)/close", method: "POST")
     case .drop:

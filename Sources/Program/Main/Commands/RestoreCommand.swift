@@ -41,8 +41,8 @@ enum RestoreCommand {
     let directory = try RestoredDirectory(path)
     var contents = BackupContents()
     do {
-      while case let piece = try await input.next(on: loop), !piece.isEmpty {
-        for event in try contents.read(piece) { try directory.apply(event) }
+      while case let chunk = try await input.next(on: loop), !chunk.isEmpty {
+        for event in try contents.read(chunk) { try directory.apply(event) }
         // Reading a file never suspends, so yield to the event loop to let it handle signals.
         try await loop.sleep(for: .zero)
       }

@@ -35,7 +35,7 @@ extension Command {
     ]
   ) { flags in
     let plan = try ResultsPlan(flags)
-    let output = try OutputFile(plan.choice.path ?? "-")
+    let output = try OutputFile(plan.outputChoice.path ?? "-")
     if let dataDirectory = plan.dataDirectory { return try plan.print(from: dataDirectory, to: output) }
     plan.conditions.warnings.forEach(Terminal.say)
     Signals.block([SIGINT, SIGTERM])
@@ -54,7 +54,7 @@ struct ResultsPlan {
   let statuses: [String]
   let isInOrder: Bool
   /// The output file and format.
-  let choice: OutputChoice
+  let outputChoice: OutputChoice
   /// The `--fail-if` conditions, which determine the exit code.
   let conditions: FailConditions
   /// Whether the results may be shown as a table on a terminal. False if the user asked for a specific format or file.
@@ -66,13 +66,14 @@ struct ResultsPlan {
     follow = flags.has("follow")
     dataDirectory = flags.text("data")
     statuses = flags.values("status")
-    choice = try OutputChoice(flags)
+    outputChoice = try OutputChoice(flags)
     // Some outputs need input order, but `--after` counts in completion order and takes precedence.
-    isInOrder = flags.has("in-order") || choice.needsInputOrder && !flags.has("after")
+    isInOrder = flags.has("in-order") || outputChoice.needsInputOrder && !flags.has("after")
     conditions = try FailConditions(flags)
-    mayBeTable = !flags.has("json") && choice.path == nil && choice.format == .lines && choice.split == nil
-    if flags.has("json"), choice.format != .lines {
-      throw flags.error("json", "the results cannot be JSON and a table of \(choice.format) at once")
+    mayBeTable =
+      !flags.has("json") && outputChoice.path == nil && outputChoice.format == .lines && outputChoice.split == nil
+    if flags.has("json"), outputChoice.format != .lines {
+      throw flags.error("json", "the results cannot be JSON and a table of \(outputChoice.format) at once")
     }
     for status in statuses where !["ok", "error", "cancelled", "unknown"].contains(status) {
       throw flags.error("status", "'\(Table.printable(status))' is not one of ok, error, cancelled, unknown")
@@ -92,8 +93,8 @@ struct ResultsPlan {
   }
 
   private func writer(_ output: OutputFile) -> ResultWriter {
-    guard mayBeTable, Terminal.outputIsTerminal else { return ResultWriter(choice, output, emit: Terminal.show) }
-    return ResultWriter(ResultTable(names: choice.columns, width: Terminal.outputColumns), output)
+    guard mayBeTable, Terminal.outputIsTerminal else { return ResultWriter(outputChoice, output, emit: Terminal.show) }
+    return ResultWriter(ResultTable(names: outputChoice.columns, width: Terminal.outputColumns), output)
   }
 
   func run(_ client: ClusterClient, _ output: OutputFile) async throws(Failure) -> ExitCode {
@@ -112,28 +113,28 @@ struct ResultsPlan {
       writer.end()
       let (cause, status) = Task.isCancelled ? ("interrupted", .interrupted) : ("\(error)", error.status)
       // Suggest `--after` only if some results were printed, in completion order.
-      guard [.unreachable, .interrupted].contains(status), reader.after > after, !isInOrder else {
+      guard [.unreachable, .interrupted].contains(status), reader.cursor > after, !isInOrder else {
         throw Failure(cause, status: status)
       }
-      let elsewhere = output.isStandardOutput ? "" : " --output ANOTHER-FILE"
+      let outputFlag = output.isStandardOutput ? "" : " --output ANOTHER-FILE"
       throw Failure(
-        "\(cause)\nResume with: ignareo results \(id) --after \(reader.after)\(elsewhere)", status: status)
+        "\(cause)\nResume with: ignareo results \(id) --after \(reader.cursor)\(outputFlag)", status: status)
     }
-    return try await end(client, writer, output)
+    return try await conclude(client, writer, output)
   }
 
   /// Completes the output, and derives the exit code from the batch's status.
-  private func end(
+  private func conclude(
     _ client: ClusterClient, _ writer: ResultWriter, _ output: OutputFile
   ) async throws(Failure) -> ExitCode {
-    try finish(writer, output)
+    try finishOutput(writer, output)
     let document = try await client.fetchJSON("/batches/\(id)")
     if let corruption = document["damage"]?.string {
       throw Failure("the coordinator's journal is corrupt: \(corruption)")
     }
-    guard follow, var ended = BatchStatus(document) else { return .success }
-    ended.outputWarnings = writer.warnings
-    return try await conditions.judge(ended, at: client)
+    guard follow, var status = BatchStatus(document) else { return .success }
+    status.outputWarnings = writer.warnings
+    return try await conditions.judge(status, at: client)
   }
 
   /// Prints the batch's results directly from a coordinator's data directory.
@@ -154,15 +155,15 @@ struct ResultsPlan {
       throw Failure(error.text)
     }
     if writer.count == 0 { output.begin() }
-    try finish(writer, output)
+    try finishOutput(writer, output)
     if let corruption { throw Failure(corruption) }
     return .success
   }
 
-  private func finish(_ writer: ResultWriter, _ output: OutputFile) throws(Failure) {
+  private func finishOutput(_ writer: ResultWriter, _ output: OutputFile) throws(Failure) {
     writer.end()
     if let failure = output.failure { throw Failure(failure) }
-    guard !output.isStandardOutput, choice.split == nil, let path = choice.path else { return }
+    guard !output.isStandardOutput, outputChoice.split == nil, let path = outputChoice.path else { return }
     Terminal.say("\(Quantity.counted(writer.count, "result")) in \(Table.printable(path))")
   }
 }

@@ -76,7 +76,7 @@ struct RetryPlan: Sendable {
     try await confirm(client)
     let response: JSONValue
     // Set if an earlier batch has already retried these tasks.
-    var earlier: JSONValue?
+    var earlierRetry: JSONValue?
     do throws(Failure) {
       // `new=true` selects only the tasks that have not been retried yet.
       var request = client.request("/batches/\(id)/retry?new=\(!includesRetried)\(query)", method: "POST")
@@ -88,17 +88,17 @@ struct RetryPlan: Sendable {
         throw error
       }
       response = found
-      earlier = found
+      earlierRetry = found
     }
     guard let batch = BatchStatus(response) else { throw Failure("the coordinator's response is not a batch") }
-    if earlier != nil {
+    if earlierRetry != nil {
       let isCancelled = batch.state == "cancelled"
       Terminal.say(
         "these tasks were already retried as batch \(batch.id): nothing was sent now. "
           + "`ignareo retry \(batch.id)\(isCancelled ? " --status cancelled" : "")` runs what "
           + "\(isCancelled ? "was left" : "failed") there, and --again all of them")
-    // `results_to` names a pool (a stored list of task inputs) that receives a batch's results. Warn if the original
-    // batch has one and the retry batch does not.
+      // `results_to` names a pool (a stored list of task inputs) that receives a batch's results. Warn if the original
+      // batch has one and the retry batch does not.
     } else if response["results_to"] == nil,
       let pool = try? await client.fetchJSON("/batches/\(id)")["results_to"]?.string
     {
@@ -111,24 +111,24 @@ struct RetryPlan: Sendable {
       Terminal.write(response, orSay: "batch \(batch.id) was accepted and keeps running")
       return .success
     }
-    if earlier == nil { Terminal.say("batch \(batch.id): \(Quantity.counted(batch.total, "task")) once more") }
+    if earlierRetry == nil { Terminal.say("batch \(batch.id): \(Quantity.counted(batch.total, "task")) once more") }
     output?.begin()
     let start = MonotonicClock.now
-    let (last, ended) = try await FollowedBatch.end(client, batch.id, self.output, output)
+    let (finalJSON, finalStatus) = try await FollowedBatch.awaitEnd(client, batch.id, self.output, output)
     let text =
       if wantsJSON {
-        last.line
-      } else if earlier != nil {
-        BatchCommand.text(ended)
+        finalJSON.line
+      } else if earlierRetry != nil {
+        BatchCommand.text(finalStatus)
       } else {
         SummaryReport(
-          ended, try await client.fetchJSON("/batches/\(batch.id)/summary"), field: nil,
+          finalStatus, try await client.fetchJSON("/batches/\(batch.id)/summary"), field: nil,
           took: MonotonicClock.now - start
         ).text(width: Terminal.outputColumns)
       }
     if output?.isStandardOutput == true { Terminal.say(text) } else { Terminal.write(text) }
     if let failure = output?.failure { throw Failure(failure) }
-    return try await conditions.judge(ended, at: client)
+    return try await conditions.judge(finalStatus, at: client)
   }
 
   /// Warns if some of the tasks may already have taken effect and, in a terminal, asks the user whether to continue.
@@ -165,9 +165,9 @@ struct RetryPlan: Sendable {
   /// Returns the latest batch that has already retried some of these tasks, or nil if there is none.
   private func findEarlierRetry(_ client: ClusterClient) async throws(Failure) -> JSONValue? {
     for _ in 0..<Self.maxPolls {
-      let old = try await client.fetchJSON("/batches/\(id)")
-      if let batch = await findEarlierRetry(old, client) { return batch }
-      if old["retried_as"] == nil { return nil }
+      let original = try await client.fetchJSON("/batches/\(id)")
+      if let batch = await findEarlierRetry(original, client) { return batch }
+      if original["retried_as"] == nil { return nil }
       // Another client may have just requested a retry whose batch does not exist yet, so wait and poll again.
       do { try await client.loop.sleep(for: .milliseconds(200)) } catch {
         throw Failure("interrupted", status: .interrupted)
@@ -179,10 +179,10 @@ struct RetryPlan: Sendable {
   /// How many times to poll for a retry batch that is still being created.
   private static let maxPolls = 25
 
-  /// Returns the latest of the retry batches listed in `old` (the original batch's status) whose filters overlap with
-  /// this command's filters.
-  private func findEarlierRetry(_ old: JSONValue, _ client: ClusterClient) async -> JSONValue? {
-    for retry in (old["retried_as"]?.elements ?? []).reversed().compactMap(\.string) {
+  /// Returns the latest of the retry batches listed in `original` (the original batch's status) whose filters overlap
+  /// with this command's filters.
+  private func findEarlierRetry(_ original: JSONValue, _ client: ClusterClient) async -> JSONValue? {
+    for retry in (original["retried_as"]?.elements ?? []).reversed().compactMap(\.string) {
       // The retry batch may have been deleted.
       guard let batch = try? await client.fetchJSON("/batches/\(retry)") else { continue }
       func strings(_ name: String) -> [String] { batch[name]?.elements?.compactMap(\.string) ?? [] }

@@ -18,19 +18,19 @@ struct RetryFilter: Sendable {
     try Self.check(flags, "code", ErrorCode.allCases.map(\.rawValue))
     codes = Set(flags.values("code"))
     // A task that misses its deadline may end as `cancelled`, so `--code deadline` includes that status.
-    let usual = codes.contains(ErrorCode.deadline.rawValue) ? ["error", "cancelled"] : ["error"]
-    statuses = Set(flags.has("status") ? flags.values("status") : usual)
+    let defaultStatuses = codes.contains(ErrorCode.deadline.rawValue) ? ["error", "cancelled"] : ["error"]
+    statuses = Set(flags.has("status") ? flags.values("status") : defaultStatuses)
     hosts = Set(flags.values("host").map { $0.lowercased() })
     parameters = ["status", "code", "host"].flatMap { name in
       flags.values(name).map { "\(name)=\(PercentEncoding.encoded($0))" }
     }
   }
 
-  private static func check(_ flags: ScannedFlags, _ flag: String, _ known: [String]) throws(UsageError) {
-    for word in flags.values(flag) where !known.contains(word) {
-      let hint = NearestName.of(word, among: known).map { "; did you mean \($0)?" }
+  private static func check(_ flags: ScannedFlags, _ flag: String, _ validValues: [String]) throws(UsageError) {
+    for word in flags.values(flag) where !validValues.contains(word) {
+      let hint = NearestName.of(word, among: validValues).map { "; did you mean \($0)?" }
       throw flags.error(
-        flag, "'\(Table.printable(word))' is not valid\(hint ?? "; use one of \(known.joined(separator: ", "))")")
+        flag, "'\(Table.printable(word))' is not valid\(hint ?? "; use one of \(validValues.joined(separator: ", "))")")
     }
   }
 }

@@ -54,11 +54,11 @@ struct ExpectedRecord {
   func difference(from record: [String]) -> String? {
     guard skipReason == nil else { return nil }
     for index in 0..<max(lines.count, record.count) {
-      let wanted = lines.dropFirst(index).first
-      let found = record.dropFirst(index).first
-      guard wanted != found else { continue }
-      return "line \(index + 1) after ---- of \(Table.printable(path)):\n  expected \(Self.shown(wanted))\n"
-        + "  recorded \(Self.shown(found))"
+      let expected = lines.dropFirst(index).first
+      let actual = record.dropFirst(index).first
+      guard expected != actual else { continue }
+      return "line \(index + 1) after ---- of \(Table.printable(path)):\n  expected \(Self.shown(expected))\n"
+        + "  recorded \(Self.shown(actual))"
     }
     return nil
   }

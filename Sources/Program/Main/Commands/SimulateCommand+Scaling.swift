@@ -15,9 +15,9 @@ extension SimulateCommand {
     let nodes = try flags.integer("nodes", in: DispatchScaling.sizes) ?? 5
     // `--beside` is the assumed extra cost per task, in microseconds, of work that is not simulated: sockets, HTTP and
     // JSON.
-    let given = flags.text("beside") ?? "0"
-    guard let overheadMicroseconds = Double(given), (0...1_000).contains(overheadMicroseconds) else {
-      throw flags.error("beside", "'\(given)' is not a number from 0 to 1000, such as 1.8")
+    let overheadText = flags.text("beside") ?? "0"
+    guard let overheadMicroseconds = Double(overheadText), (0...1_000).contains(overheadMicroseconds) else {
+      throw flags.error("beside", "'\(overheadText)' is not a number from 0 to 1000, such as 1.8")
     }
     let statistics = DispatchScaling.run(
       nodes: nodes, overheadPerTask: .nanoseconds(Int64(overheadMicroseconds * 1_000))
@@ -69,10 +69,10 @@ extension ScalingStatistics {
   }
 
   fileprivate var text: String {
-    func short(_ number: Double) -> String { "\((number * 100).rounded() / 100)" }
+    func rounded(_ number: Double) -> String { "\((number * 100).rounded() / 100)" }
     let cpuTimes = [("scheduler", scheduling), ("reports", reports), ("records", writing)]
-      .map { "\($0.0) \(short(microsecondsPerTask($0.1)))" }.joined(separator: ", ")
-    let latency = short(probe(0.5))
+      .map { "\($0.0) \(rounded(microsecondsPerTask($0.1)))" }.joined(separator: ", ")
+    let latency = rounded(probe(0.5))
     return
       "batch: scenario \(DispatchScaling.scenario), \(nodes) nodes: \(Int(ratePerSecond)) of \(Int(offered)) tasks a "
       + "second; microseconds a task: \(cpuTimes); a batch of one: \(latency) ms in the median\n"

@@ -44,10 +44,10 @@ extension Command {
     ]
   ) { flags in
     try flags.expectOperands(atMost: 1)
-    guard let machine = flags.operands.first else {
+    guard let simulation = flags.operands.first else {
       throw UsageError("specify membership, batch or failover, as in: ignareo simulate batch")
     }
-    switch machine {
+    switch simulation {
     case "membership": return try SimulateCommand.eachRun(flags) { try SimulateCommand.showMembership(flags, run: $0) }
     case "batch" where flags.text("scenario") == DispatchScaling.scenario:
       return try SimulateCommand.showScaling(flags)
@@ -61,7 +61,7 @@ extension Command {
       }
     default:
       throw UsageError(
-        origin: "'\(Table.printable(machine))'", reason: "unknown simulation; use membership, batch or failover")
+        origin: "'\(Table.printable(simulation))'", reason: "unknown simulation; use membership, batch or failover")
     }
   }
 }
@@ -121,10 +121,10 @@ enum SimulateCommand {
         "scenario", "'\(Table.printable(name))' is not one of \(Scenario.names.joined(separator: ", "))")
     }
     // Remember the gossip settings, to detect below whether `--lifeguard` has changed them.
-    let profile = scenario.profile
-    if let part = flags.text("lifeguard") {
-      guard scenario.use(lifeguard: part) else {
-        throw flags.error("lifeguard", "'\(Table.printable(part))' is not one of off, paper, stalls, on")
+    let originalProfile = scenario.profile
+    if let mode = flags.text("lifeguard") {
+      guard scenario.use(lifeguard: mode) else {
+        throw flags.error("lifeguard", "'\(Table.printable(mode))' is not one of off, paper, stalls, on")
       }
     }
     if flags.has("trace"), !scenario.isChecked {
@@ -133,7 +133,7 @@ enum SimulateCommand {
     let report = MembershipSimulation.run(seed: seed, members: members, scenario: scenario)
     guard let file, let record = file.record else { return (report, nil) }
     let usesRecordedSettings =
-      seed == file.scenario.seed && members == file.scenario.members && profile == scenario.profile
+      seed == file.scenario.seed && members == file.scenario.members && originalProfile == scenario.profile
     let mismatchReason =
       "it was recorded with seed \(file.scenario.seed.map(String.init) ?? "(none)"), "
       + "\(file.scenario.members.map(String.init) ?? "(none)") members and the file's own lifeguard"
@@ -162,9 +162,9 @@ enum SimulateCommand {
     return FailoverSimulation.run(seed: try (seed(flags) ?? randomSeed) &+ run, nodes: nodes)
   }
 
-  /// Throws if any of the flags `names` is set, because they apply only to the simulation `machine`.
-  static func rejectFlags(_ names: [String], of machine: String, _ flags: ScannedFlags) throws(UsageError) {
-    for name in names where flags.has(name) { throw flags.error(name, "applies only to `simulate \(machine)`") }
+  /// Throws if any of the flags `names` is set, because they apply only to the simulation `simulation`.
+  static func rejectFlags(_ names: [String], of simulation: String, _ flags: ScannedFlags) throws(UsageError) {
+    for name in names where flags.has(name) { throw flags.error(name, "applies only to `simulate \(simulation)`") }
   }
 
   static func write(_ report: some SimulationReport, to path: String) throws {

@@ -10,9 +10,9 @@ struct TaskTypePage {
   init(builtIn name: String) throws(UsageError) {
     let types = TaskTypes.builtIn.sortedTypes
     guard let type = types.first(where: { $0.name == name }) else {
-      let known = types.map(\.name).joined(separator: ", ")
+      let typeNames = types.map(\.name).joined(separator: ", ")
       throw UsageError(
-        "'\(Table.printable(name))' is not a built-in task type (\(known)); "
+        "'\(Table.printable(name))' is not a built-in task type (\(typeNames)); "
           + "`ignareo tasks \(Table.printable(name))` queries the cluster")
     }
     self.type = .object {
@@ -26,8 +26,8 @@ struct TaskTypePage {
   init(_ name: String, in response: JSONValue) throws(Failure) {
     let types = response["task_types"]?.elements ?? []
     guard let type = types.first(where: { $0["name"]?.string == name }) else {
-      let known = types.compactMap { $0["name"]?.string }
-      let hint = NearestName.of(name, among: known).map { "; did you mean \($0)?" } ?? ""
+      let typeNames = types.compactMap { $0["name"]?.string }
+      let hint = NearestName.of(name, among: typeNames).map { "; did you mean \($0)?" } ?? ""
       throw Failure("no node has the task type '\(Table.printable(name))'\(hint); `ignareo tasks` lists them")
     }
     self.type = type

@@ -47,9 +47,9 @@ enum TopCommand {
   }
 
   static func text(_ frame: JSONValue) -> String {
-    var picture = ClusterSnapshot()
-    picture.apply(frame)
-    return TopPage(snapshot: picture).lines().map { $0 + "\n" }.joined()
+    var snapshot = ClusterSnapshot()
+    snapshot.apply(frame)
+    return TopPage(snapshot: snapshot).lines().map { $0 + "\n" }.joined()
   }
 }
 

@@ -36,16 +36,16 @@ private func runUp(_ flags: ScannedFlags) throws -> ExitCode {
   var plan = LocalCluster.Plan()
   plan.nodes = try flags.integer("nodes", in: 1...256) ?? plan.nodes
   plan.httpPort = try flags.integer("http-port", in: 0...65_535) ?? plan.httpPort
-  plan.data = flags.text("data") ?? plan.data
+  plan.dataDirectory = flags.text("data") ?? plan.dataDirectory
   plan.drainTimeout = try flags.seconds("drain-timeout") ?? plan.drainTimeout
   // The flags that every child process gets.
-  plan.shared = [
+  plan.sharedFlags = [
     "--log-level", level.rawValue, "--log-format", format.rawValue,
     "--drain-timeout", "\(plan.drainTimeout.inSeconds)",
   ]
   let memory = try flags.bytes("memory") ?? MachineMemory.bytes / 2
-  plan.shared += ["--memory", "\(max(1, (memory >> 20) / (plan.nodes + 1)))MiB"]
-  plan.shared += flags.values("allow-host").flatMap { ["--allow-host", $0] }
+  plan.sharedFlags += ["--memory", "\(max(1, (memory >> 20) / (plan.nodes + 1)))MiB"]
+  plan.sharedFlags += flags.values("allow-host").flatMap { ["--allow-host", $0] }
   Signals.block([SIGINT, SIGTERM])
   return try runOnLoop { [plan] loop in await LocalCluster(plan, on: loop).run() }
 }

@@ -86,13 +86,13 @@ enum WhyCommand {
     // The caller explains a full journal itself.
     guard batch.fullStorage == nil || batch.isPaused else { return lines }
     if batch.isPaused {
-      lines.append(batch.stopReason.map { "It is paused: \($0)." } ?? sentence("paused", response))
+      lines.append(batch.stopReason.map { "It is paused: \($0)." } ?? explainWait("paused", response))
     } else if let nodes = response["unreachable_nodes"]?.elements {
       lines.append(unreachable(nodes, response))
     } else if let lease = response["silent_lease"] {
       lines += unresponsiveLeaseHolder(lease)
     } else if let reason = response["waiting_for"]?.string {
-      lines.append(sentence(reason, response))
+      lines.append(explainWait(reason, response))
     }
     let waiting = response["waiting"]?.members ?? []
     if waiting.count > 1 {
@@ -107,8 +107,8 @@ enum WhyCommand {
       lines.append("It is open: more tasks may come, \(source).")
     }
     if let detail = response["detail"]?.string { lines.append(detail) }
-    if let left = batch.secondsLeft, left > 0, response["silent_lease"] == nil {
-      lines.append("At this rate it takes \(Quantity.span(seconds: left)) more.")
+    if let secondsLeft = batch.secondsLeft, secondsLeft > 0, response["silent_lease"] == nil {
+      lines.append("At this rate it takes \(Quantity.span(seconds: secondsLeft)) more.")
     }
     return lines
   }
@@ -127,12 +127,12 @@ enum WhyCommand {
     let node = lease["node"]?.string ?? "?"
     let key = lease["key"]?.string ?? "a host"
     let silence = lease["silent_s"]?.double ?? 0
-    let left = lease["expires_in_s"]?.double ?? 0
+    let secondsUntilExpiry = lease["expires_in_s"]?.double ?? 0
     return [
       "Node \(node) holds the lease for the limit of \(key), "
         + "and has been silent for \(Quantity.span(seconds: silence)).",
       "It may still be sending requests, so other nodes wait until it responds or the lease expires: "
-        + "\(Quantity.span(seconds: left)) more at most.",
+        + "\(Quantity.span(seconds: secondsUntilExpiry)) more at most.",
     ]
   }
 
@@ -160,7 +160,7 @@ enum WhyCommand {
     if let lease = response["silent_lease"] {
       lines += unresponsiveLeaseHolder(lease)
     } else if showsReason, let reason = response["waiting_for"]?.string {
-      lines.append(limit(response) ?? sentence(reason, response))
+      lines.append(limit(response) ?? explainWait(reason, response))
     }
     for attempt in response["attempts"]?.elements ?? [] {
       let prefix = "Attempt \(attempt["attempt"]?.int ?? 1) on \(attempt["node"]?.string ?? "?")"
@@ -200,7 +200,7 @@ enum WhyCommand {
   }
 
   /// Explains a `waiting_for` value of the API, and how to resolve it.
-  private static func sentence(_ reason: String, _ response: JSONValue) -> String {
+  private static func explainWait(_ reason: String, _ response: JSONValue) -> String {
     let until = response["until"]?.string.map { ", until \($0)" } ?? ""
     let types = response["missing_task_types"]?.elements?.compactMap(\.string).joined(separator: ", ") ?? ""
     return switch reason {

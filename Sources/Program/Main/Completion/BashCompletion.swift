@@ -4,8 +4,8 @@ import Flags
 enum BashCompletion {
   static func script(_ commands: [Command]) -> String {
     let cases = commands.map { command in
-      let flags = command.flags.map { "--\($0.name)" + ($0.completion.map { "=" + word($0) } ?? "") } + ["--help"]
-      let operands = command.operandCompletions.map(word).joined(separator: " ")
+      let flags = command.flags.map { "--\($0.name)" + ($0.completion.map { "=" + encoded($0) } ?? "") } + ["--help"]
+      let operands = command.operandCompletions.map(encoded).joined(separator: " ")
       return "    \(command.name)) flags='\(flags.joined(separator: " "))' places=(\(operands)) ;;\n"
     }.joined()
     return head(commands.map(\.name).joined(separator: " ")) + cases + tail
@@ -13,7 +13,7 @@ enum BashCompletion {
 
   /// Encodes a completion as one word for the script, such as `@files`, `@table:batches` or `text,json`. A bare `@`
   /// means that there are no suggestions.
-  private static func word(_ completion: Completion) -> String {
+  private static func encoded(_ completion: Completion) -> String {
     switch completion {
     case .nothing: "@"
     case .files: "@files"

@@ -76,11 +76,11 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
 
   /// Returns the result without the `internalFields` members, which are not meant for the user's output.
   func shown(_ line: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-    Self.internalFields.reduce(line) { line, report in
-      guard line.firstMatch(of: report.sign) != nil, let result = try? JSONValue.parse(line),
-        let value = result["value"], value[report.name]?.kind == .object
+    Self.internalFields.reduce(line) { line, field in
+      guard line.firstMatch(of: field.sign) != nil, let result = try? JSONValue.parse(line),
+        let value = result["value"], value[field.name]?.kind == .object
       else { return line }
-      return result.setting("value", to: value.setting(report.name, to: nil)).bytes
+      return result.setting("value", to: value.setting(field.name, to: nil)).bytes
     }
   }
 
@@ -93,7 +93,7 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
     guard hasBegun else { return [] }
     var notices: [Notice] = []
     let traps = counts.reduce(0) { SkipReason(rawValue: $1.reason)?.isTrap == true ? $0 + $1.count : $0 }
-    let listing = skipped == nil ? "--skipped FILE lists them" : "the file of --skipped lists them"
+    let listingAdvice = skipped == nil ? "--skipped FILE lists them" : "the file of --skipped lists them"
     let hasReachedLimit = counts.contains { $0.reason == SkipReason.maxPages.rawValue }
     if let count = try skipped?.write(isComplete: isComplete, hasReachedLimit: hasReachedLimit) {
       let cause = "the file of --skipped is incomplete, because this crawl began without it; --fresh crawls all again"
@@ -103,23 +103,23 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
           : .info("--skipped: \(Quantity.counted(count, "URL")) listed\(isComplete ? "" : " so far")"))
     }
     if traps > 0 {
-      let advice = "\(listing), and --include REGEX crawls such pages and those after them"
+      let advice = "\(listingAdvice), and --include REGEX crawls such pages and those after them"
       notices.append(.warning(code: "traps", "\(Quantity.counted(traps, "URL")) looked like a trap; \(advice)"))
     }
     if isComplete, let warning = sites?.missingRows { notices.append(warning) }
     if isComplete, let warning = replay?.warning(skipped: counts) { notices.append(warning) }
     if follow.searchedPages > 0 {
-      return notices + follow.warnings(isComplete: isComplete, skipped: counts, listing: listing)
+      return notices + follow.warnings(isComplete: isComplete, skipped: counts, listing: listingAdvice)
     }
     guard isComplete, !isLimitedToStartURLs, !hasReachedLimit else { return notices }
-    if let sites { return notices + [sites.sitesWithOnePage(listing: listing)].compactMap(\.self) }
+    if let sites { return notices + [sites.sitesWithOnePage(listing: listingAdvice)].compactMap(\.self) }
     guard pageCount == 1, !hasFailure else { return notices }
     let reasons = counts.map { "\(Table.printable($0.reason)): \($0.count)" }.joined(separator: ", ")
     let ownSite = counts.contains { $0.reason == "nofollow" } ? ", and for your own site, use --ignore-robots" : ""
     let cause =
       counts.isEmpty
       ? "no link leads to another; if scripts build the site, try --sitemap, and if it needs a login, --login"
-      : "its links were skipped (\(reasons)); \(listing)\(ownSite)"
+      : "its links were skipped (\(reasons)); \(listingAdvice)\(ownSite)"
     return notices + [.warning(code: "one_page", "the crawl found only one page, and \(cause)")]
   }
 }

@@ -103,17 +103,17 @@ enum CrawlFlags {
   private static func arguments(_ flags: ScannedFlags, _ start: CrawlStart) throws(UsageError) -> JSONValue {
     let (urls, credentials): ([String], [String]?) =
       if case .urls(let urls, let credentials) = start { (urls, credentials) } else { ([], nil) }
-    let others = try flags.pairs("arg")
+    let userArguments = try flags.pairs("arg")
     let reservedNames =
       ["crawl"] + (start.isFile ? [] : ["url"]) + ["follow"].filter(flags.has) + (credentials == nil ? [] : ["auth"])
-    if let name = others.map(\.key).first(where: reservedNames.contains) {
+    if let name = userArguments.map(\.key).first(where: reservedNames.contains) {
       throw flags.error("arg", "\(name) is already set by the start URLs and the other flags")
     }
     let depth = try flags.integer("depth", in: 0...CrawlLimits.largestBound)
     let maxPages = try flags.integer("max-pages", in: 1...CrawlLimits.largestBound)
     let maxPagesPerSite = try flags.integer("max-pages-per-site", in: 1...CrawlLimits.largestBound)
     return .object { args in
-      for (key, text) in others { args.member(key, SourcePlan.httpArgument(key, text)) }
+      for (key, text) in userArguments { args.member(key, SourcePlan.httpArgument(key, text)) }
       if let credentials { args.object("auth") { $0.member("basic", credentials) } }
       if flags.has("follow") { args.member("follow", flags.values("follow")) }
       args.object("crawl") { crawl in

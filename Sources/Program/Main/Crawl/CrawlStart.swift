@@ -55,13 +55,13 @@ enum CrawlStart {
       return url
     }
     let texts = urls.map(\.withoutCredentials.text)
-    guard let user = urls.lazy.compactMap(\.userInfo).first else { return .urls(texts, credentials: nil) }
+    guard let userInfo = urls.lazy.compactMap(\.userInfo).first else { return .urls(texts, credentials: nil) }
     // A URL without credentials is accepted, but different credentials are not.
-    guard urls.allSatisfy({ $0.hasSameOrigin(as: urls[0]) && $0.userInfo ?? user == user }) else {
+    guard urls.allSatisfy({ $0.hasSameOrigin(as: urls[0]) && $0.userInfo ?? userInfo == userInfo }) else {
       throw UsageError(origin: "URL", reason: "with a password, all start URLs must have the same origin and user")
     }
-    let name = user.prefix { $0 != UInt8(ascii: ":") }
-    let parts = [name, user[name.endIndex...].dropFirst()].map { PercentEncoding.decoded($0, plusIsSpace: false) }
+    let name = userInfo.prefix { $0 != UInt8(ascii: ":") }
+    let parts = [name, userInfo[name.endIndex...].dropFirst()].map { PercentEncoding.decoded($0, plusIsSpace: false) }
     return .urls(texts, credentials: parts.map { String(decoding: $0, as: UTF8.self) })
   }
 }

@@ -35,11 +35,11 @@ struct LinkSummary {
       let verdict = finding.problem.verdict
       if verdict == .dead { dead += 1 } else { unchecked += 1 }
       guard shownByVerdict[verdict] ?? 0 < (verdict == .dead ? Self.maxShownDead : Self.maxShownUnchecked),
-        case let link = finding.link.prefix(Self.maxLinkLength), case let cause = Self.groupingKey(of: finding, link),
-        shownByLink[cause] ?? 0 < Self.maxPagesPerLink
+        case let link = finding.link.prefix(Self.maxLinkLength), case let key = Self.groupingKey(of: finding, link),
+        shownByLink[key] ?? 0 < Self.maxPagesPerLink
       else { continue }
       shownByVerdict[verdict, default: 0] += 1
-      shownByLink[cause, default: 0] += 1
+      shownByLink[key, default: 0] += 1
       examples[verdict] = examples[verdict] ?? Table.printable("\(link) on \(page) (\(finding.problem.reason))")
       group.append("  \(Table.pad(verdict.rawValue, 9, .left))  \(link)  \(finding.problem.reason)")
     }

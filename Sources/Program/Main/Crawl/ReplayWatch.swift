@@ -48,12 +48,12 @@ struct ReplayWatch {
     guard pageCount < maxPages ?? .max else { return nil }
     let reasons = Set(counts.filter { $0.count > 0 }.map(\.reason))
     // Count the sites that have omitted links and yet stayed below their page limit.
-    let sites = sitesWithOmissions.count { sitePageCounts[$0] ?? 0 < maxPagesPerSite ?? 0 }
+    let shortSiteCount = sitesWithOmissions.count { sitePageCounts[$0] ?? 0 < maxPagesPerSite ?? 0 }
     let shortfall: String
     if reasons.contains(SkipReason.maxPages.rawValue) {
       shortfall = "the crawl has \(Quantity.counted(pageCount, "page")), fewer than --max-pages"
-    } else if reasons.contains(SkipReason.maxPagesPerSite.rawValue), sites > 0 {
-      shortfall = "the crawl has fewer pages than --max-pages-per-site on \(Quantity.counted(sites, "site"))"
+    } else if reasons.contains(SkipReason.maxPagesPerSite.rawValue), shortSiteCount > 0 {
+      shortfall = "the crawl has fewer pages than --max-pages-per-site on \(Quantity.counted(shortSiteCount, "site"))"
     } else {
       return nil
     }

@@ -7,7 +7,7 @@ import Loop
 /// its results.
 struct ReportFile {
   private let output: OutputFile
-  private var choice = OutputChoice()
+  private var outputChoice = OutputChoice()
 
   /// Validates the flag's path before any file is opened.
   static func check(_ flag: String, in flags: ScannedFlags) throws(UsageError) {
@@ -28,10 +28,10 @@ struct ReportFile {
     where (try? FileStatus(at: path).isSameFile(as: FileStatus(at: other))) == true {
       throw flags.error(flag, "needs a file of its own")
     }
-    choice.path = path
-    choice.format = ResultFormat(fileName: path) ?? .lines
-    choice.columns = columns
-    choice.isArray = path.lowercased().hasSuffix(".json")
+    outputChoice.path = path
+    outputChoice.format = ResultFormat(fileName: path) ?? .lines
+    outputChoice.columns = columns
+    outputChoice.isArray = path.lowercased().hasSuffix(".json")
   }
 
   /// Replaces the file's content with the rows that `body` adds.
@@ -39,11 +39,11 @@ struct ReportFile {
   /// - Returns: the number of rows written.
   @discardableResult
   func write(_ body: (_ add: ([JSONValue]) -> Void) throws(Failure) -> Void) throws(Failure) -> Int {
-    let writer = ResultWriter(choice, output, emit: Terminal.show)
+    let writer = ResultWriter(outputChoice, output, emit: Terminal.show)
     output.begin()
     try body { cells in
       writer.add(
-        JSONValue.object { for (name, cell) in zip(choice.columns ?? [], cells) { $0.member(name, cell) } }.bytes)
+        JSONValue.object { for (name, cell) in zip(outputChoice.columns ?? [], cells) { $0.member(name, cell) } }.bytes)
     }
     writer.end()
     try Failure.wrapping(output.sync)

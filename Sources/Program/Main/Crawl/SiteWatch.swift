@@ -9,7 +9,7 @@ import Messages
 /// the crawler's deduplication rules.
 struct SiteWatch {
   /// The keys of the start URLs of the file's rows.
-  private var starts: Set<OnceKey> = []
+  private var startURLKeys: Set<OnceKey> = []
   /// The keys of all URLs that have a result.
   private var requested: Set<OnceKey> = []
   /// For each site (by `CrawlURL.siteKey`), whether it has exactly one result that is not a redirect, and that result
@@ -18,7 +18,7 @@ struct SiteWatch {
 
   /// Records the start URL from the result of a seed task, which is the initial task of a row.
   mutating func observe(seed result: JSONValue) {
-    if let url = CrawlURL(siteOf: result["meta"]) { starts.insert(url.key(.second)) }
+    if let url = CrawlURL(siteOf: result["meta"]) { startURLKeys.insert(url.key(.second)) }
   }
 
   mutating func observe(page result: JSONValue, isRedirect: Bool) {
@@ -30,7 +30,7 @@ struct SiteWatch {
 
   /// A warning about start URLs without a result; nil if there are none.
   var missingRows: Notice? {
-    let count = starts.count { !requested.contains($0) }
+    let count = startURLKeys.count { !requested.contains($0) }
     guard count > 0 else { return nil }
     let cause = "other pages have used up --max-pages, or the --max-pages-per-site that the rows of one host share"
     return .warning(code: "rows_left_out", "no result for \(Quantity.counted(count, "start URL")): \(cause)")

@@ -80,13 +80,13 @@ struct SkippedList {
   /// - Returns: the number of URLs listed.
   func write(isComplete: Bool, hasReachedLimit: Bool) throws(Failure) -> Int {
     // An offered URL that is no duplicate and has no result was rejected by a page limit, overall or per site.
-    let limit = hasSiteQuota && !hasReachedLimit ? SiteQuota.skipReason : SkipReason.maxPages.rawValue
+    let limitReason = hasSiteQuota && !hasReachedLimit ? SiteQuota.skipReason : SkipReason.maxPages.rawValue
     if let failure { throw Failure(failure) }
     return try file.write { add throws(Failure) in
       let reader = LineFile.Reader(spool)
       while let line = try Failure.wrapping(reader.nextLine) {
         guard let entry = JSONValue(trusted: line).elements, let url = entry[0].string,
-          let reason = reason(of: url, in: entry[1].string ?? "", ifOffered: isComplete ? limit : nil)
+          let reason = reason(of: url, in: entry[1].string ?? "", ifOffered: isComplete ? limitReason : nil)
         else { continue }
         add([entry[0], .string(reason), entry[2]])
       }
@@ -95,9 +95,9 @@ struct SkippedList {
 
   /// Returns the reason to list for a URL, or nil if the URL must not be listed.
   ///
-  /// - Parameter limit: the reason to list for an offered URL that the batch did not accept and that is not a
+  /// - Parameter limitReason: the reason to list for an offered URL that the batch did not accept and that is not a
   ///   duplicate.
-  private func reason(of url: String, in group: String, ifOffered limit: String?) -> String? {
+  private func reason(of url: String, in group: String, ifOffered limitReason: String?) -> String? {
     guard !requested.contains(OnceKey(url.utf8)) else { return nil }
     // `included` is like `offered`, for URLs that `--include` exempts from deduplication. Any other group is a skip
     // reason.
@@ -107,7 +107,7 @@ struct SkippedList {
     if group == LinkReport.offered, let key = CrawlURL(url)?.key(.second), requestedKeys.contains(key) {
       return "duplicate"
     }
-    return limit
+    return limitReason
   }
 
   private mutating func isNew(_ url: JSONValue) -> Bool {

@@ -30,7 +30,7 @@ enum CertificateHealth {
       return .failed(subject, "\(name): expired on \(date)\(othersText)", first.kind.remedy)
     }
     // `daysLeft` rounds down, so add one to get an upper bound.
-    let left = Quantity.counted(first.daysLeft(at: now) + 1, "day")
-    return .advice(subject, "\(name): expires within \(left), on \(date)\(othersText)", first.kind.remedy)
+    let timeLeft = Quantity.counted(first.daysLeft(at: now) + 1, "day")
+    return .advice(subject, "\(name): expires within \(timeLeft), on \(date)\(othersText)", first.kind.remedy)
   }
 }

@@ -13,21 +13,21 @@ enum ClusterHealth {
 
   /// Checks each configured coordinator, then the cluster as a whole.
   static func diagnoses(_ client: ClusterClient) async -> [Diagnosis] {
-    var found: [Diagnosis] = []
+    var coordinatorDiagnoses: [Diagnosis] = []
     var date: String?
-    var responds = false
+    var anyResponded = false
     for url in client.group.listed {
       let (diagnosis, response) = await check(url, client)
-      found.append(diagnosis)
+      coordinatorDiagnoses.append(diagnosis)
       date = date ?? response?.headers["Date"]
-      responds = responds || response != nil
+      anyResponded = anyResponded || response != nil
     }
-    guard responds else { return found }
+    guard anyResponded else { return coordinatorDiagnoses }
     let clock = [clock(date, now: Int(WallClock.now.milliseconds / 1_000))].compactMap { $0 }
     // Use a zero timeout, so that the check does not wait for a standby to take over.
     let group = CoordinatorGroup(client.group.listed, failoverTimeout: .zero)
     let nonWaitingClient = ClusterClient(loop: client.loop, http: client.http, group: group, access: client.access)
-    return found + clock + (await nodes(nonWaitingClient))
+    return coordinatorDiagnoses + clock + (await nodes(nonWaitingClient))
   }
 
   /// Checks one coordinator.
@@ -71,8 +71,8 @@ enum ClusterHealth {
   }
 
   static func clock(_ date: String?, now: Int) -> Diagnosis? {
-    guard let theirs = date.flatMap({ HTTPDate.unixSeconds($0) }) else { return nil }
-    let skew = abs(Int(theirs) - now)
+    guard let coordinatorTime = date.flatMap({ HTTPDate.unixSeconds($0) }) else { return nil }
+    let skew = abs(Int(coordinatorTime) - now)
     guard skew > maxClockSkewSeconds else { return .ok("clock", "in sync with the coordinator") }
     return .failed("clock", "\(skew) s offset from the coordinator", "synchronize both machines with NTP")
   }
@@ -86,9 +86,9 @@ enum ClusterHealth {
       let finding = "\(group.names) \(group.members.count == 1 ? "has" : "have") a problem"
       return group.isWarning ? .advice("node", finding, group.text) : .failed("node", finding, group.text)
     }
-    let start = firstNodeCommand(response, isSecured: client.access.caBundle != nil)
+    let startCommand = firstNodeCommand(response, isSecured: client.access.caBundle != nil)
     let count =
-      start.map { .failed("nodes", "none is alive: batches wait", $0) }
+      startCommand.map { .failed("nodes", "none is alive: batches wait", $0) }
       ?? Diagnosis.ok("nodes", "\(Quantity.counted(response["cluster"]?["alive"]?.int ?? 0, "node")) alive")
     let certificates = CertificateHealth.diagnoses(response["nodes"]?.elements ?? [], now: WallClock.now)
     return [count] + problems.prefix(10) + releases(response) + certificates + (await otherProblems(client, response))

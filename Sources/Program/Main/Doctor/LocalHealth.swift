@@ -38,8 +38,8 @@ enum LocalHealth {
   static func ephemeralPorts(_ range: String, _ reserved: String) -> Diagnosis {
     let bounds = range.split { $0.isWhitespace }.compactMap { Int($0) }
     let reservedRanges = reserved.split { $0 == "," || $0.isWhitespace }.compactMap { part -> ClosedRange<Int>? in
-      let ends = part.split(separator: "-").compactMap { Int($0) }
-      guard let first = ends.first, let last = ends.last, first <= last else { return nil }
+      let limits = part.split(separator: "-").compactMap { Int($0) }
+      guard let first = limits.first, let last = limits.last, first <= last else { return nil }
       return first...last
     }
     let conflicts = ports.filter { port in

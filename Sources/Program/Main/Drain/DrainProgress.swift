@@ -5,7 +5,7 @@ import JSON
 /// A task is lost if the node left without reporting its outcome. A node's count of lost tasks is settled once it can
 /// no longer rise.
 struct DrainProgress {
-  enum End: Equatable {
+  enum Outcome: Equatable {
     /// The node shut down gracefully.
     case left
     case died
@@ -36,7 +36,7 @@ struct DrainProgress {
 
   /// - Parameter elapsed: the time since the drain was requested.
   /// - Returns: nil while the drain continues.
-  mutating func update(_ node: JSONValue, elapsed: Duration) -> End? {
+  mutating func update(_ node: JSONValue, elapsed: Duration) -> Outcome? {
     let state = node["state"]?.string
     let isSettled = node["unsettled"]?.bool != true
     // A count below the initial one comes from a new coordinator, which counts from zero.

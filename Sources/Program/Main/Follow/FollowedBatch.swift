@@ -28,15 +28,15 @@ struct FollowedBatch: Sendable {
   ///
   /// - Parameter output: nil if the results are not needed.
   /// - Returns: the batch's final status, both as JSON and parsed.
-  static func end(_ client: ClusterClient, _ id: String, _ choice: OutputChoice, _ output: OutputFile?)
+  static func awaitEnd(_ client: ClusterClient, _ id: String, _ choice: OutputChoice, _ output: OutputFile?)
     async throws(Failure) -> (JSONValue, BatchStatus)
   {
     guard let output else { return try await ProgressFollower(client, id, TerminalView()).follow() }
     let view = TerminalView(ResultWriter(choice, output, emit: Terminal.show))
     defer { view.endResults() }
-    var end = try await FollowedBatch(client, id, view).end(into: view, isInOrder: choice.needsInputOrder)
-    end.1.outputWarnings = view.endResults()
-    return end
+    var finalStatus = try await FollowedBatch(client, id, view).awaitEnd(into: view, isInOrder: choice.needsInputOrder)
+    finalStatus.1.outputWarnings = view.endResults()
+    return finalStatus
   }
 
   func stop(because reason: String) { progress.stop(because: reason) }
@@ -45,14 +45,14 @@ struct FollowedBatch: Sendable {
   ///
   /// - Parameter choice: the output options that will be used later. If set, the fields that they name are checked
   ///   against the first results, to warn early about typos.
-  func end(checking choice: OutputChoice? = nil) async throws(Failure) -> (JSONValue, BatchStatus) {
+  func awaitEnd(checking choice: OutputChoice? = nil) async throws(Failure) -> (JSONValue, BatchStatus) {
     let sampling = choice.map { choice in client.loop.spawn { try await checkFields(of: choice) } }
     defer { sampling?.cancel() }
     // A result stream that starts past the last possible result stays empty and closes when the batch ends. That
     // signals the end sooner than the next poll would.
     let waiting = client.loop.spawn {
       let path = "/batches/\(id)/results?follow=true&after=\(Int32.max)"
-      try? await client.follow(path, silence: nil) { _ in true }
+      try? await client.follow(path, idleTimeout: nil) { _ in true }
       progress.wake()
     }
     defer { waiting.cancel() }
@@ -61,9 +61,9 @@ struct FollowedBatch: Sendable {
 
   /// Waits for the batch to end, and streams its results into `sink`.
   ///
-  /// - Parameter settle: stops the batch and waits for its requests in flight. If set, it is called when the batch is
+  /// - Parameter drain: stops the batch and waits for its requests in flight. If set, it is called when the batch is
   ///   stopped or the command is interrupted. The results that exist when it returns are still read.
-  func end(into sink: any ResultSink, isInOrder: Bool, settle: (@Sendable () async -> Void)? = nil)
+  func awaitEnd(into sink: any ResultSink, isInOrder: Bool, drain: (@Sendable () async -> Void)? = nil)
     async throws(Failure) -> (JSONValue, BatchStatus)
   {
     let reader = ResultReader(
@@ -74,12 +74,12 @@ struct FollowedBatch: Sendable {
       try await reader.read(follow: true)
     }
     defer { reading.cancel() }
-    let end: (JSONValue, BatchStatus)
-    do throws(Failure) { end = try await progress.follow(expectsWake: true) } catch {
-      guard let settle, Task.isCancelled || error.code == ProgressFollower.stopped else { throw error }
+    let finalStatus: (JSONValue, BatchStatus)
+    do throws(Failure) { finalStatus = try await progress.follow(expectsWake: true) } catch {
+      guard let drain, Task.isCancelled || error.code == ProgressFollower.stoppedCode else { throw error }
       // Use a new task, because an interrupt has cancelled the current one.
       await client.loop.spawn {
-        await settle()
+        await drain()
         reading.cancel()
         _ = await reading.result
         if view.failure == nil { try? await reader.read(follow: false) }
@@ -87,7 +87,7 @@ struct FollowedBatch: Sendable {
       throw error
     }
     if case .failure(let error) = await reading.join() { throw Failure(wrapping: error) }
-    return end
+    return finalStatus
   }
 
   /// Samples the first successful results, and warns about columns and CSS selectors that match none of them.
@@ -99,7 +99,7 @@ struct FollowedBatch: Sendable {
     // Read up to twice the needed sample, because both checks ignore some results, such as a crawl's redirects.
     var lines = LineSplitter()
     var budget = FieldWatch.warningThreshold * 2
-    try await client.follow("/batches/\(id)/results?follow=true&status=ok", silence: nil) { chunk in
+    try await client.follow("/batches/\(id)/results?follow=true&status=ok", idleTimeout: nil) { chunk in
       try? lines.feed(chunk) { line, _ in
         // Skip a crawl's setup results, such as fetches of robots.txt.
         guard !choice.isCrawl || CrawlSetup(line) == nil, let result = try? JSONValue.parse(line) else { return }

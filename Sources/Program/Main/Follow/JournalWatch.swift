@@ -11,26 +11,26 @@ struct JournalWatch {
     /// again.
     case wait
     /// Fail immediately.
-    case end
+    case fail
   }
 
   static let maxWait = Duration.seconds(3_600)
 
   private let policy: Policy
   /// When the current journal error was first seen; nil if there is none.
-  private var since: Instant?
+  private var errorSince: Instant?
 
   init(_ policy: Policy) { self.policy = policy }
 
   /// - Returns: a message for the user when a journal error appears or clears.
   mutating func check(_ batch: BatchStatus, at now: Instant) throws(Failure) -> String? {
     guard let error = batch.journalError else {
-      return since.take().map { _ in "results can be stored again; continuing" }
+      return errorSince.take().map { _ in "results can be stored again; continuing" }
     }
-    let isNew = since == nil
-    since = since ?? now
+    let isNew = errorSince == nil
+    errorSince = errorSince ?? now
     guard policy != .cluster else { return isNew ? "the batch is waiting: \(error.message)" : nil }
-    guard policy == .wait, now - (since ?? now) < Self.maxWait else {
+    guard policy == .wait, now - (errorSince ?? now) < Self.maxWait else {
       throw error.isDiskFull
         ? .fullDisk : Failure("\(error.message); fix that, then repeat the command", code: Failure.diskFull)
     }

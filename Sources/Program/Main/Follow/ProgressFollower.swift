@@ -22,7 +22,7 @@ final class ProgressFollower: @unchecked Sendable {
   private static let missingTypeReportDelay = Duration.seconds(2)
 
   /// The `Failure` code for a batch that the coordinator has paused, or that the command should pause.
-  static let stopped = "batch_stopped"
+  static let stoppedCode = "batch_stopped"
 
   private let client: ClusterClient
   private let id: String
@@ -49,7 +49,7 @@ final class ProgressFollower: @unchecked Sendable {
     self.id = id
     self.view = view
     tracker = ProgressTracker(isEmbedded: client.isEmbedded)
-    journal = JournalWatch(!client.isEmbedded ? .cluster : waitsForDisk ? .wait : .end)
+    journal = JournalWatch(!client.isEmbedded ? .cluster : waitsForDisk ? .wait : .fail)
   }
 
   /// Triggers an immediate poll. Call this when the batch has probably ended.
@@ -68,12 +68,12 @@ final class ProgressFollower: @unchecked Sendable {
   /// - Returns: the batch's final status, both as JSON and parsed.
   func follow(expectsWake: Bool = false) async throws(Failure) -> (JSONValue, BatchStatus) {
     // While following, show the client's connection messages in the view.
-    let notify = exchange(&client.group.notify, with: view.alert)
+    let previousNotify = exchange(&client.group.notify, with: view.alert)
     defer {
-      client.group.notify = notify
+      client.group.notify = previousNotify
       view.show(.progressEnded)
     }
-    var pause = Self.initialPollInterval
+    var pollInterval = Self.initialPollInterval
     while true {
       let response = try await client.poll("/batches/\(id)")
       guard let batch = BatchStatus(response) else { throw Failure("the coordinator's response is not a batch") }
@@ -84,18 +84,19 @@ final class ProgressFollower: @unchecked Sendable {
       for warning in batch.warnings.entries where reportedWarnings.insert(warning.code).inserted {
         view.show(.warning(code: warning.code, Table.printable(warning.example)))
       }
-      if let stopReason { throw Failure(stopReason, code: Self.stopped) }
+      if let stopReason { throw Failure(stopReason, code: Self.stoppedCode) }
       // Remove the node's name from the message, because the node of an embedded run is an implementation detail.
       if let reason = batch.stopReason?.replacing(" (on node \(EmbeddedNode.name))", with: "") {
-        throw Failure("stopped: \(Table.printable(reason))", code: Self.stopped)
+        throw Failure("stopped: \(Table.printable(reason))", code: Self.stoppedCode)
       }
       if let notice = try journal.check(batch, at: MonotonicClock.now) { view.alert(notice) }
       try checkOutput()
       try await checkUnservable(batch)
       await adviseOnTimeouts(batch)
-      if !isWoken { try await sleep(pause) }
+      if !isWoken { try await sleep(pollInterval) }
       isWoken = false
-      pause = min(pause * 1.5, expectsWake && !view.drawsProgress ? Self.quietPollInterval : Self.maxPollInterval)
+      pollInterval = min(
+        pollInterval * 1.5, expectsWake && !view.drawsProgress ? Self.quietPollInterval : Self.maxPollInterval)
     }
   }
 
@@ -110,7 +111,7 @@ final class ProgressFollower: @unchecked Sendable {
   /// batch on a cluster continues, because the cluster keeps the results.
   private func checkOutput() throws(Failure) {
     guard let failure = view.failure, !exchange(&hasReportedOutput, with: true) else { return }
-    if client.isEmbedded { throw Failure(failure.description, code: Self.stopped) }
+    if client.isEmbedded { throw Failure(failure.description, code: Self.stoppedCode) }
     view.alert("\(failure); the batch continues, and keeps its results")
   }
 
@@ -121,7 +122,7 @@ final class ProgressFollower: @unchecked Sendable {
       // No other node can join an embedded run, so it stops once only unservable tasks remain.
       guard batch.unservable > 0, let obstacle = await MissingTypes.obstacle(to: batch, client).map(Table.printable)
       else { return }
-      if batch.done + batch.unservable == batch.total { throw Failure("stopped: \(obstacle)", code: Self.stopped) }
+      if batch.done + batch.unservable == batch.total { throw Failure("stopped: \(obstacle)", code: Self.stoppedCode) }
       if exchange(&reportedDetail, with: obstacle) != obstacle { view.alert(obstacle) }
       return
     }
@@ -148,8 +149,8 @@ final class ProgressFollower: @unchecked Sendable {
     view.alert(advice)
   }
 
-  private func sleep(_ pause: Duration) async throws(Failure) {
-    let sleeper = client.loop.spawn { [client] () async throws in try await client.loop.sleep(for: pause) }
+  private func sleep(_ duration: Duration) async throws(Failure) {
+    let sleeper = client.loop.spawn { [client] () async throws in try await client.loop.sleep(for: duration) }
     self.sleeper = sleeper
     _ = await sleeper.join()
     if Task.isCancelled { throw Failure("interrupted", status: .interrupted) }
@@ -167,7 +168,7 @@ struct ProgressLog {
   private let start: Instant
   private var due: Instant
   private var interval = Duration.seconds(10)
-  private var logged: Set<String> = []
+  private var loggedTopics: Set<String> = []
 
   init(from start: Instant) {
     self.start = start
@@ -179,9 +180,9 @@ struct ProgressLog {
   ///
   /// - Parameter topics: the current error codes and the hosts that are down. A new topic makes a line due immediately.
   mutating func isDue(at now: Instant, topics: [String] = []) -> Bool {
-    let known = logged.count
-    if now - start >= Self.quietStart, known < Self.maxTopics { logged.formUnion(topics) }
-    guard now >= due else { return logged.count > known }
+    let previousCount = loggedTopics.count
+    if now - start >= Self.quietStart, previousCount < Self.maxTopics { loggedTopics.formUnion(topics) }
+    guard now >= due else { return loggedTopics.count > previousCount }
     interval = min(interval * 2, Self.maxInterval)
     due = now + interval
     return true

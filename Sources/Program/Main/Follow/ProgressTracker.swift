@@ -48,17 +48,17 @@ struct ProgressTracker {
     if let error = batch.journalError { return error.isDiskFull ? "free disk space" : "the journal" }
     guard let reason = batch.awaited?.reason ?? (batch.running == 0 ? batch.waitingFor : nil) else { return nil }
     let seconds = batch.until.flatMap { Timestamp(rfc3339: $0) }.map { time.duration(to: $0).inSeconds } ?? 0
-    let left = seconds >= 1 ? ", \(Quantity.span(seconds: seconds)) more" : ""
+    let remainingText = seconds >= 1 ? ", \(Quantity.span(seconds: seconds)) more" : ""
     let host = batch.awaited?.host ?? "a host"
     return switch reason {
     case "response":
       stall < Self.stallTime ? nil : "\(host) (no response for \(Quantity.span(seconds: stall.inSeconds)))"
     case "host_down": "\(host) (down)"
-    case "backoff": batch.awaited == nil ? "the next attempt\(left)" : "\(host) (backoff\(left))"
+    case "backoff": batch.awaited == nil ? "the next attempt\(remainingText)" : "\(host) (backoff\(remainingText))"
     case "limit": batch.awaited == nil ? "the limit" : "\(host) (rate limit)"
     case "dns": "\(host) (DNS lookup)"
     case "connection": "\(host) (connecting)"
-    case "delay": "the start time\(left)"
+    case "delay": "the start time\(remainingText)"
     // The other reasons concern nodes. Hide them in an in-process run, where they occur briefly during startup.
     default: isEmbedded ? nil : reason
     }

@@ -110,24 +110,28 @@ extension FailCondition {
   ) throws(ParseError) -> (Double, Unit) {
     let digits = text.prefix { $0.isASCII && $0.isNumber || $0 == "." }
     let unit = text[digits.endIndex...]
-    func wrong(_ example: String) -> ParseError {
+    func syntaxError(_ example: String) -> ParseError {
       ParseError("'\(measure)\(comparison.rawValue)\(text)': write it as '\(measure)\(comparison.rawValue)\(example)'")
     }
     // A decimal comma, as in `0,5%`, needs a point instead.
-    if unit.first == "," { throw wrong(String(text.map { $0 == "," ? "." : $0 })) }
+    if unit.first == "," { throw syntaxError(String(text.map { $0 == "," ? "." : $0 })) }
     let number = Double(digits)
-    func example(_ otherwise: String, _ unit: String) -> String { (number == nil ? otherwise : String(digits)) + unit }
+    func example(_ defaultNumber: String, _ unit: String) -> String {
+      (number == nil ? defaultNumber : String(digits)) + unit
+    }
     switch measure {
     case .ok, .error, .cancelled, .unknown, .failed, .retried, .hedged, .warnings:
-      guard let number, ["", "%"].contains(unit) else { throw wrong(example("1", "%")) }
+      guard let number, ["", "%"].contains(unit) else { throw syntaxError(example("1", "%")) }
       return (number, unit == "%" ? .percent : .tasks)
     case .p50, .p90, .p99, .max, .late:
       guard let number, let factor = ["ms": 1, "s": 1000, "min": 60_000][unit] as Double? else {
-        throw wrong(example("500", "ms"))
+        throw syntaxError(example("500", "ms"))
       }
       return (number * factor, .milliseconds)
     case .rate:
-      guard let number, let divisor = ["/s": 1, "/min": 60][unit] as Double? else { throw wrong(example("100", "/s")) }
+      guard let number, let divisor = ["/s": 1, "/min": 60][unit] as Double? else {
+        throw syntaxError(example("100", "/s"))
+      }
       return (number / divisor, .perSecond)
     }
   }

@@ -24,7 +24,7 @@ struct StartSpan {
     let elapsed = MonotonicClock.now - resumption.time
     var attempts = 0
     var starts: ClosedRange<Int64>?
-    let reader = ResultReader(client, batch.id, after: resumption.results) { line in
+    let reader = ResultReader(client, batch.id, after: resumption.resultCount) { line in
       let result = JSONValue(trusted: line)
       guard let start = result["started_at"]?.string.flatMap({ Timestamp(rfc3339: $0) }),
         start.duration(to: end) <= elapsed
@@ -43,5 +43,5 @@ struct StartSpan {
 struct Resumption {
   let time: Instant
   /// The number of results that the batch had at that time.
-  let results: Int
+  let resultCount: Int
 }

@@ -8,28 +8,29 @@ import Role
 enum IssuedKeys {
   /// - Parameters:
   ///   - directory: the value of `--secure`.
-  ///   - known: the keys that were passed to the command. They are needed because `report` contains only fingerprints.
+  ///   - givenKeys: the keys that were passed to the command. They are needed because `report` contains only
+  ///     fingerprints.
   ///   - report: the response to a key change that all members have applied.
   /// - Returns: a message for the user.
-  static func update(in directory: String?, known: [GossipKey], _ report: JSONValue) -> String {
+  static func update(in directory: String?, givenKeys: [GossipKey], _ report: JSONValue) -> String {
     guard let directory, let ca = try? CADirectory(finding: directory) else {
       return "if `ignareo certs` manages this cluster, repeat the command with --secure CA-DIR: "
         + "new members get the keys in CA-DIR/\(CredentialFiles.Name.gossipKey)"
     }
     let file = ca.gossipKeyFile
-    guard let keyring = keyring(of: report, from: known + ((try? Keyring.reading(file: file))?.keys ?? [])) else {
+    guard let keyring = keyring(of: report, from: givenKeys + ((try? Keyring.reading(file: file))?.keys ?? [])) else {
       return "\(file) lacks the cluster's primary key: replace it with a member's key file"
     }
     do throws(UsageError) { try ca.write(keyring) } catch { return "\(file) is out of date: \(error.text)" }
     return "updated \(file) and its copies in the members' subdirectories"
   }
 
-  /// Builds the cluster's keyring from the `known` keys. Returns nil if they lack the primary key, which most members
-  /// encrypt with.
-  private static func keyring(of report: JSONValue, from known: [GossipKey]) -> Keyring? {
-    func users(_ row: JSONValue) -> Int { row["primary_on"]?.int ?? 0 }
-    let rows = (report["keys"]?.elements ?? []).sorted { users($0) > users($1) }
-    let keys = rows.map { row in known.first { $0.fingerprint.text == row["fingerprint"]?.string } }
+  /// Builds the cluster's keyring from the `knownKeys` keys. Returns nil if they lack the primary key, which most
+  /// members encrypt with.
+  private static func keyring(of report: JSONValue, from knownKeys: [GossipKey]) -> Keyring? {
+    func primaryCount(_ row: JSONValue) -> Int { row["primary_on"]?.int ?? 0 }
+    let rows = (report["keys"]?.elements ?? []).sorted { primaryCount($0) > primaryCount($1) }
+    let keys = rows.map { row in knownKeys.first { $0.fingerprint.text == row["fingerprint"]?.string } }
     // The first row is the primary key. Other keys that are not known are omitted.
     guard case .some(.some) = keys.first else { return nil }
     return Keyring(keys: keys.compactMap(\.self))

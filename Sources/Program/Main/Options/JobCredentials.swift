@@ -86,9 +86,11 @@ struct JobCredentials {
   /// Hashes the absolute path of the `--resume` directory. The path is not resolved, because the directory may not
   /// exist yet.
   private static func id(resume: String) -> String {
-    let current = resume.hasPrefix("/") ? nil : getcwd(nil, 0)
-    defer { free(current) }
-    let names = "\(current.map { String(cString: $0) } ?? "")/\(resume)".split(separator: "/").filter { $0 != "." }
+    let workingDirectory = resume.hasPrefix("/") ? nil : getcwd(nil, 0)
+    defer { free(workingDirectory) }
+    let names = "\(workingDirectory.map { String(cString: $0) } ?? "")/\(resume)".split(separator: "/").filter {
+      $0 != "."
+    }
     return String(OnceKey(names.joined(separator: "/").utf8).hash, radix: 16)
   }
 

@@ -6,7 +6,7 @@ import Messages
 /// Parses and formats the value of `--limit`: `none`, or a comma-separated list of a rate, a concurrency and `auto` (a
 /// limit that adapts to the host's capacity).
 enum LimitText {
-  static let forms = "20/s, 500/min, 100/h, 2 (at once), 20/s,2, auto, auto,20/s (a ceiling) or none"
+  static let syntaxExamples = "20/s, 500/min, 100/h, 2 (at once), 20/s,2, auto, auto,20/s (a ceiling) or none"
   static let outageFlag = Flag(
     "outage-timeout", .value("TIME"),
     "with an auto limit: how long tasks wait for a host that is down, such as 90 (seconds) or 2h (default 10min)")
@@ -29,7 +29,7 @@ enum LimitText {
   static func values(_ texts: [String], _ flags: ScannedFlags) throws(UsageError) -> [JSONValue] {
     let limits = try texts.map { text throws(UsageError) in
       guard let limit = parse(text) else {
-        throw flags.error("limit", "'\(Table.printable(text))' is not a valid limit; use \(forms)")
+        throw flags.error("limit", "'\(Table.printable(text))' is not a valid limit; use \(syntaxExamples)")
       }
       guard TaskLimit.rateRange.contains(limit.ratePerSecond ?? 1) else {
         throw flags.error("limit", "the rate must be from 0.036/h to 1000000/s")

@@ -49,14 +49,14 @@ extension OutputChoice {
   /// Returns how `--rows`, `--each` or `--items` splits one result into several output rows; nil if none of them is
   /// set.
   private static func split(_ flags: ScannedFlags) throws(UsageError) -> ResultSplit? {
-    let isSelected = flags.isDeclared("each") && flags.has("each")
-    guard isSelected || flags.isDeclared("items") && flags.has("items") else {
+    let hasEach = flags.isDeclared("each") && flags.has("each")
+    guard hasEach || flags.isDeclared("items") && flags.has("items") else {
       return try flags.pointer("rows").map(ResultSplit.elements)
     }
     guard !flags.has("rows") else {
-      throw flags.error("rows", "cannot be combined with --\(isSelected ? "each" : "items"), which makes the rows")
+      throw flags.error("rows", "cannot be combined with --\(hasEach ? "each" : "items"), which makes the rows")
     }
-    return .items(isSelected ? flags.text("each") : nil)
+    return .items(hasEach ? flags.text("each") : nil)
   }
 }
 

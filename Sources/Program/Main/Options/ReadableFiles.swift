@@ -43,7 +43,7 @@ struct ReadableFiles: Sendable {
   }
 
   /// Returns whether `file` is a regular file that the node may read.
-  func has(_ file: StoredFile) -> Bool { (try? stores[file.store]?.check(file.path)) != nil }
+  func canRead(_ file: StoredFile) -> Bool { (try? stores[file.store]?.check(file.path)) != nil }
 
   /// Throws if the task uploads a file that the node cannot read.
   func check(_ task: JSONValue) throws(Failure) {

@@ -90,7 +90,7 @@ struct RequestFlags: Sendable {
     ignoredChecks = try Self.ignoredChecks(flags)
     let headers = try Self.headers(flags)
     // The preflight checks run in this command, so the tasks need not list them.
-    let ignored = ignoredChecks.subtracting(Check.preflight)
+    let ignoredOnNodes = ignoredChecks.subtracting(Check.preflight)
     let curl = try CurlFlags(
       flags, contentType: headers.first { $0.name.lowercased() == "content-type" }?.values.last,
       store: ReadableFiles.store(flags, isEmbedded: isEmbedded))
@@ -117,14 +117,14 @@ struct RequestFlags: Sendable {
       }
       return time
     }
-    let condition = try Self.condition(flags)
+    let condition = try Self.successCondition(flags)
     let arguments = JSONValue.object { args in
       args.member("method", ifPresent: flags.text("method")?.uppercased())
       args.member("proxy", ifPresent: flags.text("proxy"))
       if let save { args.member("save", save.argument) }
       extract.forEachMember { args.member($0, $1) }
       args.member("next", ifPresent: next)
-      if !ignored.isEmpty { args.member(CheckSet.argument, ignored.json) }
+      if !ignoredOnNodes.isEmpty { args.member(CheckSet.argument, ignoredOnNodes.json) }
       args.member(SuccessCondition.argument, ifPresent: condition)
       args.member("auth", ifPresent: oauth)
       // The cookies from `--login` fill in this placeholder when a task runs.
@@ -157,10 +157,10 @@ struct RequestFlags: Sendable {
   /// A message that states when the tasks will start, so that the user notices if `--at` fell on the wrong day.
   var startNote: String? {
     startAt.map { time in
-      let left = WallClock.now.duration(to: time).inSeconds
-      return left > 0
-        ? "the tasks start at \(time.rfc3339), in \(Quantity.span(seconds: left))"
-        : "\(time.rfc3339) was \(Quantity.span(seconds: -left)) ago, so the tasks start now"
+      let secondsUntilStart = WallClock.now.duration(to: time).inSeconds
+      return secondsUntilStart > 0
+        ? "the tasks start at \(time.rfc3339), in \(Quantity.span(seconds: secondsUntilStart))"
+        : "\(time.rfc3339) was \(Quantity.span(seconds: -secondsUntilStart)) ago, so the tasks start now"
     }
   }
 
@@ -173,7 +173,7 @@ struct RequestFlags: Sendable {
     return (task ?? .null).setting("args", to: implied.appending(membersOf: task?["args"] ?? .null))
   }
 
-  private static func condition(_ flags: ScannedFlags) throws(UsageError) -> JSONValue? {
+  private static func successCondition(_ flags: ScannedFlags) throws(UsageError) -> JSONValue? {
     guard flags.has("ok-if") else { return nil }
     let list = JSONValue.writing { $0.array { list in for text in flags.values("ok-if") { list.string(text) } } }
     do { _ = try SuccessCondition(Argument(list, at: "/ok_if")) } catch {

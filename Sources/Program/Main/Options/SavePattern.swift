@@ -51,10 +51,10 @@ struct SavePattern: Sendable {
     }
     // Split the pattern into the store's location and the path, at the last slash before any placeholder.
     let literal = pattern[..<(pattern.firstRange(of: "{{")?.lowerBound ?? pattern.endIndex)]
-    let end = literal.lastIndex(of: "/").map(pattern.index(after:)) ?? pattern.startIndex
+    let pathStart = literal.lastIndex(of: "/").map(pattern.index(after:)) ?? pattern.startIndex
     store = flags.text("store") ?? "local"
-    location = end == pattern.startIndex ? "./" : String(pattern[..<end])
-    path = String(pattern[end...])
+    location = pathStart == pattern.startIndex ? "./" : String(pattern[..<pathStart])
+    path = String(pattern[pathStart...])
   }
 
   var isDirectory: Bool { path.isEmpty || path.hasSuffix("/") }

@@ -53,31 +53,31 @@ struct SourcePlan: Sendable {
   ///   - curl: the task template built from `--curl`.
   ///   - makesItems: whether rows become pool items instead of tasks. The `pool` command has only the `fileFlags`.
   init(_ flags: ScannedFlags, file: String?, curl: JSONValue? = nil, makesItems: Bool = false) throws(UsageError) {
-    var order = TaskMaker.Options()
-    order.format = try flags.choice("format", of: FileFormat.self) ?? .auto
-    order.sheet = flags.text("sheet")
-    order.hasNoHeadings = flags.has("no-headings")
-    order.makesItems = makesItems
-    order.template = makesItems ? nil : try Self.template(flags, curl: curl)
+    var options = TaskMaker.Options()
+    options.format = try flags.choice("format", of: FileFormat.self) ?? .auto
+    options.sheet = flags.text("sheet")
+    options.hasNoHeadings = flags.has("no-headings")
+    options.makesItems = makesItems
+    options.template = makesItems ? nil : try Self.template(flags, curl: curl)
     // Without a file, `--url`, `--task` or `--curl` can define a single task, but `--template` needs rows.
-    guard file != nil || order.template != nil && !flags.has("template") else {
+    guard file != nil || options.template != nil && !flags.has("template") else {
       throw UsageError(origin: "FILE", reason: "is missing")
     }
-    if file == nil, order.template?.needsRows == true {
+    if file == nil, options.template?.needsRows == true {
       let flag = curl != nil ? "curl" : flags.text("url")?.contains("{{") == true ? "url" : "arg"
       throw flags.error(flag, "has a {{placeholder}}, but there is no FILE with rows to fill it")
     }
-    if order.format == .tasks, order.template != nil {
+    if options.format == .tasks, options.template != nil {
       throw flags.error("format", "tasks cannot be used with --template, --url or --task: they are already complete")
     }
     // Unescape the literal braces of a `--curl` task here, because without rows there is no template expansion to do
     // so.
-    task = order.template.map {
+    task = options.template.map {
       curl == nil ? $0.task : JSONValue(trusted: Array($0.task.text.replacing(#"\\{{"#, with: "{{").utf8)[...])
     }
-    if file == nil { order.template = nil }
+    if file == nil { options.template = nil }
     self.file = file
-    self.conversionOptions = order
+    self.conversionOptions = options
     isDryRun = flags.has("dry-run")
     decoder = try Self.decoder(flags)
   }
@@ -155,7 +155,7 @@ struct SourcePlan: Sendable {
       for flag in ["url", "task", "arg"] where flags.has(flag) {
         throw flags.error(flag, "cannot be used with --template, which defines the whole task")
       }
-      return try template(try value(text, flags), "template", flags)
+      return try template(try templateJSON(text, flags), "template", flags)
     }
     let arguments = try flags.pairs("arg")
     guard let type = try type(flags, hasURL: arguments.contains { $0.key == "url" }) else {
@@ -208,7 +208,7 @@ struct SourcePlan: Sendable {
   }
 
   /// Parses the value of `--template`, which is either JSON or the path of a JSON file.
-  private static func value(_ text: String, _ flags: ScannedFlags) throws(UsageError) -> JSONValue {
+  private static func templateJSON(_ text: String, _ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     let isJSON = text.contains("{") || text.contains("\n")
     let bytes = isJSON ? Array(text.utf8) : try contents(of: text, flags)
     do throws(JSONError) { return try JSONValue.parse(bytes) } catch {

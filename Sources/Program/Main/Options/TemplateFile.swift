@@ -5,14 +5,14 @@ enum TemplateFile {
   /// The size limit, which equals the maximum size of a task.
   private static let maxBytes = 1 << 20
 
-  static func read<Problem: Error>(_ path: String, or problem: (_ cause: String, _ isTooLarge: Bool) -> Problem)
+  static func read<Problem: Error>(_ path: String, or makeError: (_ cause: String, _ isTooLarge: Bool) -> Problem)
     throws(Problem) -> [UInt8]
   {
     let bytes: [UInt8]
     do { bytes = try File.contents(at: path, limit: maxBytes + 1) } catch {
-      throw problem(error.systemMessage, false)
+      throw makeError(error.systemMessage, false)
     }
-    guard bytes.count <= maxBytes else { throw problem("it exceeds 1 MiB", true) }
+    guard bytes.count <= maxBytes else { throw makeError("it exceeds 1 MiB", true) }
     return bytes
   }
 }

@@ -96,9 +96,9 @@ struct DeadLetterPlan: Sendable {
     let response = try await client.fetchJSONOnce(request)
     let count = response[field]?.int ?? 0
     Terminal.write(wantsJSON ? response.line : "\(field) \(Self.counted(count))\n")
-    if let left = response["left"]?.int {
+    if let remaining = response["left"]?.int {
       let reason = Table.printable(response["reason"]?.string ?? "")
-      throw Failure("\(Self.counted(left)) left. \(reason) Repeat the command for the rest.")
+      throw Failure("\(Self.counted(remaining)) left. \(reason) Repeat the command for the rest.")
     }
     guard count == 0, let others = try? await client.fetchJSON("/queues/\(name)")["dead_letters"]?.int, others > 0
     else {

@@ -31,7 +31,7 @@ enum QueueAction: Sendable {
       (Flag("stop-after", .value("N"), "pause after N consecutive 401, 402 or 403 responses of a host"), ["create"]),
       (
         Flag(
-          "limit", .repeated("LIMIT"), "for each URL's host; change takes KEY=LIMIT: \(LimitText.forms)"),
+          "limit", .repeated("LIMIT"), "for each URL's host; change takes KEY=LIMIT: \(LimitText.syntaxExamples)"),
         ["create", "change"]
       ),
       (LimitText.outageFlag, ["create", "change"]), (ChangeCommand.priorityFlag, ["create", "change"]),
@@ -47,16 +47,16 @@ enum QueueAction: Sendable {
   }
 
   init(on name: String, _ flags: ScannedFlags) throws(UsageError) {
-    let word = flags.operands.dropFirst().first ?? ""
-    guard word.isEmpty || Self.subcommands.contains(word) else {
+    let subcommand = flags.operands.dropFirst().first ?? ""
+    guard subcommand.isEmpty || Self.subcommands.contains(subcommand) else {
       let choices = Self.subcommands.dropLast().joined(separator: ", ")
-      throw UsageError(origin: "'\(Table.printable(word))'", reason: "must be \(choices) or drop")
+      throw UsageError(origin: "'\(Table.printable(subcommand))'", reason: "must be \(choices) or drop")
     }
-    try flags.expectOperands(atMost: word == "add" ? 3 : 2)
-    for (flag, subcommands) in Self.scopes where !subcommands.contains(word) && flags.isOnCommandLine(flag.name) {
+    try flags.expectOperands(atMost: subcommand == "add" ? 3 : 2)
+    for (flag, subcommands) in Self.scopes where !subcommands.contains(subcommand) && flags.isOnCommandLine(flag.name) {
       throw flags.error(flag.name, "applies only to \(subcommands.joined(separator: ", "))")
     }
-    switch word {
+    switch subcommand {
     case "create": self = .create(options: try Self.options(flags))
     case "add": self = .add(try AddPlan(flags, file: flags.operands.dropFirst(2).first))
     case "results": self = .results(try QueueReader.Options(flags))
@@ -68,7 +68,7 @@ enum QueueAction: Sendable {
     case "purge": self = .purge(PurgePlan(of: name, flags))
     case "drop": self = .drop
     default:
-      guard let action = DeadLetterPlan.Action(rawValue: word) else {
+      guard let action = DeadLetterPlan.Action(rawValue: subcommand) else {
         self = .show
         return
       }

@@ -55,10 +55,10 @@ struct QueueReader {
 
   func run() async throws(Failure) {
     // Only a queue that was created with `--hold` keeps its results until they are acknowledged.
-    let holds = try await client.fetchJSON(path)["hold"]?.bool == true
+    let holdsResults = try await client.fetchJSON(path)["hold"]?.bool == true
     guard let output = try? OutputFile("-") else { throw Failure("cannot write to standard output") }
     var cursor = options.cursor
-    var acknowledges = holds && options.cursorPath != nil
+    var acknowledges = holdsResults && options.cursorPath != nil
     // Terminate the partial line, so that the first result starts on a line of its own.
     if Self.endsInPartialLine { output.add([]) }
     while true {

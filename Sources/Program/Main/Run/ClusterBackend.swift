@@ -80,8 +80,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   func open(journal: String?) async throws {
     guard cluster == nil, var node = plan.node else { return }
     // Results may fill half of the memory budget. A job with more tasks, or an unknown number, journals to disk.
-    let inMemory = plan.job.emitsResults ? Self.maxUnreadResults : node.cluster.memory / 2 / Self.resultBytes
-    if journal == nil, tasks.mayGrow || tasks.count > inMemory {
+    let maxTasksInMemory = plan.job.emitsResults ? Self.maxUnreadResults : node.cluster.memory / 2 / Self.resultBytes
+    if journal == nil, tasks.mayGrow || tasks.count > maxTasksInMemory {
       do { scratchDirectory = try ScratchDirectory.create() } catch { throw Failure("cannot \(error)") }
     }
     if !plan.submit.source.isDryRun {
@@ -118,9 +118,9 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       // Do not interrupt the submission if the embedded node is connected, because it starts the batch at once, and
       // only `follow` stops a running batch cleanly. The same applies to a remote batch with `--events`, which would
       // keep running uncanceled if the reading program exited during the submission.
-      let isAtomic = cluster == nil ? plan.job.emitsResults && !interruption.hasHappened : isConnected
+      let isUninterruptible = cluster == nil ? plan.job.emitsResults && !interruption.hasHappened : isConnected
       (document, isNew) =
-        if isAtomic { try await post(request) } else {
+        if isUninterruptible { try await post(request) } else {
           try await interruption.allowed { [self] in try await post(request) }
         }
     } catch let failure as Failure {
@@ -149,22 +149,23 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
         view.inform(note)
       }
       // Links identify the earlier tasks that the new ones retry.
-      let linked: LineFile?
-      do { linked = try await RetryLookup(client: client).body(lines, request.links) } catch {
+      let linesWithLinks: LineFile?
+      do { linesWithLinks = try await RetryLookup(client: client).body(lines, request.links) } catch {
         throw BatchRejection(unsent: error)
       }
       let target = UploadTarget.batches(
         isOpen: submit.isOpen, resultsTo: submit.resultsTo, stopAfter: plan.stopAfter(isRetry: request.isRetry),
-        inherit: request.inherits, hasLinks: linked != nil)
+        inherit: request.inherits, hasLinks: linesWithLinks != nil)
       let submission = Submission(
-        order: submit.source.conversionOptions, target: target, idempotencyKey: request.key, name: submit.name,
+        conversionOptions: submit.source.conversionOptions, target: target, idempotencyKey: request.key,
+        name: submit.name,
         defaultName: JobName(submit), summaryField: submit.summaryBy, secrets: submit.secrets)
       let upload = Upload(client, submission, view: view)
       do {
         // Check only the files of the tasks being sent. The files of rows that keep an earlier result may be gone.
         let reader = LineFile.Reader(lines)
         while let line = try reader.nextLine() { try submit.request.checkFiles(ofTask: JSONValue(trusted: line)) }
-        return try await upload.send(linked ?? lines, from: inputName, checksFirstTask: request.isFirstRound)
+        return try await upload.send(linesWithLinks ?? lines, from: inputName, checksFirstTask: request.isFirstRound)
       } catch { throw upload.hasSent ? error : BatchRejection(unsent: error) }
     case .copies(let batch, let body):
       // `listed` selects the tasks that the body lists. `new` skips those that another batch has already retried.
@@ -220,7 +221,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       throw Failure(
         "the batch \(id) is paused. After `ignareo resume \(id)` or `ignareo cancel \(id)`, repeat the command")
     }
-    _ = try await interruption.allowed { [client, view] in try await FollowedBatch(client, id, view).end() }
+    _ = try await interruption.allowed { [client, view] in try await FollowedBatch(client, id, view).awaitEnd() }
   }
 
   func resume(_ id: String, isRetry: Bool, changesLimit: Bool) async throws {
@@ -232,7 +233,9 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       view.inform("\(Quantity.count(batch.done)) of \(total) have their results")
     }
     // A remote batch that was not paused kept running between commands, so this is not a resumption.
-    if cluster != nil || batch.isPaused { resumptions[id] = Resumption(time: MonotonicClock.now, results: batch.done) }
+    if cluster != nil || batch.isPaused {
+      resumptions[id] = Resumption(time: MonotonicClock.now, resultCount: batch.done)
+    }
     let change = JSONValue.object {
       // Resuming a batch that is in doubt abandons the writes that may have been sent and releases held webhooks, so on
       // a cluster that decision is left to an operator.
@@ -326,21 +329,21 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
         let followed = FollowedBatch(client, id, view, waitsForDisk: tasks.hasSideEffects || !isRemembered)
         failures?.begin(id, stop: followed.stop)
         defer { failures?.end() }
-        guard let sink else { return try await followed.end(checking: plan.submit.output) }
+        guard let sink else { return try await followed.awaitEnd(checking: plan.submit.output) }
         let isInOrder = plan.submit.output.needsInputOrder && !isRemembered
         guard tasks.hasSideEffects || plan.job.emitsResults else {
-          return try await followed.end(into: sink, isInOrder: isInOrder)
+          return try await followed.awaitEnd(into: sink, isInOrder: isInOrder)
         }
         // Without a state directory, this is the only chance to report which tasks were executed.
-        return try await followed.end(into: sink, isInOrder: isInOrder) { [self] in await suspend(id) }
+        return try await followed.awaitEnd(into: sink, isInOrder: isInOrder) { [self] in await suspend(id) }
       }
       if let corruption = status.corruption {
-        view.show(.doubt(code: "journal_corrupt", "the journal is corrupt: \(corruption)"))
+        view.show(.caution(code: "journal_corrupt", "the journal is corrupt: \(corruption)"))
       }
       ended = (document, status, submitted.flatMap { $0.batch == id ? MonotonicClock.now - $0.at : nil })
       if cluster != nil, status.total > Self.largeBatchThreshold { ProcessSetup.releaseFreedPages() }
       return .ended
-    } catch let cause as Failure where cause.status == .interrupted || cause.code == ProgressFollower.stopped {
+    } catch let cause as Failure where cause.status == .interrupted || cause.code == ProgressFollower.stoppedCode {
       if !isRemembered, cluster == nil { await discard(id, at: client.group.text) }
       if isRemembered { await suspend(id) }
       if isRemembered, cluster == nil, cause.status != .interrupted {
@@ -379,15 +382,15 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     } catch { if error.code != "batch_ended" { view.alert("\(error)") } }
     guard waits, tasks.hasSideEffects else {
       // Wait briefly for the requests in flight if a later run or the reading program can use their results.
-      let areWanted = plan.resumeDirectory != nil || plan.job.emitsResults && view.failure == nil
-      if areWanted { await cluster?.settle(within: Self.readDrainTimeout) }
+      let areResultsNeeded = plan.resumeDirectory != nil || plan.job.emitsResults && view.failure == nil
+      if areResultsNeeded { await cluster?.waitUntilIdle(within: Self.readDrainTimeout) }
       return running == 0
     }
     if running ?? 0 > 0 {
       view.inform("waiting for the requests in flight; killing the command would leave their outcome unknown")
     }
     if let cluster {
-      await cluster.settle(within: drainTimeout)
+      await cluster.waitUntilIdle(within: drainTimeout)
     } else if (try? await poll(id, within: drainTimeout) { $0.running == 0 }) == nil {
       view.alert("some responses have not arrived; `ignareo results \(id)` shows what became of their requests")
     }

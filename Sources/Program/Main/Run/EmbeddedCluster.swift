@@ -62,7 +62,7 @@ final class EmbeddedCluster: @unchecked Sendable {
   }
 
   /// Waits until no task is in flight, or until the timeout expires. The caller pauses the batch first.
-  func settle(within timeout: Duration) async {
+  func waitUntilIdle(within timeout: Duration) async {
     await coordinator.loop.spawn { [coordinator] in
       let deadline = MonotonicClock.now + timeout
       while coordinator.hasTasksInFlight, MonotonicClock.now < deadline {

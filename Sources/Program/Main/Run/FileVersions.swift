@@ -22,7 +22,7 @@ struct FileVersions {
   /// Nil if the file is unreadable, as when it was deleted after its upload.
   mutating func version(of file: StoredFile) async throws -> String? {
     try Task.checkCancellation()
-    if let known = cache[[file.store, file.path]] { return known }
+    if let cached = cache[[file.store, file.path]] { return cached }
     let read: @Sendable () -> String? = { [stores] in try? stores[file.store]?.version(of: file.path) }
     let version = if let thread { await thread.run(on: loop, read) } else { read() }
     if cache.count >= Self.maxCachedFiles { cache.removeAll() }

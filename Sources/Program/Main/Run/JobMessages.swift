@@ -103,7 +103,7 @@ struct JobMessages: Sendable {
 
   private func warnings(about summary: RerunSummary) -> [Warning] {
     var warnings: [Warning] = []
-    if let text = staleness(summary) { warnings.append(("stale_results", text)) }
+    if let text = stalenessWarning(summary) { warnings.append(("stale_results", text)) }
     if checksLinks, summary.wasFinished, job.sendsOnlyNew, summary.kept > 0 {
       let text = "the links are judged by the stored results of an earlier run; --fresh checks all of them again"
       warnings.append(("stale_results", text))
@@ -149,7 +149,7 @@ struct JobMessages: Sendable {
 
   /// Warns that stored results were reused, because a user who repeats an export or a latency measurement expects fresh
   /// ones. Returns nil for a run that fixes earlier failures, since that run only continues the job.
-  private func staleness(_ summary: RerunSummary) -> String? {
+  private func stalenessWarning(_ summary: RerunSummary) -> String? {
     // `waived` and `reassessed` count the rows whose status `--ignore-check` and `--ok-if` have changed.
     guard let age = summary.age, summary.kept > 0, summary.resent + summary.waived + summary.reassessed == 0 else {
       return nil
@@ -183,7 +183,7 @@ struct JobMessages: Sendable {
       ? ", and its later pages keep the old request; --fresh reads all pages again"
       : job.emitsResults ? "; \(JobError.freshAdvice)" : ""
     let text = "\(flag) keeps the old results of \(rows(summary.changed)) whose request has changed\(advice)"
-    return details(summary).map(Notice.info) + [.doubt(code: "request_changed", text)]
+    return details(summary).map(Notice.info) + [.caution(code: "request_changed", text)]
   }
 
   private func details(_ summary: RerunSummary) -> [String] {
@@ -246,31 +246,35 @@ struct JobMessages: Sendable {
   func ending(_ totals: JobTotals, repeatsCounts: Bool) -> [String] {
     var lines: [String] = []
     // The suggested rerun must omit `--fresh` and `--resend`, which would send the requests again.
-    let safely = job.isFresh ? " (and without --fresh)" : job.resend.repeatsEffects ? " (and without --resend)" : ""
+    let omitFlagsNote =
+      job.isFresh ? " (and without --fresh)" : job.resend.repeatsEffects ? " (and without --resend)" : ""
     if repeatsCounts {
       lines.append("\(output) now has \(Quantity.count(totals.ok)) ok of \(Quantity.counted(totals.results, "result"))")
     }
     if repeatsCounts, !totals.failedChecks.isEmpty {
-      lines.append(CheckFailure(totals.failedChecks.checks, "a check has failed some of the others").message + safely)
+      lines.append(
+        CheckFailure(totals.failedChecks.checks, "a check has failed some of the others").message + omitFlagsNote)
     }
     if totals.notJSON > 0 {
       lines.append(
-        "the response is not JSON in \(rows(totals.notJSON)); a rerun with --columns value.body\(safely) shows it")
+        "the response is not JSON in \(rows(totals.notJSON)); a rerun with --columns value.body\(omitFlagsNote) shows it"
+      )
     }
     if totals.worthRetrying > 0 {
       lines.append(
-        "\(Quantity.counted(totals.worthRetrying, "error")) may be transient: rerun with --retry-failed\(safely)")
+        "\(Quantity.counted(totals.worthRetrying, "error")) may be transient: rerun with --retry-failed\(omitFlagsNote)"
+      )
     }
     if totals.unknown > 0 {
       lines.append(
         "\(rows(totals.unknown)) with the status unknown may have taken effect. Check at the server, and list the ids "
           + "of the missing ones for \(job.idColumn == nil ? "--id-column NAME " : "")--resend @FILE; "
           + "--resend unknown sends all of them, and may repeat their effects. "
-          + "A rerun with --keep-columns\(safely) writes each row's cells next to its status")
+          + "A rerun with --keep-columns\(omitFlagsNote) writes each row's cells next to its status")
     }
     if let first = job.first, totals.pending > 0 {
       lines.append(
-        "stopped at --first \(first); without it\(safely), and with the same --output, the command sends the other "
+        "stopped at --first \(first); without it\(omitFlagsNote), and with the same --output, the command sends the other "
           + "\(rows(totals.pending))"
       )
     }

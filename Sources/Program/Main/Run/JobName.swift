@@ -6,7 +6,7 @@ import Net
 /// The default name for the batches of a job (`ignareo run`), used when `--name` is not given.
 struct JobName: Sendable {
   /// The coordinator allows 256 bytes, and a Unicode scalar takes up to 4 bytes in UTF-8.
-  private static let scalarLimit = 64
+  private static let maxScalars = 64
 
   private let text: String
 
@@ -15,7 +15,7 @@ struct JobName: Sendable {
     // If the input is URLs, `file` is the first URL. Use only its host, because its path and query may hold a secret.
     let source = submit.source.urls.first.map { ParsedURL($0)?.host } ?? submit.source.file.flatMap(Self.baseName)
     guard let name = submit.output.path.flatMap(Self.baseName) ?? source, !name.isEmpty else { return nil }
-    text = String(name.unicodeScalars.prefix(Self.scalarLimit))
+    text = String(name.unicodeScalars.prefix(Self.maxScalars))
   }
 
   /// Nil for the standard streams and for the pipes of a shell, whose names say nothing about the job.

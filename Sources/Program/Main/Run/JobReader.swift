@@ -33,11 +33,11 @@ struct JobReader {
     self.submit = submit
     self.cache = cache
     self.preflight = preflight
-    var submission = Submission(order: submit.source.conversionOptions, preflight: preflight)
-    submission.order.digestsRows = job.stateDirectory != nil
+    var submission = Submission(conversionOptions: submit.source.conversionOptions, preflight: preflight)
+    submission.conversionOptions.digestsRows = job.stateDirectory != nil
     // Identify each task by its input line, before flags are applied. Otherwise a changed flag would make every task
     // look new, and `--resume`, which implies `--only-new`, would send them all again.
-    submission.order.treatsTasksAsRows = job.emitsResults
+    submission.conversionOptions.treatsTasksAsRows = job.emitsResults
     let showsFormat = submit.source.urls.isEmpty
     let source = try await submission.open(input, idColumn: job.idColumn, showsFormat: showsFormat, on: loop)
     if let body = try await source.document()?.body {
@@ -60,7 +60,7 @@ struct JobReader {
   private mutating func finish() throws(Failure) {
     guard tasks.count > 0 else { throw Failure("\(input.name) contains no tasks") }
     if tasks.hasOnlyFlows, let conflict = submit.request.flowConflict { throw Failure(conflict, status: .usage) }
-    if tasks.duplicates > 0 { Terminal.say(Submit.note(duplicates: tasks.duplicates)) }
+    if tasks.duplicates > 0 { Terminal.say(Submit.message(duplicates: tasks.duplicates)) }
     if tasks.count > 1, let name = submit.request.save?.singleName {
       throw Failure("--save names one file for \(tasks.count) tasks; for a directory, write \(name)/", status: .usage)
     }
@@ -85,11 +85,11 @@ struct JobReader {
     try? splitter.feed(piece) { lines.append(($0, $1)) }
     // The digests let a rerun recognize each row: by its exact cells, by its cells without spreadsheet formatting, and
     // as an earlier run saw it if that run mistook the first row for headings.
-    var contents = (source?.rowDigests ?? []).makeIterator()
+    var digests = (source?.rowDigests ?? []).makeIterator()
     var normalized = (source?.normalizedRows ?? []).makeIterator()
     var former = (source?.formerRows ?? []).makeIterator()
     for (text, number) in lines {
-      if let content = contents.next() {
+      if let content = digests.next() {
         try add(JSONValue(trusted: text), content: content.hash, normalized.next(), former: former.next())
       } else if let task = try? JSONValue.parse(text), task.kind == .object {
         try add(task)

@@ -91,9 +91,9 @@ struct JobRun: Sendable {
     events?.start(rows: tasks.count)
     // Only `--events` needs these warnings here. A terminal showed them while the input was read.
     for entry in inputWarnings.entries { events?.show(.warning(code: entry.code, entry.example)) }
-    if let caution = plan.caution { view.show(.warning(code: "logged_in_crawl", caution)) }
+    if let caution = plan.loginWarning { view.show(.warning(code: "logged_in_crawl", caution)) }
     if let notice = plan.cache?.rotationNotice { view.alert(notice) }
-    for doubt in plan.submit.conditions.warnings { view.show(.doubt(code: "inverted_condition", doubt)) }
+    for warning in plan.submit.conditions.warnings { view.show(.caution(code: "inverted_condition", warning)) }
   }
 
   /// Handles one job event. `plan.coverage` tracks the pages that a crawl missed, and `plan.audit` checks links.
@@ -140,15 +140,15 @@ struct JobRun: Sendable {
       }
     } catch {
       view.endResults()
-      _ = try? review(isComplete: false)
+      _ = try? reportFindings(isComplete: false)
       throw error
     }
     var warnings = view.endResults()
     warnings.add(inputWarnings)
     if let failure = view.failure { throw Failure(failure) }
-    let findings = try review(isComplete: true)
+    let findings = try reportFindings(isComplete: true)
     warnings.add(findings.warnings)
-    guard let status = try await conclude(totals: nil, warnings, findings.links) else { return .success }
+    guard let status = try await printSummary(totals: nil, warnings, findings.links) else { return .success }
     if status.unknown > 0 {
       view.alert("tasks with the status unknown may have taken effect; check them at the server")
     }
@@ -162,50 +162,51 @@ struct JobRun: Sendable {
       plan.submit.output, to: output, observers: observers.compactMap(\.self), emit: Terminal.show)
     let ending = try await outcome(of: runner, to: results)
     let shownWarnings = view.endResults()
-    let omitted = plan.coverage?.setups.all ?? 0
+    let setupCount = plan.coverage?.setups.all ?? 0
     switch ending {
     case .detached(let batch): return Self.detach(from: batch)
     case .nothingToResend:
       view.alert(messages.nothingToResend)
       return .success
     case .suspended(let totals, let cause):
-      _ = try? review(isComplete: false)
-      let fix = (cause as? Failure)?.status == .interrupted ? "Repeat" : "Fix the cause, then repeat"
+      _ = try? reportFindings(isComplete: false)
+      let action = (cause as? Failure)?.status == .interrupted ? "Repeat" : "Fix the cause, then repeat"
       let resume = plan.job.isFresh ? "without --fresh to resume" : "to resume"
-      let how = tasks.hasTimedFlows ? "with --fresh to start over, which sends every request again" : resume
-      let progress = totals.map { messages.progress($0.omitting(omitted)) + " " } ?? ""
-      let keepsFailures = plan.failureLimit ?? 0 > 0 && totals?.failed ?? 0 > 0 && !plan.job.isFresh
-      let failures = keepsFailures ? " Failed rows keep their results; --retry-failed resends the safe ones." : ""
+      let repeatMode = tasks.hasTimedFlows ? "with --fresh to start over, which sends every request again" : resume
+      let progress = totals.map { messages.progress($0.omitting(setupCount)) + " " } ?? ""
+      let mentionsFailures = plan.failureLimit ?? 0 > 0 && totals?.failed ?? 0 > 0 && !plan.job.isFresh
+      let failures = mentionsFailures ? " Failed rows keep their results; --retry-failed resends the safe ones." : ""
       let login = plan.login == nil ? "" : " It logs in again."
-      throw Self.failure(cause, "\(progress)\(fix) the command \(how).\(failures)\(login)")
+      throw Self.failure(cause, "\(progress)\(action) the command \(repeatMode).\(failures)\(login)")
     case .done(let all):
-      let totals = all.omitting(omitted)
+      let totals = all.omitting(setupCount)
       var warnings = results.writer?.warnings ?? shownWarnings
       // Report the warnings that appeared only when the output file was written.
       for entry in warnings.entries where !shownWarnings.entries.contains(where: { $0.code == entry.code }) {
         events?.show(.warning(code: entry.code, entry.example))
       }
       warnings.add(planWarnings())
-      let findings = try review(isComplete: totals.pending == 0 && totals.cancelled == 0)
+      let findings = try reportFindings(isComplete: totals.pending == 0 && totals.cancelled == 0)
       warnings.add(findings.warnings)
-      let last = try await conclude(
+      let lastBatch = try await printSummary(
         totals: all, warnings, findings.links, outputIndexes: runner.outputIndexes)
       // If this run sent nothing, no batch summary has shown the warnings of the stored results.
-      for entry in results.warnings.entries where last == nil {
+      for entry in results.warnings.entries where lastBatch == nil {
         let text = "\(Quantity.counted(entry.count, "stored result")): \(entry.example)"
         view.show(.warning(code: entry.code, Table.printable(text)))
       }
-      let isPart = last?.ok != totals.ok || last?.total != totals.results
-      messages.ending(totals, repeatsCounts: isPart).forEach(view.inform)
-      if tasks.hasPages, tasks.hasSideEffects, totals.failed > 0 || last?.skipped.isEmpty == false {
+      let isSummaryPartial = lastBatch?.ok != totals.ok || lastBatch?.total != totals.results
+      messages.ending(totals, repeatsCounts: isSummaryPartial).forEach(view.inform)
+      if tasks.hasPages, tasks.hasSideEffects, totals.failed > 0 || lastBatch?.skipped.isEmpty == false {
         view.inform("to change --next, --next-while or --max-pages, add --fresh, which sends every request again")
       }
-      return try judge(status(of: totals, last, statistics, results.warnings, jobWarnings: warnings), findings.links)
+      return try judge(
+        status(of: totals, lastBatch, statistics, results.warnings, jobWarnings: warnings), findings.links)
     }
   }
 
   /// Reports the findings that need all results: crawl coverage, cache changes and broken links.
-  private func review(isComplete: Bool) throws(Failure) -> (warnings: WarningCounts, links: LinkSummary?) {
+  private func reportFindings(isComplete: Bool) throws(Failure) -> (warnings: WarningCounts, links: LinkSummary?) {
     let last = backend.ended?.status
     // The results are incomplete if the last batch did not finish normally or has cancelled tasks.
     let isComplete = isComplete && last.map { $0.state == "done" && $0.cancelled == 0 } != false
@@ -237,14 +238,14 @@ struct JobRun: Sendable {
   }
 
   /// Prints the summary of the last batch and returns its status. Returns nil if this run sent nothing.
-  private func conclude(
+  private func printSummary(
     totals: JobTotals?, _ warnings: WarningCounts, _ links: LinkSummary?,
     outputIndexes: [Int32] = []
   ) async throws
     -> BatchStatus?
   {
     let setups = plan.coverage?.setups ?? CrawlSetup.Counts()
-    let counted = totals?.omitting(setups.all)
+    let totalsWithoutSetups = totals?.omitting(setups.all)
     let hasResultsOnStandardOutput = events != nil || output?.isStandardOutput == true
     // Print the link report last, because users look at the end of a terminal or a CI log first.
     defer {
@@ -257,7 +258,9 @@ struct JobRun: Sendable {
       }
     }
     guard let (document, status, took) = backend.ended else {
-      if plan.submit.wantsJSON, let counted { Terminal.write(Self.document(.null, with: counted).line) }
+      if plan.submit.wantsJSON, let totalsWithoutSetups {
+        Terminal.write(Self.document(.null, with: totalsWithoutSetups).line)
+      }
       return nil
     }
     // If the job spans several batches, `setups` also counts those of earlier batches, so use the last batch's own
@@ -267,8 +270,8 @@ struct JobRun: Sendable {
     var shown = CrawlSetup.subtracting(omitted, from: document)
     // The JSON summary has the whole job's totals, so that it looks the same whether or not the job was resumed. A run
     // that resends earlier rows reports only its own batch.
-    if plan.submit.wantsJSON, !plan.job.resend.needsEarlierRun, let counted, status.cancelled == 0 {
-      shown = Self.document(shown, with: counted)
+    if plan.submit.wantsJSON, !plan.job.resend.needsEarlierRun, let totalsWithoutSetups, status.cancelled == 0 {
+      shown = Self.document(shown, with: totalsWithoutSetups)
     }
     var batch = BatchStatus(shown) ?? status
     batch.outputWarnings = warnings

@@ -83,8 +83,8 @@ struct LoginFlag: Sendable {
 
   /// Applies the job's headers, proxy, checks and timeout to the flow. Some sites bind a session to the client's
   /// address or `User-Agent`, so the login's requests must look like the job's.
-  private static func applying(_ flags: JSONValue?, to flow: JSONValue, isCrawl: Bool) -> JSONValue {
-    let arguments = flags?["args"]
+  private static func applying(_ jobOverrides: JSONValue?, to flow: JSONValue, isCrawl: Bool) -> JSONValue {
+    let arguments = jobOverrides?["args"]
     // Omit headers that refer to an input column, because the login has no row.
     var headers = (arguments?["headers"]?.members ?? []).filter {
       !Secrets.withDummyValues($0.value).text.contains("{{")
@@ -99,7 +99,7 @@ struct LoginFlag: Sendable {
         args.member(CheckSet.argument, ifPresent: arguments?[CheckSet.argument])
       }
     }
-    let defaults = JSONValue.object { $0.member("timeout_s", flags?["timeout_s"] ?? defaultTimeout) }
+    let defaults = JSONValue.object { $0.member("timeout_s", jobOverrides?["timeout_s"] ?? defaultTimeout) }
     return TaskLayers(defaults: defaults, overrides: overrides).applied(to: flow)
   }
 
@@ -122,7 +122,8 @@ struct LoginFlag: Sendable {
   /// - Parameter needsSessionCheckPage: true if a 404 may count as a success, so that the job needs a known page with
   ///   which to detect a lost login.
   func logIn(
-    needsSessionCheckPage: Bool, on loop: EventLoop, like node: NodeConfiguration?, warnings all: inout WarningCounts
+    needsSessionCheckPage: Bool, on loop: EventLoop, like node: NodeConfiguration?,
+    warnings allWarnings: inout WarningCounts
   )
     async throws(Failure)
     -> LoginCookies
@@ -148,13 +149,13 @@ struct LoginFlag: Sendable {
     case .rejected(let rejection) where !ignoresLoginFormCheck: throw failure(rejection.message)
     case _ where login.cookies.isEmpty: throw failure("the site set no cookie; check the user name and the password")
     case .rejected(let rejection): warnings.add(.check(.loginForm), secrets.mask.text(rejection.cause))
-    case .doubtful(let doubt) where !hasOwnCheck: warnings.add(.check(.loginForm), secrets.mask.text(doubt))
+    case .doubtful(let reason) where !hasOwnCheck: warnings.add(.check(.loginForm), secrets.mask.text(reason))
     case .doubtful, .accepted: break
     }
     for warning in warnings.all {
       let text = Table.printable("--login: \(warning.message.replacing("--ok-if", with: "ok_if in its step"))")
       Terminal.say("warning: \(text)")
-      all.add(code: warning.code, text)
+      allWarnings.add(code: warning.code, text)
     }
     return login
   }

@@ -32,7 +32,7 @@ struct RunPlan: Sendable {
   let failureLimit: Int?
   var job = JobDescription()
   /// The warning to show before a crawl that uses credentials.
-  var caution: String?
+  var loginWarning: String?
   /// Tracks which pages a crawl did not reach. Nil unless a crawl is actually executed.
   var coverage: CrawlCoverage?
   /// Nil without `--check-links`.

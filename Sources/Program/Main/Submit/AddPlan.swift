@@ -23,13 +23,13 @@ struct AddPlan: Sendable {
 
   /// - Returns: the coordinator's response; nil for a dry run.
   func send(to target: UploadTarget, _ client: ClusterClient) async throws(Failure) -> JSONValue? {
-    let submission = Submission(order: source.conversionOptions, target: target, idempotencyKey: key)
+    let submission = Submission(conversionOptions: source.conversionOptions, target: target, idempotencyKey: key)
     guard !source.isDryRun else {
       try await DryRun(client, submission).run(input)
       return nil
     }
     let response = try await Upload(client, submission).send(input).document
-    if let count = response["duplicates"]?.int { Terminal.say(Submit.note(duplicates: count)) }
+    if let count = response["duplicates"]?.int { Terminal.say(Submit.message(duplicates: count)) }
     await MissingTypes.report(response["missing_task_types"]?.elements?.compactMap(\.string) ?? [], client)
     return response
   }

@@ -25,7 +25,7 @@ final class DryRun: @unchecked Sendable {
 
   func run(_ input: InputFile) async throws(Failure) {
     var submission = submission
-    submission.order.returnsTasksSingly = true
+    submission.conversionOptions.returnsTasksSingly = true
     let source = try await submission.open(input, on: client.loop)
     do {
       if let body = try await source.document()?.body {
@@ -40,8 +40,10 @@ final class DryRun: @unchecked Sendable {
     if source.invalidCount > 0 {
       Terminal.say("\(Quantity.counted(source.invalidCount, "invalid line")) would get an error result")
     }
-    if count == 0, !submission.order.makesItems, !target.mayBeEmpty { throw Failure("\(input.name) contains no tasks") }
-    let amount = Quantity.counted(count, submission.order.makesItems ? "item" : "task")
+    if count == 0, !submission.conversionOptions.makesItems, !target.mayBeEmpty {
+      throw Failure("\(input.name) contains no tasks")
+    }
+    let amount = Quantity.counted(count, submission.conversionOptions.makesItems ? "item" : "task")
     let more = count > Self.maxShownTasks ? ", the first \(Self.maxShownTasks) of them above" : ""
     Terminal.say("would send \(amount)\(more), to \(client.base)\(target.path); nothing was sent")
     // Check for missing task types last, because an unreachable cluster delays this check.
@@ -90,7 +92,7 @@ final class DryRun: @unchecked Sendable {
     } else if invalid.count == 0, count <= Self.maxShownTasks {
       if count == 1 {
         if let warning = TaskCheck.warning(of: task) { Terminal.say(warning) }
-        if !submission.order.makesItems { firstType = JSONValue(trusted: task)["task"]?.string }
+        if !submission.conversionOptions.makesItems { firstType = JSONValue(trusted: task)["task"]?.string }
       }
       Terminal.write(Array(task) + [0x0a])
     }

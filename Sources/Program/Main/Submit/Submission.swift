@@ -9,7 +9,7 @@ import Tables
 /// input through this type, and the first two also use its check of the first task.
 struct Submission: Sendable {
   /// The options for converting input rows into tasks.
-  var order = TaskMaker.Options()
+  var conversionOptions = TaskMaker.Options()
   var target = UploadTarget.batches(isOpen: false)
   /// The key from `--idempotency-key`. If nil, the upload generates a key, so that it can be resent safely.
   var idempotencyKey: String?
@@ -26,10 +26,10 @@ struct Submission: Sendable {
     async throws(Failure) -> TaskSource
   {
     var options = TaskSource.Options()
-    options.order = order
+    options.order = conversionOptions
     options.allowsEmpty = target.mayBeEmpty
     options.idColumn = idColumn
-    options.canUpload = preflight?.files?.has
+    options.canUpload = preflight?.files?.canRead
     let source: TaskSource
     do { source = try await TaskSource(input, options, on: loop, onEnd: show) } catch { throw Failure(error) }
     try preflight?.checkBodyFiles(against: source)

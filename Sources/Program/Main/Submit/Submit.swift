@@ -29,7 +29,7 @@ final class Submit: @unchecked Sendable {
     let (response, batch, isNew) = try await uploadInput()
     output?.begin()
     if !isNew { Terminal.say(Self.existingBatchMessage(batch)) }
-    if let count = response["duplicates"]?.int { Terminal.say(Self.note(duplicates: count)) }
+    if let count = response["duplicates"]?.int { Terminal.say(Self.message(duplicates: count)) }
     if plan.detach {
       await MissingTypes.report(batch.missingTypes, client)
       let response = plan.wantsJSON ? response.line : batch.id + "\n"
@@ -42,7 +42,7 @@ final class Submit: @unchecked Sendable {
       Terminal.say("batch \(batch.id): \(Quantity.counted(batch.total, "task"))\(time)")
     }
     do throws(Failure) {
-      let (last, ended) = try await FollowedBatch.end(client, batch.id, plan.output, output)
+      let (last, ended) = try await FollowedBatch.awaitEnd(client, batch.id, plan.output, output)
       return try await report(last, ended, took: isNew ? MonotonicClock.now - start : nil)
     } catch {
       if Task.isCancelled {
@@ -51,7 +51,7 @@ final class Submit: @unchecked Sendable {
       if error.status == .unreachable {
         throw Failure("\(error)\n\(Self.stillRunningMessage(batch.id, client.connectionFlags))", status: .unreachable)
       }
-      guard error.code == ProgressFollower.stopped else { throw error }
+      guard error.code == ProgressFollower.stoppedCode else { throw error }
       let secrets = plan.secrets.names.map { " --secret \($0)" }.joined()
       throw Failure(
         "\(error)\nThe batch is paused. Fix the cause, then: "
@@ -94,7 +94,7 @@ final class Submit: @unchecked Sendable {
   }
 
   /// The message about duplicate tasks. A once key is a task's deduplication key within its batch.
-  static func note(duplicates count: Int) -> String {
+  static func message(duplicates count: Int) -> String {
     "dropped \(Quantity.counted(count, "task")) whose once key the batch already has"
   }
 

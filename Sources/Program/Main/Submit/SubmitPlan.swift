@@ -38,7 +38,8 @@ struct SubmitPlan: Sendable {
       Flag("open", .boolean, "accept more tasks from `ignareo add`, until `ignareo close`; FILE may be empty"),
       Flag(
         "limit", .value("LIMIT"),
-        "for each host of the tasks' URLs (or each key, if they have one), across all nodes: \(LimitText.forms)"),
+        "for each host of the tasks' URLs (or each key, if they have one), across all nodes: \(LimitText.syntaxExamples)"
+      ),
       LimitText.outageFlag,
       Flag("results-to", .value("POOL"), "put the value of each successful task into a pool, for another batch"),
       Flag("detach", .boolean, "print the batch's id and exit"),
@@ -47,7 +48,7 @@ struct SubmitPlan: Sendable {
 
   func submission(_ preflight: Preflight) -> Submission {
     Submission(
-      order: source.conversionOptions,
+      conversionOptions: source.conversionOptions,
       target: .batches(isOpen: isOpen, resultsTo: resultsTo, limit: limit, stopAfter: sentStopAfter),
       idempotencyKey: idempotencyKey, name: name, summaryField: summaryBy, secrets: secrets, preflight: preflight)
   }

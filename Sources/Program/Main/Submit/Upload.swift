@@ -37,7 +37,8 @@ final class Upload: @unchecked Sendable {
     let source = try await submission.open(input, on: client.loop)
     let preflight = submission.preflight
     // With `--save`, mark the downloads that may get the same file name on different nodes.
-    let marker = submission.order.overrides?["args"]?["save"] == nil ? nil : preflight.map(SharedNameMarker.init)
+    let marker =
+      submission.conversionOptions.overrides?["args"]?["save"] == nil ? nil : preflight.map(SharedNameMarker.init)
     let document: (body: [UInt8], gzip: [UInt8]?)?
     do { document = try await source.document(batchName: submission.name) } catch { throw Failure(error) }
     if let document {
@@ -45,7 +46,7 @@ final class Upload: @unchecked Sendable {
       let marked = try await marker?.marking(document: document.body)
       return try await send(document: marked ?? document.body, isGzip: false)
     }
-    let pieces = ReplayableBody { () async throws(Failure) in
+    let chunks = ReplayableBody { () async throws(Failure) in
       var piece: [UInt8]?
       do throws(JobError) { piece = try await source.nextEncodedLines() } catch { throw Failure(error) }
       // Compressed input is sent without inspection.
@@ -54,7 +55,7 @@ final class Upload: @unchecked Sendable {
       try await preflight?.check(lines: piece ?? lines)
       return piece ?? lines
     }
-    return try await send(pieces, from: input.name, isGzip: source.isCompressed, checksFirstTask: !source.isCompressed)
+    return try await send(chunks, from: input.name, isGzip: source.isCompressed, checksFirstTask: !source.isCompressed)
   }
 
   /// Sends tasks that were already built.
@@ -65,19 +66,20 @@ final class Upload: @unchecked Sendable {
   private func send(document: [UInt8], isGzip: Bool) async throws(Failure) -> Response {
     try submission.preflight?.check(document[...])
     try await submission.preflight?.checkCoordinator()
-    let request = request(submission.target.address(name: nil), "application/json", .bytes(document), isGzip: isGzip)
+    let request = request(
+      submission.target.pathAndQuery(name: nil), "application/json", .bytes(document), isGzip: isGzip)
     return try await submit(request) { await $0.fetch() }
   }
 
-  private func send(_ pieces: ReplayableBody, from inputName: String, isGzip: Bool, checksFirstTask: Bool)
+  private func send(_ chunks: ReplayableBody, from inputName: String, isGzip: Bool, checksFirstTask: Bool)
     async throws(Failure) -> Response
   {
-    let first = try await pieces.next()
+    let first = try await chunks.next()
     if checksFirstTask, let task = first.flatMap(submission.firstTask) { try check(task, from: inputName) }
-    guard pieces.rewind() else { throw Failure("cannot write a temporary file in \(ScratchDirectory.parent)") }
-    let path = submission.target.address(name: submission.name)
+    guard chunks.rewind() else { throw Failure("cannot write a temporary file in \(ScratchDirectory.parent)") }
+    let path = submission.target.pathAndQuery(name: submission.name)
     let request = request(path, "application/x-ndjson", .none, isGzip: isGzip)
-    return try await submit(request, rewind: pieces.rewind) { call throws(Failure) in try await sendOnce(pieces, call) }
+    return try await submit(request, rewind: chunks.rewind) { call throws(Failure) in try await sendOnce(chunks, call) }
   }
 
   /// Sends the request, and retries while another command is uploading with the same idempotency key. Once that upload
@@ -120,7 +122,7 @@ final class Upload: @unchecked Sendable {
 
   /// Sends the request once, while a second task feeds its body.
   private func sendOnce(
-    _ pieces: ReplayableBody, _ call: CoordinatorCall
+    _ chunks: ReplayableBody, _ call: CoordinatorCall
   ) async throws(Failure) -> CoordinatorCall.Outcome {
     let upload = HTTPUpload()
     var call = call
@@ -128,7 +130,7 @@ final class Upload: @unchecked Sendable {
     let requestTask = client.loop.spawn { [call] in await call.fetch() }
     let feedTask = client.loop.spawn { [self] in
       do throws(Failure) {
-        try await feed(upload, pieces)
+        try await feed(upload, chunks)
       } catch {
         inputFailure = error
         requestTask.cancel()
@@ -147,10 +149,10 @@ final class Upload: @unchecked Sendable {
   /// Validates the first task, because an error in it is most likely in all tasks.
   private func check(_ task: JSONValue, from inputName: String) throws(Failure) {
     if let reason = TaskCheck.validationError(of: task.bytes) {
-      throw Failure("\(inputName): \(reason)", status: submission.order.template == nil ? .failed : .usage)
+      throw Failure("\(inputName): \(reason)", status: submission.conversionOptions.template == nil ? .failed : .usage)
     }
     try submission.checkFlags(against: task)
-    if let warning = TaskCheck.warning(of: task.bytes) { view.show(.doubt(code: "body_in_get", warning)) }
+    if let warning = TaskCheck.warning(of: task.bytes) { view.show(.caution(code: "body_in_get", warning)) }
     // The pattern matches a new batch with a `limit`. The rate-limit key "invalid" is not the user's: it marks the
     // stand-in task for an invalid input line.
     if case .batches(_, _, .some, _, _, _) = submission.target, task["key"]?.isString("invalid") == false {
@@ -159,8 +161,8 @@ final class Upload: @unchecked Sendable {
   }
 
   /// Streams the body with backpressure, so that only a few chunks are in memory, whatever the size of the file.
-  private func feed(_ upload: HTTPUpload, _ pieces: ReplayableBody) async throws(Failure) {
-    while let piece = try await pieces.next() {
+  private func feed(_ upload: HTTPUpload, _ chunks: ReplayableBody) async throws(Failure) {
+    while let piece = try await chunks.next() {
       if Task.isCancelled { return }
       upload.write(piece)
       if upload.isCongested { try await waitUntilDrained(upload) }
@@ -169,8 +171,8 @@ final class Upload: @unchecked Sendable {
   }
 
   private func waitUntilDrained(_ upload: HTTPUpload) async throws(Failure) {
-    let isDrained = await CallbackWait.until(on: client.loop) { end in
-      upload.onDrain = end
+    let isDrained = await CallbackWait.until(on: client.loop) { resume in
+      upload.onDrain = resume
       return { upload.onDrain = nil }
     }
     guard isDrained else { throw Failure("interrupted", status: .interrupted) }

@@ -45,7 +45,7 @@ enum UploadTarget: Equatable {
     }
   }
 
-  func address(name: String?) -> String {
+  func pathAndQuery(name: String?) -> String {
     let all = parameters + (name.map { ["name=\(PercentEncoding.encoded($0))"] } ?? [])
     return path + (all.isEmpty ? "" : "?" + all.joined(separator: "&"))
   }

@@ -54,7 +54,7 @@ struct BatchConclusion {
     }
     lateness.notes.forEach(view.inform)
     if plan.request.paginates {
-      for note in await PagingAdvice.notes(for: batch, client) { view.show(.doubt(code: "listing_stopped", note)) }
+      for note in await PagingAdvice.notes(for: batch, client) { view.show(.caution(code: "listing_stopped", note)) }
     }
     if summary["errors"]?["http_status"] != nil || summary["errors"]?["timeout"] != nil {
       let errors = try? await client.fetchJSON("/batches/\(batch.id)/errors")

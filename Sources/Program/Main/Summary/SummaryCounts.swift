@@ -4,7 +4,7 @@ import JSON
 /// `{"by":"value.status","counts":{"200":12},"errors":{"timeout":{"count":3,"example":{a result}}}}`.
 struct SummaryCounts {
   /// The errors or warnings that have the same code.
-  struct Kind {
+  struct Group {
     let code: String
     let count: Int
     /// The task and the message of one such error.
@@ -13,7 +13,7 @@ struct SummaryCounts {
 
   /// Each value of the `--summary-by` field, with its count.
   private(set) var values: [(String, Int)] = []
-  private(set) var errors: [Kind] = []
+  private(set) var errors: [Group] = []
 
   /// The number of possibly transient errors in tasks that are safe to resend.
   private(set) var worthRetrying = 0
@@ -32,11 +32,11 @@ struct SummaryCounts {
       var remaining = count
       for (status, entry) in statuses.map({ ($0.key.string, $0.value) }) {
         let count = entry["count"]?.int ?? 0
-        errors.append(Kind(code: "\(code.string) \(status)", count: count, example: Self.example(entry["example"])))
+        errors.append(Group(code: "\(code.string) \(status)", count: count, example: Self.example(entry["example"])))
         remaining -= count
       }
       if remaining > 0 {
-        errors.append(Kind(code: code.string, count: remaining, example: Self.example(entry["example"])))
+        errors.append(Group(code: code.string, count: remaining, example: Self.example(entry["example"])))
       }
       // Older coordinators do not send `worth_retrying`, so all their errors count.
       worthRetrying += entry["worth_retrying"]?.int ?? count

@@ -44,17 +44,18 @@ struct SummaryReport {
   /// - Parameter width: the available width in columns.
   func text(width: Int = .max) -> String {
     let width = min(width, Self.maxWidth)
-    return head + statistics + values(width) + changes + Self.section("errors", SummaryCounts(summary).errors, width)
+    return headline + statistics + values(width) + changes
+      + Self.section("errors", SummaryCounts(summary).errors, width)
       + Self.text(of: WarningCounts(in: summary).entries + batch.outputWarnings.entries, width: width)
   }
 
   /// Empty if there are no warnings.
   static func text(of warnings: [WarningCounts.Entry], width: Int = Terminal.outputColumns) -> String {
-    let kinds = warnings.map { SummaryCounts.Kind(code: $0.code, count: $0.count, example: $0.example) }
+    let kinds = warnings.map { SummaryCounts.Group(code: $0.code, count: $0.count, example: $0.example) }
     return section("warnings", kinds, min(width, maxWidth))
   }
 
-  private var head: String {
+  private var headline: String {
     let name = batch.name.map { " \"\(Table.printable($0))\"" } ?? ""
     let head = "\(Quantity.counted(batch.total, "task"))\(name) \(batch.state)"
     guard let took else { return head + "\n" }
@@ -97,7 +98,7 @@ struct SummaryReport {
   }
 
   /// Codes with their counts, and an example of each.
-  private static func section(_ title: String, _ kinds: [SummaryCounts.Kind], _ width: Int) -> String {
+  private static func section(_ title: String, _ kinds: [SummaryCounts.Group], _ width: Int) -> String {
     guard !kinds.isEmpty else { return "" }
     let countWidth = kinds.map { Quantity.count($0.count).count }.max() ?? 0
     let codeWidth = kinds.map(\.code.count).max() ?? 0

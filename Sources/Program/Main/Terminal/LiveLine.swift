@@ -14,8 +14,8 @@ struct LiveLine {
 
   /// Returns the escape sequences that erase the line, so that other output can be written there.
   mutating func erase(width: Int) -> String {
-    let rows = width > 0 ? max(0, drawnColumns - 1) / width : 0
+    let wrappedRows = width > 0 ? max(0, drawnColumns - 1) / width : 0
     drawnColumns = 0
-    return (rows > 0 ? "\u{1b}[\(rows)A" : "") + "\r\u{1b}[J"
+    return (wrappedRows > 0 ? "\u{1b}[\(wrappedRows)A" : "") + "\r\u{1b}[J"
   }
 }

@@ -7,7 +7,7 @@ import Loop
 final class Screen: @unchecked Sendable {
   /// The original terminal settings, or nil if standard input is not a terminal.
   private let originalSettings: termios?
-  private var keys: Watch?
+  private var keyWatch: Watch?
 
   /// - Parameter pressed: called for each key press, if standard input is a terminal.
   init(on loop: EventLoop, pressed: @escaping (UInt8) -> Void) {
@@ -18,7 +18,7 @@ final class Screen: @unchecked Sendable {
       var raw = before
       raw.c_lflag &= ~tcflag_t(ICANON | ECHO)
       tcsetattr(STDIN_FILENO, TCSANOW, &raw)
-      keys = try? loop.watch(STDIN_FILENO, .read) { _ in
+      keyWatch = try? loop.watch(STDIN_FILENO, .read) { _ in
         var key: UInt8 = 0
         if read(STDIN_FILENO, &key, 1) == 1 { pressed(key) }
       }
@@ -34,8 +34,8 @@ final class Screen: @unchecked Sendable {
   }
 
   func close() {
-    keys?.cancel()
-    keys = nil
+    keyWatch?.cancel()
+    keyWatch = nil
     // Show the cursor and leave the alternate screen buffer.
     Terminal.draw("\u{1b}[?25h\u{1b}[?1049l")
     if var originalSettings { tcsetattr(STDIN_FILENO, TCSANOW, &originalSettings) }

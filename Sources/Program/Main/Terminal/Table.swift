@@ -79,22 +79,22 @@ extension Table {
     }
     while excess() > 0, let index = nextColumnToDrop(in: layout) { layout.widths[index] = nil }
     // Truncate the widest columns first.
-    let cuttable = layout.widths.filter { columns[$0.key].overflow == .truncate }.sorted {
+    let truncatable = layout.widths.filter { columns[$0.key].overflow == .truncate }.sorted {
       ($1.value, $0.key) < ($0.value, $1.key)
     }
-    for (index, natural) in cuttable where excess() > 0 {
-      layout.widths[index] = min(natural, max(Self.minTruncatedWidth, natural - excess()))
+    for (index, fullWidth) in truncatable where excess() > 0 {
+      layout.widths[index] = min(fullWidth, max(Self.minTruncatedWidth, fullWidth - excess()))
     }
     return layout
   }
 
   /// The index of the next column to drop, or nil if no remaining column may be dropped.
   private func nextColumnToDrop(in layout: Layout) -> Int? {
-    let ranks = layout.widths.keys.compactMap { index -> (rank: Int, place: Int)? in
+    let ranks = layout.widths.keys.compactMap { index -> (rank: Int, index: Int)? in
       guard case .drop(let rank) = columns[index].overflow else { return nil }
       return (rank, index)
     }
-    return ranks.max { $0 < $1 }?.place
+    return ranks.max { $0 < $1 }?.index
   }
 
   /// Renders the rows with a given layout. The layout may have been computed for earlier rows, so cells may exceed its

@@ -13,7 +13,8 @@ struct TopPage {
   ///   - width: the available width in columns.
   ///   - height: the available lines. If the page is too long, the last batches are dropped first.
   func lines(width: Int = .max, height: Int = .max) -> [String] {
-    let head = verdict(width: width, height: height) + [""] + totals + nodeLines(width: width, height: height) + [""]
+    let head =
+      healthLines(width: width, height: height) + [""] + totals + nodeLines(width: width, height: height) + [""]
     let table = batches.text(width: width).split(separator: "\n").map(String.init)
     let remainingLines = max(0, height - head.count)
     let shown = head + (batches.rows.isEmpty ? ["no batches"] : Array(table.prefix(remainingLines)))
@@ -24,12 +25,12 @@ struct TopPage {
 
   /// The health line and the list of problems. At two lines each, the problems take up to about a third of the
   /// terminal.
-  private func verdict(width: Int, height: Int) -> [String] {
+  private func healthLines(width: Int, height: Int) -> [String] {
     let problems = snapshot["problems"]?.elements ?? []
     let count = problems.count + (snapshot["problems_omitted"]?.int ?? 0)
     let tasks = problems.reduce(0) { $0 + ($1["tasks"]?.int ?? 0) }
     let coordinator = snapshot["cluster"]?["name"]?.string.map { "  (\($0))" } ?? ""
-    let words =
+    let healthText =
       count == 0
       ? "● all is well"
       : "● \(Quantity.counted(count, "thing")) to look at"
@@ -37,7 +38,7 @@ struct TopPage {
     let shown = problems.prefix(max(3, height / 6))
     let moreLine =
       count > shown.count ? ["  and \(Quantity.count(count - shown.count)) more; see `ignareo doctor`"] : []
-    return ["\(words)\(coordinator)\(staleWarning.map { "  \($0)" } ?? "")"]
+    return ["\(healthText)\(coordinator)\(staleWarning.map { "  \($0)" } ?? "")"]
       + shown.flatMap { Self.lines(of: $0, width: width) } + moreLine
   }
 
@@ -45,13 +46,13 @@ struct TopPage {
   /// line.
   private static func lines(of problem: JSONValue, width: Int) -> [String] {
     let message = problem["message"]?.string ?? kindAndFields(of: problem)
-    let end = problem["ends_in_s"]?.double.map { ", about \(Quantity.span(seconds: $0)) left" } ?? ""
+    let timeLeft = problem["ends_in_s"]?.double.map { ", about \(Quantity.span(seconds: $0)) left" } ?? ""
     let batch = problem["name"]?.string ?? problem["batch"]?.string
     // Name the batch only if the message does not.
-    let suffix = end + (batch.flatMap { message.contains(" \($0) ") ? nil : "  (batch \($0))" } ?? "")
+    let suffix = timeLeft + (batch.flatMap { message.contains(" \($0) ") ? nil : "  (batch \($0))" } ?? "")
     let line = "  " + message + suffix
-    guard TextWidth.of(line) > width, let stop = message.firstRange(of: ". ") else { return [line] }
-    return ["  " + message[..<stop.lowerBound] + suffix, "    " + message[stop.upperBound...]]
+    guard TextWidth.of(line) > width, let sentenceEnd = message.firstRange(of: ". ") else { return [line] }
+    return ["  " + message[..<sentenceEnd.lowerBound] + suffix, "    " + message[sentenceEnd.upperBound...]]
   }
 
   /// A fallback description, because coordinators up to version 0.6.0 send no message.
@@ -94,10 +95,10 @@ struct TopPage {
 
   /// A sparkline of the throughput. Each character averages two five-second samples.
   static func sparkline(_ rates: [Double]) -> String {
-    let signs = Array("▁▂▃▄▅▆▇█")
+    let blocks = Array("▁▂▃▄▅▆▇█")
     let pairs = stride(from: rates.count % 2, to: rates.count, by: 2).map { (rates[$0] + rates[$0 + 1]) / 2 }
     let peak = pairs.max() ?? 0
-    return String(pairs.map { peak > 0 ? signs[min(7, Int($0 / peak * 7.99))] : signs[0] })
+    return String(pairs.map { peak > 0 ? blocks[min(7, Int($0 / peak * 7.99))] : blocks[0] })
   }
 
   // MARK: Nodes
@@ -132,17 +133,18 @@ struct TopPage {
     for row in snapshot.batches {
       func count(_ name: String) -> Int { row[name]?.int ?? 0 }
       let total = count("total")
-      let left = count("running") + count("queued")
+      let unfinished = count("running") + count("queued")
       let isPaused = row["paused"]?.bool == true
-      let isGrowing = count("added") > 0 && left > 0
-      let done = isGrowing ? Quantity.count(total - left) : total > 0 ? "\((total - left) * 100 / total)%" : "-"
+      let isGrowing = count("added") > 0 && unfinished > 0
+      let done =
+        isGrowing ? Quantity.count(total - unfinished) : total > 0 ? "\((total - unfinished) * 100 / total)%" : "-"
       let timeLeft = isGrowing ? "grows" : row["eta_s"]?.double.map { Quantity.span(seconds: $0) } ?? "?"
       table.add([
         row["id"]?.string ?? "-", row["name"]?.string ?? "-", isPaused ? "paused" : row["state"]?.string ?? "-",
         done, Quantity.count(total) + (isGrowing ? "+" : ""),
         Quantity.count(count("error") + count("unknown") + count("cancelled")),
         Quantity.rate(row["rate_per_s"]?.double ?? 0),
-        left == 0 ? "-" : timeLeft,
+        unfinished == 0 ? "-" : timeLeft,
         row["waiting_for"]?.string ?? "-", row["errors_top"]?.string ?? "-",
       ])
     }

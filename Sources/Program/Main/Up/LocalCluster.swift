@@ -15,9 +15,9 @@ final class LocalCluster: @unchecked Sendable {
   struct Plan: Sendable {
     var nodes = 3
     var httpPort = 55555
-    var data = "ignareo-data"
+    var dataDirectory = "ignareo-data"
     /// Flags that are passed unchanged to every member, such as `--log-level`.
-    var shared: [String] = []
+    var sharedFlags: [String] = []
     var drainTimeout = Duration.seconds(30)
   }
 
@@ -49,14 +49,14 @@ final class LocalCluster: @unchecked Sendable {
     do {
       let signals = try Signals([SIGINT, SIGTERM], on: loop) { [unowned self] in received($0) }
       defer { signals.close() }
-      return try await runWatched()
+      return try await runUntilStopped()
     } catch {
       Terminal.say("ignareo up: \(error)")
       return .failed
     }
   }
 
-  private func runWatched() async throws -> ExitCode {
+  private func runUntilStopped() async throws -> ExitCode {
     var status = ExitCode.success
     do {
       try await start()
@@ -88,12 +88,13 @@ final class LocalCluster: @unchecked Sendable {
 
   private func start() async throws {
     try await checkPortIsFree()
-    Terminal.say(UpMessages.announcement(nodes: plan.nodes, data: plan.data))
-    let coordinator = try child("coordinator", ["--http", "127.0.0.1:\(plan.httpPort)", "--data", plan.data])
+    Terminal.say(UpMessages.announcement(nodes: plan.nodes, data: plan.dataDirectory))
+    let coordinator = try startChild(
+      "coordinator", ["--http", "127.0.0.1:\(plan.httpPort)", "--data", plan.dataDirectory])
     self.coordinator = coordinator
     guard let contact = try await waitUntilReady([coordinator]).first else { return }
     for number in 1...plan.nodes {
-      nodes.append(try child("node", number: number, ["--http", "127.0.0.1:0", "--join", contact.gossip]))
+      nodes.append(try startChild("node", number: number, ["--http", "127.0.0.1:0", "--join", contact.gossip]))
     }
     let members = try await waitUntilReady(nodes)
     await waitForNodeDiscovery(at: contact)
@@ -102,14 +103,15 @@ final class LocalCluster: @unchecked Sendable {
     Terminal.say(UpMessages.greeting(coordinator: contact, nodes: members.count))
   }
 
-  private func child(_ role: String, number: Int? = nil, _ arguments: [String]) throws(Failure) -> MemberProcess {
+  private func startChild(_ role: String, number: Int? = nil, _ arguments: [String]) throws(Failure) -> MemberProcess {
     let name = number.map { "\(role)-\($0)" } ?? role
     // Set every per-member option explicitly, because flags override the inherited environment variables.
-    let own = [
+    let memberFlags = [
       "--name", name, "--gossip", "127.0.0.1:0", "--advertise", "127.0.0.1", "--advertise-http", "127.0.0.1",
       "--profile", "local",
     ]
-    return try MemberProcess(name, arguments: [role] + own + arguments + plan.shared, on: loop) { [unowned self] in
+    return try MemberProcess(name, arguments: [role] + memberFlags + arguments + plan.sharedFlags, on: loop) {
+      [unowned self] in
       notifyChange()
     }
   }
@@ -160,9 +162,10 @@ final class LocalCluster: @unchecked Sendable {
       for node in nodes where !reported.contains(node.pid) {
         guard case .ended(let how) = node.state else { continue }
         reported.insert(node.pid)
-        let left = nodes.count { !$0.hasEnded }
-        if left == 0 { throw Failure("\(node.name) (pid \(node.pid)) \(how), and no node is left: stopping") }
-        Terminal.say("ignareo up: \(node.name) (pid \(node.pid)) \(how); \(Quantity.counted(left, "node")) left")
+        let runningCount = nodes.count { !$0.hasEnded }
+        if runningCount == 0 { throw Failure("\(node.name) (pid \(node.pid)) \(how), and no node is left: stopping") }
+        Terminal.say(
+          "ignareo up: \(node.name) (pid \(node.pid)) \(how); \(Quantity.counted(runningCount, "node")) left")
       }
       await waitForChange()
     }

@@ -19,17 +19,17 @@ final class MemberProcess: ChildProcessDelegate, @unchecked Sendable {
   let name: String
   private(set) var state = State.starting
   private let child: ChildProcess
-  private let changed: () -> Void
+  private let onChange: () -> Void
   private var lines = Net.LineSplitter(limit: MemberProcess.maxReadyLineBytes)
 
   /// A generous limit for the ready line, the JSON line that a member prints to standard output once it has started.
   private static let maxReadyLineBytes = 65_536
 
-  /// - Parameter changed: called on the loop when the process reports that it is ready, and when it exits.
+  /// - Parameter onChange: called on the loop when the process reports that it is ready, and when it exits.
   /// - Throws: `Failure` if the process cannot be started.
-  init(_ name: String, arguments: [String], on loop: EventLoop, changed: @escaping () -> Void) throws(Failure) {
+  init(_ name: String, arguments: [String], on loop: EventLoop, onChange: @escaping () -> Void) throws(Failure) {
     self.name = name
-    self.changed = changed
+    self.onChange = onChange
     // Remove IGNAREO_JOIN, which would make all members join another cluster.
     var command = ProcessCommand(
       executable: Self.program, arguments: CommandLine.arguments.prefix(1) + arguments,
@@ -53,7 +53,7 @@ final class MemberProcess: ChildProcessDelegate, @unchecked Sendable {
     try? lines.feed(piece) { line, _ in
       guard case .starting = state, let member = ReadyMember(line) else { return }
       state = .ready(member)
-      changed()
+      onChange()
     }
   }
 
@@ -62,7 +62,7 @@ final class MemberProcess: ChildProcessDelegate, @unchecked Sendable {
 
   func child(_ child: ChildProcess, ended end: ProcessTermination) {
     state = .ended("\(end)")
-    changed()
+    onChange()
   }
 
   /// The path of this executable, resolved so that process listings show a child under the program's name. If the file

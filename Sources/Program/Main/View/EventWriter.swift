@@ -76,7 +76,7 @@ final class EventWriter: JobView, @unchecked Sendable {
     case .info(let text): log(text, level: "info")
     case .alert(let text): log(text, level: "warning")
     case .warning(let code, let text): if reportedCodes.insert(code).inserted { warn(code, text) }
-    case .doubt(let code, let text): warn(code, text)
+    case .caution(let code, let text): warn(code, text)
     case .progress(let bar, let isLogged, let isHostDown):
       if isLogged { log(bar.logText, level: isHostDown ? "warning" : "info") }
     case .progressEnded: break
@@ -86,9 +86,9 @@ final class EventWriter: JobView, @unchecked Sendable {
   func add(_ line: ArraySlice<UInt8>) {
     guard failure == nil else { return onClose() }
     let result = JSONValue(trusted: line)
-    let known = resultWarnings.entries.count
+    let previousCount = resultWarnings.entries.count
     resultWarnings.add(ofResult: line)
-    for entry in resultWarnings.entries[known...] { show(.warning(code: entry.code, entry.example)) }
+    for entry in resultWarnings.entries[previousCount...] { show(.warning(code: entry.code, entry.example)) }
     // A crawl's setup result, such as a fetch of robots.txt, is not emitted. Only its warnings are.
     if isCrawl, let setup = CrawlSetup(line) {
       for text in setup.remarks { warn("robots_unreachable", text) }

@@ -8,7 +8,7 @@ enum Notice {
   case warning(code: String, String)
   /// Like `warning`, but a terminal shows it without the "warning:" prefix, and `--events` reports every occurrence
   /// instead of only the first for each code.
-  case doubt(code: String, String)
+  case caution(code: String, String)
   /// - Parameter isLogged: whether a progress line is due for output that has no progress bar, such as a log.
   case progress(ProgressBar, isLogged: Bool, isHostDown: Bool)
   case progressEnded

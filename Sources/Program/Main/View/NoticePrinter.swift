@@ -19,7 +19,7 @@ final class NoticePrinter: NoticeView, @unchecked Sendable {
 
   func show(_ notice: Notice) {
     switch notice {
-    case .info(let text), .alert(let text), .doubt(_, let text): say(text)
+    case .info(let text), .alert(let text), .caution(_, let text): say(text)
     case .warning(_, let text): say("warning: \(text)")
     case .progress(let bar, _, _) where drawsProgress:
       let width = Terminal.columns
