@@ -19,36 +19,38 @@ struct CalendarChain: Equatable, Sendable {
   /// Returns the chain with this page added.
   ///
   /// - Parameter links: the page's links that are in the crawl's scope.
-  func extended(by page: URLDate, at url: CrawlURL, links: [FoundLink], in present: Int) -> CalendarChain {
+  func extended(by page: URLDate, at url: CrawlURL, links: [FoundLink], in currentYear: Int) -> CalendarChain {
     // The range is 1...255, because a zero byte in `digests` is an unused entry.
-    let digest = UInt32(Self.digest(of: links, on: page, at: url, in: present) % 255 + 1)
+    let digest = UInt32(Self.digest(of: links, on: page, at: url, in: currentYear) % 255 + 1)
     let isKnown = (0..<4).contains { digests >> (8 * $0) & 0xff == digest }
     // New links count only in plausible years. Otherwise a calendar with a box of random links would never end.
-    let counts = (CrawlLimits.firstArchiveYear...present + CrawlLimits.plannedYears).contains(page.year)
+    let isPlausibleYear = (CrawlLimits.firstArchiveYear...currentYear + CrawlLimits.plannedYears).contains(page.year)
     return CalendarChain(
       length: min(length + 1, CrawlLimits.calendarPages),
-      lastChangeYear: length == 0 || !isKnown && counts ? page.year : lastChangeYear,
+      lastChangeYear: length == 0 || !isKnown && isPlausibleYear ? page.year : lastChangeYear,
       digests: isKnown ? digests : digests << 8 | digest)
   }
 
   /// Whether the crawl should stop at this link of the chain's last page. That is so if the chain is long, has had no
   /// new links for years, and the link leads to a year that is out of bounds.
-  func ends(before link: URLDate, from page: URLDate, in present: Int) -> Bool {
+  func ends(before link: URLDate, from page: URLDate, in currentYear: Int) -> Bool {
     length >= CrawlLimits.calendarPages && abs(link.year - lastChangeYear) > CrawlLimits.emptyYears
-      && abs(page.year - lastChangeYear) >= CrawlLimits.emptyYears && Self.isRunaway(from: page, to: link, in: present)
+      && abs(page.year - lastChangeYear) >= CrawlLimits.emptyYears
+      && Self.isRunaway(from: page, to: link, in: currentYear)
   }
 
   /// Whether a link leads to a year that is out of bounds, and further from the present.
-  static func isRunaway(from page: URLDate, to link: URLDate, in present: Int) -> Bool {
-    link.year > max(page.year, present + CrawlLimits.yearsAhead) || link.year < min(page.year, CrawlLimits.firstYear)
+  static func isRunaway(from page: URLDate, to link: URLDate, in currentYear: Int) -> Bool {
+    link.year > max(page.year, currentYear + CrawlLimits.yearsAhead)
+      || link.year < min(page.year, CrawlLimits.firstYear)
   }
 
   /// A digest of the page's links that leave the chain.
-  private static func digest(of links: [FoundLink], on page: URLDate, at url: CrawlURL, in present: Int) -> UInt64 {
+  private static func digest(of links: [FoundLink], on page: URLDate, at url: CrawlURL, in currentYear: Int) -> UInt64 {
     // A dated link such as `/report/1975-03` may be an archive's content, so it is hashed with its date. On a page in
     // the future, or as a calendar export or a return link, it is hashed without its date, and so is the same on every
     // page.
-    let mayBeArchive = page.year <= present
+    let mayBeArchive = page.year <= currentYear
     var others = Set<UInt64>()
     // Links within the chain to a shorter period, such as from a month to its days.
     var details = Set<UInt64>()

@@ -9,14 +9,14 @@ package struct ChoiceMark: Equatable, Sendable {
   private static let name = "choice"
   /// Follows a cookie that is not for the whole site, as in RFC 2109: `lang=fr; $Path=/shop`.
   private static let pathPrefix = "$Path="
-  private static let choiceLimit = 8
+  private static let maxChoices = 8
 
   /// Never empty.
   package let choices: [LocaleChoice]
 
   package init?(_ choices: [LocaleChoice]) {
     guard !choices.isEmpty else { return nil }
-    self.choices = Array(choices.prefix(Self.choiceLimit))
+    self.choices = Array(choices.prefix(Self.maxChoices))
   }
 
   /// Returns nil if `meta` has no mark, or if the user uses `meta.choice` for something else.
@@ -27,7 +27,7 @@ package struct ChoiceMark: Equatable, Sendable {
 
   package init?(text: String) {
     // Each choice has up to two parts: the cookie and its path.
-    var pairs = Array(text.utf8).split(separator: UInt8(ascii: ";"), maxSplits: 2 * Self.choiceLimit - 1)
+    var pairs = Array(text.utf8).split(separator: UInt8(ascii: ";"), maxSplits: 2 * Self.maxChoices - 1)
       .map { $0.drop(while: \.isSpace) }[...]
     var choices: [LocaleChoice] = []
     while let pair = pairs.popFirst() {

@@ -78,9 +78,9 @@ package struct CookieSources: Sendable {
     -> JSONValue?
   {
     guard step.kind == .start else { return nil }
-    let known = sources.filter { $0.origin.elementsEqual(url.originBytes) }.map(\.redirects)
-    let isNew = hasCookies && !known.contains(step.redirects)
-    let wasPending = known.contains(Self.pending)
+    let recordedPositions = sources.filter { $0.origin.elementsEqual(url.originBytes) }.map(\.redirects)
+    let isNew = hasCookies && !recordedPositions.contains(step.redirects)
+    let wasPending = recordedPositions.contains(Self.pending)
     guard isNew || wasPending || lacksCookies else { return nil }
     return .object { members in
       if isNew { members.member(Self.name(step.redirects, url), url.text) }

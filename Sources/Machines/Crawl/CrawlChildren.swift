@@ -26,7 +26,7 @@ package struct CrawlChildren: Sendable {
   /// of that quota.
   var isOmitted: (@Sendable (CrawlURL, CrawlStep.Kind) -> Bool)?
   /// The first link that would be crawled, but is treated as a duplicate only because of a guessed session id.
-  private var doubtfulMerge: CrawlURL?
+  private var suspectDuplicate: CrawlURL?
   /// The first few of the skipped action links.
   private var actions: [String] = []
   private var actionCount = 0
@@ -89,7 +89,7 @@ package struct CrawlChildren: Sendable {
 
   private mutating func recordOffer(of link: FoundLink) {
     report?.add(link.url, to: link.isIncluded ? LinkReport.included : LinkReport.offered)
-    if link.isDoubtfulDuplicate, doubtfulMerge == nil { doubtfulMerge = link.url }
+    if link.isDoubtfulDuplicate, suspectDuplicate == nil { suspectDuplicate = link.url }
   }
 
   mutating func recordAction(_ url: CrawlURL) {
@@ -104,7 +104,9 @@ package struct CrawlChildren: Sendable {
   /// A warning that different pages may have been treated as one, or nil. It omits the parameter's values, which may be
   /// credentials.
   package var mergeWarning: String? {
-    guard let url = doubtfulMerge, let name = url.guessedSessionID?.prefix(while: { $0 != .equals }) else { return nil }
+    guard let url = suspectDuplicate, let name = url.guessedSessionID?.prefix(while: { $0 != .equals }) else {
+      return nil
+    }
     let path = url.path.prefix { $0 != UInt8(ascii: ";") }
     let parameter = String(decoding: name, as: UTF8.self)
     return "links to \(String(decoding: path.prefix(100), as: UTF8.self)) count as one page, because their values of "
@@ -181,11 +183,11 @@ package struct CrawlChildren: Sendable {
         step.write(plan.revision, into: &args)
       }
       let leavesSite = step.kind == .external && plan.isAtOtherSite(url)
-      if leavesSite || isParentAtOtherSite, !plan.pace.hasCustomKey {
+      if leavesSite || isParentAtOtherSite, !plan.requestLimit.hasCustomKey {
         return replaceLimit(in: &task, rate: rate, otherOrigin: leavesSite ? url.origin : nil)
       }
       guard rate != inheritedRate || !isInheritedRateKnown else { return }
-      if !plan.pace.hasCustomKey { task.member("key", "@host") }
+      if !plan.requestLimit.hasCustomKey { task.member("key", "@host") }
       // Sets the highest rate to mean "no limit", because an older coordinator cannot remove an inherited member.
       task.object("limit") { $0.member("rate_per_s", rate ?? TaskLimit.rateRange.upperBound) }
     }
@@ -196,7 +198,7 @@ package struct CrawlChildren: Sendable {
   /// limit would wait for that site after a 429 or an outage. Its key is its origin, because it may share a host with
   /// the crawled site.
   private func replaceLimit(in task: inout JSONWriter, rate: Double?, otherOrigin: String?) {
-    var limit = plan.pace.limit
+    var limit = plan.requestLimit.limit
     limit.ratePerSecond = rate
     if otherOrigin != nil {
       limit = TaskLimit(ratePerSecond: rate, concurrency: min(limit.concurrency ?? .max, CrawlLimits.otherSiteRequests))

@@ -6,17 +6,20 @@ import Messages
 package enum CrawlCredentials {
   /// - Parameter arguments: the arguments of an `http` task with `crawl`.
   package static func arePresent(in arguments: JSONValue) -> Bool {
-    var found = false
+    var hasCredentials = false
     arguments.forEachMember { key, value in
       switch key {
-      case "auth", "client_cert": found = found || !value.isNull
-      case "cookies": found = found || value.kind == .string
-      case "headers": value.forEachMember { name, _ in found = found || Sensitivity(header: name.string) != .public }
-      case "crawl" where value.kind == .object: found = found || hasKey(arguments["url"]?.string)
+      case "auth", "client_cert": hasCredentials = hasCredentials || !value.isNull
+      case "cookies": hasCredentials = hasCredentials || value.kind == .string
+      case "headers":
+        value.forEachMember { name, _ in hasCredentials = hasCredentials || Sensitivity(header: name.string) != .public
+        }
+      case "crawl" where value.kind == .object:
+        hasCredentials = hasCredentials || mayContainAPIKey(arguments["url"]?.string)
       default: break
       }
     }
-    return found
+    return hasCredentials
   }
 
   /// Whether the crawl relies on its nodes to skip action links (links that may log out or change data). Unless
@@ -26,7 +29,7 @@ package enum CrawlCredentials {
     return crawl["follow_actions"]?.bool.map(!) ?? (arePresent(in: arguments) || Secrets.areUsed(in: arguments.bytes))
   }
 
-  private static func hasKey(_ url: String?) -> Bool {
+  private static func mayContainAPIKey(_ url: String?) -> Bool {
     url.flatMap { ParsedURL($0) }.map(Sensitivity.mayContainAPIKey) == true
   }
 }

@@ -10,7 +10,7 @@ import Pattern
 /// (one for each input row), the context has no `sites`, and a node derives a plan for each row from it.
 package final class CrawlPlan: Sendable {
   /// The rate and concurrency limit of the crawl's first task, which `Crawl-delay` may only tighten.
-  package struct Pace: Sendable {
+  package struct RequestLimit: Sendable {
     let limit: TaskLimit
     /// Whether the user has chosen the rate-limit key. By default, each host has its own limit.
     let hasCustomKey: Bool
@@ -34,7 +34,7 @@ package final class CrawlPlan: Sendable {
   package let cookieSources: CookieSources
   /// Set in a plan that was derived for one row.
   package let row: RowSite?
-  let pace: Pace
+  let requestLimit: RequestLimit
   /// The year in which the crawl began.
   let year: Int
   /// The version of the crawl rules.
@@ -48,7 +48,7 @@ package final class CrawlPlan: Sendable {
   private let scope: [CrawlURL]
 
   package init(
-    id: Int, options: CrawlOptions, sites: [CrawlSite], pace: Pace, year: Int, revision: CrawlRevision,
+    id: Int, options: CrawlOptions, sites: [CrawlSite], requestLimit: RequestLimit, year: Int, revision: CrawlRevision,
     cookieSources: CookieSources = CookieSources(), abandonedOrigins: [String: String] = [:], row: RowSite? = nil
   ) {
     self.row = row
@@ -57,7 +57,7 @@ package final class CrawlPlan: Sendable {
     self.id = id
     self.options = options
     self.sites = sites
-    self.pace = pace
+    self.requestLimit = requestLimit
     self.year = year
     self.revision = revision
     aliasCount = sites.count { $0.aliasOf != nil }
@@ -107,10 +107,10 @@ package final class CrawlPlan: Sendable {
     options.isAmended = fields["amended"]?.bool == true
     options.hasLogin = fields["login"]?.bool == true
     let limit = fields["limit"].flatMap { try? TaskLimit(json: $0) }
-    let pace = Pace(
+    let pace = RequestLimit(
       limit ?? TaskLimit(ratePerSecond: fields["rate_per_s"]?.double), hasCustomKey: fields["custom_key"]?.bool == true)
     self.init(
-      id: id, options: options, sites: sites.map(CrawlSite.init), pace: pace, year: year, revision: revision,
+      id: id, options: options, sites: sites.map(CrawlSite.init), requestLimit: pace, year: year, revision: revision,
       cookieSources: CookieSources(context: json), abandonedOrigins: abandoned)
   }
 
@@ -134,9 +134,11 @@ package final class CrawlPlan: Sendable {
       if let follows = options.followsActions { plan.member("follow_actions", follows) }
       if options.hasLogin { plan.member("login", true) }
       if options.isAmended { plan.member("amended", true) }
-      plan.member("rate_per_s", ifPresent: pace.limit.ratePerSecond)
-      if options.checksLinks, pace.limit != TaskLimit() { plan.object("limit") { pace.limit.write(into: &$0) } }
-      plan.member("custom_key", pace.hasCustomKey)
+      plan.member("rate_per_s", ifPresent: requestLimit.limit.ratePerSecond)
+      if options.checksLinks, requestLimit.limit != TaskLimit() {
+        plan.object("limit") { requestLimit.limit.write(into: &$0) }
+      }
+      plan.member("custom_key", requestLimit.hasCustomKey)
       plan.array("sites") { list in for site in sites { site.write(into: &list) } }
     }
   }
@@ -150,17 +152,18 @@ package final class CrawlPlan: Sendable {
     options.within = (options.paths.isEmpty ? ["/"] : options.paths).compactMap { CrawlURL(origin + $0) }
     options.followsActions = row.followsActions
     return CrawlPlan(
-      id: id, options: options, sites: sites, pace: pace, year: year, revision: revision,
+      id: id, options: options, sites: sites, requestLimit: requestLimit, year: year, revision: revision,
       cookieSources: CookieSources(context: row.json), row: row)
   }
 
   package func hasSameOptions(as other: CrawlPlan) -> Bool {
-    func chosen(_ plan: CrawlPlan) -> ArraySlice<UInt8> {
+    func encodedOptions(_ plan: CrawlPlan) -> ArraySlice<UInt8> {
       var options = plan.options
       options.isAmended = false
-      return CrawlPlan(id: 0, options: options, sites: [], pace: plan.pace, year: 0, revision: revision).json.bytes
+      return CrawlPlan(id: 0, options: options, sites: [], requestLimit: plan.requestLimit, year: 0, revision: revision)
+        .json.bytes
     }
-    return chosen(self) == chosen(other)
+    return encodedOptions(self) == encodedOptions(other)
   }
 
   /// Whether a page's links can neither become tasks nor be reported, because the crawl's only site has no quota left.
@@ -207,7 +210,7 @@ package final class CrawlPlan: Sendable {
 
   package func adding(_ alias: CrawlSite) -> CrawlPlan {
     CrawlPlan(
-      id: id, options: options, sites: sites + [alias], pace: pace, year: year, revision: revision,
+      id: id, options: options, sites: sites + [alias], requestLimit: requestLimit, year: year, revision: revision,
       cookieSources: cookieSources, abandonedOrigins: abandonedOrigins, row: row?.adding(alias))
   }
 
@@ -241,8 +244,8 @@ package final class CrawlPlan: Sendable {
 
   /// Requests per second to one of `sites`, or to any other host; nil is no limit.
   func rate(atSite index: Int?) -> Double? {
-    guard let delay = index.flatMap({ sites[$0].delay }) else { return pace.limit.ratePerSecond }
-    return min(1 / delay, pace.limit.ratePerSecond ?? TaskLimit.rateRange.upperBound)
+    guard let delay = index.flatMap({ sites[$0].delay }) else { return requestLimit.limit.ratePerSecond }
+    return min(1 / delay, requestLimit.limit.ratePerSecond ?? TaskLimit.rateRange.upperBound)
   }
 
   /// Why robots.txt forbids a start URL, if it does.

@@ -70,14 +70,14 @@ package struct CrawlStep: Equatable, Sendable {
     var numbers = SIMD16<UInt32>.zero
     var count = 0
     var isValid = true
-    var isFirst = true
+    var isFirstElement = true
     var withheld = CrawlURL?.none
     var site: RowSite?
     json.forEachElement { element in
-      defer { isFirst = false }
+      defer { isFirstElement = false }
       if kind == nil {
         // Skips a leading revision number.
-        if isFirst, element.int.flatMap(CrawlRevision.init(rawValue:)) ?? .first != .first { return }
+        if isFirstElement, element.int.flatMap(CrawlRevision.init(rawValue:)) ?? .first != .first { return }
         kind = element.isString("page") ? .page : element.string.flatMap(Kind.init)
         isValid = isValid && kind != nil
       } else if count < Self.numberCount, let number = element.int.flatMap(UInt32.init(exactly:)) {

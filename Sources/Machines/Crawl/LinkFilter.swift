@@ -78,26 +78,26 @@ package struct LinkFilter: Sendable {
     isTaken: (OnceKey) -> Bool
   ) {
     let declared = declaredBase(of: page)
-    let unknown = unknownLinks(among: selection?.links ?? page.links, base: declared, isTaken)
-    guard !unknown.isEmpty || step.withheldLink != nil else { return }
+    let untaken = untakenLinks(among: selection?.links ?? page.links, base: declared, isTaken)
+    guard !untaken.isEmpty || step.withheldLink != nil else { return }
     resolver.decoder = decoder
     let base = declared ?? ParsedURL(url.bytes)
-    let own = resolver.link(to: url)
-    let links = resolver.resolve(unknown, against: base)
+    let ownLink = resolver.link(to: url)
+    let links = resolver.resolve(untaken, against: base)
     func linksInScope() -> [FoundLink] {
       let all =
-        selection == nil && unknown.count == page.links.count ? links : resolver.resolve(page.links, against: base)
-      return all.filter { $0.key != own.key && plan.isInScope($0.url) }
+        selection == nil && untaken.count == page.links.count ? links : resolver.resolve(page.links, against: base)
+      return all.filter { $0.key != ownLink.key && plan.isInScope($0.url) }
     }
     if !choices.isEmpty {
       // The links that the batch has taken count too, or the mark would depend on the order of the pages.
-      let all = unknown.count == page.links.count ? links : resolver.resolve(page.links, against: base)
-      markChildren(unlessSpelledBy: all.lazy.filter { $0.key != own.key }.map(\.url))
+      let all = untaken.count == page.links.count ? links : resolver.resolve(page.links, against: base)
+      markChildren(unlessSpelledBy: all.lazy.filter { $0.key != ownLink.key }.map(\.url))
     }
     var chains = ChainRules(plan, at: url, step: step, itemsHash: selection?.itemsHash)
     var meta = JSONValue?.none
-    for link in links where link.exactKey != own.exactKey && !isTaken(link.exactKey) {
-      guard link.key != own.key else {
+    for link in links where link.exactKey != ownLink.exactKey && !isTaken(link.exactKey) {
+      guard link.key != ownLink.key else {
         children.recordDuplicate(link)
         continue
       }
@@ -139,16 +139,16 @@ package struct LinkFilter: Sendable {
     let others =
       isSelective ? page.links.links.map { PageLinks.Link(href: $0.href, isNofollow: isNofollow || $0.isNofollow) } : []
     let references = others + page.assets.map { PageLinks.Link(href: $0, isNofollow: false) }
-    let unknown = unknownLinks(among: references, base: declared, isTaken)
-    guard !unknown.isEmpty else { return }
+    let untaken = untakenLinks(among: references, base: declared, isTaken)
+    guard !untaken.isEmpty else { return }
     resolver.decoder = decoder
     // An asset's URL may also be linked as a page elsewhere. If its task may read it as a page, one task serves both.
     let mayRead = !isSelective && (!isNofollow || plan.options.ignoresRobots)
-    let known = Set(children.tasks.compactMap(\.once) + [resolver.link(to: url).key])
+    let coveredKeys = Set(children.tasks.compactMap(\.once) + [resolver.link(to: url).key])
     let next = CrawlStep(mayRead ? .page : .check, crawl: plan.id, depth: step.depth + 1)
     let meta = CrawlChildren.meta(depth: next.depth, referrer: url)
-    for link in resolver.resolve(unknown, against: declared ?? ParsedURL(url.bytes))
-    where !known.contains(link.key) && !isTaken(link.exactKey) {
+    for link in resolver.resolve(untaken, against: declared ?? ParsedURL(url.bytes))
+    where !coveredKeys.contains(link.key) && !isTaken(link.exactKey) {
       let objection: SkipReason? =
         obeysNofollow(of: link, onPage: false) ? .nofollow : next.depth > plan.options.depth ?? .max ? .depth : nil
       add(page: link, next, meta: meta, objection: objection)
@@ -161,7 +161,7 @@ package struct LinkFilter: Sendable {
 
   /// Leaves out the links that the batch has taken, if they are simple enough to be hashed without resolving them.
   @inline(__always)
-  private func unknownLinks(among links: [PageLinks.Link], base: ParsedURL?, _ isTaken: (OnceKey) -> Bool)
+  private func untakenLinks(among links: [PageLinks.Link], base: ParsedURL?, _ isTaken: (OnceKey) -> Bool)
     -> [PageLinks.Link]
   {
     let plain = (base.map { CrawlURL($0) } ?? url).map(PlainLinks.init)
@@ -179,15 +179,15 @@ package struct LinkFilter: Sendable {
   /// - Returns: why the target is not crawled, if it is not.
   @discardableResult
   package mutating func redirect(to target: CrawlURL) -> SkipReason? {
-    let short = CrawlStep.shortHash
+    let shortHash = CrawlStep.shortHash
     var next = step.redirected(from: url)
     var link = resolver.link(to: target)
-    let own = resolver.link(to: url)
+    let ownLink = resolver.link(to: url)
     if step.redirects == 0 {
-      next.firstKey = short(own.key)
-      next.firstURL = short(own.exactKey)
+      next.firstKey = shortHash(ownLink.key)
+      next.firstURL = shortHash(ownLink.exactKey)
     }
-    let isLoop = target == url || [next.firstURL, step.previousURL].contains(short(link.exactKey))
+    let isLoop = target == url || [next.firstURL, step.previousURL].contains(shortHash(link.exactKey))
     let isTrap = next.redirects > CrawlLimits.redirects && !link.isIncluded
     let objection: SkipReason? = isLoop || isTrap ? .redirects : nil
     guard step.kind != .sitemap else {
@@ -211,7 +211,7 @@ package struct LinkFilter: Sendable {
     markChildren(unlessSpelledBy: [target])
     // A redirect that only changes a session id has the key of an earlier URL in its chain. It gets a separate key, or
     // the batch would drop it as a duplicate.
-    if link.key == own.key || short(link.key) == next.firstKey {
+    if link.key == ownLink.key || shortHash(link.key) == next.firstKey {
       link.key = OnceKey(Array("exactly ".utf8) + target.bytes)
     }
     let verdict = add(page: link, next, meta: nil, objection: objection)
@@ -284,9 +284,9 @@ package struct LinkFilter: Sendable {
     } else if step.kind == .check {
       link.key = link.key.forCheck
     }
-    if plan.guardsAddresses { step.isOfPublicSite = step.kind == .external && isChosenInPublic(link.url) }
+    if plan.guardsAddresses { step.isOfPublicSite = step.kind == .external && comesFromPublicSite(link.url) }
     let isUnwanted = step.kind == .external && !plan.checks(external: link.url)
-    var reason = isUnwanted ? .scope : objection ?? verdict(on: link, isPage: true, obeysRobots: true)
+    var reason = isUnwanted ? .scope : objection ?? skipReason(on: link, isPage: true, obeysRobots: true)
     // An excluded link is not reported, whatever else keeps it from being checked.
     if plan.options.checksLinks, reason != nil, !isUnwanted, reason != .excluded, isExcluded(link) {
       reason = .excluded
@@ -307,13 +307,13 @@ package struct LinkFilter: Sendable {
     // Under the first revision of the crawl rules, a node may lack SSRF protection for sitemaps, so sitemaps at other
     // origins are skipped.
     let isForeign = plan.revision == .first && plan.siteIndex(of: link.url) == nil
-    let reason = isForeign ? .scope : objection ?? verdict(on: link, isPage: false, obeysRobots: obeysRobots)
+    let reason = isForeign ? .scope : objection ?? skipReason(on: link, isPage: false, obeysRobots: obeysRobots)
     if let reason { children.skip(link, reason) } else { children.add(link, step, meta: meta) }
     return reason
   }
 
   /// Whether a public site has supplied this external link, which therefore may not lead to a private address.
-  private func isChosenInPublic(_ link: CrawlURL) -> Bool {
+  private func comesFromPublicSite(_ link: CrawlURL) -> Bool {
     guard !plan.options.checksLinks else { return isAtPublicAddress && plan.isAtOtherSite(link) }
     // A private site's link may lead back into its network through a public redirect.
     return isAtPublicAddress && (step.kind != .external || step.isOfPublicSite)
@@ -327,7 +327,7 @@ package struct LinkFilter: Sendable {
   }
 
   /// Returns why the link is skipped under the limits, patterns and robots.txt, or nil if it may be requested.
-  private mutating func verdict(on link: FoundLink, isPage: Bool, obeysRobots: Bool) -> SkipReason? {
+  private mutating func skipReason(on link: FoundLink, isPage: Bool, obeysRobots: Bool) -> SkipReason? {
     let url = link.url
     if let excess = url.exceededLimit, !link.isIncluded || url.bytes.count > CrawlLimits.includedURLBytes {
       return excess

@@ -61,8 +61,8 @@ struct LinkResolver: Sendable {
     var spellings = [UInt64: Int?](minimumCapacity: min(links.count, 1_024))
     for link in links where resolved.count < TaskAdditions.maxCount && bytesLeft > 0 {
       let spelling = Self.spelling(of: link.href)
-      if let known = spellings[spelling] {
-        if let known, !link.isNofollow { resolved[known].isNofollow = false }
+      if let index = spellings[spelling] {
+        if let index, !link.isNofollow { resolved[index].isNofollow = false }
         continue
       }
       var position: Int?

@@ -21,8 +21,9 @@ package struct CrawlFilters {
       case .seed(let seed) = try? CrawlArgument(Argument(crawl, at: "/crawl"), url: Argument(url, at: "/url"))
     else { return nil }
     // The plan serves only to serialize the options as a running crawl stores them, so its other values are dummies.
-    let pace = CrawlPlan.Pace()
-    let plan = CrawlPlan(id: seed.id, options: seed.options, sites: [], pace: pace, year: 0, revision: .second).json
+    let pace = CrawlPlan.RequestLimit()
+    let plan = CrawlPlan(id: seed.id, options: seed.options, sites: [], requestLimit: pace, year: 0, revision: .second)
+      .json
     context = .object { context in
       for name in Self.names { context.member(name, plan[name] ?? .null) }
       context.member(Self.siteQuota, ifPresent: plan[Self.siteQuota])

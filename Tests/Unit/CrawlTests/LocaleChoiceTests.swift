@@ -30,7 +30,8 @@ import Testing
   private func filter() throws -> LinkFilter {
     let crawl = ModelCrawl()
     let plan = CrawlPlan(
-      id: 1, options: crawl.options, sites: crawl.sites, pace: CrawlPlan.Pace(), year: 2026, revision: .second)
+      id: 1, options: crawl.options, sites: crawl.sites, requestLimit: CrawlPlan.RequestLimit(), year: 2026,
+      revision: .second)
     let url = try #require(CrawlURL(ModelCrawl.origin + "/stores/ca?lang=fr"))
     let step = CrawlStep(json: try JSONValue.parse(#"[2,"page",1,1]"#))
     var filter = LinkFilter(plan, at: url, step: step, masks: [], steps: .max)

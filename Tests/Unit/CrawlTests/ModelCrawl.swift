@@ -33,8 +33,8 @@ struct ModelCrawl {
   init() { options.within = [CrawlURL(Self.origin)].compactMap { $0 } }
 
   mutating func run(from path: String = "/", _ site: (String) -> Response) throws {
-    let pace = CrawlPlan.Pace(TaskLimit(ratePerSecond: rate), hasCustomKey: false)
-    let original = CrawlPlan(id: 7, options: options, sites: sites, pace: pace, year: 2026, revision: revision)
+    let pace = CrawlPlan.RequestLimit(TaskLimit(ratePerSecond: rate), hasCustomKey: false)
+    let original = CrawlPlan(id: 7, options: options, sites: sites, requestLimit: pace, year: 2026, revision: revision)
     let plan = try #require(CrawlPlan(json: original.json))
     var taken = Set<OnceKey>()
     var reasons = [OnceKey: SkipReason]()

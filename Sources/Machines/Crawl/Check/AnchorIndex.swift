@@ -10,7 +10,7 @@ struct AnchorIndex {
     /// The page's range in `AnchorIndex.hashes`.
     fileprivate let hashes: Range<Int32>
     /// Why the page's ids may be incomplete. A missing anchor is then reported as unchecked instead of dead.
-    fileprivate let doubt: LinkEvidence.Doubt?
+    fileprivate let incompleteness: LinkEvidence.Incompleteness?
   }
 
   /// The maximum number of hashes (128 MiB). The anchors of further pages are unchecked.
@@ -23,26 +23,28 @@ struct AnchorIndex {
   /// Sorted within each page.
   private var hashes: [UInt32] = []
 
-  mutating func add(_ ids: [String], doubt: LinkEvidence.Doubt?) -> Page {
+  mutating func add(_ ids: [String], incompleteness: LinkEvidence.Incompleteness?) -> Page {
     let start = Int32(hashes.count)
-    guard hashes.count + ids.count <= Self.capacity else { return Page(hashes: start..<start, doubt: .truncated) }
+    guard hashes.count + ids.count <= Self.capacity else {
+      return Page(hashes: start..<start, incompleteness: .truncated)
+    }
     hashes += ids.map { Self.hash($0.utf8) }.sorted()
-    return Page(hashes: start..<Int32(hashes.count), doubt: doubt)
+    return Page(hashes: start..<Int32(hashes.count), incompleteness: incompleteness)
   }
 
   /// Nil if a browser finds the fragment (HTML Standard, "the indicated part of the document"), or needs no element.
   ///
   /// - Parameter fragment: percent-encoded, without its `#`.
   func problem(of fragment: String, in page: Page) -> LinkProblem? {
-    let whole = Array(fragment.utf8)[...]
-    let written = whole[..<(whole.firstMatch(of: Self.textDirective) ?? whole.endIndex)]
+    let fragmentBytes = Array(fragment.utf8)[...]
+    let written = fragmentBytes[..<(fragmentBytes.firstMatch(of: Self.textDirective) ?? fragmentBytes.endIndex)]
     let decoded = PercentEncoding.decoded(written, plusIsSpace: false)
     // `#/` and `#!` begin the routes of a single-page application.
     guard let first = decoded.first, first != .slash, first != UInt8(ascii: "!"), decoded[...].lowercased != "top",
       ![Array(written), decoded, Self.forgePrefix + decoded].contains(where: { contains($0, in: page) })
     else { return nil }
     let missing = "the page has no anchor #\(String(decoding: decoded.prefix(200), as: UTF8.self))"
-    return switch page.doubt {
+    return switch page.incompleteness {
     case .truncated: .unchecked("\(missing) in the part that was read")
     case .scripts: .unchecked("\(missing), but it seems to be built by scripts")
     case .forwarding: .unchecked("\(missing), but it forwards to another page")

@@ -6,7 +6,7 @@ import Messages
 package struct LinkEvidence: Equatable, Sendable {
   /// Why a page may have more ids than were found: it was read only in part, scripts seem to build it, or it forwards
   /// to another page.
-  package enum Doubt: String, Sendable { case truncated, scripts, forwarding }
+  package enum Incompleteness: String, Sendable { case truncated, scripts, forwarding }
 
   /// Which list to parse: the page's ids (`target`) or its `links`. The lists are long, and each of the two passes over
   /// the results needs only one.
@@ -25,7 +25,7 @@ package struct LinkEvidence: Equatable, Sendable {
   /// Nil unless the response is HTML, and was read.
   package private(set) var ids: [String]?
   /// Why `ids` may be incomplete.
-  package var doubt: Doubt?
+  package var incompleteness: Incompleteness?
   /// The URLs that the task has not offered to the batch, grouped by `SkipReason` (the JSON of a `LinkReport`).
   package var skipped: JSONValue?
   /// Why the URL could not be checked, if an external site has not shown whether it exists.
@@ -46,7 +46,7 @@ package struct LinkEvidence: Equatable, Sendable {
       case "links" where reading == .links: links = texts(value)
       case "ids" where reading == .target: ids = texts(value)
       case "omitted": firstOmittedLink = value.string
-      case "doubt": doubt = value.string.flatMap(Doubt.init)
+      case "doubt": incompleteness = value.string.flatMap(Incompleteness.init)
       case "skipped": skipped = value
       case "obstacle": obstacle = value.string
       case "cookie": setsCookie = true
@@ -62,7 +62,7 @@ package struct LinkEvidence: Equatable, Sendable {
       if !links.isEmpty || firstOmittedLink != nil { object.member("links", links) }
       object.member("omitted", ifPresent: firstOmittedLink)
       if let ids { object.member("ids", ids) }
-      object.member("doubt", ifPresent: doubt?.rawValue)
+      object.member("doubt", ifPresent: incompleteness?.rawValue)
       object.member("skipped", ifPresent: skipped)
       object.member("obstacle", ifPresent: obstacle)
       if setsCookie { object.member("cookie", true) }
@@ -81,7 +81,7 @@ package struct LinkEvidence: Equatable, Sendable {
 
   package mutating func setIDs(_ all: [String]) {
     ids = Self.fitting(all)
-    if ids?.count != all.count { doubt = .truncated }
+    if ids?.count != all.count { incompleteness = .truncated }
   }
 
   /// The reason for each skipped URL, by `CrawlURL.exactKey`.

@@ -98,7 +98,7 @@ package struct LinkJudge {
         if skipReason == .redirects { break }
         return problem(ofLinkSkippedFor: skipReason)
       }
-      guard !visited.contains(key) else { return endless(chain, "a redirect loop") }
+      guard !visited.contains(key) else { return endlessRedirectProblem(chain, "a redirect loop") }
       visited.append(key)
       switch outcome {
       case .fine: return nil
@@ -110,7 +110,7 @@ package struct LinkJudge {
         return targets.anchors.problem(of: fragment, in: page)
       }
     }
-    return endless(chain, "too many redirects")
+    return endlessRedirectProblem(chain, "too many redirects")
   }
 
   private func problem(ofLinkSkippedFor reason: SkipReason?) -> LinkProblem? {
@@ -133,7 +133,7 @@ package struct LinkJudge {
   }
 
   /// Returns the problem for a chain of redirects that never reaches a page.
-  private func endless(_ chain: [LinkTargets.Redirect], _ cause: String) -> LinkProblem {
+  private func endlessRedirectProblem(_ chain: [LinkTargets.Redirect], _ cause: String) -> LinkProblem {
     chain.contains(where: \.setsCookie) ? .unchecked("\(cause), which a browser's cookies may end") : .dead(cause)
   }
 }

@@ -95,7 +95,7 @@ struct LinkTargets {
     case let status where [404, 410].contains(status): return intern(.dead("status \(status)"))
     case let status where [301, 302, 303, 307, 308].contains(status):
       return intern(.dead("status \(status) without a Location"))
-    default: return evidence.ids.map { .page(anchors.add($0, doubt: evidence.doubt)) } ?? .fine
+    default: return evidence.ids.map { .page(anchors.add($0, incompleteness: evidence.incompleteness)) } ?? .fine
     }
   }
 

@@ -24,7 +24,7 @@ struct URLDate {
   init?(_ url: CrawlURL) {
     guard url.pathAndQuery.contains(where: \.isDigit) else { return nil }
     let text = PercentEncoding.decoded(url.pathAndQuery, plusIsSpace: false)
-    guard let year = Self.firstYear(in: text) else { return nil }
+    guard let year = Self.yearOfFirstDate(in: text) else { return nil }
     var subject = TaskKey.Builder(url.originBytes)
     var precision = 0
     var rest = text[...]
@@ -49,7 +49,7 @@ struct URLDate {
     self.precision = precision
   }
 
-  private static func firstYear(in text: [UInt8]) -> Int? {
+  private static func yearOfFirstDate(in text: [UInt8]) -> Int? {
     var rest = text[...]
     while let start = rest.firstIndex(where: \.isDigit) {
       let digits = rest[start...].prefix(while: \.isDigit)

@@ -191,9 +191,9 @@ struct CrawlSeed: Sendable {
 
   private func plan(_ options: CrawlOptions, sites: [CrawlSite]) -> CrawlPlan {
     let task = context.run.shared.pass?.task
-    let pace = CrawlPlan.Pace(task?.limit ?? TaskLimit(), hasCustomKey: task?.hasCustomKey == true)
+    let pace = CrawlPlan.RequestLimit(task?.limit ?? TaskLimit(), hasCustomKey: task?.hasCustomKey == true)
     let year = Int(WallClock.now.rfc3339.prefix(4)) ?? 0
-    return CrawlPlan(id: seed.id, options: options, sites: sites, pace: pace, year: year, revision: revision)
+    return CrawlPlan(id: seed.id, options: options, sites: sites, requestLimit: pace, year: year, revision: revision)
   }
 
   private func resultValue(_ sites: [CrawlSite]) -> JSONValue {

@@ -123,7 +123,7 @@ struct LinkStep: PageStep {
   }
 
   /// Records the page's element IDs, against which a link check validates `#fragment` links. If the list may be
-  /// incomplete, `doubt` records the reason.
+  /// incomplete, `incompleteness` records the reason.
   private func recordIDs(_ references: PageReferences, of page: Page, _ output: inout PageOutput) throws {
     let response = page.response
     // A body without a content type may be any kind of file, in which a URL fragment need not refer to an element ID.
@@ -131,11 +131,11 @@ struct LinkStep: PageStep {
     guard isHTML, response.status == 200 else { return }
     var evidence = output.evidence ?? LinkEvidence()
     if response.bodyBytes > response.body.count {
-      evidence.doubt = .truncated
+      evidence.incompleteness = .truncated
     } else if ScriptShell.matches(try page.text() ?? [], links: references.links) {
-      evidence.doubt = .scripts
+      evidence.incompleteness = .scripts
     } else if references.hasMetaRedirect || response.headers.contains("refresh") {
-      evidence.doubt = .forwarding
+      evidence.incompleteness = .forwarding
     }
     evidence.setIDs(references.ids)
     output.evidence = evidence
