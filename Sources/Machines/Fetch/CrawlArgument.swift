@@ -14,13 +14,13 @@ package enum CrawlArgument: Sendable {
   package struct Seed: Sendable {
     /// Identifies the crawl.
     package fileprivate(set) var id: Int
-    package var starts: [CrawlURL]
+    package var startURLs: [CrawlURL]
     package var options = CrawlOptions()
 
     /// The origins in the crawl's scope, beginning with those of the start URLs.
     package var origins: [String] {
       var seen: Set<String> = []
-      return (starts + options.within).map(\.origin).filter { seen.insert($0).inserted }
+      return (startURLs + options.within).map(\.origin).filter { seen.insert($0).inserted }
     }
   }
 
@@ -44,7 +44,7 @@ package enum CrawlArgument: Sendable {
     "more_urls", "within", "exclude", "depth", "max_pages", "sitemap", "check_external", "ignore_robots",
     "follow_actions", "include", "list_links", "check_links", "max_pages_per_site", "separate_sites",
   ]
-  private static let form = "must be an object of options, such as {} or {\"depth\":2}"
+  private static let formatError = "must be an object of options, such as {} or {\"depth\":2}"
 
   init(_ argument: Argument, url: Argument) throws(ArgumentError) {
     let start = try Self.url(url)
@@ -52,15 +52,15 @@ package enum CrawlArgument: Sendable {
       self = .step(step, start)
       return
     }
-    guard argument.value.kind == .object else { throw argument.invalid(Self.form) }
+    guard argument.value.kind == .object else { throw argument.invalid(Self.formatError) }
     // The crawl's id is the top 24 bits of a hash of its URL and options.
-    var seed = Seed(id: Int(OnceKey(url.value.bytes + argument.value.bytes).hash >> 40), starts: [start])
+    var seed = Seed(id: Int(OnceKey(url.value.bytes + argument.value.bytes).hash >> 40), startURLs: [start])
     var prefixes: [Argument] = []
     var maxPages: Int?
     // Null means the default, but an unknown name is an error even if its value is null.
     for (name, member) in try argument.members() where !member.value.isNull || !Self.names.contains(name) {
       switch name {
-      case "more_urls": seed.starts += try Self.list(member).map(Self.url)
+      case "more_urls": seed.startURLs += try Self.list(member).map(Self.url)
       case "within": prefixes = try Self.list(member)
       case "exclude": seed.options.exclude = try Self.list(member).map(Self.pattern)
       case "include": seed.options.include = try Self.list(member).map(Self.pattern)
@@ -81,15 +81,16 @@ package enum CrawlArgument: Sendable {
     seed.options.maxPages =
       maxPages ?? (seed.options.maxPagesPerSite == nil ? CrawlLimits.defaultPages : CrawlLimits.largestBound)
     if seed.options.hasSeparateSites {
-      try Self.separate(&seed, within: prefixes, argument)
+      try Self.configureSeparateSites(&seed, within: prefixes, argument)
     } else {
-      try Self.share(&seed, within: prefixes, argument)
+      try Self.configureSharedScope(&seed, within: prefixes, argument)
     }
     self = .seed(seed)
   }
 
   /// Sets the scope of a crawl in which all start URLs share one scope.
-  private static func share(_ seed: inout Seed, within prefixes: [Argument], _ argument: Argument) throws(ArgumentError)
+  private static func configureSharedScope(_ seed: inout Seed, within prefixes: [Argument], _ argument: Argument)
+    throws(ArgumentError)
   {
     let origins = seed.origins
     if origins.count <= CrawlLimits.origins { seed.options.within = try scope(prefixes, of: origins) }
@@ -100,10 +101,10 @@ package enum CrawlArgument: Sendable {
     }
   }
 
-  private static func separate(_ seed: inout Seed, within prefixes: [Argument], _ argument: Argument)
+  private static func configureSeparateSites(_ seed: inout Seed, within prefixes: [Argument], _ argument: Argument)
     throws(ArgumentError)
   {
-    guard seed.starts.count == 1, !seed.options.checksLinks else {
+    guard seed.startURLs.count == 1, !seed.options.checksLinks else {
       throw argument.invalid("cannot have more_urls or check_links with separate_sites")
     }
     // With `separate_sites`, each input row has its own seed. A fixed id puts them all in one crawl, even after a rerun

@@ -29,14 +29,14 @@ package struct CrawlFilters {
       context.member(Self.siteQuota, ifPresent: plan[Self.siteQuota])
       context.member("amended", true)
     }
-    definingOptions = .object { rest in
+    definingOptions = .object { options in
       crawl.forEachMember { key, value in
         // `list_links` affects only the output.
         guard !Self.names.contains(key.string), key.string != "list_links" else { return }
         // Record only that the quota is present, because its value may change.
-        rest.member(key.string, key.string == Self.siteQuota ? .bool(true) : value)
+        options.member(key.string, key.string == Self.siteQuota ? .bool(true) : value)
       }
-      rest.member("origins", seed.origins)
+      options.member("origins", seed.origins)
     }
   }
 }

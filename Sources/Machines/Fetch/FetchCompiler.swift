@@ -8,7 +8,7 @@ package import Messages
 /// several steps) into a `FlowPlan`. One compiler serves a whole batch, so arguments that tasks share are compiled
 /// once.
 package final class FetchCompiler {
-  private static let flowSelectorLimit = 1_000
+  private static let maxCachedFlowSelectors = 1_000
 
   private let urls: URLRules
   private var headers = CompileCache<HTTPHeaders>()
@@ -18,7 +18,7 @@ package final class FetchCompiler {
   private var certificates = CompileCache<String>()
   private var logins = CompileCache<LoginCookies>()
   private var statuses = CompileCache<ExpectedStatus>()
-  private var wants = CompileCache<FetchPlan.Wants>()
+  private var wants = CompileCache<FetchPlan.ResponseParts>()
   private var fields = CompileCache<FieldSelectors>()
   private var items = CompileCache<Selector>()
   private var itemFields = CompileCache<[ExtractedField<ItemSelector>]>()
@@ -58,9 +58,9 @@ package final class FetchCompiler {
       } catch { return (error.pointer, error.message) }
     }
     rules.selector = { [self] text throws(SelectorError) in
-      if let known = flowSelectors[Array(text.utf8)] { return known }
+      if let cached = flowSelectors[Array(text.utf8)] { return cached }
       let selector = try Selector(text)
-      if flowSelectors.count < Self.flowSelectorLimit { flowSelectors[Array(text.utf8)] = selector }
+      if flowSelectors.count < Self.maxCachedFlowSelectors { flowSelectors[Array(text.utf8)] = selector }
       return selector
     }
     do { return try FlowPlan(value, rules: rules) } catch { throw ArgumentError(error.message, pointer: error.pointer) }
@@ -76,7 +76,7 @@ package final class FetchCompiler {
     case .query:
       plan.request.target.url = URLTarget.adding(try FormBody.pairs(argument, isQuery: true), to: plan.request.url)
     case .headers: plan.request.headers = try headers.value(of: argument, compile: HTTPFields.headers)
-    case .body, .bodyBase64, .bodyFile, .json, .form, .files: try content.take(name, argument)
+    case .body, .bodyBase64, .bodyFile, .json, .form, .files: try content.add(name, argument)
     case .timeout: plan.request.timeout = try argument.seconds(upTo: FetchLimits.longestTimeout)
     case .followRedirects: plan.request.followsRedirects = try argument.bool()
     case .maxRedirects: plan.request.maxRedirects = try argument.integer(in: 0...100)
@@ -129,14 +129,14 @@ package final class FetchCompiler {
     request.headers.add("authorization", value)
   }
 
-  private static func wants(_ argument: Argument) throws(ArgumentError) -> FetchPlan.Wants {
+  private static func wants(_ argument: Argument) throws(ArgumentError) -> FetchPlan.ResponseParts {
     var bits: UInt8 = 0
     for element in try argument.elements() {
-      guard let bit = FetchPlan.Wants.names.firstIndex(of: try element.string()) else {
-        throw element.invalid("must be one of \(FetchPlan.Wants.names.joined(separator: ", "))")
+      guard let bit = FetchPlan.ResponseParts.names.firstIndex(of: try element.string()) else {
+        throw element.invalid("must be one of \(FetchPlan.ResponseParts.names.joined(separator: ", "))")
       }
       bits |= 1 << bit
     }
-    return FetchPlan.Wants(rawValue: bits)
+    return FetchPlan.ResponseParts(rawValue: bits)
   }
 }

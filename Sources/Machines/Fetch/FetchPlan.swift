@@ -5,19 +5,19 @@ package import Pagination
 /// makes it.
 package struct FetchPlan: Sendable {
   /// The parts of a response that go into the result's value, as listed in the `want` argument.
-  package struct Wants: OptionSet, Sendable {
+  package struct ResponseParts: OptionSet, Sendable {
     /// In the order of their bits.
     static let names = ["status", "headers", "body", "json", "bytes", "timing", "html"]
-    package static var status: Wants { Wants(rawValue: 1 << 0) }
-    package static var headers: Wants { Wants(rawValue: 1 << 1) }
-    package static var body: Wants { Wants(rawValue: 1 << 2) }
-    package static var json: Wants { Wants(rawValue: 1 << 3) }
-    package static var bytes: Wants { Wants(rawValue: 1 << 4) }
-    package static var timing: Wants { Wants(rawValue: 1 << 5) }
+    package static var status: ResponseParts { ResponseParts(rawValue: 1 << 0) }
+    package static var headers: ResponseParts { ResponseParts(rawValue: 1 << 1) }
+    package static var body: ResponseParts { ResponseParts(rawValue: 1 << 2) }
+    package static var json: ResponseParts { ResponseParts(rawValue: 1 << 3) }
+    package static var bytes: ResponseParts { ResponseParts(rawValue: 1 << 4) }
+    package static var timing: ResponseParts { ResponseParts(rawValue: 1 << 5) }
     /// The body of a page that a crawl reads for its links. Unlike `body`, this does not cause other files to be
     /// downloaded.
-    package static var html: Wants { Wants(rawValue: 1 << 6) }
-    package static var content: Wants { body.union(json) }
+    package static var html: ResponseParts { ResponseParts(rawValue: 1 << 6) }
+    package static var content: ResponseParts { body.union(json) }
 
     package let rawValue: UInt8
 
@@ -35,7 +35,7 @@ package struct FetchPlan: Sendable {
   }
 
   package var request: FetchRequest
-  package var wants = Wants.status.union(.body)
+  package var wants = ResponseParts.status.union(.body)
   package var save: SaveArgument?
   package var extraction: PageExtraction?
   package var markdown: MarkdownArgument?

@@ -44,9 +44,9 @@ package final class FlowOverrides: Sendable {
   /// Returns nil if the flow has no overrides.
   package init?(flow: JSONValue, _ plan: FlowPlan, _ compiler: FetchCompiler) throws(ArgumentError) {
     guard let written = flow[Self.name], !written.isNull else { return nil }
-    let known = Self.arguments + ["origins"]
+    let allowedNames = Self.arguments + ["origins"]
     for (name, member) in try Argument(written, at: "/\(Self.name)").members() {
-      guard known.contains(name) else { throw member.unknown(among: known) }
+      guard allowedNames.contains(name) else { throw member.unknown(among: allowedNames) }
       guard !member.value.text.replacing(#"\\{{"#, with: "").contains("{{") else {
         throw member.invalid("has a {{placeholder}} that is not a column; a flow's variables work only in its steps")
       }
@@ -94,8 +94,8 @@ package final class FlowOverrides: Sendable {
     case .flow: return child.task.setting("args", to: arguments.setting(Self.name, to: inherited))
     case .http:
       let saves = arguments["save"] == nil && arguments["method"]?.string?.uppercased() != "HEAD"
-      let own = literal["cookies"].map { arguments.setting("cookies", to: $0) } ?? arguments
-      return child.task.setting("args", to: applied(to: own, save: saves ? directory : nil, masks, &withheld))
+      let withCookies = literal["cookies"].map { arguments.setting("cookies", to: $0) } ?? arguments
+      return child.task.setting("args", to: applied(to: withCookies, save: saves ? directory : nil, masks, &withheld))
     case nil: return child.task
     }
   }
@@ -107,14 +107,14 @@ package final class FlowOverrides: Sendable {
     -> JSONValue
   {
     var arguments = original
-    let own = Self.credentials(in: original)
+    let ownCredentials = Self.credentials(in: original)
     if let proxy = literal["proxy"] { arguments = arguments.setting("proxy", to: proxy) }
     if !ignoredChecks.isEmpty {
       arguments = arguments.setting(CheckSet.argument, to: ignoredChecks.adding(to: original[CheckSet.argument]))
     }
     if let save {
       // `save.job` says that the request uses the job's shared credentials, which is false if the request has its own.
-      let isOtherAccount = self.save?.job?.headers.contains(where: own.contains) == true
+      let isOtherAccount = self.save?.job?.headers.contains(where: ownCredentials.contains) == true
       arguments = arguments.setting("save", to: isOtherAccount ? save.setting("job", to: nil) : save)
     }
     guard let overrides = literal["headers"] else { return arguments }
@@ -123,7 +123,7 @@ package final class FlowOverrides: Sendable {
     var headers = arguments["headers"] ?? .null
     overrides.forEachMember { key, value in
       let name = key.string
-      guard !own.contains(name.lowercased()) else { return }
+      guard !ownCredentials.contains(name.lowercased()) else { return }
       let isForProxy = name.lowercased() == "proxy-authorization" && arguments["proxy"] != nil
       // A credential header needs an allowed origin, unless it is meant for the proxy. Other headers go to any origin.
       let scope = CredentialScope(secretMasks: masks, isStrict: Sensitivity(header: name) != .public)

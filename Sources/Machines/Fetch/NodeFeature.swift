@@ -19,7 +19,7 @@ enum NodeFeature: Sendable {
     case .since(let version): return version
     case .oauth: return value["oauth2"].map { $0["params"] == nil ? MessageVersion.jobs : MessageVersion.pipeline } ?? 1
     case .storedParts:
-      return value.elements?.contains(where: UploadedFile.needsPipeline) == true ? MessageVersion.pipeline : 1
+      return value.elements?.contains(where: UploadedFile.needsPipelineVersion) == true ? MessageVersion.pipeline : 1
     case .wantedHTML:
       var version = 1
       value.forEachElement { if $0.isString("html") { version = MessageVersion.checks } }
@@ -58,8 +58,8 @@ enum NodeFeature: Sendable {
     if crawl["check_links"] != nil { return MessageVersion.linkChecks }
     if (crawl["include"] ?? crawl["list_links"]) != nil { return MessageVersion.crawlRevision }
     // An older node would follow action links, such as "delete" or "log out", with the user's credentials.
-    let isGuarded =
+    let needsActionLinkCheck =
       crawl["follow_actions"] != nil || CrawlCredentials.arePresent(in: request) || Secrets.areUsed(in: request.bytes)
-    return isGuarded && !crawl.isNull ? MessageVersion.pipeline : MessageVersion.scraping
+    return needsActionLinkCheck && !crawl.isNull ? MessageVersion.pipeline : MessageVersion.scraping
   }
 }

@@ -22,12 +22,12 @@ package struct SavePath: Sendable {
 
   /// Names that start with this hold the store's own state.
   package static let reservedPrefix = ".ignareo"
-  package static let nameBytes = 255
+  package static let maxNameBytes = 255
   /// The number of characters of the owner hash in the first fallback name.
   package static let shortSuffixLength = 8
   /// The limit of an S3 key.
-  package static let pathBytes = 1_024
-  private static let extensionBytes = 16
+  package static let maxPathBytes = 1_024
+  private static let maxExtensionBytes = 16
   private static let slash = UInt8(ascii: "/")
   private static let dot = UInt8(ascii: ".")
 
@@ -71,12 +71,14 @@ package struct SavePath: Sendable {
     names = name.isEmpty || name == [Self.dot] ? derived(owner) : [Self.text(name)]
     if let formerOwner, isDerived { formerName = derived(formerOwner).dropLast().last }
     let longest = directories.reduce(names.last?.utf8.count ?? 0) { $0 + $1.utf8.count + 1 }
-    guard longest <= Self.pathBytes else { throw Invalid(reason: "must not be longer than \(Self.pathBytes) bytes") }
+    guard longest <= Self.maxPathBytes else {
+      throw Invalid(reason: "must not be longer than \(Self.maxPathBytes) bytes")
+    }
   }
 
   private static func check(_ segment: ArraySlice<UInt8>) throws(Invalid) {
     guard segment != [dot, dot] else { throw Invalid(reason: "must not contain '..', which could leave the store") }
-    guard segment.count <= nameBytes else { throw Invalid(reason: "has a name longer than \(nameBytes) bytes") }
+    guard segment.count <= maxNameBytes else { throw Invalid(reason: "has a name longer than \(maxNameBytes) bytes") }
     guard segment.first != dot || !text(segment).lowercased().utf8.starts(with: reservedPrefix.utf8) else {
       throw Invalid(reason: "has a name that starts with \(reservedPrefix), which is reserved")
     }
@@ -91,16 +93,16 @@ package struct SavePath: Sendable {
     let location = Array(url.utf8).prefix { $0 != UInt8(ascii: "#") && $0 != UInt8(ascii: "?") }
     // Drop the scheme. The first remaining segment is the host.
     let segments = location.split(separator: slash).dropFirst()
-    let host = layout == .hostTree ? segments.prefix(1).map { sanitized(Array($0.prefix(nameBytes))) } : []
+    let host = layout == .hostTree ? segments.prefix(1).map { sanitized(Array($0.prefix(maxNameBytes))) } : []
     let names = segments.dropFirst().dropLast(location.last == slash ? 0 : 1).map { segment in
       let name = sanitized(PercentEncoding.decoded(segment, plusIsSpace: false))
       return name.isEmpty || hasExtension(name) ? name + [UInt8(ascii: "_")] : name
     }
     // Directories beyond the length limit are left out. The file name's hash suffix still keeps files distinct.
-    var bytesLeft = pathBytes / 2
+    var bytesLeft = maxPathBytes / 2
     return (host + names).prefix {
       bytesLeft -= $0.count + 1
-      return bytesLeft >= 0 && (1...nameBytes).contains($0.count)
+      return bytesLeft >= 0 && (1...maxNameBytes).contains($0.count)
     }.map { text($0[...]) }
   }
 
@@ -127,7 +129,7 @@ package struct SavePath: Sendable {
       suffixed(name.isEmpty ? Array("index".utf8) : name, owner.utf8.prefix($0))
     }
     let mayBeDirectory = layout != .flat && !hasExtension(name)
-    return isAmbiguous || mayBeDirectory || name.count > nameBytes ? unique : [text(name[...])] + unique
+    return isAmbiguous || mayBeDirectory || name.count > maxNameBytes ? unique : [text(name[...])] + unique
   }
 
   /// Replaces an HTML extension with `.md`. Any other extension stays, because it may be part of a title such as
@@ -151,9 +153,9 @@ package struct SavePath: Sendable {
 
   /// `cat.jpg` becomes `cat-SUFFIX.jpg`, shortened to fit.
   private static func suffixed(_ name: [UInt8], _ suffix: some Collection<UInt8>) -> String {
-    let split = name.suffix(extensionBytes).lastIndex(of: dot) ?? name.count
+    let split = name.suffix(maxExtensionBytes).lastIndex(of: dot) ?? name.count
     let ending = [UInt8(ascii: "-")] + suffix + name[split...]
-    var end = min(split, nameBytes - ending.count)
+    var end = min(split, maxNameBytes - ending.count)
     // A cut before a continuation byte would split a character.
     while end < split, name[end] & 0xC0 == 0x80 { end -= 1 }
     return text(name[..<end] + ending)

@@ -26,9 +26,9 @@ package struct URLVariants: Sendable {
   private var tail: [UInt8] = []
   private var isIDFirst = false
   /// The number of bytes in `args` before and after the URL.
-  private var margins = (before: 0, after: 0)
+  private var argsBytesAroundURL = (before: 0, after: 0)
   /// The model's URL from its quote to the first slash of its path; empty if it has no path.
-  private var origin: [UInt8] = []
+  private var originPrefix: [UInt8] = []
   /// The number of consecutive lines that did not match the model.
   private var misses = 0
 
@@ -44,9 +44,9 @@ package struct URLVariants: Sendable {
     head = Array(task.bytes[..<first.bytes.startIndex])
     middle = id == nil ? nil : Array(task.bytes[first.bytes.endIndex..<last.bytes.startIndex])
     tail = Array(task.bytes[last.bytes.endIndex...])
-    margins = (url.bytes.startIndex - args.bytes.startIndex, args.bytes.endIndex - url.bytes.endIndex)
+    argsBytesAroundURL = (url.bytes.startIndex - args.bytes.startIndex, args.bytes.endIndex - url.bytes.endIndex)
     if let end = URLDestination(url.bytes)?.endIndex, url.bytes[end...].first == UInt8(ascii: "/") {
-      origin = Array(url.bytes[...end])
+      originPrefix = Array(url.bytes[...end])
     }
   }
 
@@ -61,7 +61,7 @@ package struct URLVariants: Sendable {
   /// The offset of the path in the URL; nil unless everything before the path is the same as in the model.
   package func pathStart(of url: JSONValue) -> Int? {
     // Subtract the prefix's opening quote and its final slash.
-    !origin.isEmpty && url.bytes.hasPrefix(origin) ? origin.count - 2 : nil
+    !originPrefix.isEmpty && url.bytes.hasPrefix(originPrefix) ? originPrefix.count - 2 : nil
   }
 
   package mutating func match(_ line: ArraySlice<UInt8>) -> Variant? {
@@ -77,7 +77,8 @@ package struct URLVariants: Sendable {
     guard layout.skip(tail), layout.isAtEnd, !Secrets.areUsed(in: url.bytes) else { return nil }
     misses = 0
     return Variant(
-      id: id, url: url, args: url.bytes.startIndex - margins.before..<url.bytes.endIndex + margins.after,
+      id: id, url: url,
+      args: url.bytes.startIndex - argsBytesAroundURL.before..<url.bytes.endIndex + argsBytesAroundURL.after,
       pathStart: pathStart(of: url))
   }
 

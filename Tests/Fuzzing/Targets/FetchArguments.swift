@@ -28,7 +28,7 @@ func fuzzFetchArguments(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   precondition(outline?.isRepeatable == cold.isRepeatable, "the coordinator and the node disagree on resending")
   if let target = cold.request.headers["location"] {
     _ = LoginRedirect(cold.request, endedAt: target, status: 200)
-    _ = LoginDenial(cold.request, status: 302, end: cold.request.url, redirects: 0, location: target)
+    _ = LoginDenial(cold.request, status: 302, finalURL: cold.request.url, redirects: 0, location: target)
     _ = WriteRedirect(cold.request, status: 301, from: cold.request.url, to: target)
   }
   if let login = cold.request.login, login.text.utf8.count <= Secrets.maximumBytes {

@@ -59,7 +59,7 @@ private func request(cookies: String, method: String = "GET") throws -> FetchReq
       trail.add(
         LoginTrail.Step(
           method: String(words[0]), url: try #require(ParsedURL("http://h" + words[1])),
-          end: try #require(ParsedURL("http://h" + (end ?? words[1]))), wasRedirected: end != nil,
+          finalURL: try #require(ParsedURL("http://h" + (end ?? words[1]))), wasRedirected: end != nil,
           hasPasswordField: words.contains("form"), changedCookies: words.contains("cookie")))
     }
     return trail
@@ -103,7 +103,7 @@ private func request(cookies: String, method: String = "GET") throws -> FetchReq
 @Suite struct LoginDenialTests {
   private func denial(_ method: String, to end: String, redirects: Int = 1) throws -> LoginDenial? {
     let request = try request(cookies: "# Form: http://h/anmelden\n", method: method)
-    return LoginDenial(request, status: 200, end: end, redirects: redirects, location: nil)
+    return LoginDenial(request, status: 200, finalURL: end, redirects: redirects, location: nil)
   }
 
   @Test(arguments: [

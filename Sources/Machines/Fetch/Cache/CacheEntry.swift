@@ -89,7 +89,7 @@ package struct CacheEntry: Equatable, Sendable {
     let old = current.response
     new.since = old.since
     // Keep the stored locale cookies if the new response has none, because only a crawl records them.
-    if new.setsCookies { new.choice = new.choice ?? old.choice }
+    if new.setsCookies { new.localeCookies = new.localeCookies ?? old.localeCookies }
     if body.count < current.body.count { body = current.body }
     if new.sha256 == nil {
       new.sha256 = old.sha256
@@ -99,7 +99,7 @@ package struct CacheEntry: Equatable, Sendable {
     let isUseful =
       sources != current.sources || new.validators != old.validators || new.finalURL != old.finalURL
       || new.sha256 != old.sha256
-      || new.setsCookies != old.setsCookies || new.choice != old.choice || body.count > current.body.count
+      || new.setsCookies != old.setsCookies || new.localeCookies != old.localeCookies || body.count > current.body.count
     // Validators may agree although the bodies do not, and then the stored bytes are those of another version.
     if body.count > new.bodyBytes { body = received.body }
     return isUseful ? Version(new, body: body, sources: sources) : nil

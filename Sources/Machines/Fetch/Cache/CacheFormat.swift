@@ -10,7 +10,7 @@ import JSON
 /// line is a JSON array that describes the responses, newest first. Their bodies follow in the same order.
 package enum CacheFormat {
   /// The maximum file size: two bodies, plus 4 MiB for their JSON-escaped headers.
-  package static let byteLimit = 2 * FetchLimits.bodyBytes + (4 << 20)
+  package static let maxFileBytes = 2 * FetchLimits.bodyBytes + (4 << 20)
 
   private static let signature = "ignareo-cache 1"
   private static let lineFeed: UInt8 = 0x0a
@@ -26,11 +26,11 @@ package enum CacheFormat {
 
   /// Nil if the file is corrupt, or has another format.
   package static func decode(_ file: [UInt8]) -> CacheEntry? {
-    guard let firstEnd = file.prefix(64).firstIndex(of: lineFeed), case let rest = file[(firstEnd + 1)...],
-      file.starts(with: firstLine(before: [rest])), let secondEnd = rest.firstIndex(of: lineFeed),
-      let descriptions = (try? JSONValue.parse(rest[..<secondEnd]))?.elements, (1...2).contains(descriptions.count)
+    guard let firstEnd = file.prefix(64).firstIndex(of: lineFeed), case let remainder = file[(firstEnd + 1)...],
+      file.starts(with: firstLine(before: [remainder])), let secondEnd = remainder.firstIndex(of: lineFeed),
+      let descriptions = (try? JSONValue.parse(remainder[..<secondEnd]))?.elements, (1...2).contains(descriptions.count)
     else { return nil }
-    var bodies = rest[(secondEnd + 1)...]
+    var bodies = remainder[(secondEnd + 1)...]
     var versions: [CacheEntry.Version] = []
     for description in descriptions {
       guard let response = response(description), let count = description["stored_bytes"]?.int,
@@ -58,7 +58,7 @@ package enum CacheFormat {
     object.member("http_version", response.httpVersion)
     object.member("final_url", ifPresent: response.finalURL)
     object.member("sets_cookies", response.setsCookies)
-    object.member("choice", ifPresent: response.choice)
+    object.member("choice", ifPresent: response.localeCookies)
     object.member("bytes", response.bodyBytes)
     object.member("stored_bytes", response.storedBytes)
     object.member("sha256", ifPresent: response.sha256)
@@ -82,7 +82,7 @@ package enum CacheFormat {
       since: Timestamp(milliseconds: Int64(since)), status: status, httpVersion: version, headers: headers)
     response.finalURL = fields["final_url"]?.string
     response.setsCookies = fields["sets_cookies"]?.bool == true
-    response.choice = fields["choice"]?.string
+    response.localeCookies = fields["choice"]?.string
     response.bodyBytes = bytes
     response.sha256 = fields["sha256"]?.string
     return response

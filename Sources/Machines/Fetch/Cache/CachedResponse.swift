@@ -32,7 +32,7 @@ package struct CachedResponse: Equatable, Sendable {
   package var setsCookies = false
   /// The language or region cookies that a crawl passes on to the page's links, in encoded form. They are stored
   /// because a 304 may omit them.
-  package var choice: String?
+  package var localeCookies: String?
   /// How much of the body was received.
   package var bodyBytes = 0
   /// How many bytes from the start of the body are stored.

@@ -5,7 +5,7 @@ package struct Validators: Equatable, Sendable {
   /// Apache adds these suffixes to the ETag of a compressed response, but compares a request's ETag with the unsuffixed
   /// one.
   private static let codingSuffixes = ["-gzip\"", "-br\"", "-zstd\""]
-  private static let conditions = [
+  private static let conditionalHeaders = [
     "if-none-match", "if-modified-since", "if-match", "if-unmodified-since", "if-range", "range",
   ]
 
@@ -38,7 +38,7 @@ package struct Validators: Equatable, Sendable {
   package var withoutDate: Validators? { Validators(tag: tag, date: nil) }
 
   /// Whether a request has conditions or a range of its own, so that its response is not the whole resource.
-  package static func areUsed(in request: HTTPHeaders) -> Bool { conditions.contains(where: request.contains) }
+  package static func areUsed(in request: HTTPHeaders) -> Bool { conditionalHeaders.contains(where: request.contains) }
 
   /// Makes a request conditional.
   package func add(to request: inout HTTPHeaders) {

@@ -34,9 +34,9 @@ package struct LoginDenial: Equatable, Sendable {
   /// Returns nil if the response is not such a denial. The caller must check the body for a password field itself.
   ///
   /// - Parameters:
-  ///   - end: the URL after the redirects that were followed.
+  ///   - finalURL: the URL after the redirects that were followed.
   ///   - location: the `Location` header of a redirect that was not followed.
-  package init?(_ request: FetchRequest, status: Int, end: String, redirects: Int, location: String?) {
+  package init?(_ request: FetchRequest, status: Int, finalURL: String, redirects: Int, location: String?) {
     if status == 401 || status == 403 {
       guard !request.expected.contains(status) else { return nil }
       self.init(status == 401 ? .conventional : .ordinary, "got status \(status)")
@@ -44,18 +44,18 @@ package struct LoginDenial: Equatable, Sendable {
       return
     }
     guard redirects > 0 || location != nil, let source = ParsedURL(request.url),
-      let target = ParsedURL(location ?? "", base: ParsedURL(end)), !LoginRedirect.isLoginPage(source)
+      let target = ParsedURL(location ?? "", base: ParsedURL(finalURL)), !LoginRedirect.isLoginPage(source)
     else { return nil }
     let forms = (request.login?.formURLs ?? []).compactMap { ParsedURL($0) }
     let redirect = LoginRedirect(request, endedAt: target.text, status: status)
     // A link to another site's login page says nothing about this one's.
-    let isOwn = target.host == source.host || forms.contains { $0.host == target.host }
+    let isSameSite = target.host == source.host || forms.contains { $0.host == target.host }
     let page = URLTarget.forDisplay(target.text)
     // From the strongest evidence to the weakest: a login page, a page that resembles one or was part of the login, and
     // the home page.
-    if let redirect, redirect.isRefusal || isOwn && LoginRedirect.isLoginPage(target) {
+    if let redirect, redirect.isRefusal || isSameSite && LoginRedirect.isLoginPage(target) {
       self.init(.conventional, "was redirected to the login page \(page)")
-    } else if isOwn && redirect != nil || forms.contains(where: { Self.leads(source, to: target, page: $0) }) {
+    } else if isSameSite && redirect != nil || forms.contains(where: { Self.leads(source, to: target, page: $0) }) {
       self.init(HTTPMethod.isSafe(request.method) ? .suspicious : .ordinary, "was redirected to \(page)")
     } else if target.host == source.host, target.path == "/", source.path != "/" {
       self.init(HTTPMethod.isSafe(request.method) ? .suspicious : .ordinary, "was redirected to the home page")

@@ -38,8 +38,8 @@ package struct LoginRedirect: Sendable {
     guard let source = ParsedURL(request.url.utf8.prefix(Self.examinedBytes)),
       let target = ParsedURL(url.utf8.prefix(Self.examinedBytes))
     else { return nil }
-    let isNamed = Self.isLoginPage(target)
-    let returns = Self.parameters(of: target, naming: source)
+    let hasLoginPath = Self.isLoginPage(target)
+    let returnParameters = Self.parameters(of: target, naming: source)
     // A resource that a write has created is below its collection's path, and may well link back to the collection.
     let parent = source.path.split(separator: "/")
     let segments = target.path.split(separator: "/")
@@ -47,19 +47,20 @@ package struct LoginRedirect: Sendable {
     // A parameter that holds the request's URL is not enough. The path or the parameter's name must also suggest a
     // login.
     leadsBack =
-      !returns.isEmpty
-      && (isNamed
-        || !isChild && (returns.contains(where: Self.isDestination) || Self.mentions(Self.logins, target.path)))
+      !returnParameters.isEmpty
+      && (hasLoginPath
+        || !isChild
+          && (returnParameters.contains(where: Self.isDestination) || Self.mentions(Self.logins, target.path)))
     // A path such as `/user-login` may be an article's title, so it causes only a warning.
     let isSuspect = segments.count == 1 && Self.mentions(Self.logins, target.path)
     // Ignore requests for a login or logout endpoint, such as `/api/logoutAll`, which end on a login page when they
     // work.
-    guard isNamed || leadsBack || isSuspect, !Self.hasSegment(Self.sessionEndpoints, source),
+    guard hasLoginPath || leadsBack || isSuspect, !Self.hasSegment(Self.sessionEndpoints, source),
       leadsBack || !Self.mentions(Self.sessionEndpoints, source.path)
     else { return nil }
     isRead = request.method == "GET" || request.method == "HEAD"
     hasCredentials = Self.hasCredentials(request, source, masks)
-    isRefusal = leadsBack || isNamed && !isRead && request.headers["content-type"]?.contains("json") == true
+    isRefusal = leadsBack || hasLoginPath && !isRead && request.headers["content-type"]?.contains("json") == true
     guard isRefusal || !isRead || hasCredentials else { return nil }
     cause = "\(request.summary) was redirected to the login page \(URLTarget.forDisplay(url))"
     self.url = url

@@ -10,17 +10,18 @@ package struct LoginTrail: Sendable {
     let method: String
     let url: ParsedURL
     /// The final URL after redirects.
-    let end: ParsedURL
+    let finalURL: ParsedURL
     let wasRedirected: Bool
     let hasPasswordField: Bool
     let changedCookies: Bool
 
     package init(
-      method: String, url: ParsedURL, end: ParsedURL, wasRedirected: Bool, hasPasswordField: Bool, changedCookies: Bool
+      method: String, url: ParsedURL, finalURL: ParsedURL, wasRedirected: Bool, hasPasswordField: Bool,
+      changedCookies: Bool
     ) {
       self.method = method
       self.url = url
-      self.end = end
+      self.finalURL = finalURL
       self.wasRedirected = wasRedirected
       self.hasPasswordField = hasPasswordField
       self.changedCookies = changedCookies
@@ -36,7 +37,7 @@ package struct LoginTrail: Sendable {
     case rejected(CheckFailure)
   }
 
-  static let formLimit = 8
+  static let maxFormPages = 8
 
   /// The pages that the flow has requested or was redirected to, up to the URL of its last write (a request with an
   /// unsafe method, such as POST).
@@ -54,26 +55,27 @@ package struct LoginTrail: Sendable {
       submission = step
       forms = visited
     }
-    visit(step.end)
+    visit(step.finalURL)
     latest = step
   }
 
   private mutating func visit(_ url: ParsedURL) {
-    if visited.count < Self.formLimit, !visited.contains(url) { visited.append(url) }
+    if visited.count < Self.maxFormPages, !visited.contains(url) { visited.append(url) }
   }
 
   /// Whether the flow has ended on a page with a password field, for example in the site's header.
   package var endsWithPasswordField: Bool { latest?.hasPasswordField == true }
 
   /// The URL of the latest response.
-  package var referrer: String? { latest?.end.text }
+  package var referrer: String? { latest?.finalURL.text }
 
   /// The page that the flow ended on, if a GET of it is likely to be harmless and to need the login.
   package var landing: ParsedURL? {
     guard let latest, latest.method == "GET" || latest.wasRedirected, !latest.hasPasswordField,
-      !LoginRedirect.isLoginPage(latest.end), !latest.end.hasCredentials, !Sensitivity.mayContainAPIKey(latest.end)
+      !LoginRedirect.isLoginPage(latest.finalURL), !latest.finalURL.hasCredentials,
+      !Sensitivity.mayContainAPIKey(latest.finalURL)
     else { return nil }
-    return latest.end.withoutFragment
+    return latest.finalURL.withoutFragment
   }
 
   package var verdict: Verdict {
@@ -81,7 +83,7 @@ package struct LoginTrail: Sendable {
     // Judge the request that sent the password, and also the latest request if it was redirected.
     let steps = [decisive] + [latest].compactMap(\.self).filter(\.wasRedirected)
     if let step = steps.first(where: isRejection) {
-      let page = URLTarget.forDisplay(step.end.text)
+      let page = URLTarget.forDisplay(step.finalURL.text)
       let cause = "\(step.summary) ended on the login form again (\(page)); check the user name and the password"
       return .rejected(CheckFailure([.loginForm], cause))
     }
@@ -92,15 +94,17 @@ package struct LoginTrail: Sendable {
 
   /// Whether the step has ended on the login form again.
   private func isRejection(_ step: Step) -> Bool {
-    let isNamed = LoginRedirect.isLoginPage(step.end)
+    let hasLoginPath = LoginRedirect.isLoginPage(step.finalURL)
     guard step.hasPasswordField else {
-      return isNamed && step.wasRedirected && !step.changedCookies && isFormPage(step)
+      return hasLoginPath && step.wasRedirected && !step.changedCookies && isFormPage(step)
     }
     // Any other page with a password field may be the account's settings, so it counts only if no cookie has changed.
-    return isNamed || isFormPage(step) || !step.changedCookies && submission?.changedCookies != true
+    return hasLoginPath || isFormPage(step) || !step.changedCookies && submission?.changedCookies != true
   }
 
   private func isFormPage(_ step: Step) -> Bool {
-    (forms + [submission?.url].compactMap(\.self)).contains { $0.host == step.end.host && $0.path == step.end.path }
+    (forms + [submission?.url].compactMap(\.self)).contains {
+      $0.host == step.finalURL.host && $0.path == step.finalURL.path
+    }
   }
 }

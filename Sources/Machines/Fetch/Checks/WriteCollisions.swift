@@ -9,7 +9,7 @@ package struct WriteCollisions {
   package struct Collision {
     package let failure: CheckFailure
     /// Whether the collision causes only a warning, because common servers handle such writes as the user intends.
-    package let isGuess: Bool
+    package let isWarning: Bool
   }
 
   private enum Role { case key, credential, other }
@@ -53,17 +53,20 @@ package struct WriteCollisions {
     guard let path = args["body_file"]?["path"]?.string, let name = path.split(separator: "/").last else { return nil }
     let decoded = String(decoding: PercentEncoding.decoded(Array(url.path.utf8), plusIsSpace: false), as: UTF8.self)
     let appendsName = args["body_file"]?["append_name"]?.bool == true
-    let isNamed = decoded.hasSuffix("/") && appendsName || decoded.hasSuffix("/" + name)
+    let urlNamesFile = decoded.hasSuffix("/") && appendsName || decoded.hasSuffix("/" + name)
     // A converter such as Apache Tika accepts every file at one URL, and the job wants only its responses.
-    guard isNamed || (args["save"] ?? args["extract"] ?? args["each"] ?? args["markdown"]) == nil else { return nil }
+    guard urlNamesFile || (args["save"] ?? args["extract"] ?? args["each"] ?? args["markdown"]) == nil else {
+      return nil
+    }
     let headers = args["headers"]?.mapChildren { Self.contentHeaders.contains($0.lowercased()) ? .null : $1 }
-    let destination = [args["url"], args["query"], args["auth"], headers, isNamed ? .string(String(name)) : nil]
+    let destination = [args["url"], args["query"], args["auth"], headers, urlNamesFile ? .string(String(name)) : nil]
     guard Self.collides([.string(path)], at: destination, in: &files) else { return nil }
-    let fix = appendsName && !isNamed ? "end the URL with / to append each file's name" : "give each row its own URL"
+    let fix =
+      appendsName && !urlNamesFile ? "end the URL with / to append each file's name" : "give each row its own URL"
     // Only curl's `-T` option implies that the URL names a file. Any other body may be a chunk that the server appends.
-    let isGuess = !isNamed && (!appendsName || showsResponses)
-    let cause = "\(path) \(isGuess ? "may" : "would") replace another file that is PUT to the same URL; \(fix)"
-    return Collision(failure: CheckFailure([.sharedUploadURL], cause), isGuess: isGuess)
+    let isWarning = !urlNamesFile && (!appendsName || showsResponses)
+    let cause = "\(path) \(isWarning ? "may" : "would") replace another file that is PUT to the same URL; \(fix)"
+    return Collision(failure: CheckFailure([.sharedUploadURL], cause), isWarning: isWarning)
   }
 
   private mutating func addKey(_ args: JSONValue, _ url: ParsedURL) -> Collision? {
@@ -82,7 +85,7 @@ package struct WriteCollisions {
       + "\(collidesAtURL ? "would" : "may") perform only the first; take the key from a unique column, or let "
       + "`run --idempotency-header \(name.string)` generate it"
     // Many servers scope idempotency keys to a URL.
-    return Collision(failure: CheckFailure([.sharedIdempotencyKey], cause), isGuess: !collidesAtURL)
+    return Collision(failure: CheckFailure([.sharedIdempotencyKey], cause), isWarning: !collidesAtURL)
   }
 
   private mutating func role(of name: String) -> Role {
@@ -100,7 +103,7 @@ package struct WriteCollisions {
   /// Records the hash of `write` under the hash of `slot`. Returns true if a different write is already recorded there.
   private static func collides(_ write: [JSONValue?], at slot: [JSONValue?], in table: inout [UInt64: UInt64]) -> Bool {
     func hash(_ parts: [JSONValue?]) -> UInt64 { parts.reduce(0) { TaskKey.mix($0) ^ TaskKey($1?.bytes ?? []).hash } }
-    if let known = table[hash(slot)] { return known != hash(write) }
+    if let recorded = table[hash(slot)] { return recorded != hash(write) }
     if table.count < maxWrites { table[hash(slot)] = hash(write) }
     return false
   }

@@ -14,9 +14,9 @@ struct CurlForm {
       }
       if option.name == "form-string" {
         add(name, text: value.text, [:])
-      } else if let rest = value.after("@") ?? value.after("<") {
+      } else if let fileSpec = value.after("@") ?? value.after("<") {
         // In curl, `@FILE` uploads a file, and `<FILE` sends its content as a plain field.
-        var (path, attributes) = try Self.split(rest)
+        var (path, attributes) = try Self.split(fileSpec)
         if value.after("<") != nil {
           attributes["filename"] = ""
           attributes["type"] = attributes["type"] ?? ""
@@ -59,13 +59,13 @@ struct CurlForm {
 
   /// Splits text of the form `value;type=…;filename=…` into the value and its attributes.
   private static func split(_ text: OptionText) throws(CurlError) -> (OptionText, [String: String]) {
-    var rest = text.trimmed.tokens
-    let value = word(&rest)
+    var remaining = text.trimmed.tokens
+    let value = word(&remaining)
     var attributes: [String: String] = [:]
-    while let (name, after) = attribute(at: rest) {
+    while let (name, after) = attribute(at: remaining) {
       guard name == "type" || name == "filename" else { throw CurlError("-F does not support ;\(name)=; remove it") }
-      rest = after.tokens
-      attributes[name] = word(&rest).text
+      remaining = after.tokens
+      attributes[name] = word(&remaining).text
     }
     return (value, attributes)
   }
@@ -76,21 +76,21 @@ struct CurlForm {
   }
 
   /// Consumes the text up to the next attribute, and returns it without surrounding double quotes.
-  private static func word(_ rest: inout ArraySlice<OptionText.Token>) -> OptionText {
+  private static func word(_ remaining: inout ArraySlice<OptionText.Token>) -> OptionText {
     let quote = OptionText.Token.scalar("\"")
     let backslash = OptionText.Token.scalar("\\")
     var inside = [OptionText.Token]()
-    var tail = rest.first == quote ? rest.dropFirst() : []
+    var tail = remaining.first == quote ? remaining.dropFirst() : []
     while let token = tail.popFirst() {
       if token == quote {
         guard tail.isEmpty || attribute(at: tail) != nil else { break }
-        rest = tail
+        remaining = tail
         return OptionText(tokens: inside[...])
       }
       inside.append(token == backslash && (tail.first == quote || tail.first == backslash) ? tail.removeFirst() : token)
     }
-    let end = rest.indices.first { attribute(at: rest[$0...]) != nil } ?? rest.endIndex
-    defer { rest = rest[end...] }
-    return OptionText(tokens: rest[..<end])
+    let end = remaining.indices.first { attribute(at: remaining[$0...]) != nil } ?? remaining.endIndex
+    defer { remaining = remaining[end...] }
+    return OptionText(tokens: remaining[..<end])
   }
 }

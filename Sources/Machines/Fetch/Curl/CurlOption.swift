@@ -42,12 +42,12 @@ package struct CurlOption {
         var attached = word[word.endIndex...]
         options += try read(String(decoding: word[2...], as: UTF8.self), &attached, &words)
       } else if word.starts(with: "-".utf8) {
-        var rest = word[1...]
-        while let letter = rest.popFirst().map({ Unicode.Scalar($0) }) {
+        var remaining = word[1...]
+        while let letter = remaining.popFirst().map({ Unicode.Scalar($0) }) {
           guard let name = shortOptions[letter] else {
             throw CurlError("curl's -\(letter) is not supported; remove it")
           }
-          options += try read(name, &rest, &words)
+          options += try read(name, &remaining, &words)
         }
       } else {
         options.append(CurlOption("url", word))

@@ -6,7 +6,7 @@ package import JSON
 package struct CurlRequest {
   /// These conditional headers describe the browser's cache, and would make the requests for other input rows succeed
   /// with an empty 304.
-  private static let validators = ["if-none-match", "if-modified-since"]
+  private static let conditionalHeaders = ["if-none-match", "if-modified-since"]
 
   /// The arguments that the options state, without the headers.
   package private(set) var arguments = JSONValue.object { _ in }
@@ -23,7 +23,7 @@ package struct CurlRequest {
   package init(_ options: [CurlOption], contentType: String?, files: inout CurlFiles) throws(CurlError) {
     self.options = options
     try readURL()
-    for option in all("header") { try add(header: option.text()) }
+    for option in allOptions("header") { try add(header: option.text()) }
     try readSettings()
     try readCredentials()
     try readBody(type: contentType ?? self["content-type"]?.last, &files)
@@ -34,15 +34,17 @@ package struct CurlRequest {
     guard let impliedMethod else { return nil }
     return .object {
       $0.member("method", impliedMethod)
-      $0.member("headers", ifPresent: Self.object(impliedHeaders))
+      $0.member("headers", ifPresent: Self.headersArgument(impliedHeaders))
     }
   }
 
   /// The `http` task, with the stated and the implied arguments.
   package var task: JSONValue {
     let method = arguments["method"]?.string ?? impliedMethod
-    let own = headers.filter { method ?? "GET" != "GET" || !Self.validators.contains($0.name.lowercased()) }
-    let fields = Self.object(own + impliedHeaders.filter { self[$0.name] == nil })
+    let statedHeaders = headers.filter {
+      method ?? "GET" != "GET" || !Self.conditionalHeaders.contains($0.name.lowercased())
+    }
+    let fields = Self.headersArgument(statedHeaders + impliedHeaders.filter { self[$0.name] == nil })
     return .object {
       $0.member("task", "http")
       $0.member("timeout_s", ifPresent: timeout)
@@ -51,7 +53,7 @@ package struct CurlRequest {
   }
 
   /// Returns the value of the `headers` argument; nil if it would be empty.
-  package static func object(_ headers: [(name: String, values: [String])]) -> JSONValue? {
+  package static func headersArgument(_ headers: [(name: String, values: [String])]) -> JSONValue? {
     guard !headers.isEmpty else { return nil }
     return .object { object in
       for (name, values) in headers {
@@ -63,17 +65,17 @@ package struct CurlRequest {
   package subscript(header: String) -> [String]? { index(of: header).map { headers[$0].values } }
 
   private func index(of header: String) -> Int? { headers.firstIndex { $0.name.lowercased() == header.lowercased() } }
-  private func all(_ names: String...) -> [CurlOption] { options.filter { names.contains($0.name) } }
-  private func has(_ name: String) -> Bool { !all(name).isEmpty }
-  private func last(_ name: String) throws(CurlError) -> String? { try all(name).last?.text() }
+  private func allOptions(_ names: String...) -> [CurlOption] { options.filter { names.contains($0.name) } }
+  private func hasOption(_ name: String) -> Bool { !allOptions(name).isEmpty }
+  private func lastValue(_ name: String) throws(CurlError) -> String? { try allOptions(name).last?.text() }
   private mutating func set(_ name: String, _ value: JSONValue) { arguments = arguments.setting(name, to: value) }
 
   private mutating func readURL() throws(CurlError) {
-    guard all("url").count < 2 else {
+    guard allOptions("url").count < 2 else {
       throw CurlError("has several URLs or commands; keep one, and quote values that contain spaces")
     }
-    guard var url = try last("url") else { return }
-    if !has("globoff") {
+    guard var url = try lastValue("url") else { return }
+    if !hasOption("globoff") {
       // Chrome escapes brackets and braces to disable curl's URL globbing. Unescape them, but turn `\{\{` into the
       // template escape `\{{`, so that it does not start a placeholder.
       url = url.split(separator: "\\{\\{", omittingEmptySubsequences: false).map { part in
@@ -89,81 +91,82 @@ package struct CurlRequest {
     // Skip HTTP/2 pseudo-headers, such as `:authority`.
     guard !text.hasPrefix(":") else { return }
     let name = String(text.prefix { $0 != ":" && $0 != ";" })
-    let rest = text.dropFirst(name.count)
-    guard HTTPHeaders.isValidName(name), rest == ";" || rest.first == ":" else {
+    let afterName = text.dropFirst(name.count)
+    guard HTTPHeaders.isValidName(name), afterName == ";" || afterName.first == ":" else {
       throw CurlError("-H must have the form 'Name: value'")
     }
-    let value = String(rest.dropFirst().drop { $0 == " " })
+    let value = String(afterName.dropFirst().drop { $0 == " " })
     let host = arguments["url"]?.string?.split(separator: "/").dropFirst().first
     // Drop the headers that the HTTP client sets itself, including a `Host` that only repeats the URL's.
     guard HTTPFields.role(of: name, value) == .sent, name.lowercased() != "host" || value[...] != host else { return }
-    let values = value.isEmpty && rest != ";" ? [] : [value]
+    let values = value.isEmpty && afterName != ";" ? [] : [value]
     if let index = index(of: name) { headers[index].values += values } else { headers.append((name, values)) }
   }
 
   private mutating func readSettings() throws(CurlError) {
-    if let method = try last("request") ?? (has("head") ? "HEAD" : nil) { set("method", .string(method)) }
-    if let proxy = try last("proxy") { set("proxy", .string(proxy)) }
-    if has("insecure") { set("verify_tls", .bool(false)) }
-    if has("http1.1") { set("http_version", .string("1.1")) }
+    if let method = try lastValue("request") ?? (hasOption("head") ? "HEAD" : nil) { set("method", .string(method)) }
+    if let proxy = try lastValue("proxy") { set("proxy", .string(proxy)) }
+    if hasOption("insecure") { set("verify_tls", .bool(false)) }
+    if hasOption("http1.1") { set("http_version", .string("1.1")) }
     // For a plain `http:` URL, `--http2` only offers an upgrade, so it does not force the version.
-    if has("http2-prior-knowledge") || has("http2") && arguments["url"]?.string?.hasPrefix("https:") == true {
+    if hasOption("http2-prior-knowledge") || hasOption("http2") && arguments["url"]?.string?.hasPrefix("https:") == true
+    {
       set("http_version", .string("2"))
     }
-    if let text = try last("max-redirs") {
+    if let text = try lastValue("max-redirs") {
       guard let count = Int(text) else { throw CurlError("--max-redirs must be an integer") }
       // In curl, a negative count means unlimited. A task allows at most 100.
       set("max_redirects", .int(count < 0 ? 100 : count))
     }
-    if let text = try last("max-time") {
+    if let text = try lastValue("max-time") {
       guard let seconds = Double(text), seconds.isFinite else { throw CurlError("--max-time must be a number") }
       timeout = seconds > 0 ? seconds : nil
     }
     for (name, prefix) in [("User-Agent", ""), ("Referer", ""), ("Range", "bytes=")] where self[name] == nil {
-      if let value = try last(name.lowercased()) { try add(header: "\(name): \(prefix)\(value)") }
+      if let value = try lastValue(name.lowercased()) { try add(header: "\(name): \(prefix)\(value)") }
     }
   }
 
   private mutating func readCredentials() throws(CurlError) {
-    let cookies = try all("cookie").map { option throws(CurlError) in try option.text() }.filter { !$0.isEmpty }
+    let cookies = try allOptions("cookie").map { option throws(CurlError) in try option.text() }.filter { !$0.isEmpty }
     guard cookies.allSatisfy({ $0.contains("=") || OptionText($0).hasPlaceholders }) else {
       throw CurlError("-b takes cookies such as 'session=42; lang=de', and not the name of a file")
     }
     if !cookies.isEmpty { try add(header: "Cookie: " + cookies.joined(separator: "; ")) }
     // An explicit `Authorization` header overrides `--oauth2-bearer` and `--user`.
     guard self["authorization"] == nil else { return }
-    if let token = try last("oauth2-bearer") { return set("auth", .object { $0.member("bearer", token) }) }
-    guard let text = try last("user") else { return }
+    if let token = try lastValue("oauth2-bearer") { return set("auth", .object { $0.member("bearer", token) }) }
+    guard let text = try lastValue("user") else { return }
     guard let (user, password) = OptionText(text).cut(at: ":") else {
       throw CurlError("-u must have the form USER:PASSWORD; the password may be empty, or {{$secret.NAME}}")
     }
-    set("auth", .object { $0.member(has("digest") ? "digest" : "basic", [user.text, password.text]) })
+    set("auth", .object { $0.member(hasOption("digest") ? "digest" : "basic", [user.text, password.text]) })
   }
 
   private mutating func readBody(type: String?, _ files: inout CurlFiles) throws(CurlError) {
-    let data = all("data", "data-ascii", "data-binary", "data-raw", "data-urlencode", "json")
-    let form = all("form", "form-string")
-    guard [data, form].count(where: { !$0.isEmpty }) + all("upload-file").count < 2 else {
+    let data = allOptions("data", "data-ascii", "data-binary", "data-raw", "data-urlencode", "json")
+    let form = allOptions("form", "form-string")
+    guard [data, form].count(where: { !$0.isEmpty }) + allOptions("upload-file").count < 2 else {
       throw CurlError("a request has one body: use -d, -F, or one -T")
     }
-    if let path = try last("upload-file") {
+    if let path = try lastValue("upload-file") {
       // As in curl, the file's name is appended to a URL that ends in a slash.
       set("body_file", try files.upload(OptionText(path)).setting("append_name", to: .bool(true)))
       impliedMethod = "PUT"
     } else if !form.isEmpty {
       for (name, value) in try CurlForm(form, &files).arguments { set(name, value) }
       impliedMethod = "POST"
-    } else if !data.isEmpty, has("get") {
+    } else if !data.isEmpty, hasOption("get") {
       guard let url = arguments["url"]?.string?.prefix(while: { $0 != "#" }) else {
         throw CurlError("--get needs a URL")
       }
       set("url", .string("\(url)\(url.contains("?") ? "&" : "?")\(try CurlData(data, &files).query())"))
     } else if !data.isEmpty {
-      let implied = has("json") ? "application/json" : CurlData.formType
+      let implied = hasOption("json") ? "application/json" : CurlData.formType
       let (name, value) = try CurlData(data, type: type ?? implied, &files).argument()
       set(name, value)
       impliedMethod = "POST"
-      impliedHeaders = (has("json") ? ["Content-Type", "Accept"] : ["Content-Type"]).map { ($0, [implied]) }
+      impliedHeaders = (hasOption("json") ? ["Content-Type", "Accept"] : ["Content-Type"]).map { ($0, [implied]) }
     }
   }
 }

@@ -37,16 +37,16 @@ package struct OptionText {
 
   init(_ text: String) {
     var tokens = [Token]()
-    var rest = Array(text.unicodeScalars)[...]
-    while let scalar = rest.popFirst() {
-      if scalar == "\\", rest.starts(with: ["{", "{"]) {
+    var remaining = Array(text.unicodeScalars)[...]
+    while let scalar = remaining.popFirst() {
+      if scalar == "\\", remaining.starts(with: ["{", "{"]) {
         tokens.append(.braces)
-        rest.removeFirst(2)
-      } else if scalar == "{", rest.first == "{", rest.dropFirst().first != "{",
-        let end = rest.prefix(Self.maxPlaceholderLength).firstRange(of: ["}", "}"])
+        remaining.removeFirst(2)
+      } else if scalar == "{", remaining.first == "{", remaining.dropFirst().first != "{",
+        let end = remaining.prefix(Self.maxPlaceholderLength).firstRange(of: ["}", "}"])
       {
-        tokens.append(.placeholder(String(String.UnicodeScalarView(rest[..<end.lowerBound].dropFirst()))))
-        rest = rest[end.upperBound...]
+        tokens.append(.placeholder(String(String.UnicodeScalarView(remaining[..<end.lowerBound].dropFirst()))))
+        remaining = remaining[end.upperBound...]
       } else {
         tokens.append(.scalar(scalar))
       }

@@ -29,10 +29,10 @@ package struct JSONItemSelectors: Sendable {
   {
     var bytesLeft = bytes
     var work = work
-    guard let found = trees.values(of: items, limit: 1, work: &work, resolve: { reference, _ in reference }) else {
+    guard let matches = trees.values(of: items, limit: 1, work: &work, resolve: { reference, _ in reference }) else {
       throw SelectionTooLarge(outOfStepsAt: FetchArgument.each.pointer)
     }
-    let array = found.first.map { JSONValue(trusted: ArraySlice($0.utf8)) } ?? .null
+    let array = matches.first.map { JSONValue(trusted: ArraySlice($0.utf8)) } ?? .null
     try object.array(ItemSelectors.field) { list throws(SelectionTooLarge) in
       try forEachElement(of: array) { item throws(SelectionTooLarge) in
         try list.item { row throws(SelectionTooLarge) in

@@ -32,7 +32,7 @@ package struct ExpectedStatus: Sendable, Equatable {
   package func contains(_ status: Int) -> Bool { ranges.contains { $0.contains(status) } }
 
   /// Whether the status is listed by itself, and not only within a range.
-  package func names(_ status: Int) -> Bool { ranges.contains(status...status) }
+  package func listsExplicitly(_ status: Int) -> Bool { ranges.contains(status...status) }
 
   package var text: String {
     ranges.map { range in
@@ -61,8 +61,8 @@ package struct ExpectedStatus: Sendable, Equatable {
     if text.hasPrefix("<") { return status(text.dropFirst()).map { 0...($0 - 1) } }
     if text.hasPrefix(">=") { return status(text.dropFirst(2)).map { $0...999 } }
     if text.hasPrefix(">") { return status(text.dropFirst()).flatMap { $0 < 999 ? ($0 + 1)...999 : nil } }
-    let ends = text.split(separator: "-", omittingEmptySubsequences: false)
-    if ends.count == 2, let low = status(ends[0]), let high = status(ends[1]), low <= high { return low...high }
+    let bounds = text.split(separator: "-", omittingEmptySubsequences: false)
+    if bounds.count == 2, let low = status(bounds[0]), let high = status(bounds[1]), low <= high { return low...high }
     return status(text).map { $0...$0 }
   }
 }

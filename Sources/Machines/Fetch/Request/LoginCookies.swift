@@ -9,7 +9,7 @@ package import Messages
 package final class LoginCookies: Sendable {
   private static let httpOnly = "#HttpOnly_"
   private static let minNamedTokenLength = 6
-  private static let form = "must be the text of a cookie file, as curl -c writes it"
+  private static let formatError = "must be the text of a cookie file, as curl -c writes it"
   private static let advice = "For name=value, use a Cookie header"
 
   package let cookies: [StoredCookie]
@@ -42,7 +42,9 @@ package final class LoginCookies: Sendable {
 
   /// Errors quote nothing, since any part of a line may be a credential.
   convenience init(_ argument: Argument) throws(ArgumentError) {
-    guard let given = argument.value.string else { throw argument.invalid("\(Self.form), or false. \(Self.advice)") }
+    guard let given = argument.value.string else {
+      throw argument.invalid("\(Self.formatError), or false. \(Self.advice)")
+    }
     // When a task is validated without its secrets, the text is a dummy value. Treat that as an empty file.
     let text = given == Secrets.dummyValue ? "" : given
     var cookies = [StoredCookie]()
@@ -57,12 +59,12 @@ package final class LoginCookies: Sendable {
       } else if let cookie = Self.cookie(line) {
         cookies.append(cookie)
       } else if !line.isEmpty {
-        throw argument.invalid("\(Self.form); line \(index + 1) is not a valid cookie. \(Self.advice)")
+        throw argument.invalid("\(Self.formatError); line \(index + 1) is not a valid cookie. \(Self.advice)")
       }
     }
     self.init(
       cookies: cookies, account: comments["Account:"]?.last,
-      formURLs: Array(comments["Form:", default: []].prefix(LoginTrail.formLimit)),
+      formURLs: Array(comments["Form:", default: []].prefix(LoginTrail.maxFormPages)),
       landingURL: comments["Landing:"]?.last, landingOpensAgain: comments["Landing-Opens-Again:"] != nil,
       hasFormEverywhere: comments["Form-Everywhere:"] != nil)
   }

@@ -45,16 +45,16 @@ enum PEMText {
   private static func blocks(_ argument: Argument) throws(ArgumentError) -> [Block] {
     let text = try argument.string().replacing("\\n", with: "\n")
     var blocks: [Block] = []
-    var rest = text[...]
-    while let begin = rest.firstRange(of: "-----BEGIN ") {
-      rest = rest[begin.upperBound...]
-      guard let labelEnd = rest.firstRange(of: "-----"),
-        let end = rest[labelEnd.upperBound...].firstRange(of: "-----END ")
+    var remaining = text[...]
+    while let begin = remaining.firstRange(of: "-----BEGIN ") {
+      remaining = remaining[begin.upperBound...]
+      guard let labelEnd = remaining.firstRange(of: "-----"),
+        let end = remaining[labelEnd.upperBound...].firstRange(of: "-----END ")
       else {
         throw argument.invalid("has a PEM block without an -----END line")
       }
-      let label = String(rest[..<labelEnd.lowerBound])
-      let content = rest[labelEnd.upperBound..<end.lowerBound]
+      let label = String(remaining[..<labelEnd.lowerBound])
+      let content = remaining[labelEnd.upperBound..<end.lowerBound]
       if content.contains("ENCRYPTED") { throw encrypted(argument) }
       let block = Block(label: label, bytes: Base64Text.bytes(content.utf8) ?? [])
       // Certificates and keys are DER sequences (tag 0x30). Other blocks, such as a key's curve parameters or usage,
@@ -63,7 +63,7 @@ enum PEMText {
         throw argument.invalid("has corrupt data in PEM block \(blocks.count + 1)")
       }
       blocks.append(block)
-      rest = rest[end.upperBound...]
+      remaining = remaining[end.upperBound...]
     }
     guard !blocks.isEmpty else {
       throw argument.invalid("must be PEM text, starting with -----BEGIN, not a file name")

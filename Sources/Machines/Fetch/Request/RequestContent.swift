@@ -19,7 +19,7 @@ struct RequestContent {
   private var fileBody: FileBody?
   private var appendsName = false
 
-  mutating func take(_ name: FetchArgument, _ argument: Argument) throws(ArgumentError) {
+  mutating func add(_ name: FetchArgument, _ argument: Argument) throws(ArgumentError) {
     if let other = given.first(where: { Self.areMutuallyExclusive($0, name) }) {
       throw argument.invalid("cannot be combined with /\(other.text)")
     }

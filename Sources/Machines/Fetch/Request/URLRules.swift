@@ -5,7 +5,7 @@ package import Messages
 package struct URLRules: Sendable {
   package typealias ParseError = URLParseError
 
-  private static let form = "must be a URL such as http://host:port/path or https://host/path"
+  private static let formatError = "must be a URL such as http://host:port/path or https://host/path"
 
   private let parseTarget: @Sendable (String) throws(ParseError) -> URLTarget
   private let parseProxy: @Sendable (String) throws(ParseError) -> String
@@ -22,11 +22,15 @@ package struct URLRules: Sendable {
     var text = try argument.string()
     // Fast path for a simple URL, which needs no normalization.
     if let host = text.withUTF8({ PlainURL.authority(of: $0.span) }) { return URLTarget(url: text, host: host) }
-    let rest = text.utf8.drop { $0 != UInt8(ascii: ":") }
-    guard rest.starts(with: "://".utf8) || text.firstRange(of: "://") != nil else { throw argument.invalid(Self.form) }
+    let afterScheme = text.utf8.drop { $0 != UInt8(ascii: ":") }
+    guard afterScheme.starts(with: "://".utf8) || text.firstRange(of: "://") != nil else {
+      throw argument.invalid(Self.formatError)
+    }
     // Browsers would treat the path of `http:///path` as the host, but here it means that a variable was empty.
-    guard !rest.starts(with: ":///".utf8) else { throw argument.invalid("\(Self.form): the host is missing") }
-    do { return try parseTarget(text) } catch { throw argument.invalid("\(Self.form): \(error.text)") }
+    guard !afterScheme.starts(with: ":///".utf8) else {
+      throw argument.invalid("\(Self.formatError): the host is missing")
+    }
+    do { return try parseTarget(text) } catch { throw argument.invalid("\(Self.formatError): \(error.text)") }
   }
 
   func proxy(_ argument: Argument) throws(ArgumentError) -> String {

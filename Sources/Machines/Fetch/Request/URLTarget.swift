@@ -34,8 +34,8 @@ package struct URLTarget: Sendable {
   package static func forDisplay(_ url: String) -> String {
     let bare = url.prefix { $0 != "?" && $0 != "#" }
     guard let slashes = bare.firstRange(of: "://") else { return String(bare) }
-    let rest = bare[slashes.upperBound...]
-    guard let at = rest.prefix(while: { $0 != "/" }).lastIndex(of: "@") else { return String(bare) }
-    return String(bare[..<slashes.upperBound] + rest[rest.index(after: at)...])
+    let afterScheme = bare[slashes.upperBound...]
+    guard let at = afterScheme.prefix(while: { $0 != "/" }).lastIndex(of: "@") else { return String(bare) }
+    return String(bare[..<slashes.upperBound] + afterScheme[afterScheme.index(after: at)...])
   }
 }

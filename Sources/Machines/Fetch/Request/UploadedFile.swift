@@ -60,7 +60,7 @@ struct UploadedFile {
   }
 
   /// Whether this element of `files` needs a node with at least the protocol version `MessageVersion.pipeline`.
-  static func needsPipeline(_ part: JSONValue) -> Bool {
+  static func needsPipelineVersion(_ part: JSONValue) -> Bool {
     part["file"] != nil || part["type"]?.string == "" || part["text"]?.kind == .number || part["text"]?.kind == .bool
   }
 }

@@ -42,7 +42,7 @@ package enum FetchSchema {
     switch name {
     case .url: #"{"type":"string","pattern":"^[^!-~]*[Hh][Tt][Tt][Pp][Ss]?://[^/?#]"}"#
     case .method: #"{"type":["string","null"],"pattern":"\#(token){1,32}$","default":"GET"}"#
-    case .query, .form: pairs
+    case .query, .form: parameters
     case .headers:
       #"{"type":["object","null"],"propertyNames":{"pattern":"\#(token)+$"},"#
         + #""additionalProperties":{"type":["string","number","array"],"items":{"type":["string","number"]}}}"#
@@ -94,7 +94,7 @@ package enum FetchSchema {
     + #"{"properties":{"max_body_bytes":{"maximum":\#(FetchLimits.bodyBytes)}}}]}"#
 
   /// The schema of `query` and `form`: an object whose values are scalars or lists of scalars.
-  private static let pairs =
+  private static let parameters =
     #"{"type":["object","null"],"additionalProperties":{"type":["string","number","boolean","null","array"],"#
     + #""items":{"type":["string","number","boolean","null"]}}}"#
 

@@ -34,7 +34,7 @@ package enum FlowSchema {
       definitions.member("request") { writeRequest(into: &$0) }
       definitions.member("condition", raw: condition.utf8)
       definitions.member("conditions", raw: conditions.utf8)
-      definitions.member("filled", raw: filled.utf8)
+      definitions.member("filled", raw: placeholder.utf8)
       definitions.member("seconds", raw: seconds.utf8)
     }
   }
@@ -131,7 +131,7 @@ package enum FlowSchema {
 
   /// A string that consists of a single placeholder, and so may become a value of any type. The schema refers to it as
   /// `#/$defs/filled`.
-  private static let filled = compact(
+  private static let placeholder = compact(
     ##"""
     {"type":"string","pattern":"^\\{\\{[^{}]+\\}\\}$",
     "description":"{{name}}, {{answer.json/id}}, {{$uuid}}, {{$now}}, or with functions, {{name|trim|url}}:

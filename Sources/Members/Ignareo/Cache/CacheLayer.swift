@@ -121,7 +121,7 @@ struct CacheLayer: FetchLayer {
     response.reservation = reservation
     if let confirmation { response.update(by: confirmation) }
     fetch.didReplay(body, after: confirmation)
-    if let choice = stored.choice.flatMap(ChoiceMark.init(text:)) { cookies?.restore(choice) }
+    if let choice = stored.localeCookies.flatMap(ChoiceMark.init(text:)) { cookies?.restore(choice) }
     guard taskRequest.expected.contains(response.status) else { return try trimmed(response, to: .prefixOnly) }
     guard try await sink.replay(response, isWhole: stored.hasWholeBody) else { return nil }
     return try trimmed(response, to: sink.use(of: response.head))

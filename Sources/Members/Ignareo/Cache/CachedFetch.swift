@@ -177,7 +177,7 @@ final class CachedFetch {
       since: jobStart, status: response.status, httpVersion: response.httpVersion, headers: headers)
     version.finalURL = finalURL(of: response)
     version.setsCookies = response.headers.contains("set-cookie")
-    version.choice = choice
+    version.localeCookies = choice
     version.bodyBytes = response.bodyBytes
     version.sha256 = sha256
     received = CacheEntry.Version(version, body: body[...])

@@ -55,7 +55,7 @@ struct ResponseCache: Sendable {
     for case let hash? in [key.redirectedHash, key.hash] {
       guard let file = try File.openIfExists(path(of: hash), [.nonBlocking, .noFollow]) else { continue }
       let size = try file.status().size
-      if size <= CacheFormat.byteLimit, let entry = CacheFormat.decode(try file.read(size, at: 0)) {
+      if size <= CacheFormat.maxFileBytes, let entry = CacheFormat.decode(try file.read(size, at: 0)) {
         return (hash, entry)
       }
     }

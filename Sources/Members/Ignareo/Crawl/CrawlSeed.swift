@@ -39,7 +39,7 @@ struct CrawlSeed: Sendable {
   /// Starts one site of a crawl with separate sites. The sitemaps are left to the start URL's task, so that a failing
   /// site produces only one failed result.
   private func startRow(sharing existingPlan: CrawlPlan?) async throws -> JSONValue {
-    let start = seed.starts[0]
+    let start = seed.startURLs[0]
     let shared = try sharedPlan(replacing: existingPlan)
     let planner = RowPlanner(shared.options, like: request, context)
     let row = RowSite(origin: start.origin, followsActions: seed.options.followsActions == true)
@@ -88,8 +88,8 @@ struct CrawlSeed: Sendable {
     context.run.shared.begin()
     let plan = plan(seed.options, sites: sites.map(\.site))
     let children = try await context.offLoop { [seed, masks = context.run.shared.masks] in
-      var filter = LinkFilter(plan, at: seed.starts[0], step: nil, masks: masks, steps: CrawlLimits.stepsPerPage)
-      for url in seed.starts { filter.start(at: url) }
+      var filter = LinkFilter(plan, at: seed.startURLs[0], step: nil, masks: masks, steps: CrawlLimits.stepsPerPage)
+      for url in seed.startURLs { filter.start(at: url) }
       for case (let site, let fetch?) in sites where seed.options.readsSitemaps {
         fetch.addSitemaps(of: site, to: &filter)
       }
@@ -98,7 +98,7 @@ struct CrawlSeed: Sendable {
     try additions.setContext(plan.json)
     if seed.options.readsSitemaps {
       // Sitemap pages do not wait for the start URLs, so they must know which start URLs may still set cookies.
-      additions.addContextMembers(CookieSources.announcing(seed.starts.filter { plan.robotsVerdict(on: $0) == nil }))
+      additions.addContextMembers(CookieSources.announcing(seed.startURLs.filter { plan.robotsVerdict(on: $0) == nil }))
     }
     var output = PageOutput()
     output.add(children)
@@ -116,7 +116,7 @@ struct CrawlSeed: Sendable {
   /// - Returns: each origin with its rules, followed by the aliases to which their robots.txt redirected. `fetch` is
   ///   nil for an origin that redirected, because its alias has the same sitemaps.
   private func readSites() async throws -> [(site: CrawlSite, fetch: RobotsFetch?)] {
-    let startOrigins = Set(seed.starts.map(\.origin))
+    let startOrigins = Set(seed.startURLs.map(\.origin))
     let sites = seed.origins.map { CrawlSite(origin: $0, isStart: startOrigins.contains($0)) }
     let fetches = sites.map { site in context.spawn { try await RobotsFetch(of: site, like: request, seed.options, $0) }
     }

@@ -178,6 +178,6 @@ extension LoginDenial {
     request.method = sent.method
     let location = response.status / 100 == 3 ? response.headers["location"] : nil
     self.init(
-      request, status: response.status, end: response.url, redirects: Int(response.redirects), location: location)
+      request, status: response.status, finalURL: response.url, redirects: Int(response.redirects), location: location)
   }
 }

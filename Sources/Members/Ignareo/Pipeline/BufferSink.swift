@@ -23,7 +23,7 @@ struct BufferSink: ReplaySink {
   }
 
   /// The parts of the response that the task's result value includes.
-  var wants: FetchPlan.Wants = []
+  var wants: FetchPlan.ResponseParts = []
   var reading = Reading.nothing
   /// Whether the request uses a login. If so, a page that nothing else reads is still buffered, because it may be a
   /// login form.

@@ -8,7 +8,7 @@ internal import Net
 /// Builds a task's JSON result value from the parts of the HTTP response that the task's `want` argument lists.
 enum ResponseValue {
   /// - Parameter fields: a JSON object with additional members for the value.
-  static func of(_ page: Page, _ wants: FetchPlan.Wants, fields: JSONValue?) throws -> JSONValue {
+  static func of(_ page: Page, _ wants: FetchPlan.ResponseParts, fields: JSONValue?) throws -> JSONValue {
     if let value = withoutDecoding(page.response, wants, fields: fields) { return value }
     let text = wants.showsBody ? try page.text() : nil
     let json = wants.contains(.json) ? try page.json().get() : nil
@@ -23,7 +23,7 @@ enum ResponseValue {
 
   /// The fast path for UTF-8 bodies, which are validated and escaped in one pass. Returns nil if the body must be
   /// decoded or parsed.
-  static func withoutDecoding(_ response: HTTPClientResponse, _ wants: FetchPlan.Wants, fields: JSONValue?)
+  static func withoutDecoding(_ response: HTTPClientResponse, _ wants: FetchPlan.ResponseParts, fields: JSONValue?)
     -> JSONValue?
   {
     guard !wants.contains(.json) else { return nil }
@@ -43,7 +43,7 @@ enum ResponseValue {
   }
 
   private static func value(
-    _ response: HTTPClientResponse, _ wants: FetchPlan.Wants, json: JSONValue?, fields: JSONValue?,
+    _ response: HTTPClientResponse, _ wants: FetchPlan.ResponseParts, json: JSONValue?, fields: JSONValue?,
     body: (inout JSONWriter) -> Void
   ) -> JSONValue {
     // Reserve capacity only for a short body. For a long body, the writer reserves the escaped size itself.

@@ -54,7 +54,7 @@ struct SubstituteCheck {
   /// Returns a failure if the head alone shows that the response is not the file, which is the case for an unexpected
   /// 202 response to a GET.
   func failure(_ head: HTTPClientResponse.Head) -> TaskFailure? {
-    guard head.status == 202, request.method == "GET", !request.expected.names(202) else { return nil }
+    guard head.status == 202, request.method == "GET", !request.expected.listsExplicitly(202) else { return nil }
     let message = "\(Self.cause(head)); it is not ready, or a firewall intervened"
     var failure = TaskFailure(.httpStatus, message, isRetryable: true)
     failure.answer = TaskFailure.Answer(url: head.url, status: head.status)

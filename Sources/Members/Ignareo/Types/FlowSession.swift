@@ -77,7 +77,7 @@ final class FlowSession {
     let hasNewCookie = cookies.cookies.contains { new in !earlier.contains { $0.value == new.value } }
     trail?.add(
       LoginTrail.Step(
-        method: request.method, url: url, end: finalURL, wasRedirected: response.wasRedirected,
+        method: request.method, url: url, finalURL: finalURL, wasRedirected: response.wasRedirected,
         hasPasswordField: PasswordField.isIn(response), changedCookies: hasNewCookie))
   }
 

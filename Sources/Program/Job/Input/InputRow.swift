@@ -20,9 +20,9 @@ struct InputRow: Sendable {
   /// A hash of the task's `id` and `meta`, which are copied into its result.
   var echo: UInt32 = 0
   /// The parts of the response that the output shows.
-  var shown = FetchPlan.Wants()
+  var shown = FetchPlan.ResponseParts()
   /// The parts of the response that the task returns.
-  var fetched = FetchPlan.Wants()
+  var fetched = FetchPlan.ResponseParts()
   var hasSideEffects = false
   /// Whether the task is known to be unsafe to repeat. False for a task type that only the nodes know.
   var isNonRepeatable = false

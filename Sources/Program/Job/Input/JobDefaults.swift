@@ -5,7 +5,7 @@ import JSON
 /// which lists the parts of the response that the result's `value` includes.
 struct JobDefaults {
   /// A set of response parts, such as status, headers and body.
-  typealias Wants = FetchPlan.Wants
+  typealias Wants = FetchPlan.ResponseParts
 
   /// Maps each member of a result's `value` to the response part that produces it.
   static let parts: [String: Wants] = [

@@ -48,7 +48,7 @@ enum Reassessment {
   }
 
   /// Rewrites a stored result so that its status matches the row's current outcome.
-  static func applied(to result: JSONValue, isOK: Bool, wants: FetchPlan.Wants) -> JSONValue {
+  static func applied(to result: JSONValue, isOK: Bool, wants: FetchPlan.ResponseParts) -> JSONValue {
     guard isOK != (result["status"]?.isString("ok") == true) else { return result }
     let detail: JSONValue
     if isOK {

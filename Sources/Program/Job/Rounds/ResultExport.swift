@@ -6,7 +6,7 @@ import Messages
 /// in order, followed by the added tasks (child tasks that results created). The ledger is the job's stored state.
 struct ResultExport {
   /// A set of response parts, such as status, headers and body, as a task lists them in `want`.
-  typealias Wants = FetchPlan.Wants
+  typealias Wants = FetchPlan.ResponseParts
 
   private let input: JobInput
   private let results: LineFile.Reader

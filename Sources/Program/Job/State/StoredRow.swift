@@ -87,7 +87,7 @@ struct StoredRow: Equatable, Sendable {
   var key = KeyState.unused
   var flags = Flags()
   /// The parts of the response, such as status and body, that the task returns.
-  var fetched = FetchPlan.Wants()
+  var fetched = FetchPlan.ResponseParts()
   /// The 1-based index in `JobRecord.idColumns` of the column that gave the id; 0 for none.
   var idColumn: UInt8 = 0
 
@@ -156,7 +156,7 @@ extension StoredRow {
       position: field(head[5], 0), index: field(head[5], 32), origin: field(head[6], 0), batch: field(tail[3], 0),
       echo: field(head[6], 32),
       keyedAt: field(head[7], 0), outcome: outcome, key: key, flags: flags,
-      fetched: FetchPlan.Wants(rawValue: field(head[7], 48)), idColumn: field(head[7], 56))
+      fetched: FetchPlan.ResponseParts(rawValue: field(head[7], 48)), idColumn: field(head[7], 56))
   }
 
   /// Reads a row of the older release, which did not store the idempotency key's state. That state is inferred from the

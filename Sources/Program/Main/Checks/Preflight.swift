@@ -64,7 +64,7 @@ final class Preflight: @unchecked Sendable {
       // A task's own arguments can also list checks to ignore.
       let ignored = args[CheckSet.argument].flatMap { try? CheckSet(parsing: Argument($0)) } ?? []
       for collision in collisions.add(args) {
-        try report(collision.failure, isGuess: collision.isGuess, ignoring: ignored)
+        try report(collision.failure, isGuess: collision.isWarning, ignoring: ignored)
       }
     }
   }

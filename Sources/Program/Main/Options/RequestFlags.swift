@@ -130,7 +130,7 @@ struct RequestFlags: Sendable {
       // The cookies from `--login` fill in this placeholder when a task runs.
       if flags.isDeclared("login"), flags.has("login") { args.member("cookies", LoginFlag.placeholder) }
       curl.request.arguments.forEachMember { args.member($0.string, $1) }
-      args.member("headers", ifPresent: CurlRequest.object(Self.grouped(headers + curl.request.headers)))
+      args.member("headers", ifPresent: CurlRequest.headersArgument(Self.grouped(headers + curl.request.headers)))
     }
     let task = JSONValue.object { task in
       if let attempts { task.member("attempts", attempts) }
