@@ -8,7 +8,7 @@ package struct FlowChild: Sendable {
   /// Whether the task comes from an `again` step.
   package let isAgain: Bool
   /// The deduplication key. A batch accepts only the first task with a given key.
-  package let once: String?
+  package let deduplicationKey: String?
 }
 
 /// A flow step that adds a task to the batch. `add` adds any task, and `again` adds the same flow with other values for
@@ -32,7 +32,7 @@ struct AddStep: Sendable {
   /// The members of `args`, for an added flow or `http` task.
   var arguments: [(name: String, value: Argument)]?
   /// The template of the deduplication key.
-  var once: [Template.Piece]?
+  var deduplicationKey: [Template.Piece]?
 
   /// Fills in the templates and returns the task to add.
   func child(_ variables: inout Variables) throws(FlowFailure) -> FlowChild {
@@ -49,8 +49,8 @@ struct AddStep: Sendable {
         }
       }
     }
-    let key = try once.map { pieces throws(FlowFailure) in try variables.text(pieces) }
-    return FlowChild(task: task, isAgain: isAgain, once: key)
+    let key = try deduplicationKey.map { pieces throws(FlowFailure) in try variables.text(pieces) }
+    return FlowChild(task: task, isAgain: isAgain, deduplicationKey: key)
   }
 
   private func write(

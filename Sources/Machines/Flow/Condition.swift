@@ -45,15 +45,15 @@ extension Condition {
   }
 
   /// Describes why the condition is false, using the actual value: `item.json/ready was false`.
-  func unmet(_ variables: inout Variables) -> String {
+  func failureReason(_ variables: inout Variables) -> String {
     switch self {
     case .all(let parts):
-      for part in parts where (try? part.holds(&variables)) == false { return part.unmet(&variables) }
+      for part in parts where (try? part.holds(&variables)) == false { return part.failureReason(&variables) }
       return "not true: \(text)"
     case .any(let parts):
-      var unmet: [String] = []
-      for part in parts.prefix(3) { unmet.append(part.unmet(&variables)) }
-      return unmet.joined(separator: ", ")
+      var reasons: [String] = []
+      for part in parts.prefix(3) { reasons.append(part.failureReason(&variables)) }
+      return reasons.joined(separator: ", ")
     case .not(let part): return "it was true that \(part.text)"
     case .holds(let reference, _): return "\(reference.text) was \(variables.summary(of: reference))"
     }
@@ -72,7 +72,7 @@ extension Condition {
 }
 
 extension Condition.Test {
-  fileprivate func holds(_ found: FoundValue?, _ variables: inout Variables) throws(FlowFailure) -> Bool {
+  fileprivate func holds(_ found: ResolvedValue?, _ variables: inout Variables) throws(FlowFailure) -> Bool {
     switch self {
     case .exists(let wanted): return (found != nil) == wanted
     case .equals(let operand): return try variables.equal(found, operand)

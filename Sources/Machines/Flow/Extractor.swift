@@ -20,7 +20,7 @@ struct Extractor {
     let reference = extraction.reference
     guard let found = try variables.find(reference) else {
       throw FlowFailure(
-        .assertion, "no value at \(reference.text) for '\(name)': \(variables.absence(of: reference))")
+        .assertion, "no value at \(reference.text) for '\(name)': \(variables.absenceReason(of: reference))")
     }
     let source = variables.provenance(of: reference.name)
     guard let search = extraction.search else {
@@ -39,7 +39,7 @@ struct Extractor {
       description = ("regex", pattern.text)
     case .css(let selector, let written, let page):
       let url = try page.flatMap { page throws(FlowFailure) in try variables.find(page)?.searchable }
-      let isXML = PageTrees.isXML(text, mediaType: variables.kind(ofBody: reference)?.mediaType)
+      let isXML = PageTrees.isXML(text, mediaType: variables.responseSummary(ofBody: reference)?.mediaType)
       matches = try self.matches(of: selector, in: text, isXML: isXML, at: url, limit, &variables)
       description = ("selector", written)
       areJSON = selector.yieldsJSON
@@ -56,7 +56,7 @@ struct Extractor {
       throw FlowFailure(
         .assertion,
         "the \(description.kind) for '\(name)' finds nothing in \(reference.text), "
-          + "\(variables.kind(of: reference, text)): \(description.text)")
+          + "\(variables.describeSearchedText(of: reference, text)): \(description.text)")
     }
     try variables.set(name, to: areJSON ? JSONValue(trusted: ArraySlice(first.utf8)) : .string(first), from: source)
   }

@@ -31,7 +31,7 @@ package struct FlowResponse: Sendable {
   /// The body decoded for JSON parsing, if that differs from `body`.
   let jsonText: [UInt8]?
   /// The status and media type for error messages, available regardless of `want`.
-  let kind: ResponseSummary
+  let summary: ResponseSummary
 
   /// - Parameters:
   ///   - json: the body decoded by JSON's charset rules, which differ from HTML's; nil if it equals `body`.
@@ -42,15 +42,15 @@ package struct FlowResponse: Sendable {
     self.members = members
     self.body = body
     jsonText = json
-    kind = ResponseSummary(status: status, contentType: contentType)
+    summary = ResponseSummary(status: status, contentType: contentType)
   }
 
   /// The body parsed as JSON, ignoring a leading byte order mark.
   var json: JSONValue {
     get throws(JSONError) {
-      let mark: [UInt8] = [0xef, 0xbb, 0xbf]
+      let byteOrderMark: [UInt8] = [0xef, 0xbb, 0xbf]
       let text = jsonText ?? body
-      return try JSONValue.parse(text.dropFirst(text.starts(with: mark) ? mark.count : 0))
+      return try JSONValue.parse(text.dropFirst(text.starts(with: byteOrderMark) ? byteOrderMark.count : 0))
     }
   }
 }
@@ -80,14 +80,14 @@ package struct RequestRules {
   package let fields: [String]
   /// Validates a request's fields. Returns the JSON pointer of the invalid field and a message that begins with that
   /// pointer, or nil if all fields are valid.
-  package let problem: (JSONValue) -> (pointer: String, message: String)?
+  package let validate: (JSONValue) -> (pointer: String, message: String)?
   /// Compiles a CSS selector. The caller may substitute a cache.
   package var selector: (String) throws(SelectorError) -> Selector = Selector.init
 
   package init(
-    fields: [String], problem: @escaping (JSONValue) -> (pointer: String, message: String)?
+    fields: [String], validate: @escaping (JSONValue) -> (pointer: String, message: String)?
   ) {
     self.fields = fields
-    self.problem = problem
+    self.validate = validate
   }
 }

@@ -8,10 +8,10 @@ extension FlowMachine {
     let request: RequestStep
     let until: Condition
     /// The interval between the starts of two rounds.
-    let every: Duration
+    let interval: Duration
     /// When the poll times out, and the timeout's length for error messages.
     let deadline: (at: Instant, after: Duration)?
-    var roundBegan: Instant
+    var roundStartedAt: Instant
     var rounds = 0
     /// Whether the server has sent any response, even an error.
     var hasServerResponded = false
@@ -21,12 +21,12 @@ extension FlowMachine {
     var pausedUntil: Instant?
 
     /// The remainder of the `Retry-After` delay, or nil if there is none.
-    func pauseLeft(at now: Instant) -> Duration? { pausedUntil.flatMap { $0 > now ? $0 - now : nil } }
+    func remainingPause(at now: Instant) -> Duration? { pausedUntil.flatMap { $0 > now ? $0 - now : nil } }
   }
 
   mutating func startRound(of poll: Poll, _ now: Instant) throws(FlowFailure) -> Effect {
     var poll = poll
-    poll.roundBegan = now
+    poll.roundStartedAt = now
     poll.rounds += 1
     return try send(poll.request, poll)
   }
@@ -50,7 +50,7 @@ extension FlowMachine {
 
   /// Schedules another round after a transient failure, and rethrows any other failure.
   mutating func roundFailed(_ poll: Poll, _ failure: FlowFailure, _ now: Instant) throws(FlowFailure) -> Effect {
-    guard failure.isTransient(ofKnownServer: poll.hasServerResponded) else { throw failure }
+    guard failure.isTransient(afterResponse: poll.hasServerResponded) else { throw failure }
     var poll = poll
     if failure.code == .httpStatus { poll.hasServerResponded = true }
     // If the poll's own deadline interrupted the request, the previous round's outcome is more informative.
@@ -63,13 +63,14 @@ extension FlowMachine {
   /// Schedules the next round, or throws if it would start after the deadline. Rounds start one interval apart, but
   /// never before the previous response has arrived and its `Retry-After` delay has passed.
   private mutating func scheduleNextRound(_ poll: Poll, _ now: Instant) throws(FlowFailure) -> Effect {
-    let retryAfter = poll.pauseLeft(at: now)
-    let next = max(now + (retryAfter ?? .zero), poll.roundBegan + poll.every)
+    let retryAfter = poll.remainingPause(at: now)
+    let next = max(now + (retryAfter ?? .zero), poll.roundStartedAt + poll.interval)
     if let deadline = poll.deadline, next >= deadline.at {
       let length = "\(deadline.after.secondsText) s and \(poll.rounds) \(poll.rounds == 1 ? "round" : "rounds")"
-      let end = poll.lastError == nil ? "the condition was not met within \(length)" : "still failing after \(length)"
+      let summary =
+        poll.lastError == nil ? "the condition was not met within \(length)" : "still failing after \(length)"
       let pause = retryAfter.map { "; its Retry-After of \($0.secondsText) s leaves no time for another round" } ?? ""
-      var failure = FlowFailure(.timeout, "\(end)\(lastOutcome(of: poll))\(pause)")
+      var failure = FlowFailure(.timeout, "\(summary)\(lastOutcome(of: poll))\(pause)")
       failure.retryAfter = retryAfter
       throw failure
     }
@@ -81,18 +82,18 @@ extension FlowMachine {
   mutating func lastOutcome(of poll: Poll) -> String {
     if let lastError = poll.lastError { return ": \(lastError)" }
     guard poll.hasServerResponded else { return "" }
-    return ": \(poll.until.unmet(&variables)); it waited until \(poll.until.text)"
+    return ": \(poll.until.failureReason(&variables)); it waited until \(poll.until.text)"
   }
 }
 
 extension FlowFailure {
   /// Whether the same request may succeed soon. DNS and TLS errors are transient only if the server has responded
   /// before.
-  fileprivate func isTransient(ofKnownServer isKnown: Bool) -> Bool {
+  fileprivate func isTransient(afterResponse hasServerResponded: Bool) -> Bool {
     switch code {
     case .connect, .lost, .timeout: true
     case .httpStatus: isRetryable == true
-    case .dns, .tls: isKnown
+    case .dns, .tls: hasServerResponded
     case .badArguments, .tooLarge, .assertion, .rejected, .internal: false
     }
   }

@@ -8,9 +8,9 @@ extension FlowMachine {
   /// Fills in the request's placeholders and returns the effect that sends it. The request's `want` argument selects
   /// only the parts of the response that the flow refers to.
   mutating func send(_ request: RequestStep, _ poll: Poll?) throws(FlowFailure) -> Effect {
-    let needs = needed(request)
+    let members = neededMembers(request)
     // The response always carries the body, so `body` and `json` are left out of `want`.
-    let needed = needs.compactMap { $0 == .body || $0 == .json ? nil : $0.want }
+    let wantNames = members.compactMap { $0 == .body || $0 == .json ? nil : $0.want }
     variables.isSending = true
     defer { variables.isSending = false }
     let arguments: JSONValue = try .object { object throws(FlowFailure) in
@@ -19,34 +19,34 @@ extension FlowMachine {
         object.key(name)
         try variables.write(template, into: &object, isURL: name == "url", hasSideEffects: !request.verb.isSafe)
       }
-      object.member("want", needed)
+      object.member("want", wantNames)
     }
     state = .requesting(request, poll)
     return .request(
       FlowRequest(
         arguments: arguments, deadline: poll?.deadline?.at, pointer: request.pointer, verb: request.verb.rawValue,
-        needsText: needs.contains(.body), needsJSON: needs.contains(.json) || request.mustBeJSON,
+        needsText: members.contains(.body), needsJSON: members.contains(.json) || request.mustBeJSON,
         isPoll: poll != nil, isRepetition: poll?.rounds ?? 0 > 1))
   }
 
   /// Returns the parts of the response that the flow refers to, restricted to the step's own `want` list if it has one.
-  private func needed(_ request: RequestStep) -> Set<ResponseMember> {
-    guard let name = request.name, let needed = plan.needs[name] else { return [] }
+  private func neededMembers(_ request: RequestStep) -> Set<ResponseMember> {
+    guard let name = request.name, let needed = plan.neededMembers[name] else { return [] }
     return request.wanted.map(needed.intersection) ?? needed
   }
 
   /// Stores the parts of the response that the flow refers to, under the request's variable name.
   mutating func store(_ response: FlowResponse, of request: RequestStep) throws(FlowFailure) {
-    let needed = needed(request)
+    let needed = neededMembers(request)
     var stored = StoredResponse(
-      kind: response.kind, members: response.members, hasSeparateJSON: response.jsonText != nil)
+      summary: response.summary, members: response.members, hasSeparateJSON: response.jsonText != nil)
     if needed.contains(.json) || request.mustBeJSON {
       // Charge the parsing to the work budget, which limits how much the flow computes without yielding.
       try variables.spend(response.body.count / 16)
       do throws(JSONError) { stored.json = try response.json } catch {
-        let instead = stored.kind.insteadOfJSON(response.body, error)
-        if request.mustBeJSON { throw FlowFailure(.assertion, instead) }
-        stored.notJSONMessage = instead
+        let message = stored.summary.notJSONMessage(response.body, error)
+        if request.mustBeJSON { throw FlowFailure(.assertion, message) }
+        stored.notJSONMessage = message
       }
     }
     if needed.contains(.body) { stored.body = response.body }

@@ -14,7 +14,7 @@ extension FlowMachine {
 
   /// Executes steps until one needs the shell to perform an effect, or the flow ends.
   mutating func advance(_ now: Instant) throws(FlowFailure) -> Effect {
-    state = .before
+    state = .ready
     var extractor = Extractor()
     // A machine that runs one round of a concurrent loop (a `branch`) stops at the end of the loop body.
     while stepIndex < branch?.step.end ?? plan.steps.count {
@@ -24,10 +24,10 @@ extension FlowMachine {
       switch plan.steps[stepIndex].action {
       case .request(let request): return try send(request, nil)
       case .poll(let request, let until, let every, let within):
-        let window = try within.map { time throws(FlowFailure) in try duration(time) }
+        let timeout = try within.map { time throws(FlowFailure) in try duration(time) }
         let poll = Poll(
-          request: request, until: until, every: try duration(every),
-          deadline: window.map { (now + $0, $0) }, roundBegan: now)
+          request: request, until: until, interval: try duration(every),
+          deadline: timeout.map { (now + $0, $0) }, roundStartedAt: now)
         return try startRound(of: poll, now)
       case .sleep(let time):
         let duration = try duration(time)
@@ -43,7 +43,7 @@ extension FlowMachine {
         for extraction in extractions { try extractor.extract(extraction, &variables) }
       case .set(let assignments):
         for (name, value) in assignments {
-          try variables.set(name, to: try assigned(value), from: variables.provenance(of: value))
+          try variables.set(name, to: try renderAssignment(value), from: variables.provenance(of: value))
         }
       case .assert(let condition, let message): try check(condition, message)
       case .links(let step):
@@ -56,7 +56,7 @@ extension FlowMachine {
         return .add(child)
       case .rounds(let step): return try fork(step)
       case .control(let control):
-        if let target = try loops.follow(control, &variables) {
+        if let target = try loops.execute(control, &variables) {
           stepIndex = target
           continue
         }
@@ -64,14 +64,14 @@ extension FlowMachine {
       stepIndex += 1
     }
     // Only the main machine evaluates the flow's `return` value.
-    let value: JSONValue = if branch == nil, let value = plan.value { try variables.render(value) } else { .null }
-    state = .over
+    let value: JSONValue = if branch == nil, let value = plan.returnValue { try variables.render(value) } else { .null }
+    state = .finished
     return .done(value)
   }
 
   /// Renders the value of an assignment. Even a constant is charged to the work budget, or a loop of assignments would
   /// never yield.
-  private mutating func assigned(_ template: Template) throws(FlowFailure) -> JSONValue {
+  private mutating func renderAssignment(_ template: Template) throws(FlowFailure) -> JSONValue {
     let value = try variables.render(template)
     // `render` charges nothing for a constant, so charge for its size here, in addition to a fixed cost.
     try variables.spend(20 + (template.isConstant ? value.bytes.count / 16 : 0))
@@ -112,7 +112,7 @@ extension FlowMachine {
 
   /// Appends a value to a list. A concurrent round buffers its additions to the flow's shared lists until `join`.
   private mutating func collect(_ template: Template, into name: String) throws(FlowFailure) {
-    let value = try assigned(template)
+    let value = try renderAssignment(template)
     let source = variables.provenance(of: template)
     // Append directly, unless this machine runs a concurrent round and the list is not local to that round.
     guard branch?.step.locals.contains(name) == false else {

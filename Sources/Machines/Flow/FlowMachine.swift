@@ -10,7 +10,7 @@ package import JSON
 /// - `sleep` and `waitUntil` expect `woke`.
 /// - `rounds` expects `joined`.
 ///
-/// `outOfTime` may replace any of these inputs except `joined`.
+/// `timedOut` may replace any of these inputs except `joined`.
 package struct FlowMachine: Sendable {
   package enum Input: Sendable {
     case start
@@ -22,7 +22,7 @@ package struct FlowMachine: Sendable {
     /// All concurrent rounds have ended.
     indirect case joined(FlowRounds)
     /// The flow has timed out. The string is the error message.
-    case outOfTime(String)
+    case timedOut(String)
   }
 
   package enum Effect: Sendable {
@@ -41,7 +41,7 @@ package struct FlowMachine: Sendable {
 
   enum State: Sendable {
     /// The step at `stepIndex` has not started.
-    case before
+    case ready
     /// A request is in flight. The poll is set if the request belongs to a `poll` step.
     case requesting(RequestStep, Poll?)
     /// A `poll` step is waiting to repeat its request.
@@ -50,7 +50,7 @@ package struct FlowMachine: Sendable {
     case waiting
     /// Other machines are running the rounds of a concurrent `for_each`. `end` is the index of the step after the loop.
     case joining(end: Int)
-    case over
+    case finished
   }
 
   /// The state of a machine that runs one round of another machine's concurrent `for_each`.
@@ -61,7 +61,7 @@ package struct FlowMachine: Sendable {
   }
 
   let plan: FlowPlan
-  var state = State.before
+  var state = State.ready
   /// The index of the current step. After the last step, the machine evaluates the flow's `return` value.
   var stepIndex = 0
   var variables: Variables
@@ -71,7 +71,7 @@ package struct FlowMachine: Sendable {
   var branch: Branch?
   /// Whether a request with an unsafe HTTP method may have reached its server, so that a retry could repeat a side
   /// effect.
-  package private(set) var mayHaveActed = false
+  package private(set) var mayHaveTakenEffect = false
 
   /// - Parameter seed: seeds the flow's random values, such as `{{$uuid}}`.
   package init(_ plan: FlowPlan, seed: UInt64 = 0) {
@@ -90,15 +90,15 @@ package struct FlowMachine: Sendable {
     recordSideEffects(input)
     do throws(FlowFailure) {
       switch (state, input) {
-      case (.over, _): preconditionFailure("a flow that is over was given an input")
+      case (.finished, _): preconditionFailure("a flow that is over was given an input")
       case (.requesting(_, let poll?), .failed(let failure)): return try roundFailed(poll, failure, now)
       case (_, .failed(let failure)): throw failure
-      case (.requesting(_, let poll?), .outOfTime(let reason)), (.betweenPolls(let poll), .outOfTime(let reason)):
+      case (.requesting(_, let poll?), .timedOut(let reason)), (.betweenPolls(let poll), .timedOut(let reason)):
         var failure = FlowFailure(.timeout, "\(reason)\(lastOutcome(of: poll))")
-        failure.retryAfter = poll.pauseLeft(at: now)
+        failure.retryAfter = poll.remainingPause(at: now)
         throw failure
-      case (_, .outOfTime(let reason)): throw FlowFailure(.timeout, reason)
-      case (.before, .start), (.before, .woke): return try advance(now)
+      case (_, .timedOut(let reason)): throw FlowFailure(.timeout, reason)
+      case (.ready, .start), (.ready, .woke): return try advance(now)
       case (.waiting, .woke): return try advance(past: stepIndex, now)
       case (.joining(let end), .joined(let rounds)): return try join(rounds, end: end, now)
       case (.betweenPolls(let poll), .woke): return try startRound(of: poll, now)
@@ -109,25 +109,25 @@ package struct FlowMachine: Sendable {
       // The input is not printed, because a response may contain secrets.
       default: preconditionFailure("a flow was given an input that does not fit its step \(stepIndex)")
       }
-    } catch { return end(error) }
+    } catch { return fail(error) }
   }
 
-  /// Updates `mayHaveActed`. A request that is known to have failed before it could take effect does not count.
+  /// Updates `mayHaveTakenEffect`. A request that is known to have failed before it could take effect does not count.
   private mutating func recordSideEffects(_ input: Input) {
-    if case .joined(let rounds) = input { mayHaveActed = mayHaveActed || rounds.mayHaveActed }
+    if case .joined(let rounds) = input { mayHaveTakenEffect = mayHaveTakenEffect || rounds.mayHaveTakenEffect }
     guard case .requesting(let request, _) = state, !request.verb.isSafe else { return }
     switch input {
-    case .responded, .outOfTime: mayHaveActed = true
-    case .failed(let failure): mayHaveActed = mayHaveActed || failure.mayHaveTakenEffect
+    case .responded, .timedOut: mayHaveTakenEffect = true
+    case .failed(let failure): mayHaveTakenEffect = mayHaveTakenEffect || failure.mayHaveTakenEffect
     case .start, .woke, .joined: break
     }
   }
 
   /// Ends the flow with the failure, and prefixes the message with the JSON pointer of the failed step.
-  private mutating func end(_ failure: FlowFailure) -> Effect {
-    state = .over
+  private mutating func fail(_ failure: FlowFailure) -> Effect {
+    state = .finished
     var failure = failure
-    failure.mayHaveTakenEffect = mayHaveActed
+    failure.mayHaveTakenEffect = mayHaveTakenEffect
     let isStep = stepIndex < plan.steps.count
     // The failure of a concurrent round already names its step.
     if failure.pointer.isEmpty { failure.pointer = isStep ? plan.steps[stepIndex].pointer : "/return" }

@@ -8,9 +8,9 @@ package struct FlowPlan: Sendable {
   /// The initial variables, except those whose values are known only at run time.
   let variables: Variables
   /// The template of the flow's `return` value.
-  let value: Template?
+  let returnValue: Template?
   /// The parts of each response that the flow refers to, by variable name. Only these parts are stored.
-  let needs: [String: Set<ResponseMember>]
+  let neededMembers: [String: Set<ResponseMember>]
 
   /// The members of a flow's arguments. `FlowMachine` ignores `overrides`, which its shell applies to each request.
   static let fields = ["vars", "steps", "return", "overrides"]
@@ -26,12 +26,12 @@ package struct FlowPlan: Sendable {
     let fields = try reader.fields(
       of: PlanReader.Field(value: arguments, pointer: ""), known: Self.fields)
     // A `set` step for the variables whose values are known only at run time. It runs before all other steps.
-    let first = try fields["vars"].flatMap { field throws(FlowRefusal) in try reader.readVariables(field) }
+    let initialStep = try fields["vars"].flatMap { field throws(FlowRefusal) in try reader.readVariables(field) }
     var variables = reader.constants.variables
     guard let field = fields["steps"] else {
       throw FlowRefusal(pointer: "", message: "/steps is missing: the list of the flow's steps")
     }
-    var steps = first.map { [$0] } ?? []
+    var steps = initialStep.map { [$0] } ?? []
     try reader.readSteps(field, into: &steps)
     do throws(FlowFailure) {
       // The lists that `collect` steps append to start out empty.
@@ -39,11 +39,11 @@ package struct FlowPlan: Sendable {
     } catch { throw FlowRefusal(pointer: field.pointer, message: "\(field.pointer) \(error.message)") }
     self.steps = steps
     self.variables = variables
-    value = try fields["return"].map { field throws(FlowRefusal) in
-      reader.step = "/return"
+    returnValue = try fields["return"].map { field throws(FlowRefusal) in
+      reader.stepPointer = "/return"
       return try reader.template(field)
     }
-    needs = reader.needs
+    neededMembers = reader.neededMembers
   }
 
   /// Whether the flow can safely run again after an attempt with an unknown outcome. True if all its requests are

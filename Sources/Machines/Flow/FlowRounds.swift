@@ -21,9 +21,9 @@ package struct FlowRounds: Sendable {
   /// The server that the list of elements came from, if any.
   private let source: Provenance
   private var generator: SplitMix64
-  private var started = 0
+  private var startedCount = 0
   /// The number of rounds merged into `collected`. Rounds are merged in the order of `elements`.
-  private var merged = 0
+  private var mergedCount = 0
   /// The values collected by rounds that finished out of order, by round index.
   private var unmerged: [Int: CollectedLists] = [:]
   private var collectedBytes = 0
@@ -31,7 +31,7 @@ package struct FlowRounds: Sendable {
   /// The first failure. No round starts after it, and the shell cancels the running rounds.
   package private(set) var failure: FlowFailure?
   /// Whether a finished round may have sent a request with side effects.
-  private(set) var mayHaveActed = false
+  private(set) var mayHaveTakenEffect = false
 
   /// - Parameter template: the machine at the first step of a round.
   init(_ step: RoundsStep, over elements: [JSONValue], template: FlowMachine, seed: UInt64) {
@@ -44,20 +44,20 @@ package struct FlowRounds: Sendable {
   }
 
   package mutating func next() -> Round? {
-    guard failure == nil, started < elements.count else { return nil }
+    guard failure == nil, startedCount < elements.count else { return nil }
     var machine = template
     machine.variables.generator = SplitMix64(seed: generator.next())
-    do throws(FlowFailure) { try machine.variables.set(name, to: elements[started], from: source) } catch {
+    do throws(FlowFailure) { try machine.variables.set(name, to: elements[startedCount], from: source) } catch {
       failure = error
       return nil
     }
-    started += 1
-    return Round(index: started - 1, machine: machine)
+    startedCount += 1
+    return Round(index: startedCount - 1, machine: machine)
   }
 
   /// - Parameter failure: the round's failure, or nil if the round succeeded.
   package mutating func finish(_ round: Round, failure: FlowFailure?) {
-    mayHaveActed = mayHaveActed || round.machine.mayHaveActed
+    mayHaveTakenEffect = mayHaveTakenEffect || round.machine.mayHaveTakenEffect
     self.failure = self.failure ?? failure
     guard self.failure == nil, let lists = round.machine.branch?.collected else { return }
     collectedBytes += lists.byteCount
@@ -66,9 +66,9 @@ package struct FlowRounds: Sendable {
       return
     }
     unmerged[round.index] = lists
-    while let next = unmerged.removeValue(forKey: merged) {
+    while let next = unmerged.removeValue(forKey: mergedCount) {
       for (name, list) in next.lists { collected.append(list.elements[...], to: name, from: list.source) }
-      merged += 1
+      mergedCount += 1
     }
   }
 }

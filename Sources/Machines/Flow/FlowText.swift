@@ -8,13 +8,13 @@ package enum FlowText {
   /// Replaces each `{{` with `\{{`.
   package static func escaped(_ text: [UInt8]) -> [UInt8] {
     var escaped: [UInt8] = []
-    var rest = text[...]
-    while let start = rest.firstMatch(of: [brace, brace]) {
-      escaped += rest[..<start]
+    var remaining = text[...]
+    while let start = remaining.firstMatch(of: [brace, brace]) {
+      escaped += remaining[..<start]
       escaped += [UInt8(ascii: "\\"), brace, brace]
-      rest = rest[(start + 2)...]
+      remaining = remaining[(start + 2)...]
     }
-    return escaped.isEmpty ? text : escaped + rest
+    return escaped.isEmpty ? text : escaped + remaining
   }
 
   /// Escapes every string in the value. Member names are unchanged, because a flow does not expand placeholders in

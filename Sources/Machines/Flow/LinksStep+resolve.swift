@@ -13,17 +13,17 @@ extension LinksStep {
   func resolve(_ variables: inout Variables) throws(FlowFailure) -> JSONValue {
     guard let page = try variables.find(body), let address = try variables.find(url)?.searchable,
       var base = ParsedURL(address)
-    else { throw FlowFailure(.assertion, "no response: \(variables.absence(of: body))") }
+    else { throw FlowFailure(.assertion, "no response: \(variables.absenceReason(of: body))") }
     let text = try variables.text(of: page)
     try variables.spendOnCopy(of: text.count)
     // The step's optional `within` field restricts the links to those with this prefix.
     let prefix = try within.map { pieces throws(FlowFailure) in try variables.text(pieces) } ?? ""
-    let found = PageLinks(text)
+    let pageLinks = PageLinks(text)
     // A `<base href>` element overrides the response's URL as the base of relative links.
-    if let declared = found.base.flatMap({ ParsedURL($0, base: base) }) { base = declared }
+    if let declared = pageLinks.base.flatMap({ ParsedURL($0, base: base) }) { base = declared }
     var seen = Set<ParsedURL>()
     var links = [String]()
-    for link in found.links {
+    for link in pageLinks.links {
       try variables.spend(Self.linkCost + link.href.utf8.count + base.bytes.count)
       guard let target = ParsedURL(link.href, base: base)?.withoutFragment.withoutCredentials, target.isHTTP,
         target.bytes.starts(with: prefix.utf8), seen.insert(target).inserted

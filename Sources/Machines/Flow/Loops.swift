@@ -21,39 +21,40 @@ struct Loops: Sendable {
   private static let stepCost = 500
 
   /// The active loops, innermost last.
-  private var open: [Loop] = []
+  private var stack: [Loop] = []
 
   /// Executes a control step.
   ///
   /// - Returns: the index of the step to jump to, or nil to continue with the following step.
-  mutating func follow(_ control: Control, _ variables: inout Variables) throws(FlowFailure) -> Int? {
+  mutating func execute(_ control: Control, _ variables: inout Variables) throws(FlowFailure) -> Int? {
     try variables.spend(Self.stepCost)
     switch control {
     case .jump(let target): return target
     case .jumpUnless(let condition, let target): return try condition.holds(&variables) ? nil : target
     // A `repeat` enters with nil, and a `for_each` with its list.
-    case .enter(nil): open.append(Loop())
+    case .enter(nil): stack.append(Loop())
     case .enter(let template?):
       let list = try variables.render(template)
       let elements = try Self.elements(of: list)
       let bytes = list.bytes.count + elements.count * MemoryLayout<JSONValue>.stride
-      open.append(Loop(elements: elements, source: variables.provenance(of: template), bytes: bytes))
+      stack.append(Loop(elements: elements, source: variables.provenance(of: template), bytes: bytes))
       // The lists of all active loops together must stay within the size limit for variables.
-      try variables.checkRendered(open.reduce(0) { $0 + $1.bytes })
+      try variables.checkRenderedSize(stack.reduce(0) { $0 + $1.bytes })
     case .nextElement(let name, let exit):
-      guard var loop = open.popLast(), loop.rounds < loop.elements.count else { return exit }
+      guard var loop = stack.popLast(), loop.rounds < loop.elements.count else { return exit }
       try variables.set(name, to: try variables.copy(of: .value(loop.elements[loop.rounds])), from: loop.source)
       loop.rounds += 1
-      open.append(loop)
+      stack.append(loop)
     case .repeatUnless(let condition, let maxRounds, let start):
-      guard var loop = open.popLast(), try !condition.holds(&variables) else { return nil }
+      guard var loop = stack.popLast(), try !condition.holds(&variables) else { return nil }
       loop.rounds += 1
       guard loop.rounds < maxRounds else {
         throw FlowFailure(
           .assertion,
-          "until does not hold after \(maxRounds) rounds: \(condition.unmet(&variables)); raise most to allow more")
+          "until does not hold after \(maxRounds) rounds: \(condition.failureReason(&variables)); raise most to allow more"
+        )
       }
-      open.append(loop)
+      stack.append(loop)
       return start
     }
     return nil

@@ -10,7 +10,7 @@ package enum PageText {
   /// A longer word is replaced with an ellipsis, because it may be a secret such as an API key.
   private static let maxWordLength = 24
 
-  package static func beginning(of page: [UInt8]) -> String {
+  package static func excerpt(of page: [UInt8]) -> String {
     var remaining = page.prefix(maxScannedBytes)
     // The body counts as JSON if its first byte after any whitespace opens an object or an array.
     if let first = remaining.first(where: { $0 > 0x20 }), "{[".utf8.contains(first) {
@@ -39,19 +39,19 @@ package enum PageText {
 
   /// Returns the bytes after the tag. Also skips the content of comments and of invisible elements such as `script`.
   private static func skipTag(_ tag: String, _ remaining: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-    let end =
+    let terminator =
       switch tag {
       case "!--": "-->"
       case "script", "style", "template", "noscript": "</\(tag)"
       default: ">"
       }
-    let length = end.utf8.count
+    let length = terminator.utf8.count
     var index = remaining.startIndex + 1
     while index + length <= remaining.endIndex {
       // `| 0x20` makes the comparison ignore the case of ASCII characters.
-      if zip(remaining[index...], end.utf8).allSatisfy({ $0 | 0x20 == $1 | 0x20 }) {
+      if zip(remaining[index...], terminator.utf8).allSatisfy({ $0 | 0x20 == $1 | 0x20 }) {
         // Stop before a closing tag, which the caller skips next, but after any other terminator.
-        return remaining[(end.hasPrefix("</") ? index : index + length)...]
+        return remaining[(terminator.hasPrefix("</") ? index : index + length)...]
       }
       index += 1
     }

@@ -12,7 +12,7 @@ extension PlanReader {
       throw refused(member, "is not one of the flow's vars; \(known)")
     }
     let arguments = [("vars", AddStep.Argument.variables(try template(changes)))]
-    return .add(AddStep(isAgain: true, arguments: arguments, once: try once(fields)))
+    return .add(AddStep(isAgain: true, arguments: arguments, deduplicationKey: try once(fields)))
   }
 
   mutating func addition(_ field: Field) throws(FlowRefusal) -> Step.Action {
@@ -24,7 +24,7 @@ extension PlanReader {
     guard let type = task.value["task"]?.string, !type.utf8.contains(UInt8(ascii: "{")) else {
       throw refused(task, "needs task: the name of a task type, such as \"http\", without placeholders")
     }
-    var step = AddStep(isAgain: false, once: try once(fields))
+    var step = AddStep(isAgain: false, deduplicationKey: try once(fields))
     for (name, member) in members {
       if name == "args", type == "flow" {
         step.arguments = try flowArguments(member)

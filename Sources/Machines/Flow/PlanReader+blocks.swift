@@ -11,9 +11,9 @@ extension PlanReader {
     }
     func step(_ control: Control) -> Step { Step(pointer: field.pointer, verb: "if", action: .control(control)) }
     let condition = try condition(test)
-    let branch = steps.count
+    let jumpIndex = steps.count
     // Append a temporary jump, and replace it below once the index of its target is known.
-    steps.append(step(.jump(to: branch)))
+    steps.append(step(.jump(to: jumpIndex)))
     try inBlock(body) { reader throws(FlowRefusal) in try reader.readSteps(body, into: &steps) }
     let bodyEnd = steps.count
     if let other = fields["else"] {
@@ -22,7 +22,7 @@ extension PlanReader {
       steps[bodyEnd] = step(.jump(to: steps.count))
     }
     // If the condition is false, jump past the body, and also past the jump that skips the `else` steps, if any.
-    steps[branch] = step(.jumpUnless(condition, to: min(bodyEnd + 1, steps.count)))
+    steps[jumpIndex] = step(.jumpUnless(condition, to: min(bodyEnd + 1, steps.count)))
   }
 
   mutating func readForEach(_ field: Field, into steps: inout [Step]) throws(FlowRefusal) {
@@ -59,7 +59,9 @@ extension PlanReader {
     guard let count = field.value.int, (1...FlowLimits.maxConcurrency).contains(count) else {
       throw refused(field, "must be an integer from 1 to \(FlowLimits.maxConcurrency)")
     }
-    guard count == 1 || round == nil else { throw refused(field, "cannot be inside another for_each with at_once") }
+    guard count == 1 || concurrentScope == nil else {
+      throw refused(field, "cannot be inside another for_each with at_once")
+    }
     return count
   }
 
@@ -74,11 +76,12 @@ extension PlanReader {
   private mutating func readConcurrentRound(
     _ body: Field, element: String, into steps: inout [Step]
   ) throws(FlowRefusal) -> Set<String> {
-    // While `round` is set, the reader records the variables that the body defines, and rejects changes to outer ones.
-    round = RoundScope(outerNames: names)
-    defer { round = nil }
+    // While `concurrentScope` is set, the reader records the variables that the body defines, and rejects changes to
+    // outer ones.
+    concurrentScope = RoundScope(outerNames: names)
+    defer { concurrentScope = nil }
     try readRound(body, element: element, into: &steps)
-    let locals = round?.locals ?? []
+    let locals = concurrentScope?.locals ?? []
     for name in locals { names[name] = nil }
     return locals
   }

@@ -11,14 +11,14 @@ extension PlanReader {
     guard depth <= FlowLimits.maxNesting else { throw refused(field, "is nested deeper than \(FlowLimits.maxNesting)") }
     let fields = try fields(
       of: field, known: ["from", "pointer", "all", "any", "not"] + Self.tests, nullable: ["equals", "not_equals"])
-    for join in ["all", "any", "not"] {
-      guard let joined = fields[join] else { continue }
-      guard fields.count == 1 else { throw refused(joined, "must be the only field of its condition") }
-      if join == "not" { return .not(try condition(joined, depth: depth + 1)) }
+    for combinator in ["all", "any", "not"] {
+      guard let operand = fields[combinator] else { continue }
+      guard fields.count == 1 else { throw refused(operand, "must be the only field of its condition") }
+      if combinator == "not" { return .not(try condition(operand, depth: depth + 1)) }
       var parts: [Condition] = []
-      for element in try elements(of: joined) { parts.append(try condition(element, depth: depth + 1)) }
-      guard !parts.isEmpty else { throw refused(joined, "must contain at least one condition") }
-      return join == "all" ? .all(parts) : .any(parts)
+      for element in try elements(of: operand) { parts.append(try condition(element, depth: depth + 1)) }
+      guard !parts.isEmpty else { throw refused(operand, "must contain at least one condition") }
+      return combinator == "all" ? .all(parts) : .any(parts)
     }
     let reference = try source(fields, of: field)
     var tests: [Condition.Test] = []
@@ -44,7 +44,7 @@ extension PlanReader {
 
   private mutating func number(_ field: Field) throws(FlowRefusal) -> Template {
     let template = try template(field)
-    if let value = try constantValue(template, in: field), FoundValue.value(value).number == nil {
+    if let value = try constantValue(template, in: field), ResolvedValue.value(value).number == nil {
       throw refused(field, "must be a number")
     }
     return template
@@ -53,7 +53,7 @@ extension PlanReader {
   /// Parses the variable reference in `from`, and appends the optional JSON pointer in `pointer`.
   mutating func source(_ fields: [String: Field], of field: Field) throws(FlowRefusal) -> Reference {
     guard let from = fields["from"] else { throw refused(field, "needs from: the variable to read") }
-    var reference = try unresolved(try string(from), in: from)
+    var reference = try parseReference(try string(from), in: from)
     if let pointer = fields["pointer"] {
       let text = try string(pointer)
       do throws(JSONError) { reference = reference.appending(try JSONPointer(text)) } catch {
@@ -65,7 +65,7 @@ extension PlanReader {
 
   /// Parses a reference without checking that its variable is defined. `extended` allows functions, as in `name|trim`,
   /// and built-in variables such as `$uuid`.
-  private func unresolved(_ text: String, in field: Field) throws(FlowRefusal) -> Reference {
+  private func parseReference(_ text: String, in field: Field) throws(FlowRefusal) -> Reference {
     do throws(Reference.ParseError) { return try Reference(text, extended: true) } catch {
       throw refused(field, Template.errorMessage(error, about: text))
     }

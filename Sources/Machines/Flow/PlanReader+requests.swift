@@ -8,19 +8,19 @@ extension PlanReader {
   mutating func request(_ field: Field) throws(FlowRefusal) -> RequestStep {
     let verbs = RequestStep.Verb.allCases
     let known = verbs.map(\.rawValue) + ["as"] + rules.fields.filter { $0 != "url" && $0 != "method" }
-    let named = try fields(of: field, known: known)
-    let given = verbs.filter { named[$0.rawValue] != nil }
-    guard given.count == 1, let verb = given.first, let url = named[verb.rawValue] else {
+    let fieldsByName = try fields(of: field, known: known)
+    let presentVerbs = verbs.filter { fieldsByName[$0.rawValue] != nil }
+    guard presentVerbs.count == 1, let verb = presentVerbs.first, let url = fieldsByName[verb.rawValue] else {
       throw refused(field, "needs one of \(verbs.map(\.rawValue).joined(separator: ", ")) with a URL")
     }
     var templates = [(name: "url", value: try template(url))]
     // Read the fields in document order, so that the first of several errors is reported.
-    for (name, member) in try members(of: field) where rules.fields.contains(name) && named[name] != nil {
+    for (name, member) in try members(of: field) where rules.fields.contains(name) && fieldsByName[name] != nil {
       templates.append((name, try template(member)))
     }
     try check(templates, verb, at: field)
-    let wanted = try named["want"].map { want throws(FlowRefusal) in try self.wanted(want) }
-    let name = try named["as"].map { name throws(FlowRefusal) in try newName(try string(name), at: name) }
+    let wanted = try fieldsByName["want"].map { want throws(FlowRefusal) in try self.wanted(want) }
+    let name = try fieldsByName["as"].map { name throws(FlowRefusal) in try newName(try string(name), at: name) }
     if let name { try define(name, as: .response(wanted)) }
     return RequestStep(verb: verb, name: name, fields: templates, wanted: wanted, pointer: field.pointer)
   }
@@ -54,9 +54,10 @@ extension PlanReader {
         }
       }
     } catch { throw refused(field, "cannot be rendered: \(error.message)") }
-    guard let (pointer, message) = rules.problem(arguments) else { return }
+    guard let (pointer, message) = rules.validate(arguments) else { return }
     throw FlowRefusal(
-      pointer: step, message: FlowRequest.translated(message, pointer, stepPointer: field.pointer, verb: verb.rawValue))
+      pointer: stepPointer,
+      message: FlowRequest.relocatedMessage(message, pointer, stepPointer: field.pointer, verb: verb.rawValue))
   }
 
   /// Returns a value to validate the field with. A placeholder whose value is not known yet is filled with a dummy,
@@ -67,7 +68,7 @@ extension PlanReader {
     case ("url", .singlePlaceholder): return .string("http://1/")
     case ("url", .text(let pieces)):
       // If the scheme or host is unknown, no part of the URL can be checked.
-      if case .reference(let reference)? = pieces.first, !constants.variables.knows(reference.name) {
+      if case .reference(let reference)? = pieces.first, !constants.variables.isDefined(reference.name) {
         return .string("http://1/")
       }
     case ("body", .singlePlaceholder): return .string("1")
@@ -83,7 +84,9 @@ extension PlanReader {
 extension FlowRequest {
   /// Rewrites an error message about the fields of `http` so that it points into the flow's arguments. For example,
   /// `/form/token` becomes `/steps/3/form/token`, and `/url` becomes `/steps/3/get`.
-  package static func translated(_ message: String, _ pointer: String, stepPointer: String, verb: String) -> String {
+  package static func relocatedMessage(_ message: String, _ pointer: String, stepPointer: String, verb: String)
+    -> String
+  {
     let flowPointer = stepPointer + (pointer.hasPrefix("/url") ? "/\(verb)\(pointer.dropFirst(4))" : pointer)
     if !pointer.isEmpty, message.hasPrefix(pointer) { return flowPointer + message.dropFirst(pointer.count) }
     return "\(flowPointer): \(message)"

@@ -17,24 +17,24 @@ extension PlanReader {
   ///
   /// - Returns: a step that sets the variables whose values are known only at run time, or nil if there are none.
   mutating func readVariables(_ field: Field) throws(FlowRefusal) -> Step? {
-    step = field.pointer
+    stepPointer = field.pointer
     let assignments = try assignments(field)
     parameters = assignments.map(\.name)
-    let runtimeAssignments = assignments.filter { !constants.variables.knows($0.name) }
+    let runtimeAssignments = assignments.filter { !constants.variables.isDefined($0.name) }
     return runtimeAssignments.isEmpty
       ? nil : Step(pointer: field.pointer, verb: "set", action: .set(runtimeAssignments))
   }
 
   /// Parses a list of steps and appends them to `steps`. Jump targets are indexes into `steps`.
   mutating func readSteps(_ field: Field, into steps: inout [Step]) throws(FlowRefusal) {
-    step = field.pointer
+    stepPointer = field.pointer
     let elements = try elements(of: field)
     guard !elements.isEmpty, elements.count <= stepsLeft else {
       throw refused(field, "must contain 1 to \(stepsLeft) steps")
     }
     stepsLeft -= elements.count
     for element in elements {
-      step = element.pointer
+      stepPointer = element.pointer
       switch try verb(of: element) {
       case "if": try readIf(element, into: &steps)
       case "for_each": try readForEach(element, into: &steps)
@@ -58,14 +58,14 @@ extension PlanReader {
   private mutating func readStep(_ field: Field, _ verb: String) throws(FlowRefusal) -> Step {
     let action: Step.Action =
       switch verb {
-      case "extract": .extract(try extractions(try only("extract", of: field)))
-      case "set": .set(try assignments(try only("set", of: field)))
-      case "sleep_s": .sleep(try waitTime(try only("sleep_s", of: field), name: "sleep_s"))
-      case "wait_until": try waitUntil(try only("wait_until", of: field))
+      case "extract": .extract(try extractions(try soleField("extract", of: field)))
+      case "set": .set(try assignments(try soleField("set", of: field)))
+      case "sleep_s": .sleep(try waitTime(try soleField("sleep_s", of: field), name: "sleep_s"))
+      case "wait_until": try waitUntil(try soleField("wait_until", of: field))
       case "assert": try assertion(field)
       case "poll": try poll(field)
       case "links": try links(field)
-      case "collect": try collection(try only("collect", of: field))
+      case "collect": try collectStep(try soleField("collect", of: field))
       case "add": try addition(field)
       case "again": try again(field)
       default: .request(try request(field))
@@ -74,16 +74,18 @@ extension PlanReader {
   }
 
   /// Returns the field `name` of a step that may have no other field.
-  private func only(_ name: String, of field: Field) throws(FlowRefusal) -> Field {
-    guard let found = try fields(of: field, known: [name])[name] else {
+  private func soleField(_ name: String, of field: Field) throws(FlowRefusal) -> Field {
+    guard let value = try fields(of: field, known: [name])[name] else {
       throw refused(field, "needs a value for \(name)")
     }
-    return found
+    return value
   }
 
   private mutating func waitUntil(_ field: Field) throws(FlowRefusal) -> Step.Action {
-    // `round` is set inside the body of a concurrent `for_each`.
-    guard round == nil else { throw refused(field, "cannot be in a for_each with at_once; put it before the loop") }
+    // `concurrentScope` is set inside the body of a concurrent `for_each`.
+    guard concurrentScope == nil else {
+      throw refused(field, "cannot be in a for_each with at_once; put it before the loop")
+    }
     let template = try template(field)
     if let value = try constantValue(template, in: field), value.string.flatMap(Timestamp.init(rfc3339:)) == nil {
       throw refused(field, FlowMachine.timeRequirement)
@@ -134,7 +136,7 @@ extension PlanReader {
 
   // MARK: Variables
 
-  private mutating func collection(_ field: Field) throws(FlowRefusal) -> Step.Action {
+  private mutating func collectStep(_ field: Field) throws(FlowRefusal) -> Step.Action {
     var additions: [(name: String, value: Template)] = []
     for (name, member) in try members(of: field) {
       additions.append((try newName(name, at: member), try template(member)))

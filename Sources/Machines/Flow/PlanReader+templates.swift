@@ -77,7 +77,7 @@ extension PlanReader {
 extension WaitTime {
   /// Returns nil if the value is not a number of seconds within `range`.
   func duration(_ value: JSONValue) -> Duration? {
-    guard let seconds = FoundValue.value(value).number, seconds >= 0, seconds <= range.upperBound.inSeconds else {
+    guard let seconds = ResolvedValue.value(value).number, seconds >= 0, seconds <= range.upperBound.inSeconds else {
       return nil
     }
     let duration = Duration(secondsClamped: seconds)

@@ -32,7 +32,7 @@ struct PlanReader {
   /// The validation rules of the `http` task type, which also apply to a flow's requests.
   let rules: RequestRules
   /// The JSON pointer of the step being read, or `/vars` or `/return`. Validation errors report it.
-  var step = ""
+  var stepPointer = ""
   /// The variables that are defined at the current step.
   var names: [String: VariableKind] = [:]
   /// The variables whose values are known already.
@@ -49,13 +49,13 @@ struct PlanReader {
   /// The names in `vars`.
   var parameters: [String] = []
   /// Set while the body of a concurrent `for_each` is read.
-  var round: RoundScope?
+  var concurrentScope: RoundScope?
   /// For a flow that another flow adds as a task, the number of enclosing blocks and flows.
   private var outerDepth = 0
   /// The constants outside each open block, innermost last.
   private var outerConstants: [Constants] = []
   /// The parts of each response that the flow refers to, by variable name.
-  private(set) var needs: [String: Set<ResponseMember>] = [:]
+  private(set) var neededMembers: [String: Set<ResponseMember>] = [:]
 
   init(rules: RequestRules) { self.rules = rules }
 
@@ -79,15 +79,15 @@ struct PlanReader {
   /// Returns an object's members in order. Rejects duplicate names, because they are ambiguous.
   func members(of field: Field) throws(FlowRefusal) -> [(name: String, field: Field)] {
     guard let members = field.value.members else { throw refused(field, "must be an object") }
-    var found: [(name: String, field: Field)] = []
+    var result: [(name: String, field: Field)] = []
     var names: Set<String> = []
     for (key, value) in members {
       let name = key.string
       let member = Field(value: value, pointer: "\(field.pointer)\(JSONPointer(tokens: [name]))")
       guard names.insert(name).inserted else { throw refused(member, "appears twice") }
-      found.append((name, member))
+      result.append((name, member))
     }
-    return found
+    return result
   }
 
   func elements(of field: Field) throws(FlowRefusal) -> [Field] {
@@ -101,7 +101,8 @@ struct PlanReader {
   }
 
   func refused(_ field: Field, _ reason: String) -> FlowRefusal {
-    FlowRefusal(pointer: step, message: "\(field.pointer.isEmpty ? "a flow's arguments" : field.pointer) \(reason)")
+    FlowRefusal(
+      pointer: stepPointer, message: "\(field.pointer.isEmpty ? "a flow's arguments" : field.pointer) \(reason)")
   }
 
   // MARK: Names
@@ -115,14 +116,14 @@ struct PlanReader {
   }
 
   /// Defines a variable. `value` is nil unless the value is known before the flow runs.
-  mutating func define(_ name: String, as meaning: VariableKind, value: JSONValue? = nil) throws(FlowRefusal) {
-    guard round?.outerNames[name] == nil else {
+  mutating func define(_ name: String, as kind: VariableKind, value: JSONValue? = nil) throws(FlowRefusal) {
+    guard concurrentScope?.outerNames[name] == nil else {
       throw FlowRefusal(
-        pointer: step,
-        message: "\(step) sets '\(name)', which concurrent rounds share; use a new name, or collect into a list")
+        pointer: stepPointer,
+        message: "\(stepPointer) sets '\(name)', which concurrent rounds share; use a new name, or collect into a list")
     }
-    round?.locals.insert(name)
-    try record(name, as: meaning, value: value)
+    concurrentScope?.locals.insert(name)
+    try record(name, as: kind, value: value)
   }
 
   /// Defines a list that a `collect` step appends to. Unlike `define`, this allows concurrent rounds to share the
@@ -132,17 +133,18 @@ struct PlanReader {
     try record(name, as: .value, value: nil)
   }
 
-  private mutating func record(_ name: String, as meaning: VariableKind, value: JSONValue?) throws(FlowRefusal) {
+  private mutating func record(_ name: String, as kind: VariableKind, value: JSONValue?) throws(FlowRefusal) {
     // A block may or may not run, so it must not change whether a variable is a response. Each use must know that,
     // because it determines which parts of the response are stored.
-    if !outerConstants.isEmpty, let before = names[name], before.isResponse != meaning.isResponse {
+    if !outerConstants.isEmpty, let before = names[name], before.isResponse != kind.isResponse {
       throw FlowRefusal(
-        pointer: step, message: "\(step) uses '\(name)' for both a response and a value; give one another name")
+        pointer: stepPointer,
+        message: "\(stepPointer) uses '\(name)' for both a response and a value; give one another name")
     }
-    names[name] = meaning
+    names[name] = kind
     for level in outerConstants.indices { outerConstants[level].forget(name) }
     do throws(FlowFailure) { try constants.define(name, value) } catch {
-      throw FlowRefusal(pointer: step, message: "\(step) \(error.message)")
+      throw FlowRefusal(pointer: stepPointer, message: "\(stepPointer) \(error.message)")
     }
   }
 
@@ -152,13 +154,13 @@ struct PlanReader {
     _ field: Field, _ read: (inout PlanReader) throws(FlowRefusal) -> Value
   ) throws(FlowRefusal) -> Value {
     try checkDepth(field)
-    let outerStep = step
+    let outerStep = stepPointer
     outerConstants.append(constants)
     constants = Constants(variables: Variables(workLeft: constants.workLeft))
     defer {
       let workLeft = constants.workLeft
       constants = outerConstants.removeLast()
-      step = outerStep
+      stepPointer = outerStep
       constants.workLeft = workLeft
     }
     return try read(&self)
@@ -170,7 +172,7 @@ struct PlanReader {
   {
     try checkDepth(field)
     var reader = PlanReader(rules: rules)
-    reader.step = step
+    reader.stepPointer = stepPointer
     reader.outerDepth = outerDepth + outerConstants.count + 1
     reader.stepsLeft = stepsLeft
     reader.patternSizeLeft = patternSizeLeft
@@ -190,10 +192,10 @@ struct PlanReader {
   /// Whether the reference has a value among the constants of this block or of an enclosing one.
   private mutating func isConstant(_ reference: Reference) -> Bool {
     (outerConstants + [constants]).contains {
-      var known = $0
-      known.workLeft = constants.workLeft
-      defer { constants.workLeft = known.workLeft }
-      return (try? known.value(of: .singlePlaceholder(reference))) != nil
+      var scope = $0
+      scope.workLeft = constants.workLeft
+      defer { constants.workLeft = scope.workLeft }
+      return (try? scope.value(of: .singlePlaceholder(reference))) != nil
     }
   }
 
@@ -207,21 +209,21 @@ struct PlanReader {
       }
       return reference
     }
-    guard let meaning = names[reference.name] else {
+    guard let kind = names[reference.name] else {
       let known = names.keys.sorted().joined(separator: ", ")
       throw refused(
         field,
         "names '\(reference.name)', which is not defined here; \(known.isEmpty ? "nothing is" : "defined: \(known)")"
       )
     }
-    guard case .response(let wanted) = meaning else {
+    guard case .response(let wanted) = kind else {
       // `row.image|url` may mean a member named `image|url`, not the function `url`. Prefer such a member if it exists.
       if let name = reference.asMemberName, isConstant(name) { return name }
       return reference
     }
     let reference = reference.normalizedForResponse
     guard let first = reference.tokens.first else {
-      needs[reference.name, default: []].formUnion(wanted ?? Set(ResponseMember.allCases))
+      neededMembers[reference.name, default: []].formUnion(wanted ?? Set(ResponseMember.allCases))
       return reference
     }
     guard let member = ResponseMember(rawValue: first) else {
@@ -235,7 +237,7 @@ struct PlanReader {
     if let wanted, !wanted.contains(member) {
       throw refused(field, "asks for '\(reference.text)', which the step's want leaves out")
     }
-    needs[reference.name, default: []].insert(member)
+    neededMembers[reference.name, default: []].insert(member)
     return reference
   }
 }
@@ -261,9 +263,9 @@ struct Constants {
 
   /// Whether all variables that the template refers to are known.
   func canRender(_ template: Template) -> Bool {
-    var all = true
-    template.forEachReference { all = all && variables.knows($0.name) }
-    return all
+    var areAllKnown = true
+    template.forEachReference { areAllKnown = areAllKnown && variables.isDefined($0.name) }
+    return areAllKnown
   }
 
   /// - Returns: nil if the value is known only at run time.
@@ -273,8 +275,8 @@ struct Constants {
 
   /// Renders the template with `1` for every variable that is not known yet.
   mutating func sample(of template: Template, isURL: Bool = false) throws(FlowFailure) -> JSONValue {
-    variables.sample = "1"
-    defer { variables.sample = nil }
+    variables.dummyValue = "1"
+    defer { variables.dummyValue = nil }
     return try variables.render(template, isURL: isURL)
   }
 }

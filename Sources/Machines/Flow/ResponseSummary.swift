@@ -17,18 +17,19 @@ package struct ResponseSummary: Sendable {
 
   /// Returns a description such as `an HTML page (text/html, 200, 'Please log in')`.
   ///
-  /// - Parameter sized: whether to include the size of an HTML page.
-  func text(of body: [UInt8], sized: Bool = false) -> String {
+  /// - Parameter includesSize: whether to include the size of an HTML page.
+  func text(of body: [UInt8], includesSize: Bool = false) -> String {
     let facts = mediaType.isEmpty ? "\(status)" : "\(mediaType), \(status)"
     if body.isEmpty { return "an empty body (\(facts))" }
     guard isHTML(body) else { return "a string of \(body.count) bytes (\(facts))" }
-    let words = PageText.beginning(of: body)
-    return "an HTML page\(sized ? " of \(body.count) bytes" : "") (\(facts)\(words.isEmpty ? "" : ", '\(words)'"))"
+    let words = PageText.excerpt(of: body)
+    return
+      "an HTML page\(includesSize ? " of \(body.count) bytes" : "") (\(facts)\(words.isEmpty ? "" : ", '\(words)'"))"
   }
 
   /// Returns a message for a body that is not valid JSON, such as `an HTML page (text/html, 200, 'Please log in') where
   /// JSON was expected`.
-  package func insteadOfJSON(_ body: [UInt8], _ error: JSONError) -> String {
+  package func notJSONMessage(_ body: [UInt8], _ error: JSONError) -> String {
     let start = body.first { $0 > 0x20 }
     let isMeantAsJSON = start == UInt8(ascii: "{") || start == UInt8(ascii: "[")
     return "\(text(of: body)) where JSON was expected\(isMeantAsJSON ? ": \(error)" : "")"

@@ -3,7 +3,7 @@ internal import JSON
 /// The parts of a response that a flow (a task that runs a scripted sequence of HTTP requests) stores in a variable.
 struct StoredResponse: Sendable {
   /// The status and media type, for error messages.
-  let kind: ResponseSummary
+  let summary: ResponseSummary
   /// A JSON object with the response's metadata, such as `status`, `url` and `headers`.
   let members: JSONValue
   /// The unparsed body. Nil if the flow does not refer to it.

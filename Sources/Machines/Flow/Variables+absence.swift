@@ -12,7 +12,7 @@ extension Variables {
   mutating func summary(of reference: Reference) -> String {
     do throws(FlowFailure) {
       switch try find(reference) {
-      case nil: return "missing: \(absence(of: reference))"
+      case nil: return "missing: \(absenceReason(of: reference))"
       case .text(let bytes): return "a string of \(bytes.count) bytes"
       case .value(let value):
         switch value.kind {
@@ -25,33 +25,33 @@ extension Variables {
   }
 
   /// Describes a text in which a search found no match.
-  func kind(of reference: Reference, _ text: [UInt8]) -> String {
-    kind(ofBody: reference)?.text(of: text, sized: true) ?? "a string of \(text.count) bytes"
+  func describeSearchedText(of reference: Reference, _ text: [UInt8]) -> String {
+    responseSummary(ofBody: reference)?.text(of: text, includesSize: true) ?? "a string of \(text.count) bytes"
   }
 
   /// Nil unless the reference is to the body of a response.
-  func kind(ofBody reference: Reference) -> ResponseSummary? {
+  func responseSummary(ofBody reference: Reference) -> ResponseSummary? {
     guard case .response(let response)? = variables[reference.name], reference.tokens == [ResponseMember.body.rawValue]
     else { return nil }
-    return response.kind
+    return response.summary
   }
 
   /// Explains why a reference has no value, by listing the members that exist or by describing a body that is not JSON.
-  mutating func absence(of reference: Reference) -> String {
+  mutating func absenceReason(of reference: Reference) -> String {
     switch variables[reference.name] {
     case nil: return "\(reference.name) has no value"
-    case .value(let value): return names(in: value, called: reference.name, reference.tokens[...])
+    case .value(let value): return describePath(in: value, called: reference.name, reference.tokens[...])
     case .response(let response):
       let member = reference.tokens.first ?? ""
       guard let value = member == ResponseMember.json.rawValue ? response.json : response.members[member] else {
         return response.notJSONMessage ?? "\(reference.name) has no \(member)"
       }
-      return names(in: value, called: "\(reference.name).\(member)", reference.tokens.dropFirst())
+      return describePath(in: value, called: "\(reference.name).\(member)", reference.tokens.dropFirst())
     }
   }
 
   /// Follows the path in `tokens` as far as it exists, and describes the value there.
-  private mutating func names(in value: JSONValue, called name: String, _ tokens: ArraySlice<String>) -> String {
+  private mutating func describePath(in value: JSONValue, called name: String, _ tokens: ArraySlice<String>) -> String {
     var value = value
     var path = name
     for token in tokens {
@@ -60,15 +60,15 @@ extension Variables {
       guard (try? spend(value.bytes.count / 16)) != nil, let next = value.at(pointer) else {
         // A `|` in a missing member's name suggests a misspelled function, as in `{{name|trim}}`.
         let hint = token.contains("|") ? "; functions are \(FlowPlan.functions.joined(separator: ", "))" : ""
-        return Self.parts(of: value, called: path) + hint
+        return Self.describeContents(of: value, called: path) + hint
       }
       value = next
       path = path + pointer.description
     }
-    return Self.parts(of: value, called: path)
+    return Self.describeContents(of: value, called: path)
   }
 
-  private static func parts(of value: JSONValue, called path: String) -> String {
+  private static func describeContents(of value: JSONValue, called path: String) -> String {
     switch value.kind {
     case .object:
       var names: [String] = []

@@ -5,7 +5,8 @@ internal import Substitution
 extension Variables {
   /// Applies the reference's functions in order. `spend` charges each one to the work budget, which limits how much a
   /// task computes without yielding.
-  mutating func applyingFunctions(_ found: FoundValue, of reference: Reference) throws(FlowFailure) -> FoundValue {
+  mutating func applyingFunctions(_ found: ResolvedValue, of reference: Reference) throws(FlowFailure) -> ResolvedValue
+  {
     let isNumber = if case .value(let value) = found { value.kind == .number } else { false }
     var result = PlaceholderValue(try text(of: found), isNumber: isNumber)
     for function in reference.functions {
@@ -14,7 +15,7 @@ extension Variables {
       do throws(TextFunction.Failure) { try result.apply(function) } catch {
         throw FlowFailure(.assertion, "{{\(reference.text)}}: \(error.message)")
       }
-      try checkRendered(result.text.count)
+      try checkRenderedSize(result.text.count)
     }
     return .value(result.value)
   }

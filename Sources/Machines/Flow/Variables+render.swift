@@ -42,7 +42,7 @@ extension Variables {
     case .array, .object: break
     default: try spend(writer.bytes.count - before)
     }
-    try checkRendered(writer.bytes.count)
+    try checkRenderedSize(writer.bytes.count)
   }
 
   /// Renders a text template. A string value is inserted as its text, and any other value as JSON.
@@ -67,14 +67,14 @@ extension Variables {
         }
         text += value
       }
-      try checkRendered(text.count)
+      try checkRenderedSize(text.count)
     }
     return String(decoding: text, as: UTF8.self)
   }
 
-  private mutating func value(of reference: Reference) throws(FlowFailure) -> FoundValue {
+  private mutating func value(of reference: Reference) throws(FlowFailure) -> ResolvedValue {
     guard let found = try find(reference) else {
-      throw FlowFailure(.assertion, "{{\(reference.text)}} is missing: \(absence(of: reference))")
+      throw FlowFailure(.assertion, "{{\(reference.text)}} is missing: \(absenceReason(of: reference))")
     }
     // While a request is rendered (`isSending`), reject a binary body, which would be corrupted as a JSON string.
     if isSending, case .text(let bytes) = found, (try? UTF8Span(validating: bytes.span)) == nil {
@@ -84,7 +84,7 @@ extension Variables {
     return found
   }
 
-  func checkRendered(_ size: Int) throws(FlowFailure) {
+  func checkRenderedSize(_ size: Int) throws(FlowFailure) {
     guard size <= FlowLimits.maxVariableBytes else {
       throw FlowFailure(.tooLarge, "the rendered value exceeds \(FlowLimits.maxVariableBytes) bytes")
     }

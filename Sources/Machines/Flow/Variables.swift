@@ -4,7 +4,7 @@ internal import Pattern
 internal import Substitution
 
 /// The value that a variable reference resolves to.
-enum FoundValue: Sendable {
+enum ResolvedValue: Sendable {
   case value(JSONValue)
   /// A response body, as raw bytes that are not JSON-encoded.
   case text([UInt8])
@@ -64,7 +64,7 @@ struct Variables: Sendable {
   /// The remaining work budget. Every operation that scans or copies bytes is charged to it.
   var workLeft: Int
   /// If set, unknown variables resolve to this text. Used to validate a flow before it runs.
-  var sample: String?
+  var dummyValue: String?
   /// True while a request is being rendered. A body that is not valid UTF-8 can then be inserted only through a
   /// function such as `base64`.
   var isSending = false
@@ -74,7 +74,7 @@ struct Variables: Sendable {
 
   init(workLeft: Int = FlowLimits.workBudget) { self.workLeft = workLeft }
 
-  func knows(_ name: String) -> Bool { variables[name] != nil }
+  func isDefined(_ name: String) -> Bool { variables[name] != nil }
 
   /// Returns the origin of the server that the variable's value came from, or `other` if it has no single such origin.
   func provenance(of name: String) -> Provenance {
@@ -106,7 +106,7 @@ struct Variables: Sendable {
   /// - Parameter elements: one or more JSON values, with commas between them.
   mutating func append(_ elements: ArraySlice<UInt8>, to name: String, from source: Provenance) throws(FlowFailure) {
     let earlier = provenance(of: name)
-    var list = try takeList(name)
+    var list = try removeList(name)
     // Remove the closing bracket. The list has elements if anything but whitespace follows the opening bracket.
     list.removeLast()
     let hasElements = list.dropFirst().contains { $0 > UInt8(ascii: " ") }
@@ -117,7 +117,7 @@ struct Variables: Sendable {
   }
 
   /// Removes the list variable and returns its JSON text, so that the caller holds the only reference to the storage.
-  private mutating func takeList(_ name: String) throws(FlowFailure) -> ArraySlice<UInt8> {
+  private mutating func removeList(_ name: String) throws(FlowFailure) -> ArraySlice<UInt8> {
     guard let variable = variables[name] else { return ArraySlice("[]".utf8) }
     guard case .value(let list) = variable, list.kind == .array else {
       throw FlowFailure(.assertion, "'\(name)' is not a list; collect into another name")
@@ -153,10 +153,10 @@ struct Variables: Sendable {
 extension Variables {
   /// Returns the referenced value with the reference's functions (such as `|trim`) applied, or nil if the value does
   /// not exist.
-  mutating func find(_ reference: Reference) throws(FlowFailure) -> FoundValue? {
-    let found: FoundValue? =
+  mutating func find(_ reference: Reference) throws(FlowFailure) -> ResolvedValue? {
+    let found: ResolvedValue? =
       switch variables[reference.name] {
-      case nil: sample.map { .value(.string($0)) } ?? builtInValue(reference.name)
+      case nil: dummyValue.map { .value(.string($0)) } ?? builtInValue(reference.name)
       case .value(let value): try part(of: value, at: reference.tokens[...])
       case .response(let response): try part(of: response, at: reference.tokens)
       }
@@ -165,7 +165,7 @@ extension Variables {
   }
 
   /// Returns the value at the path `tokens` in a response, or the entire response if the path is empty.
-  private mutating func part(of response: StoredResponse, at tokens: [String]) throws(FlowFailure) -> FoundValue? {
+  private mutating func part(of response: StoredResponse, at tokens: [String]) throws(FlowFailure) -> ResolvedValue? {
     let path = tokens.dropFirst()
     switch tokens.first {
     case nil:
@@ -180,7 +180,7 @@ extension Variables {
     }
   }
 
-  private mutating func builtInValue(_ name: String) -> FoundValue? {
+  private mutating func builtInValue(_ name: String) -> ResolvedValue? {
     switch BuiltInVariable(rawValue: name) {
     case .uuid: .value(.string(UUIDv7(at: date, using: &generator).text))
     case .now: .value(.string(date.rfc3339))
@@ -188,7 +188,7 @@ extension Variables {
     }
   }
 
-  private mutating func part(of value: JSONValue, at tokens: ArraySlice<String>) throws(FlowFailure) -> FoundValue? {
+  private mutating func part(of value: JSONValue, at tokens: ArraySlice<String>) throws(FlowFailure) -> ResolvedValue? {
     guard !tokens.isEmpty else { return .value(value) }
     // A lookup scans only part of the value and is fast, so it is charged at a reduced rate.
     try spend(1 + tokens.count * value.bytes.count / 16)
@@ -204,18 +204,18 @@ extension Variables {
   }
 
   /// Returns `found.searchable`, and charges the work budget for the conversion.
-  mutating func text(of found: FoundValue) throws(FlowFailure) -> [UInt8] {
+  mutating func text(of found: ResolvedValue) throws(FlowFailure) -> [UInt8] {
     if case .value = found { try spendOnCopy(of: found.size) }
     return found.searchable
   }
 
-  mutating func json(of found: FoundValue) throws(FlowFailure) -> JSONValue {
+  mutating func json(of found: ResolvedValue) throws(FlowFailure) -> JSONValue {
     if case .text(let bytes) = found { try spendOnCopy(of: bytes.count) }
     return found.json
   }
 
   /// Returns the value as JSON in its own storage, so that it does not retain a larger buffer.
-  mutating func copy(of found: FoundValue) throws(FlowFailure) -> JSONValue {
+  mutating func copy(of found: ResolvedValue) throws(FlowFailure) -> JSONValue {
     try spendOnCopy(of: found.size)
     return found.json.detached
   }
@@ -232,7 +232,7 @@ extension Variables {
     }
   }
 
-  mutating func equal(_ found: FoundValue?, _ operand: Template) throws(FlowFailure) -> Bool {
+  mutating func equal(_ found: ResolvedValue?, _ operand: Template) throws(FlowFailure) -> Bool {
     let wanted = try render(operand)
     guard let found else { return false }
     try spend(found.size + wanted.bytes.count)
@@ -243,8 +243,8 @@ extension Variables {
   }
 
   /// Returns both values as numbers, or nil if either is not a number.
-  mutating func numbers(_ found: FoundValue?, _ operand: Template) throws(FlowFailure) -> (Double, Double)? {
-    let bound = FoundValue.value(try render(operand))
+  mutating func numbers(_ found: ResolvedValue?, _ operand: Template) throws(FlowFailure) -> (Double, Double)? {
+    let bound = ResolvedValue.value(try render(operand))
     try spend((found?.size ?? 0) + bound.size)
     guard let left = found?.number, let right = bound.number else { return nil }
     return (left, right)

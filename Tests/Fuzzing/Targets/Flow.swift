@@ -64,7 +64,7 @@ private func run(_ machine: inout FlowMachine, body: [UInt8]) -> Result<Void, Fl
     case .sleep(let end):
       require(end >= now, "a sleep that is over")
       now = max(now, end)
-      input = iteration % 13 == 12 ? .outOfTime("time was up") : .woke
+      input = iteration % 13 == 12 ? .timedOut("time was up") : .woke
     case .waitUntil: input = .woke
     case .add(let child):
       check(child.task)

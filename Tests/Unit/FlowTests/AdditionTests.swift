@@ -16,13 +16,13 @@ struct AdditionTests {
     let task = #"{"task":"http","id":"n{{n}}","args":{"url":"http://h/?q={{page.body}}","body":"?q={{page.body}}"}}"#
     let child = try #require(try Self.children(#"{"add":\#(task),"once":"{{word}}-{{n}}"}"#).first)
     #expect(child.task.text == #"{"task":"http","id":"n7","args":{"url":"http://h/?q=a%26b","body":"?q=a&b"}}"#)
-    #expect(child.once == "hey-7" && !child.isAgain)
+    #expect(child.deduplicationKey == "hey-7" && !child.isAgain)
   }
 
   @Test("the again step includes only the vars that change")
   func again() throws {
     let child = try #require(try Self.children(#"{"again":{"word":["{{n}}"]}}"#).first)
-    #expect(child.task.text == #"{"args":{"vars":{"word":[7]}}}"# && child.isAgain && child.once == nil)
+    #expect(child.task.text == #"{"args":{"vars":{"word":[7]}}}"# && child.isAgain && child.deduplicationKey == nil)
   }
 
   @Test(

@@ -108,7 +108,7 @@ struct FlowRun {
 
   private static func input(_ response: Response, to request: FlowRequest) -> FlowMachine.Input {
     switch response {
-    case .outOfTime: return .outOfTime("time was up")
+    case .outOfTime: return .timedOut("time was up")
     case .failure(let failure): return .failed(failure)
     case .body(let body, let status, let type):
       let wanted = request.arguments["want"]?.elements?.compactMap(\.string) ?? []

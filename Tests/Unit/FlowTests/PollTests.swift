@@ -104,7 +104,7 @@ struct TransientFailureTests {
     var machine = FlowMachine(try poll(#""every_s":1"#))
     let date = Timestamp(milliseconds: 0)
     for input in [FlowMachine.Input.start, .failed(busy)] { _ = machine.handle(input, at: .zero, date: date) }
-    let end = machine.handle(.outOfTime("over"), at: .zero + .seconds(1), date: date)
+    let end = machine.handle(.timedOut("over"), at: .zero + .seconds(1), date: date)
     if case .failed(let failure) = end {
       #expect(failure.retryAfter == .seconds(2))
     } else {

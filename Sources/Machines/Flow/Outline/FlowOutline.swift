@@ -61,16 +61,16 @@ package struct FlowOutline {
   }
 
   private mutating func read(step: JSONValue, depth: Int) {
-    var verbs = 0
+    var verbCount = 0
     step.forEachMember { key, value in
       let name = key.string
       if PlanReader.verbs.contains(name) {
-        verbs += 1
+        verbCount += 1
         read(verb: name, value, of: step, depth: depth)
       }
       if value.kind == .array, Self.blocks.contains(name) { read(steps: value, depth: depth + 1) }
     }
-    if verbs != 1 { isWellFormed = false }
+    if verbCount != 1 { isWellFormed = false }
   }
 
   private mutating func read(verb: String, _ value: JSONValue, of step: JSONValue, depth: Int) {

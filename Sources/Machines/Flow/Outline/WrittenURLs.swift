@@ -66,15 +66,15 @@ package struct WrittenURLs {
   private mutating func values(of reference: String, depth: Int) -> [JSONValue] {
     let path = reference.prefix { $0 != "|" }.split(whereSeparator: "./ ".contains).map(String.init)
     guard depth < Self.depthLimit, let name = path.first else { return [] }
-    var found: [JSONValue] = []
+    var candidates: [JSONValue] = []
     for binding in bindings[name] ?? [] {
       guard budget > 0 else { break }
       budget -= binding.value.bytes.count
       let values = resolve(binding.value, depth: depth)
-      found += binding.isList ? values.flatMap { $0.elements ?? [] }.flatMap { resolve($0, depth: depth) } : values
+      candidates += binding.isList ? values.flatMap { $0.elements ?? [] }.flatMap { resolve($0, depth: depth) } : values
     }
     // Follow the remaining path. Each key is a member name or an array index.
-    return path.dropFirst().reduce(found) { values, key in
+    return path.dropFirst().reduce(candidates) { values, key in
       values.compactMap { value in
         value[key] ?? UInt16(key).flatMap { value.elements?.dropFirst(Int($0)).first }
       }

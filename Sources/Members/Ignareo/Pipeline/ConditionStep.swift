@@ -24,7 +24,7 @@ struct ConditionStep: PageStep {
     guard let cause = condition.failure(of: try? json.get()) else { return }
     let text = try page.jsonText() ?? []
     var failure = TaskFailure(
-      .assertion, "\(cause): '\(PageText.beginning(of: text))' (\(page.request.summary))", isRetryable: false,
+      .assertion, "\(cause): '\(PageText.excerpt(of: text))' (\(page.request.summary))", isRetryable: false,
       mayHaveTakenEffect: true)
     failure.answer = TaskFailure.Answer(url: response.url, status: response.status)
     failure.responseText = String(decoding: text.prefix(Self.maxResponseTextBytes), as: UTF8.self)

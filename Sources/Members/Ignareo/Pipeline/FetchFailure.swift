@@ -39,7 +39,7 @@ enum FetchFailure {
     let advice = RetryAdvice(
       status: response.status, headers: response.headers, body: response.body, now: WallClock.now)
     let text = BodyText.read(response.body, type: response.headers.firstValue("content-type")) ?? []
-    let excerpt = PageText.beginning(of: text)
+    let excerpt = PageText.excerpt(of: text)
     var failure = TaskFailure(
       .httpStatus,
       "\(host) responded \(response.status) to \(request.summary)\(redirect)"

@@ -204,7 +204,7 @@ final class Page: @unchecked Sendable {
     do { return .success(try JSONValue.parse(text, depthLimit: Limits.maxValueDepth - 1)) } catch {
       if error.code == .tooDeep { return .failure(.tooDeep("the response body from \(request.host)")) }
       let kind = ResponseSummary(status: response.status, contentType: response.headers["content-type"])
-      let message = "\(request.host) responded to \(request.summary) with \(kind.insteadOfJSON(text, error))"
+      let message = "\(request.host) responded to \(request.summary) with \(kind.notJSONMessage(text, error))"
       return .failure(TaskFailure(.assertion, message))
     }
   }

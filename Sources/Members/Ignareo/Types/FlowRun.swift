@@ -41,7 +41,7 @@ struct FlowRun {
   mutating func value() async throws -> JSONValue {
     switch try await runToCompletion() {
     case .success(let value):
-      try session.checkOutcome(mayHaveActed: machine.mayHaveActed, context)
+      try session.checkOutcome(mayHaveActed: machine.mayHaveTakenEffect, context)
       try await context.waitForStartTime()
       return value
     case .failure(let failure): throw TaskFailure(failure).withDetails(of: lastFailure)
@@ -69,13 +69,13 @@ struct FlowRun {
     }
   }
 
-  /// Adds a task to the batch. An `again` step adds the flow's own task with changes, and `once` is a deduplication
-  /// key. The input `woke` reports success to the machine.
+  /// Adds a task to the batch. An `again` step adds the flow's own task with changes, and `deduplicationKey` is a
+  /// deduplication key. The input `woke` reports success to the machine.
   private func add(_ child: FlowChild) -> FlowMachine.Input {
     let task = session.task(of: child, context)
     let source: ChildTask.Source = child.isAgain ? .parentPatch(task) : .task(task)
     do throws(TaskFailure) {
-      try context.additions().add(ChildTask(source, once: child.once.map { OnceKey($0.utf8) }))
+      try context.additions().add(ChildTask(source, once: child.deduplicationKey.map { OnceKey($0.utf8) }))
       return .woke
     } catch { return .failed(FlowFailure(error)) }
   }
@@ -175,7 +175,7 @@ struct FlowRun {
     do {
       if case .failure(let failure) = try await runToCompletion() { return failure }
     } catch {
-      if case .failed(let failure) = step(.outOfTime("the attempt's timeout_s expired")) { return failure }
+      if case .failed(let failure) = step(.timedOut("the attempt's timeout_s expired")) { return failure }
     }
     return nil
   }
@@ -200,7 +200,7 @@ struct FlowRun {
       return .woke
     } catch {
       guard context.cancellation == .timeout else { throw error }
-      return .outOfTime("the attempt's timeout_s expired")
+      return .timedOut("the attempt's timeout_s expired")
     }
   }
 }

@@ -60,7 +60,7 @@ extension FlowFailure {
   init(_ failure: TaskFailure, of request: FlowRequest) {
     self.init(failure)
     guard failure.code == .badArguments, let pointer = failure.pointer else { return }
-    message = FlowRequest.translated(message, pointer, stepPointer: request.pointer, verb: request.verb)
+    message = FlowRequest.relocatedMessage(message, pointer, stepPointer: request.pointer, verb: request.verb)
   }
 
   init(_ failure: TaskFailure) {
