@@ -23,7 +23,7 @@ package struct RetryAdvice: Equatable, Sendable {
   /// - Parameter body: the start of the response body, if available. Some APIs say only there which kind of 403 or 429
   ///   it is.
   package init(status: Int, headers: HTTPHeaders, body: [UInt8] = [], now: Timestamp) {
-    let asked = RetryAfter.delay(headers, now: now)
+    let retryAfter = RetryAfter.delay(headers, now: now)
     let isLimitable = status == 403 || status == 429
     let quotas = isLimitable ? Quota.all(in: headers, now: now, defaultRemaining: status == 429 ? 0 : nil) : []
     let exhausted = quotas.filter { $0.remaining < 1 }
@@ -33,13 +33,13 @@ package struct RetryAdvice: Equatable, Sendable {
     // A 429 is a rate limit unless the account is out of credit. A 403 is one only if the response indicates that.
     isRateLimit =
       status == 429
-      ? !says("insufficientquota") : status == 403 && (asked != nil || !exhausted.isEmpty || says("ratelimit"))
+      ? !says("insufficientquota") : status == 403 && (retryAfter != nil || !exhausted.isEmpty || says("ratelimit"))
     isRetryable = isRateLimit || [408, 425, 500, 502, 503, 504, 529].contains(status)
     // These statuses reject the request's content, so sending a corrected request repeats no effect.
     mayHaveExecuted = Self.mayHaveExecuted(status: status) && ![400, 413, 415, 422].contains(status)
     isAccessDenied = !Self.mayHaveExecuted(status: status) && !isRateLimit
     let implied = exhausted.compactMap(\.reset).max() ?? (status == 403 ? Self.defaultRateLimitDelay : nil)
-    delay = isRetryable ? asked ?? implied : nil
+    delay = isRetryable ? retryAfter ?? implied : nil
   }
 
   /// False for the statuses that reject a request because of its credentials or its rate.

@@ -39,7 +39,7 @@ private func check(_ message: PermitMessage) {
   func enter(_ request: PermitRequest) -> Claim {
     let terms = Claim.Terms(limit: request.limit, timeoutSeconds: request.timeoutSeconds)
     let claim = gate.enter(request.host, .request, terms, at: .zero, into: &effects)
-    gate.obey(.grant(request.host, elsewhere: SlotUsage(), debt: []), at: .zero, into: &effects)
+    gate.apply(.grant(request.host, elsewhere: SlotUsage(), debt: []), at: .zero, into: &effects)
     gate.start(claim, at: .zero, into: &effects)
     return claim
   }

@@ -151,7 +151,7 @@ final class GateWorld {
     body(&table, &effects)
     for effect in effects {
       switch effect {
-      case .order(let session, let order): deliver(to: session) { [self] in $0.obey(order, at: now, into: &$1) }
+      case .order(let session, let order): deliver(to: session) { [self] in $0.apply(order, at: now, into: &$1) }
       case .expired(let session): connect(session.node)
       case .wake(let due): schedule(due, on: nil) { [self] in withTable { $0.wake(at: now, into: &$1) } }
       }
@@ -185,7 +185,7 @@ final class GateWorld {
 
   private func poll(_ node: Int) {
     send([], from: node)
-    after(GateLimits.poll.inSeconds, on: node) { [self] in poll(node) }
+    after(GateLimits.pollTimeout.inSeconds, on: node) { [self] in poll(node) }
   }
 
   private func send(_ reports: ArraySlice<LeaseReport>, from node: Int) {

@@ -34,7 +34,7 @@ package struct AdaptiveLimit: Sendable {
   private var breaker = CircuitBreaker()
   private var traffic = Traffic()
   /// The latest request that succeeded and is safe to repeat, to test whether the host is up.
-  private var check: HealthCheck?
+  private var lastHealthCheck: HealthCheck?
   private var hasLease = true
   private var lastOutcomeAt = Instant.zero
 
@@ -43,7 +43,7 @@ package struct AdaptiveLimit: Sendable {
   @inline(__always)
   package var concurrency: Int {
     let learned = breaker.concurrency ?? min(window.size, overload.concurrency ?? .max)
-    return min(ceiling.concurrency ?? .max, spacing.concurrency, max(learned, ramp.guess))
+    return min(ceiling.concurrency ?? .max, spacing.concurrency, max(learned, ramp.trialConcurrency))
   }
 
   /// The next time at which `concurrency` rises without any new event.
@@ -66,7 +66,7 @@ package struct AdaptiveLimit: Sendable {
   var isPacing: Bool { overload.ratePerSecond != nil || !quotas.isEmpty || isDown || spacing.isPacing }
 
   /// Returns a request that has worked before, if only that can show whether the failure of `url` means an outage.
-  func healthCheck(after url: UInt64) -> HealthCheck? { breaker.needsHealthCheck(after: url) ? check : nil }
+  func healthCheck(after url: UInt64) -> HealthCheck? { breaker.needsHealthCheck(after: url) ? lastHealthCheck : nil }
 
   /// Updates whether this node holds the host's lease (the right to use its limit, which one node has at a time), and
   /// the other nodes' load. Each node learns by itself, so it must not mistake that load for a weaker host.
@@ -107,13 +107,13 @@ package struct AdaptiveLimit: Sendable {
     case .abandoned: return false
     case .connectionFailed, .timedOut:
       if breaker.blamesHost(for: url) { slowDown(.tooMany, ticket, admittedAt: admittedAt, at: now) }
-      return fail(url, ticket, isSilent: true, at: now)
+      return recordFailure(url, ticket, isSilent: true, at: now)
     case .response(let status, let latency, let announced, let check):
       quotas.update(announced, sequence: ticket.sequence, traffic, at: now)
       let isTooSoon = (status == 429 || status == 503) && quotas.isEmpty && spacingExplains(ticket, at: now)
       if (502...504).contains(status) {
         if !isTooSoon, breaker.blamesHost(for: url) { slowDown(.tooMany, ticket, admittedAt: admittedAt, at: now) }
-        return fail(url, ticket, isSilent: false, at: now)
+        return recordFailure(url, ticket, isSilent: false, at: now)
       }
       if breaker.recordResponse(sentAt: ticket.sentAt, isHealthCheck: url == HealthCheck.identity) {
         window = LatencyWindow()
@@ -125,7 +125,7 @@ package struct AdaptiveLimit: Sendable {
       case 500, 508, 520...524, 529: slowDown(.tooMany, ticket, admittedAt: admittedAt, at: now)
       case _ where url == HealthCheck.identity: break  // Another URL helped, not a lower load.
       default:
-        if let check { self.check = check }
+        if let check { self.lastHealthCheck = check }
         overload.recordSuccess(inFlight: ticket.localInFlight, admittedAt: admittedAt, at: now)
         spacing.recordSuccess(ticket, at: now)
         recordLatency(latency, ticket, at: now)
@@ -153,7 +153,7 @@ package struct AdaptiveLimit: Sendable {
   /// Records a failure, and returns whether it does not count as an attempt.
   ///
   /// - Parameter isSilent: whether there was no response at all.
-  private mutating func fail(_ url: UInt64, _ ticket: Ticket, isSilent: Bool, at now: Instant) -> Bool {
+  private mutating func recordFailure(_ url: UInt64, _ ticket: Ticket, isSilent: Bool, at now: Instant) -> Bool {
     defer { if isDown { ramp.stop() } }
     return breaker.recordFailure(
       of: url, isSilent: isSilent, timeout: ceiling.outageTimeout ?? TaskLimit.defaultOutageTimeout,

@@ -20,7 +20,7 @@ struct CircuitBreaker: Sendable {
   private static let shortestOutage = Duration.seconds(2)
   /// Requests that are sent within this time may arrive in any order.
   private static let reordering = Duration.milliseconds(100)
-  private static let rememberedURLs = 4_096
+  private static let maxRememberedURLs = 4_096
   private static let urlRetention = Duration.seconds(600)
 
   private var state = State.unreachable(silentFailures: 0)
@@ -55,7 +55,7 @@ struct CircuitBreaker: Sendable {
   /// Whether to request a URL that has worked before. That is needed if the last probe was `url` and got an error
   /// status, because that URL alone may be broken.
   func needsHealthCheck(after url: UInt64) -> Bool {
-    nextProbe != nil && refusedProbe == url && newFailures <= GateLimits.brokenURLs
+    nextProbe != nil && refusedProbe == url && newFailures <= GateLimits.maxBrokenURLs
   }
 
   /// Whether a failure of this URL may mean overload.
@@ -131,7 +131,7 @@ struct CircuitBreaker: Sendable {
   /// would excuse the same URLs forever.
   private mutating func remember(_ url: UInt64, at now: Instant) -> Bool {
     guard firstFailures[url] == nil else { return false }
-    if firstFailures.count >= Self.rememberedURLs {
+    if firstFailures.count >= Self.maxRememberedURLs {
       guard now - (latestFailures.last ?? .zero) > Self.urlRetention else { return false }
       firstFailures = [:]
     }

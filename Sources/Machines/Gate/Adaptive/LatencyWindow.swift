@@ -82,11 +82,11 @@ struct LatencyWindow: Sendable {
   private mutating func adjust() {
     let variance = 0.8 * (self.variance ?? round.variance) + 0.2 * round.variance
     self.variance = variance
-    func error(_ round: Round) -> Double { 1.5 * (variance / round.count).squareRoot() }
-    let base = baseline.flatMap { $0.mean + error($0) < round.mean + error(round) ? $0 : nil } ?? round
+    func margin(_ round: Round) -> Double { 1.5 * (variance / round.count).squareRoot() }
+    let base = baseline.flatMap { $0.mean + margin($0) < round.mean + margin(round) ? $0 : nil } ?? round
     baseline = base
     // How many times the latency has doubled since the baseline, beyond the margins of error.
-    let doublings = (round.mean - error(round)) - (base.mean + error(base))
+    let doublings = (round.mean - margin(round)) - (base.mean + margin(base))
     guard doublings > 1 else {
       // Growth slows once latency is about a quarter above the baseline.
       growth = doublings < 0.3 ? 1 : 0.1

@@ -43,7 +43,7 @@ struct OverloadLimit: Sendable {
   /// Successes per second in the last cycle.
   private var goodput = 0.0
   /// The successes on which `goodput` is based.
-  private var evidence = 0.0
+  private var goodputSamples = 0.0
   private var lastOutcomeAt: Instant?
 
   private var rise: Double { progress * progress * progress }
@@ -67,7 +67,7 @@ struct OverloadLimit: Sendable {
     }
     // A rate that was measured from a few responses may be far too low, so it is probed sooner. That applies only to a
     // host that responds with 429, because other probes cost too many errors.
-    let successesPerProbe = limitsRate ? min(Self.probeInterval, 20 + 4 * evidence) : Self.probeInterval
+    let successesPerProbe = limitsRate ? min(Self.probeInterval, 20 + 4 * goodputSamples) : Self.probeInterval
     let interval = max(successesPerProbe, 4 * Double(acceptedConcurrency ?? 0), 2 * (acceptedRate ?? 0))
     progress += max(1 / interval, acceptedRate == nil ? 0 : elapsed / Self.probeSeconds)
     if progress > 3 { removeBounds() }
@@ -94,7 +94,7 @@ struct OverloadLimit: Sendable {
         return false
       }
       goodput = cycle.successes / max(cycle.seconds, 0.01)
-      evidence = cycle.successes
+      goodputSamples = cycle.successes
       acceptedConcurrency = concurrency
       cycle = (0, 0)
       progress = 0

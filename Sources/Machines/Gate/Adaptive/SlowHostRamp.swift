@@ -6,15 +6,15 @@ import Clockwork
 /// The requests' timeout bounds the risk: the host must be able to finish them all even if it is already saturated.
 struct SlowHostRamp: Sendable {
   static let slowLatency = Duration.seconds(2)
-  /// How long after the last request `guess` rises, while the first responses are still outstanding.
+  /// How long after the last request `trialConcurrency` rises, while the first responses are still outstanding.
   private static let silenceStep = Duration.seconds(1)
-  private static let largestGuess = 20.0
+  private static let maxTrialConcurrency = 20.0
   /// Without evidence, the host is assumed to serve one request at a time, and to take this long.
   private static let assumedSeconds = 30.0
   private static let responsesPerEstimate = 4
 
   /// The concurrency to try while there are too few responses to judge by.
-  private(set) var guess = 0
+  private(set) var trialConcurrency = 0
   /// When the last request was sent, while the host has sent too few responses to judge by.
   private var silentSince: Instant?
   private var timeoutSeconds = 0.0
@@ -27,12 +27,12 @@ struct SlowHostRamp: Sendable {
   private var isStopped = false
 
   var nextIncrease: Instant? {
-    guard let silentSince, max(guess, Int(LatencyWindow.initialSize)) < guessLimit else { return nil }
+    guard let silentSince, max(trialConcurrency, Int(LatencyWindow.initialSize)) < trialLimit else { return nil }
     return silentSince + Self.silenceStep
   }
 
   /// How many requests a host that serves one at a time could finish within the timeout.
-  private var guessLimit: Int { Int(min(Self.largestGuess, timeoutSeconds / Self.assumedSeconds)) }
+  private var trialLimit: Int { Int(min(Self.maxTrialConcurrency, timeoutSeconds / Self.assumedSeconds)) }
 
   mutating func didSend(timeoutSeconds: Double, at now: Instant) {
     guard !isStopped else { return }
@@ -43,7 +43,7 @@ struct SlowHostRamp: Sendable {
 
   mutating func advance(inFlight: Int, to now: Instant) {
     guard let due = nextIncrease, due <= now else { return }
-    guess = min(guessLimit, max(guess, inFlight + 2))
+    trialConcurrency = min(trialLimit, max(trialConcurrency, inFlight + 2))
     silentSince = nil
   }
 
@@ -62,7 +62,7 @@ struct SlowHostRamp: Sendable {
   /// Call at the first sign of overload.
   mutating func stop() {
     isStopped = true
-    guess = 0
+    trialConcurrency = 0
     silentSince = nil
   }
 }

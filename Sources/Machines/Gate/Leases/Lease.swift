@@ -16,51 +16,51 @@ struct Lease: Sendable {
   /// The sessions that wait for the lease, in order of arrival.
   private var queue: [Session] = []
   /// Concurrency slots that earlier holders still use.
-  private var residues: [(session: Session, usage: SlotUsage)] = []
-  /// The total of `residues` that was last sent to the holder. Nil for an adopted holder (see `adopt`).
-  private var announced: SlotUsage?
+  private var formerHolderUsage: [(session: Session, usage: SlotUsage)] = []
+  /// The total of `formerHolderUsage` that was last sent to the holder. Nil for an adopted holder (see `adopt`).
+  private var announcedUsage: SlotUsage?
   private var debt: [PaceMark] = []
   /// The time to which the ages in `debt` refer.
   private var releasedAt = Instant.zero
   /// The longest interval between starts that any node has reported.
   private var interval = Duration.zero
   /// When the debt is settled.
-  private var settled = Instant.zero
+  private var settledAt = Instant.zero
 
   init() {}
 
   /// Restores a lease that was compacted.
-  init(_ compacted: Remainder) {
+  init(_ compacted: Compacted) {
     debt = PaceMark.Point.allCases.map { PaceMark(point: $0, rate: nil, age: .zero) }
     releasedAt = compacted.lastStart
-    settled = compacted.settled
+    settledAt = compacted.settledAt
   }
 
   /// A compact form of an unused lease, which takes a thirtieth of the memory. It assumes that the last start counted
   /// against every rate, which can only make the next holder wait longer.
-  struct Remainder: Sendable {
+  struct Compacted: Sendable {
     let lastStart: Instant
-    let settled: Instant
+    let settledAt: Instant
   }
 
-  var remainder: Remainder {
-    Remainder(lastStart: releasedAt + (.zero - (debt.map(\.age).min() ?? .zero)), settled: settled)
+  var compacted: Compacted {
+    Compacted(lastStart: releasedAt + (.zero - (debt.map(\.age).min() ?? .zero)), settledAt: settledAt)
   }
 
   /// When the lease can be forgotten; nil while a node holds it, waits for it or still uses its slots.
-  var expiry: Instant? { holder == nil && queue.isEmpty && residues.isEmpty ? settled : nil }
+  var expiry: Instant? { holder == nil && queue.isEmpty && formerHolderUsage.isEmpty ? settledAt : nil }
 
   func involves(_ session: Session) -> Bool {
-    holder == session || queue.contains(session) || residues.contains { $0.session == session }
+    holder == session || queue.contains(session) || formerHolderUsage.contains { $0.session == session }
   }
 
   /// The sessions that other nodes wait for: a holder that has been recalled, and earlier ones that still use slots.
-  var obstacles: [(session: Session, recalledAt: Instant?)] {
+  var blockingSessions: [(session: Session, recalledAt: Instant?)] {
     guard let holder else { return [] }
-    return (queue.isEmpty ? [] : [(holder, recalledAt)]) + residues.map { ($0.session, nil) }
+    return (queue.isEmpty ? [] : [(holder, recalledAt)]) + formerHolderUsage.map { ($0.session, nil) }
   }
 
-  mutating func want(by session: Session, interval: Duration) {
+  mutating func enqueue(by session: Session, interval: Duration) {
     self.interval = max(self.interval, interval)
     if holder != session, !queue.contains(session) { queue.append(session) }
   }
@@ -72,7 +72,7 @@ struct Lease: Sendable {
     guard holder == nil || holder?.node == session.node else { return false }
     holder = session
     recalledAt = nil
-    announced = nil
+    announcedUsage = nil
     self.interval = max(self.interval, interval)
     return true
   }
@@ -84,7 +84,7 @@ struct Lease: Sendable {
     // applies.
     if !debt.isEmpty {
       self.debt = []
-      settled = now
+      settledAt = now
     }
     add(debt, at: now)
   }
@@ -95,13 +95,13 @@ struct Lease: Sendable {
     releasedAt = now
     for mark in debt {
       guard let rate = mark.rate else { continue }
-      settled = max(settled, now + (Duration(secondsClamped: 1 / rate) + GateLimits.settling - mark.age))
+      settledAt = max(settledAt, now + (Duration(secondsClamped: 1 / rate) + GateLimits.settlingTime - mark.age))
     }
   }
 
   mutating func setUsage(_ usage: SlotUsage, of session: Session) {
-    residues.removeAll { $0.session == session }
-    if !usage.isZero, holder != session { residues.append((session, usage)) }
+    formerHolderUsage.removeAll { $0.session == session }
+    if !usage.isZero, holder != session { formerHolderUsage.append((session, usage)) }
   }
 
   /// Removes a session that has ended. A lost holder may have started a request at the last moment, so it leaves the
@@ -111,7 +111,7 @@ struct Lease: Sendable {
     setUsage(SlotUsage(), of: session)
     guard holder == session else { return }
     release(by: session, debt: PaceMark.Point.allCases.map { PaceMark(point: $0, rate: nil, age: .zero) }, at: now)
-    settled = now + interval
+    settledAt = now + interval
   }
 
   /// Sends nodes the orders (grant, recall or slot usage) that the current state requires.
@@ -121,13 +121,13 @@ struct Lease: Sendable {
       setUsage(SlotUsage(), of: next)
       holder = next
       recalledAt = nil
-      announced = elsewhere
-      effects.append(.order(next, .grant(key, elsewhere: elsewhere, debt: agedDebt(at: now))))
+      announcedUsage = remoteUsage
+      effects.append(.order(next, .grant(key, elsewhere: remoteUsage, debt: agedDebt(at: now))))
     }
     guard let holder else { return }
-    if announced != elsewhere {
-      announced = elsewhere
-      effects.append(.order(holder, .elsewhere(key, elsewhere)))
+    if announcedUsage != remoteUsage {
+      announcedUsage = remoteUsage
+      effects.append(.order(holder, .elsewhere(key, remoteUsage)))
     }
     if !queue.isEmpty, recalledAt == nil {
       recalledAt = now
@@ -140,8 +140,8 @@ struct Lease: Sendable {
   }
 
   /// The slots in use on nodes other than the holder.
-  private var elsewhere: SlotUsage {
-    residues.reduce(SlotUsage()) {
+  private var remoteUsage: SlotUsage {
+    formerHolderUsage.reduce(SlotUsage()) {
       SlotUsage(tasks: $0.tasks + $1.usage.tasks, requests: $0.requests + $1.usage.requests)
     }
   }

@@ -42,7 +42,7 @@ package struct LeaseTable: Sendable {
     /// Drops an unused lease whose debt is settled.
     case settled(TaskKey)
     /// Drops all compacted leases once their debt is settled.
-    case remainders
+    case compactedLeases
   }
 
   private struct Peer {
@@ -53,11 +53,12 @@ package struct LeaseTable: Sendable {
 
   private var leases: [TaskKey: Lease] = [:]
   /// Unused leases that still have debt, in compact form. Used once there are too many leases for a timer each.
-  private var remainders: [TaskKey: Lease.Remainder] = [:]
-  /// The size of `remainders` at which its settled entries are next removed. While it is 0, no timer is set for them.
-  private var nextSweep = 0
-  /// When the debt of all `remainders` is settled.
-  private var remaindersSettled = Instant.zero
+  private var compactedLeases: [TaskKey: Lease.Compacted] = [:]
+  /// The size of `compactedLeases` at which its settled entries are next removed. While it is 0, no timer is set for
+  /// them.
+  private var sweepThreshold = 0
+  /// When the debt of all `compactedLeases` is settled.
+  private var compactedSettledAt = Instant.zero
   private var peers: [Session: Peer] = [:]
   private var timers = Timers<Timer>()
   private var lastSerial = 0
@@ -66,24 +67,25 @@ package struct LeaseTable: Sendable {
 
   package init() {}
 
-  package var keyCount: Int { leases.count + remainders.count }
+  package var keyCount: Int { leases.count + compactedLeases.count }
 
   /// Whether a node has recently held or wanted the key.
-  package func contains(_ key: TaskKey) -> Bool { leases[key] != nil || remainders[key] != nil }
+  package func contains(_ key: TaskKey) -> Bool { leases[key] != nil || compactedLeases[key] != nil }
 
   /// The silent holder whose lease expires last. A healthy node responds to a recall at once, and to a poll in time.
   package func silentHolder(of key: TaskKey, at now: Instant) -> SilentHolder? {
-    let holders = leases[key]?.obstacles.compactMap { session, recalledAt -> SilentHolder? in
+    let holders = leases[key]?.blockingSessions.compactMap { session, recalledAt -> SilentHolder? in
       guard let lastContactAt = peers[session]?.lastContactAt else { return nil }
-      let due = min(lastContactAt + GateLimits.poll, recalledAt.map { max($0, lastContactAt) } ?? .distantFuture)
-      return now - due >= GateLimits.silence ? SilentHolder(node: session.node, lastContactAt: lastContactAt) : nil
+      let due = min(lastContactAt + GateLimits.pollTimeout, recalledAt.map { max($0, lastContactAt) } ?? .distantFuture)
+      return now - due >= GateLimits.silenceThreshold
+        ? SilentHolder(node: session.node, lastContactAt: lastContactAt) : nil
     }
     return holders?.max { $0.lastContactAt < $1.lastContactAt }
   }
 
   /// A sample of the keys for which a node may be a `SilentHolder`.
   package func keysOfQuietNodes(at now: Instant, upTo count: Int) -> [TaskKey] {
-    let quiet = peers.values.filter { !$0.keys.isEmpty && now - $0.lastContactAt >= GateLimits.silence }
+    let quiet = peers.values.filter { !$0.keys.isEmpty && now - $0.lastContactAt >= GateLimits.silenceThreshold }
     return Array(quiet.sorted { $0.lastContactAt < $1.lastContactAt }.lazy.flatMap(\.keys).prefix(count))
   }
 
@@ -116,7 +118,7 @@ package struct LeaseTable: Sendable {
     for report in reports {
       switch report {
       case .want(let key, let interval):
-        update(key, for: session, at: now, into: &effects) { $0.want(by: session, interval: interval) }
+        update(key, for: session, at: now, into: &effects) { $0.enqueue(by: session, interval: interval) }
       case .usage(let key, let usage):
         update(key, for: session, at: now, into: &effects) { $0.setUsage(usage, of: session) }
       case .release(let key, let usage, let debt):
@@ -150,12 +152,12 @@ package struct LeaseTable: Sendable {
       guard let timer = timers.popExpired(at: now) else { break }
       switch timer {
       case .settled(let key): if let expiry = leases[key]?.expiry, expiry <= now { leases[key] = nil }
-      case .remainders:
-        if remaindersSettled > now {
-          timers.add(remaindersSettled, timer)
+      case .compactedLeases:
+        if compactedSettledAt > now {
+          timers.add(compactedSettledAt, timer)
         } else {
-          remainders = [:]
-          nextSweep = 0
+          compactedLeases = [:]
+          sweepThreshold = 0
         }
       case .silence(let session):
         guard let lastContactAt = peers[session]?.lastContactAt else { continue }
@@ -185,7 +187,7 @@ package struct LeaseTable: Sendable {
   private mutating func update(
     _ key: TaskKey, for session: Session, at now: Instant, into effects: inout [Effect], _ change: (inout Lease) -> Void
   ) {
-    var lease = leases.removeValue(forKey: key) ?? remainders.removeValue(forKey: key).map(Lease.init) ?? Lease()
+    var lease = leases.removeValue(forKey: key) ?? compactedLeases.removeValue(forKey: key).map(Lease.init) ?? Lease()
     change(&lease)
     if isGranting { lease.advance(key, at: now, into: &effects) }
     if lease.involves(session) { peers[session]?.keys.insert(key) } else { peers[session]?.keys.remove(key) }
@@ -198,13 +200,13 @@ package struct LeaseTable: Sendable {
   }
 
   private mutating func compact(_ lease: Lease, of key: TaskKey, at now: Instant) {
-    remaindersSettled = max(remaindersSettled, lease.remainder.settled)
-    if nextSweep == 0 { timers.add(remaindersSettled, .remainders) }
-    if remainders.count >= nextSweep {
-      remainders = remainders.filter { $0.value.settled > now }
-      nextSweep = remainders.count * 2 + GateLimits.softMaxKeys
+    compactedSettledAt = max(compactedSettledAt, lease.compacted.settledAt)
+    if sweepThreshold == 0 { timers.add(compactedSettledAt, .compactedLeases) }
+    if compactedLeases.count >= sweepThreshold {
+      compactedLeases = compactedLeases.filter { $0.value.settledAt > now }
+      sweepThreshold = compactedLeases.count * 2 + GateLimits.softMaxKeys
     }
-    remainders[key] = lease.remainder
+    compactedLeases[key] = lease.compacted
   }
 
   private mutating func requestWakeup(into effects: inout [Effect]) {

@@ -47,8 +47,8 @@ struct AdaptivePacer: Sendable {
   }
 
   /// Passes on whether this node holds the lease (the right to use the host's limit), and the load of the other nodes.
-  mutating func updateSharedState(hasLease: Bool, elsewhere: Int, at now: Instant) {
-    update { $0.updateSharedState(hasLease: hasLease, elsewhere: elsewhere, at: now) }
+  mutating func updateSharedState(hasLease: Bool, remoteInFlight: Int, at now: Instant) {
+    update { $0.updateSharedState(hasLease: hasLease, elsewhere: remoteInFlight, at: now) }
   }
 
   /// The earliest time for the next start, or for the next admission.

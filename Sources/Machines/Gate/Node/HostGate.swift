@@ -25,7 +25,7 @@ package struct HostGate: Sendable {
   /// Outside the dictionary, which would move these large values on every rehash and removal.
   private var gates: [KeyGate] = []
   /// The unused indices of `gates`.
-  private var vacancies: [Int] = []
+  private var freeIndices: [Int] = []
   /// Caches the entry of `indices` that was used last, because a task makes five calls with the same key.
   private var latest: (key: TaskKey, index: Int)?
   private var timers = Timers<TaskKey>()
@@ -105,10 +105,10 @@ package struct HostGate: Sendable {
 
   /// Applies a message from the coordinator: a grant, a recall (a request to give a lease back), or the slots that
   /// other nodes use.
-  package mutating func obey(_ order: LeaseOrder, at now: Instant, into effects: inout [Effect]) {
+  package mutating func apply(_ order: LeaseOrder, at now: Instant, into effects: inout [Effect]) {
     switch order {
     case .grant(let key, _, _), .recall(let key), .elsewhere(let key, _):
-      update(key, at: now, into: &effects) { $0.obey(order, at: now) }
+      update(key, at: now, into: &effects) { $0.apply(order, at: now) }
     }
   }
 
@@ -118,7 +118,7 @@ package struct HostGate: Sendable {
   ///   confirmation instead would let a stalled node revive leases that have been regranted.
   package mutating func renew(from sent: Instant, at now: Instant, into effects: inout [Effect]) {
     let wasValid = now < validUntil
-    validUntil = max(validUntil, min(sent, now) + GateLimits.term)
+    validUntil = max(validUntil, min(sent, now) + GateLimits.leaseDuration)
     guard !wasValid, now < validUntil else { return }
     for key in sortedKeys { update(key, at: now, into: &effects) { _ in } }
   }
@@ -137,7 +137,7 @@ package struct HostGate: Sendable {
 
   /// Gives back each lease once it is unused, so that its debt outlives this node.
   package mutating func drain(at now: Instant, into effects: inout [Effect]) {
-    for key in sortedKeys { obey(.recall(key), at: now, into: &effects) }
+    for key in sortedKeys { apply(.recall(key), at: now, into: &effects) }
   }
 
   package mutating func wake(at now: Instant, into effects: inout [Effect]) {
@@ -163,7 +163,7 @@ package struct HostGate: Sendable {
   }
 
   private mutating func insert(_ key: TaskKey) -> Int {
-    let index = vacancies.popLast() ?? gates.count
+    let index = freeIndices.popLast() ?? gates.count
     if index == gates.count { gates.append(KeyGate(key)) } else { gates[index] = KeyGate(key) }
     indices[key] = index
     return index
@@ -209,11 +209,11 @@ package struct HostGate: Sendable {
     indices[key] = nil
     gates[index] = KeyGate(key)
     latest = nil
-    vacancies.append(index)
+    freeIndices.append(index)
     if indices.isEmpty {
       indices = [:]
       gates = []
-      vacancies = []
+      freeIndices = []
     }
   }
 

@@ -13,7 +13,7 @@ struct KeyGate: Sendable {
   /// Decides when to ask for the lease, and when to give it back.
   private var tenure = Tenure()
   /// The concurrency slots in use on other nodes.
-  private var elsewhere = SlotUsage()
+  private var remoteUsage = SlotUsage()
   /// The slot usage that the coordinator counts for this node while the node does not hold the lease.
   private var reportedUsage = SlotUsage()
   /// Whether the node may know of debt that the coordinator does not. Known debt is not reported again: it does not
@@ -50,16 +50,16 @@ struct KeyGate: Sendable {
     pausedUntil <= now + GateLimits.healthCheckPause ? requests.healthCheck(after: url) : nil
   }
 
-  mutating func obey(_ order: LeaseOrder, at now: Instant) {
+  mutating func apply(_ order: LeaseOrder, at now: Instant) {
     switch order {
     case .grant(_, let usage, let debt):
       tenure.granted(at: now)
-      elsewhere = usage
+      remoteUsage = usage
       hasNewDebt = false
-      tasks.assume(debt, at: now)
-      requests.assume(debt, at: now)
+      tasks.inheritDebt(debt, at: now)
+      requests.inheritDebt(debt, at: now)
     case .recall: tenure.recall()
-    case .elsewhere(_, let usage): elsewhere = usage
+    case .elsewhere(_, let usage): remoteUsage = usage
     }
   }
 
@@ -85,12 +85,14 @@ struct KeyGate: Sendable {
     let key = key
     let effectsBefore = effects.count
     var conditions = Meter.Conditions(
-      hasLease: isValid && tenure.isHeld, elsewhere: elsewhere.requests, pausedUntil: pausedUntil)
-    let ofRequests = requests.serve(conditions, at: now) {
+      hasLease: isValid && tenure.isHeld, remoteSlots: remoteUsage.requests, pausedUntil: pausedUntil)
+    let requestOutlook = requests.serve(conditions, at: now) {
       effects.append(.resume(Claim(key: key, scope: .request, id: $0)))
     }
-    conditions.elsewhere = elsewhere.tasks
-    let ofTasks = tasks.serve(conditions, at: now) { effects.append(.resume(Claim(key: key, scope: .task, id: $0))) }
+    conditions.remoteSlots = remoteUsage.tasks
+    let taskOutlook = tasks.serve(conditions, at: now) {
+      effects.append(.resume(Claim(key: key, scope: .task, id: $0)))
+    }
     if effects.count > effectsBefore { hasNewDebt = true }
     if !tenure.isHeld, usage != reportedUsage {
       reportedUsage = usage
@@ -99,9 +101,9 @@ struct KeyGate: Sendable {
     // A request that waits only for a slot on another node keeps the lease in demand. A task does not, because the
     // tasks on that node may need the lease to finish.
     let demand = Tenure.Demand(
-      neededAt: ofRequests.waitsForRemoteSlot ? now : min(ofTasks.needsLeaseAt, ofRequests.needsLeaseAt),
-      waitsForRemoteTask: ofTasks.waitsForRemoteSlot, isConnecting: tasks.connecting + requests.connecting > 0)
-    var wakeup = min(ofTasks.wakeup, ofRequests.wakeup)
+      neededAt: requestOutlook.waitsForRemoteSlot ? now : min(taskOutlook.needsLeaseAt, requestOutlook.needsLeaseAt),
+      waitsForRemoteTask: taskOutlook.waitsForRemoteSlot, isConnecting: tasks.connecting + requests.connecting > 0)
+    var wakeup = min(taskOutlook.wakeup, requestOutlook.wakeup)
     switch tenure.next(demand, at: now, wakeup: &wakeup) {
     case .ask: effects.append(.report(.want(key, interval: interval)))
     case .release:
@@ -118,7 +120,7 @@ struct KeyGate: Sendable {
     guard let idleSince, !tenure.isAsked else { return nil }
     // Expiries are rounded up so that many keys share one wakeup.
     if isCrowded, !requests.isHostDown { return (idleSince + .milliseconds(1)).roundedUp(toNanoseconds: 100_000_000) }
-    return max(idleSince + GateLimits.idle, pausedUntil, tasks.retainUntil, requests.retainUntil)
+    return max(idleSince + GateLimits.idleTimeout, pausedUntil, tasks.retainUntil, requests.retainUntil)
       .roundedUp(toNanoseconds: 500_000_000)
   }
 

@@ -13,7 +13,7 @@ struct Meter: Sendable {
   struct Conditions {
     var hasLease: Bool
     /// Slots in use on other nodes.
-    var elsewhere: Int
+    var remoteSlots: Int
     /// The end of the host's `Retry-After`.
     var pausedUntil: Instant
   }
@@ -30,7 +30,7 @@ struct Meter: Sendable {
 
   private enum Stage { case awaitingAdmission, admitted, awaitingStart, started }
 
-  private struct State {
+  private struct ClaimState {
     /// The claim's limit and priority.
     var terms: Claim.Terms
     var stage: Stage
@@ -54,7 +54,7 @@ struct Meter: Sendable {
   }
 
   private let scope: Claim.Scope
-  private var claims: [Int: State] = [:]
+  private var claims: [Int: ClaimState] = [:]
   private var lanes: [Lane] = []
   private var admissionPacer: Pacer
   private var startPacer: Pacer
@@ -78,20 +78,20 @@ struct Meter: Sendable {
   var quotaAvailableAt: Instant { adaptive.quotaAvailableAt }
   var slowestRate: Double? { lanes.lazy.compactMap(\.limit.ratePerSecond).min() }
   /// The meter must be kept until this time, or pacing state would be lost.
-  var retainUntil: Instant { max(admissionPacer.settled, startPacer.settled, adaptive.retainUntil) }
+  var retainUntil: Instant { max(admissionPacer.settledAt, startPacer.settledAt, adaptive.retainUntil) }
 
   /// Returns a request that has worked before and can test whether the host is up. Returns nil if many claims remain,
   /// because one working page must not cause them all to fail.
   func healthCheck(after url: UInt64) -> HealthCheck? {
-    claims.count < GateLimits.brokenURLs ? adaptive.healthCheck(after: url) : nil
+    claims.count < GateLimits.maxBrokenURLs ? adaptive.healthCheck(after: url) : nil
   }
 
   // MARK: Claims
 
   mutating func enter(_ id: Int, _ terms: Claim.Terms, hasStarted: Bool, at now: Instant) {
-    let state = State(terms: terms, stage: hasStarted ? .started : .awaitingAdmission, since: now)
+    let state = ClaimState(terms: terms, stage: hasStarted ? .started : .awaitingAdmission, since: now)
     claims[id] = state
-    count(id, state, by: 1)
+    account(id, state, by: 1)
   }
 
   mutating func requestStart(_ id: Int) {
@@ -103,37 +103,37 @@ struct Meter: Sendable {
   /// - Returns: whether a failure is due to an outage of the host.
   mutating func leave(_ id: Int, _ outcome: HostOutcome, url: UInt64, at now: Instant) -> Bool {
     guard let state = claims.removeValue(forKey: id) else { return false }
-    count(id, state, by: -1)
-    guard state.stage != .awaitingAdmission, adapts(state.terms.limit) || state.ticket != nil else { return false }
+    account(id, state, by: -1)
+    guard state.stage != .awaitingAdmission, isAdaptive(state.terms.limit) || state.ticket != nil else { return false }
     return adaptive.observe(outcome, ticket: state.ticket, url: url, admittedAt: state.since, at: now)
   }
 
-  private mutating func update(_ id: Int, _ change: (inout State) -> Void) {
+  private mutating func update(_ id: Int, _ change: (inout ClaimState) -> Void) {
     guard let index = claims.index(forKey: id) else { return }
     var state = claims.values[index]
-    count(id, state, by: -1)
+    account(id, state, by: -1)
     change(&state)
     claims.values[index] = state
-    count(id, state, by: 1)
+    account(id, state, by: 1)
   }
 
-  /// Adds a claim to the queue and the counters of its stage (`step` is 1), or removes it from them (`step` is -1).
-  private mutating func count(_ id: Int, _ state: State, by step: Int) {
-    let lane = lane(for: state.terms.limit)
+  /// Adds a claim to the queue and the counters of its stage (`delta` is 1), or removes it from them (`delta` is -1).
+  private mutating func account(_ id: Int, _ state: ClaimState, by delta: Int) {
+    let lane = laneIndex(for: state.terms.limit)
     let entry = ClaimQueue.Entry(id, state.terms)
-    if state.stage == .awaitingAdmission || state.stage == .awaitingStart { queued += step }
+    if state.stage == .awaitingAdmission || state.stage == .awaitingStart { queued += delta }
     switch state.stage {
     case .awaitingAdmission:
-      return step > 0 ? lanes[lane].admissions.insert(entry) : lanes[lane].admissions.remove(entry)
-    case .awaitingStart: if step > 0 { lanes[lane].starts.insert(entry) } else { lanes[lane].starts.remove(entry) }
-    case .admitted: if state.terms.limit.ratePerSecond != nil { connecting += step }
+      return delta > 0 ? lanes[lane].admissions.insert(entry) : lanes[lane].admissions.remove(entry)
+    case .awaitingStart: if delta > 0 { lanes[lane].starts.insert(entry) } else { lanes[lane].starts.remove(entry) }
+    case .admitted: if state.terms.limit.ratePerSecond != nil { connecting += delta }
     case .started: break
     }
-    lanes[lane].slots += step
-    if lanes[lane].isLimited { slots += step }
+    lanes[lane].slots += delta
+    if lanes[lane].isLimited { slots += delta }
   }
 
-  private mutating func lane(for limit: TaskLimit) -> Int {
+  private mutating func laneIndex(for limit: TaskLimit) -> Int {
     // By index, because passing a lane to a closure retains its queues.
     for index in lanes.indices where lanes[index].limit == limit { return index }
     lanes.append(Lane(limit: limit))
@@ -145,11 +145,11 @@ struct Meter: Sendable {
     return lanes.count - 1
   }
 
-  private func adapts(_ limit: TaskLimit) -> Bool { limit.isAuto && scope == .request }
+  private func isAdaptive(_ limit: TaskLimit) -> Bool { limit.isAuto && scope == .request }
 
   /// Bounds the adaptive limit by the highest of the user's limits that are adaptive.
   private mutating func updateCeiling() {
-    guard lanes.contains(where: { adapts($0.limit) }) else { return }
+    guard lanes.contains(where: { isAdaptive($0.limit) }) else { return }
     adaptive.setCeiling(highestOf: lanes.map(\.limit).filter(\.isAuto))
   }
 
@@ -158,12 +158,12 @@ struct Meter: Sendable {
   /// Grants every admission and start that the limits allow now, and calls `granted` with the id of each claim.
   mutating func serve(_ conditions: Conditions, at now: Instant, granted: (Int) -> Void) -> Outlook {
     prune(at: now)
-    adaptive.updateSharedState(hasLease: conditions.hasLease, elsewhere: conditions.elsewhere, at: now)
+    adaptive.updateSharedState(hasLease: conditions.hasLease, remoteInFlight: conditions.remoteSlots, at: now)
     while queued > 0 {
       var outlook = Outlook()
       guard
-        let id = next(isStart: true, conditions, &outlook, at: now)
-          ?? next(isStart: false, conditions, &outlook, at: now)
+        let id = nextReadyClaim(isStart: true, conditions, &outlook, at: now)
+          ?? nextReadyClaim(isStart: false, conditions, &outlook, at: now)
       else { return outlook }
       grant(id, at: now)
       granted(id)
@@ -185,7 +185,9 @@ struct Meter: Sendable {
 
   /// Returns the id of the highest-priority claim that may start now (`isStart`), or be admitted now. Records in
   /// `outlook` what the first claims of the other lanes wait for.
-  private func next(isStart: Bool, _ conditions: Conditions, _ outlook: inout Outlook, at now: Instant) -> Int? {
+  private func nextReadyClaim(isStart: Bool, _ conditions: Conditions, _ outlook: inout Outlook, at now: Instant)
+    -> Int?
+  {
     var best: ClaimQueue.Entry?
     for lane in lanes.indices {
       guard let first = isStart ? lanes[lane].starts.first : lanes[lane].admissions.first else { continue }
@@ -197,8 +199,8 @@ struct Meter: Sendable {
       }
       // An admitted claim already has its slot, so its start needs the lease only if starts are paced.
       let needsLease =
-        isStart ? limit.ratePerSecond != nil || adapts(limit) && adaptive.isPacing : lanes[lane].isLimited
-      if conditions.hasLease, free <= conditions.elsewhere {
+        isStart ? limit.ratePerSecond != nil || isAdaptive(limit) && adaptive.isPacing : lanes[lane].isLimited
+      if conditions.hasLease, free <= conditions.remoteSlots {
         outlook.waitsForRemoteSlot = true
         continue
       }
@@ -219,7 +221,7 @@ struct Meter: Sendable {
     let limit = lanes[lane].limit
     // Claims that wait for their start hold connections, so their number is capped at a quarter second's worth, or 2.
     if let rate = limit.ratePerSecond, lanes[lane].starts.count >= max(2, Int(rate / 4)) { return 0 }
-    let adaptiveSlots = adapts(limit) ? adaptive.concurrency - slots : .max
+    let adaptiveSlots = isAdaptive(limit) ? adaptive.concurrency - slots : .max
     guard let own = limit.concurrency else { return adaptiveSlots }
     // Each lane keeps to its own concurrency, and all lanes together keep to the highest.
     var highest = own
@@ -233,31 +235,31 @@ struct Meter: Sendable {
   private func due(_ limit: TaskLimit, isStart: Bool, pausedUntil: Instant) -> (Instant, rate: Double?) {
     var due = limit.ratePerSecond.map { isStart ? startPacer.due(at: $0) : admissionPacer.due(at: $0) } ?? .zero
     // An admitted claim has a connection, so it continues through a pause unless its limit is adaptive.
-    if !isStart || adapts(limit) { due = max(due, pausedUntil) }
-    guard adapts(limit) else { return (due, limit.ratePerSecond) }
+    if !isStart || isAdaptive(limit) { due = max(due, pausedUntil) }
+    guard isAdaptive(limit) else { return (due, limit.ratePerSecond) }
     return (max(due, adaptive.due(isStart: isStart)), adaptive.ratePerSecond ?? limit.ratePerSecond)
   }
 
   private mutating func grant(_ id: Int, at now: Instant) {
     guard let index = claims.index(forKey: id) else { preconditionFailure("claim \(id) is queued after it left") }
     var state = claims.values[index]
-    count(id, state, by: -1)
+    account(id, state, by: -1)
     let limit = state.terms.limit
     if state.stage == .awaitingStart {
       if let rate = limit.ratePerSecond { startPacer.charge(rate, earliest: .zero, at: now) }
-      if adapts(limit) { adaptive.start(&state.ticket, timeoutSeconds: state.terms.timeoutSeconds, at: now) }
+      if isAdaptive(limit) { adaptive.start(&state.ticket, timeoutSeconds: state.terms.timeoutSeconds, at: now) }
       state.stage = .started
     } else {
       // Only a task's admission sets the schedule. The later steps may be backdated by the full `Pace` tolerance, so
       // they rarely wait again.
       let earliest = scope == .task ? state.since : .zero
       if let rate = limit.ratePerSecond { admissionPacer.charge(rate, earliest: earliest, at: now) }
-      if adapts(limit) { adaptive.admit(waitingSince: state.since, at: now) }
+      if isAdaptive(limit) { adaptive.admit(waitingSince: state.since, at: now) }
       state.stage = .admitted
       state.since = now
     }
     claims.values[index] = state
-    count(id, state, by: 1)
+    account(id, state, by: 1)
   }
 
   // MARK: Debt
@@ -269,8 +271,8 @@ struct Meter: Sendable {
   }
 
   /// Takes over the debt of the lease's previous holder.
-  mutating func assume(_ debt: [PaceMark], at now: Instant) {
-    admissionPacer.assume(debt, at: now)
-    startPacer.assume(debt, at: now)
+  mutating func inheritDebt(_ debt: [PaceMark], at now: Instant) {
+    admissionPacer.inheritDebt(debt, at: now)
+    startPacer.inheritDebt(debt, at: now)
   }
 }

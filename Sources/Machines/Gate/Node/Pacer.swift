@@ -36,20 +36,20 @@ struct Pacer: Sendable {
   }
 
   /// The time at which no debt is left.
-  var settled: Instant { paces.reduce(.zero) { max($0, $1.pace.due(at: $1.rate)) } + GateLimits.settling }
+  var settledAt: Instant { paces.reduce(.zero) { max($0, $1.pace.due(at: $1.rate)) } + GateLimits.settlingTime }
 
   var hasSeveralRates: Bool { paces.count > 1 }
 
   /// Drops settled rates that nothing uses, so that they no longer count as the highest.
   mutating func prune(at now: Instant, isInUse: (Double) -> Bool) {
     guard hasSeveralRates else { return }
-    paces.removeAll { $0.pace.due(at: $0.rate) + GateLimits.settling <= now && !isInUse($0.rate) }
+    paces.removeAll { $0.pace.due(at: $0.rate) + GateLimits.settlingTime <= now && !isInUse($0.rate) }
   }
 
   /// Appends the age of the last start overall (with a nil rate) and of the last start at each rate, unless the debt is
   /// settled.
   func appendDebt(to debt: inout [PaceMark], at now: Instant) {
-    guard let last = total.last, settled > now else { return }
+    guard let last = total.last, settledAt > now else { return }
     debt.append(PaceMark(point: point, rate: nil, age: max(.zero, now - last)))
     for (rate, pace) in paces {
       if let last = pace.last { debt.append(PaceMark(point: point, rate: rate, age: max(.zero, now - last))) }
@@ -58,8 +58,8 @@ struct Pacer: Sendable {
 
   /// Takes over the debt of the lease's previous holder. A debt that names no rate comes from a lost node, which may
   /// have used any of the rates.
-  mutating func assume(_ debt: [PaceMark], at now: Instant) {
-    var isOwed = false
+  mutating func inheritDebt(_ debt: [PaceMark], at now: Instant) {
+    var hasOverallMark = false
     var namesRates = false
     for mark in debt where mark.point == point {
       let moment = now + (.zero - mark.age)
@@ -69,10 +69,10 @@ struct Pacer: Sendable {
         namesRates = true
       } else {
         total.advance(to: moment)
-        isOwed = true
+        hasOverallMark = true
       }
     }
-    guard isOwed, let last = total.last else { return }
+    guard hasOverallMark, let last = total.last else { return }
     // A rate for which no start is known waits from the last start overall.
     for index in paces.indices where !namesRates || paces[index].pace.last == nil {
       paces[index].pace.advance(to: last)

@@ -25,10 +25,10 @@ struct Tenure: Sendable {
   /// after the grant.
   private var sliceEnd: Instant?
   /// The node does not ask for the lease before this time.
-  private var asksFrom = Instant.zero
+  private var nextAskAt = Instant.zero
   /// How long before it needs the lease the node asks for it. This varies from grant to grant, so that the same node
   /// does not win every start of a slow rate.
-  private var lead = GateLimits.lead
+  private var leadTime = GateLimits.leadTime
 
   var isHeld: Bool { phase == .held || phase == .recalled }
   var isAsked: Bool { phase == .asked }
@@ -36,8 +36,8 @@ struct Tenure: Sendable {
   mutating func granted(at now: Instant) {
     phase = .held
     sliceEnd = nil
-    let jitter = TaskKey.mix(UInt64(truncatingIfNeeded: now.nanoseconds)) % UInt64(GateLimits.lead.inNanoseconds)
-    lead = GateLimits.lead + .nanoseconds(jitter)
+    let jitter = TaskKey.mix(UInt64(truncatingIfNeeded: now.nanoseconds)) % UInt64(GateLimits.leadTime.inNanoseconds)
+    leadTime = GateLimits.leadTime + .nanoseconds(jitter)
   }
 
   mutating func recall() { if phase == .held { phase = .recalled } }
@@ -49,14 +49,14 @@ struct Tenure: Sendable {
   ///
   /// - Parameter wakeup: lowered to the time at which the decision may change without any other event.
   mutating func next(_ demand: Demand, at now: Instant, wakeup: inout Instant) -> Step? {
-    let isNeeded = demand.neededAt <= now + lead
-    if isHeld, sliceEnd == nil, isNeeded || demand.isConnecting { sliceEnd = now + GateLimits.slice }
+    let isNeeded = demand.neededAt <= now + leadTime
+    if isHeld, sliceEnd == nil, isNeeded || demand.isConnecting { sliceEnd = now + GateLimits.timeSlice }
     switch phase {
     case .asked, .held: return nil
     case .absent:
       guard demand.neededAt != .distantFuture else { return nil }
-      guard isNeeded, now >= asksFrom else {
-        wakeup = min(wakeup, max(asksFrom, demand.neededAt + (.zero - lead)))
+      guard isNeeded, now >= nextAskAt else {
+        wakeup = min(wakeup, max(nextAskAt, demand.neededAt + (.zero - leadTime)))
         return nil
       }
       phase = .asked
@@ -70,7 +70,7 @@ struct Tenure: Sendable {
         }
       }
       phase = .absent
-      if demand.waitsForRemoteTask, !isNeeded { asksFrom = now + GateLimits.retry }
+      if demand.waitsForRemoteTask, !isNeeded { nextAskAt = now + GateLimits.retryDelay }
       return .release
     }
   }

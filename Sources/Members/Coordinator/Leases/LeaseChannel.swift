@@ -127,7 +127,7 @@ final class LeaseChannel: @unchecked Sendable {
     request.headers.add("Content-Type", "application/json")
     request.body = .bytes(message.bytes)
     request.isIdempotent = true
-    request.timeout = GateLimits.poll * 2
+    request.timeout = GateLimits.pollTimeout * 2
     request.maxBodyBytes = LeaseMessage.maxBytes
     lastPollNumber += 1
     var status = 0

@@ -20,7 +20,7 @@ final class CoordinatorGate {
 
   /// How long overrides, and the session of a silent coordinator, are retained. This is longer than any request can be
   /// in transit, and longer than a lease lasts.
-  private static let retention = GateLimits.term * 2
+  private static let retention = GateLimits.leaseDuration * 2
 
   private let loop: EventLoop
   private let gate: SharedGate

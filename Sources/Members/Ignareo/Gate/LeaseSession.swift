@@ -49,7 +49,7 @@ final class LeaseSession {
     let orders = stream.accept(message.orders, from: message.offset, acknowledging: message.received)
     endPoll()
     gate.update { gate, now, effects in
-      for order in orders { gate.obey(order, at: now, into: &effects) }
+      for order in orders { gate.apply(order, at: now, into: &effects) }
       // The coordinator echoes this node's latest timestamp, which renews all leases from that time.
       if message.nodeTimestamp > 0 {
         gate.renew(from: .zero + .milliseconds(message.nodeTimestamp), at: now, into: &effects)
@@ -63,7 +63,7 @@ final class LeaseSession {
     else {
       return respond(exchange)
     }
-    heldPoll = (exchange, loop.schedule(after: GateLimits.poll) { [weak self] in self?.endPoll() })
+    heldPoll = (exchange, loop.schedule(after: GateLimits.pollTimeout) { [weak self] in self?.endPoll() })
   }
 
   /// Checks whether the coordinator is still running, by waiting for it to echo a new timestamp. An open connection

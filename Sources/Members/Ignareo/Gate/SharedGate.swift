@@ -49,7 +49,7 @@ final class SharedGate: @unchecked Sendable {
     shared.onReports = { [weak shared] in
       // Grant each lease request, with no slots in use on other nodes and no earlier starts to make up for.
       for case .want(let key, _) in shared?.takeReports() ?? [] {
-        shared?.update { $0.obey(.grant(key, elsewhere: SlotUsage(), debt: []), at: $1, into: &$2) }
+        shared?.update { $0.apply(.grant(key, elsewhere: SlotUsage(), debt: []), at: $1, into: &$2) }
       }
     }
     return shared

@@ -78,7 +78,7 @@ extension BatchWorld {
 
   /// Sends a poll to its node. A machine that is down never responds, whereas a dead process refuses the connection.
   private mutating func send(_ poll: LeasePoll) {
-    heap.plan(.lease(.timesOut(poll)), at: now + GateLimits.poll * 2)
+    heap.plan(.lease(.timesOut(poll)), at: now + GateLimits.pollTimeout * 2)
     guard !workers[poll.node].isHostGone else { return }
     guard workers[poll.node].isUp else { return end(poll, .failure(isRefused: true)) }
     // `.unreached` is the random fault of a request that cannot connect.
@@ -124,7 +124,7 @@ extension BatchWorld {
       switch output {
       case .granted(let run): plan(.granted(run: run, at: now), on: node, at: now + lag(of: node))
       case .wake(let due): plan(.gateWakes(owner: owner), on: node, at: max(now, due) + lag(of: node))
-      case .holds(let poll): plan(.pollIsDue(poll), on: node, at: now + GateLimits.poll)
+      case .holds(let poll): plan(.pollIsDue(poll), on: node, at: now + GateLimits.pollTimeout)
       case .respond(let poll, let message):
         // `.breaks` is the random fault of a connection that breaks during the response.
         end(poll, happens(.breaks) ? .failure(isRefused: false) : .response(message))

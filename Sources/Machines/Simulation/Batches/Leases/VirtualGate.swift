@@ -18,7 +18,7 @@ struct VirtualGate {
     /// The caller must call `wake` at this time.
     case wake(Instant)
     case respond(LeasePoll, LeaseMessage)
-    /// The response to this poll is delayed. The caller must call `endPoll` after `GateLimits.poll`.
+    /// The response to this poll is delayed. The caller must call `endPoll` after `GateLimits.pollTimeout`.
     case holds(LeasePoll)
   }
 
@@ -102,7 +102,7 @@ struct VirtualGate {
     }
     let orders = stream.accept(message.orders, from: message.offset, acknowledging: message.received)
     update(at: now) { gate, effects in
-      for order in orders { gate.obey(order, at: now, into: &effects) }
+      for order in orders { gate.apply(order, at: now, into: &effects) }
       // The coordinator echoes this node's latest timestamp, which renews all leases from that time.
       if message.nodeTimestamp > 0 {
         gate.renew(from: .zero + .milliseconds(message.nodeTimestamp), at: now, into: &effects)
