@@ -50,7 +50,7 @@ package struct RerunSummary: Equatable, Sendable {
   /// Rows whose cells have changed, but that count as sent because their request is unchanged.
   package internal(set) var matchedByRequest = 0
   /// Kept rows whose cells have changed only in formatting, such as `007` to `7`.
-  package internal(set) var respelled = 0
+  package internal(set) var reformatted = 0
   /// Kept rows that did not succeed, but may have taken effect.
   package internal(set) var unsafe = 0
   /// Stored failures that `--ignore-check` turns into warnings. A check is a built-in test that fails a suspicious

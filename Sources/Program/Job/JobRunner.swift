@@ -54,7 +54,7 @@ package final class JobRunner {
     else { return nil }
     // An older release computed request digests differently, and an earlier run may have mistaken the first row for
     // headings. Correct both, so that the rows still match.
-    try ReleasedIdentity.adopt(&ledger, by: &input, results: store.results)
+    try LegacyRequestDigests.adopt(&ledger, by: &input, results: store.results)
     input.reconcileHeading(with: &ledger)
     // Discard a finished job if the input is an unrelated job, or if the command only adds `--repeatable`.
     let isReplaced = RerunPlan.replacesWrites(ledger, input) || Repeatability.isOnlyChange(ledger, input)
@@ -101,12 +101,12 @@ package final class JobRunner {
     guard !ledger.rows.isEmpty || !job.resend.needsEarlierRun else { return (RerunSummary(), []) }
     var summary: RerunSummary
     do {
-      try checkTraversal(ledger)
+      try checkTraversalOptions(ledger)
       try await rounds.recover(&ledger, isDryRun: true)
       try await rounds.fold(into: &ledger, storesResults: false)
       try await reconcile(&ledger, isDryRun: true)
       summary = try plan(&ledger)
-      try await rounds.checkOrigins(of: ledger)
+      try await rounds.checkSourceRounds(of: ledger)
     } catch let restart as Restart {
       emit(.startingOver(restart))
       ledger = Self.newLedger()
@@ -164,7 +164,7 @@ package final class JobRunner {
   }
 
   /// Throws `Restart` if a changed pagination or crawl option requires the job to start over.
-  private func checkTraversal(_ ledger: JobLedger) throws {
+  private func checkTraversalOptions(_ ledger: JobLedger) throws {
     if try TraversalChange.restarts(ledger, input, results: store.results) { throw Restart.traversalChanged }
   }
 
@@ -200,7 +200,7 @@ package final class JobRunner {
   ///
   /// - Parameter waits: whether to wait for such retries to end.
   private func reconcile(_ ledger: inout JobLedger, isDryRun: Bool = false, waits: Bool = false) async throws {
-    guard ledger.record.round == nil, !ledger.record.batches.isEmpty || !ledger.record.missing.isEmpty,
+    guard ledger.record.round == nil, !ledger.record.batches.isEmpty || !ledger.record.missingRounds.isEmpty,
       job.coordinator != nil,
       await backend.isReachable()
     else { return }
@@ -212,7 +212,7 @@ package final class JobRunner {
   /// Prepares to continue a stored job. Resumes its open round if possible, and otherwise ends that round and plans
   /// anew.
   private func continueJob(_ ledger: inout JobLedger) async throws {
-    try checkTraversal(ledger)
+    try checkTraversalOptions(ledger)
     store.prune()
     let resuming = ledger.record.isFinished ? nil : JobEvent.resuming(startedAt: ledger.record.startedAt)
     try await rounds.recover(&ledger, isDryRun: false)
@@ -231,7 +231,7 @@ package final class JobRunner {
     try await rounds.supersede(&ledger)
     try await reconcile(&ledger, waits: true)
     let summary = try plan(&ledger)
-    try await rounds.checkOrigins(of: ledger)
+    try await rounds.checkSourceRounds(of: ledger)
     resuming.map(emit)
     emit(.planned(summary))
     try await feed?.replay(ledger, input)
@@ -270,10 +270,10 @@ package final class JobRunner {
       store.forget()
       return .done(JobTotals(ok: state.ok))
     }
-    let members = ledger.members
-    let known = ledger.rows.count
+    let members = ledger.roundRowNumbers
+    let rowCountBefore = ledger.rows.count
     try await rounds.fold(into: &ledger, storesResults: true)
-    outputIndexes = ledger.outputIndexes(of: members + Array(known..<ledger.rows.count))
+    outputIndexes = ledger.outputIndexes(of: members + Array(rowCountBefore..<ledger.rows.count))
     try store.commit(ledger)
     try await reconcile(&ledger)
     return nil

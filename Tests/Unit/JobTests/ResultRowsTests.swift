@@ -15,10 +15,10 @@ import Testing
   private func write(
     _ lines: [String], _ format: ResultFormat, _ columns: [String]? = nil, hasMark: Bool = false
   ) -> (text: String, remarks: [String]) {
-    var rows = ResultRows(format, columns: columns, hasMark: hasMark)
+    var rows = ResultRows(format, columns: columns, hasByteOrderMark: hasMark)
     var bytes: [UInt8] = []
     var remarks: [String] = []
-    for line in lines { remarks += rows.take(Array(line.utf8)[...], into: &bytes) }
+    for line in lines { remarks += rows.add(Array(line.utf8)[...], into: &bytes) }
     remarks += rows.end(into: &bytes)
     return (String(decoding: bytes, as: UTF8.self), remarks)
   }
@@ -82,16 +82,16 @@ import Testing
 
   @Test("results are buffered only until the columns are known")
   func held() {
-    var rows = ResultRows(.csv, columns: nil, hasMark: false)
+    var rows = ResultRows(.csv, columns: nil, hasByteOrderMark: false)
     var bytes: [UInt8] = []
-    for _ in 1..<ResultRows.sampleResults { _ = rows.take(Array(Self.ok.utf8)[...], into: &bytes) }
+    for _ in 1..<ResultRows.sampleResults { _ = rows.add(Array(Self.ok.utf8)[...], into: &bytes) }
     #expect(bytes.isEmpty)
-    _ = rows.take(Array(Self.ok.utf8)[...], into: &bytes)
+    _ = rows.add(Array(Self.ok.utf8)[...], into: &bytes)
     #expect(bytes.count > 20_000)
-    rows = ResultRows(.csv, columns: nil, hasMark: false)
+    rows = ResultRows(.csv, columns: nil, hasByteOrderMark: false)
     bytes = []
     let page = String(repeating: "x", count: ResultRows.sampleBytes)
-    _ = rows.take(Array(#"{"value":"\#(page)"}"#.utf8)[...], into: &bytes)
+    _ = rows.add(Array(#"{"value":"\#(page)"}"#.utf8)[...], into: &bytes)
     #expect(bytes.count > ResultRows.sampleBytes)
   }
 

@@ -31,7 +31,7 @@ package struct DownloadNames: Sendable {
   private static let maxPaths = 10_000_000
   private static let maxStores = 64
   /// Tasks without these bytes save nothing, and are skipped without parsing.
-  private static let marker = Array("\"save\"".utf8)
+  private static let saveKeyBytes = Array("\"save\"".utf8)
 
   /// For each path, the first download that cannot be renamed, or else the first download.
   private var claims: [Digest: Claim] = [:]
@@ -94,7 +94,7 @@ package struct DownloadNames: Sendable {
 
   /// The files whose names are known before the task runs. A crawl mirrors the site's paths, which are distinct.
   private static func files(of task: JSONValue) -> [File] {
-    guard task.bytes.firstMatch(of: marker) != nil, let args = task["args"] else { return [] }
+    guard task.bytes.firstMatch(of: saveKeyBytes) != nil, let args = task["args"] else { return [] }
     switch FetchKind(task: task) {
     case .http where args["crawl"] == nil:
       // Only the response shows whether the file is converted to Markdown, so consider both names.

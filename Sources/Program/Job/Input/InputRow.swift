@@ -18,7 +18,7 @@ struct InputRow: Sendable {
   /// Whether the id is a number such as `1.1`, for which trailing zeros matter.
   var hasFractionalID = false
   /// A hash of the task's `id` and `meta`, which are copied into its result.
-  var echo: UInt32 = 0
+  var idAndMetaHash: UInt32 = 0
   /// The parts of the response that the output shows.
   var shown = FetchPlan.ResponseParts()
   /// The parts of the response that the task returns.
@@ -31,10 +31,10 @@ struct InputRow: Sendable {
   /// Whether the task's result may add child tasks, as a crawl does.
   var mayAddTasks = false
   /// Whether `--resend` lists the row's id.
-  var isChosen = false
+  var isListedForResend = false
   /// The checks that `--ignore-check` disables, so that their stored failures become warnings. A check is a built-in
   /// test that fails a suspicious response, such as a login page.
-  var waived = CheckSet()
+  var ignoredChecks = CheckSet()
   /// Whether the task is a write with an `ok_if` condition. If a check has failed such a task, no response was stored,
   /// so the condition cannot be tested later.
   var needsResponse = false

@@ -76,25 +76,26 @@ struct JobDefaults {
     line.append(UInt8(ascii: "{"))
     if task.attempts == nil { line += Self.attempts }
     appendLimit(of: task, to: &line)
-    let rest = task.bytes.dropFirst()
-    guard task.hasURL, !task.choosesValue, let start = task.args?.bytes.startIndex else {
-      line += rest
+    let afterBrace = task.bytes.dropFirst()
+    guard task.hasURL, !task.choosesValue, let argsStart = task.args?.bytes.startIndex else {
+      line += afterBrace
       return isSplit ? ([.status, .json], [.status, .json]) : ([], [])
     }
     // The parts that a task returns if it has no `want`.
-    let usual: Wants = task.parsesBody ? .status : .status.union(.body)
+    let implicitWants: Wants = task.parsesBody ? .status : .status.union(.body)
     let shown =
-      isSplit ? [.status, .json, .headers] : columnWants?.union(summaryWants) ?? defaultWants(for: task) ?? usual
+      isSplit
+      ? [.status, .json, .headers] : columnWants?.union(summaryWants) ?? defaultWants(for: task) ?? implicitWants
     var fetched = shown
-    line += rest[...start]
+    line += afterBrace[...argsStart]
     if keepsAll {
       fetched = Self.wholeResponse.union(summaryWants)
       // The task's own limit must not fail a response whose body was not asked for.
       if task.hasBodyLimit, !shown.hasContent, !task.parsesBody { fetched.remove(.body) }
       if !task.hasBodyLimit, !task.mayAddTasks { line += "\"max_body_bytes\":\(Self.keptBodyBytes),".utf8 }
     }
-    if fetched != usual { line += wantMembers[Int(fetched.rawValue)] }
-    line += rest[(start + 1)...]
+    if fetched != implicitWants { line += wantMembers[Int(fetched.rawValue)] }
+    line += afterBrace[(argsStart + 1)...]
     return (shown, fetched)
   }
 
@@ -113,7 +114,7 @@ struct JobDefaults {
     // An adaptive limit learns from responses, so a task without a URL gets a limit only if the user has specified one.
     guard hasHost || job.hasExplicitLimit else { return }
     // The rate-limit key decides which tasks share the limit: those of one host, or all tasks of this run.
-    if !task.hasKey { line += (hasHost ? "\"key\":\"@host\"," : "\"key\":\"run\",").utf8 }
+    if !task.hasRateLimitKey { line += (hasHost ? "\"key\":\"@host\"," : "\"key\":\"run\",").utf8 }
     line += "\"limit\":".utf8
     line += job.limit.bytes
     line.append(UInt8(ascii: ","))

@@ -86,7 +86,7 @@ package struct JobInput: Sendable {
   /// The number of lines in `descriptions`.
   private var describedRows = 0
   /// A buffer that all tasks reuse.
-  private var line: [UInt8] = []
+  private var lineBuffer: [UInt8] = []
 
   package init(_ job: JobDescription) {
     self.job = job
@@ -142,14 +142,14 @@ package struct JobInput: Sendable {
       throw JobError("task \(count) has no \"task\" type; rows need --template or --format rows")
     }
     // A placeholder stands for an invalid row and sends no request, so it needs no idempotency key.
-    let isKeyed = job.idempotencyHeader != nil && !task.isPlaceholder
-    guard !isKeyed || task.kind == .http && !task.mayAddTasks else {
+    let hasIdempotencyKey = job.idempotencyHeader != nil && !task.isPlaceholder
+    guard !hasIdempotencyKey || task.kind == .http && !task.mayAddTasks else {
       throw .refusal("--idempotency-header needs one request for each row, but row \(count) may send several")
     }
-    line.removeAll(keepingCapacity: true)
-    let wants = defaults.apply(to: task, hasSideEffects: task.hasSideEffects || isKeyed, into: &line)
-    try lines.append(line[...])
-    hasSideEffects = hasSideEffects || task.hasSideEffects || isKeyed
+    lineBuffer.removeAll(keepingCapacity: true)
+    let wants = defaults.apply(to: task, hasSideEffects: task.hasSideEffects || hasIdempotencyKey, into: &lineBuffer)
+    try lines.append(lineBuffer[...])
+    hasSideEffects = hasSideEffects || task.hasSideEffects || hasIdempotencyKey
     mayGrow = mayGrow || task.mayAddTasks
     hasTimedFlows = hasTimedFlows || task.hasTimedStep
     hasOnlyFlows = hasOnlyFlows && task.kind == .flow
@@ -164,7 +164,7 @@ package struct JobInput: Sendable {
     var row = try identify(task, content: content)
     row.shown = wants.shown
     row.fetched = wants.fetched
-    row.hasSideEffects = task.hasSideEffects || isKeyed
+    row.hasSideEffects = task.hasSideEffects || hasIdempotencyKey
     tasksDigest = tasksDigest.appending(Digest(bits: UInt64(wants.fetched.rawValue)))
     if let normalized, task.isWrite || !job.emitsResults { row.normalized = normalized }
     hasUploads = hasUploads || task.mayUpload && !task.uploads.isEmpty
@@ -174,7 +174,7 @@ package struct JobInput: Sendable {
 
   private mutating func outline(of json: JSONValue) -> TaskOutline {
     if let variant = variants.match(json.bytes), var task = model {
-      task.become(variant, of: json.bytes)
+      task.adopt(variant, of: json.bytes)
       return task
     }
     let task = TaskOutline(json)
@@ -215,33 +215,34 @@ package struct JobInput: Sendable {
     var digests = exchange(&self.digests, with: [])
     defer { self.digests = digests }
     for index in digests.indices { digests[index] = Digest() }
-    let isDescribed = (hasWrites || count <= Self.maxDescribedReads) && line.count <= Self.maxDescribedBytes
-    line.removeAll(keepingCapacity: true)
-    var description = JSONWriter(appendingTo: exchange(&line, with: []))
+    let isDescribed = (hasWrites || count <= Self.maxDescribedReads) && lineBuffer.count <= Self.maxDescribedBytes
+    lineBuffer.removeAll(keepingCapacity: true)
+    var description = JSONWriter(appendingTo: exchange(&lineBuffer, with: []))
     description.object { object in
       parts.forEach(of: task) { role, name, value in
         digests[role.rawValue].insert(name, value)
         if isDescribed, role == .request { object.member(String(decoding: name, as: UTF8.self), value) }
       }
     }
-    line = description.bytes
+    lineBuffer = description.bytes
     if isDescribed {
       // Pad with empty lines for the rows that were not described.
       for _ in exchange(&describedRows, with: count)..<count - 1 { try descriptions.append([]) }
-      try descriptions.append(line[...])
+      try descriptions.append(lineBuffer[...])
     }
     if !task.isPlaceholder { compareSettings(of: task, digests) }
     let request = digests[Role.request.rawValue]
     // Two tasks that differ only in their accounts are different rows.
     let authorized = request.appending(digests[Role.credentials.rawValue])
-    var row = InputRow(content: content.map(Digest.init(bits:)) ?? authorized.appending(task.echo), request: request)
+    var row = InputRow(
+      content: content.map(Digest.init(bits:)) ?? authorized.appending(task.idAndMeta), request: request)
     row.isNonRepeatable = task.isRepeatable == false
     row.isRead = task.isRead && task.kind == .http
     row.mayAddTasks = task.mayAddTasks
     // Ignored checks have the role `remedies` (settings that fix a failure), so most tasks can skip this parsing.
-    if digests[Role.remedies.rawValue] != Digest() { row.waived = Waiver.checks(of: task) }
+    if digests[Role.remedies.rawValue] != Digest() { row.ignoredChecks = Waiver.checks(of: task) }
     row.needsResponse = task.hasCondition && !task.isRead && !task.mayAddTasks
-    row.echo = UInt32(truncatingIfNeeded: task.echo.bits)
+    row.idAndMetaHash = UInt32(truncatingIfNeeded: task.idAndMeta.bits)
     if let column = job.idColumn {
       // An empty id has 2 bytes, its quotes.
       if let id = task.id, id.bytes.count > 2 {
@@ -255,14 +256,14 @@ package struct JobInput: Sendable {
       guard unmatchedIDs.remove(id) != nil else {
         throw .refusal("--resend: several rows have the id \(id); name a unique column with --id-column")
       }
-      row.isChosen = true
+      row.isListedForResend = true
     }
     isTaskFile = content == nil
     requests = requests.appending(authorized)
     if count > 1 { laterRequests = laterRequests.appending(authorized) }
     // The last role, `remedies`, is left out because its parts are also in `other`.
     tasksDigest = digests[...Role.other.rawValue].reduce(tasksDigest) { $0.appending($1) }
-      .appending(row.content).appending(row.id).appending(task.echo).appending(task.scheduling)
+      .appending(row.content).appending(row.id).appending(task.idAndMeta).appending(task.scheduling)
     return row
   }
 
@@ -284,8 +285,8 @@ package struct JobInput: Sendable {
     onceKeys = []
     guard let column = job.idColumn else { return }
     let ids = rows.map(\.id.bits).sorted()
-    guard let twice = zip(ids, ids.dropFirst()).first(where: { $0 == $1 && $0 != 0 })?.0 else { return }
-    let positions = rows.indices.filter { rows[$0].id.bits == twice }
+    guard let duplicate = zip(ids, ids.dropFirst()).first(where: { $0 == $1 && $0 != 0 })?.0 else { return }
+    let positions = rows.indices.filter { rows[$0].id.bits == duplicate }
     let id = try task(at: positions[0])["id"]?.text ?? ""
     throw .refusal("rows \(positions[0] + 1) and \(positions[1] + 1) both have the \(column) \(id); ids must be unique")
   }
@@ -301,7 +302,7 @@ package struct JobInput: Sendable {
       parts.forEach(of: task) { if $0 == .credentials { credentials.insert($1, $2) } }
       rows[position].request = stored(task, rows[position].request)
       let authorized = rows[position].request.appending(credentials)
-      if isTaskFile { rows[position].content = authorized.appending(task.echo) }
+      if isTaskFile { rows[position].content = authorized.appending(task.idAndMeta) }
       requests = requests.appending(authorized)
     }
   }

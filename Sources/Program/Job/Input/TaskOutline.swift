@@ -19,12 +19,12 @@ struct TaskOutline {
   private(set) var attempts: JSONValue?
   private(set) var timeout: JSONValue?
   /// The digest of `id` and `meta`, which are copied into the task's result.
-  private(set) var echo = Digest()
-  private var echoWithoutID = Digest()
+  private(set) var idAndMeta = Digest()
+  private var metaDigest = Digest()
   /// The digest of the fields that decide where and how the task runs.
   private(set) var scheduling = Digest()
   /// Whether the task has a rate-limit key.
-  private(set) var hasKey = false
+  private(set) var hasRateLimitKey = false
   private(set) var hasLimit = false
   /// The path in the `body_file` argument.
   private(set) var uploadedPath: String?
@@ -81,19 +81,19 @@ struct TaskOutline {
       case "args": args = value
       case "id":
         id = value
-        echoWithoutID = echo
-        echo.insert(key.raw, value)
+        metaDigest = idAndMeta
+        idAndMeta.insert(key.raw, value)
       case "meta":
         var meta = Digest()
         meta.insert(key.raw, value)
-        echo.insert(contentsOf: meta)
-        echoWithoutID.insert(contentsOf: meta)
+        idAndMeta.insert(contentsOf: meta)
+        metaDigest.insert(contentsOf: meta)
       case "attempts": attempts = value
       case "timeout_s": timeout = value
       case "start_at": break
       default:
         scheduling.insert(key.raw, value)
-        hasKey = hasKey || key == "key"
+        hasRateLimitKey = hasRateLimitKey || key == "key"
         hasLimit = hasLimit || key == "limit"
         if key == "repeatable" { isRepeatable = value.bool }
         if key == "once" { once = value.string }
@@ -111,12 +111,12 @@ struct TaskOutline {
   }
 
   /// Turns this outline into that of `line`, which differs from this task only in its URL and id.
-  mutating func become(_ variant: URLVariants.Variant, of line: ArraySlice<UInt8>) {
+  mutating func adopt(_ variant: URLVariants.Variant, of line: ArraySlice<UInt8>) {
     bytes = line
     args = JSONValue(trusted: line[variant.args])
     id = variant.id
-    echo = echoWithoutID
-    if let id { echo.insert(Self.idName, id) }
+    idAndMeta = metaDigest
+    if let id { idAndMeta.insert(Self.idName, id) }
   }
 
   private mutating func readRequest() {

@@ -14,7 +14,7 @@ package import Tables
 package final class TaskSource: @unchecked Sendable {
   package struct Options {
     /// How rows are converted to tasks.
-    package var order = TaskMaker.Options()
+    package var makerOptions = TaskMaker.Options()
     /// Whether a file without tasks is valid, as for an open batch.
     package var allowsEmpty = false
     /// The column that has each row's id.
@@ -55,10 +55,10 @@ package final class TaskSource: @unchecked Sendable {
       buffer = InputBuffer(container)
       try await buffer.read(on: loop, until: InputForm.isDecided)
     }
-    guard options.order.sheet == nil || buffer.stage.origin == .sheet else {
+    guard options.makerOptions.sheet == nil || buffer.stage.origin == .sheet else {
       throw .refusal("--sheet needs an .xlsx workbook, and \(name.printable) is not one")
     }
-    if InputForm.isPlainJSON(buffer.text), self.options.order.passesThrough(buffer.text[...]) { return }
+    if InputForm.isPlainJSON(buffer.text), self.options.makerOptions.passesThrough(buffer.text[...]) { return }
     try await buffer.read(on: loop) { $0.count >= TableLimits.headBytes }
     maker = try chooseMaker()
     if let text = maker?.urlColumnWarning { warnings.append(("url_column", text)) }
@@ -99,15 +99,15 @@ package final class TaskSource: @unchecked Sendable {
   /// - Returns: the body, and also the file's raw bytes if they are that body compressed with gzip.
   package func document(batchName: String? = nil) async throws(JobError) -> (body: [UInt8], gzip: [UInt8]?)? {
     // A pool item can be any JSON value, so a document of items would look like one item.
-    guard !options.order.makesItems, maker?.isText ?? !(options.allowsEmpty && InputForm.isEmpty(buffer.text)),
+    guard !options.makerOptions.makesItems, maker?.isText ?? !(options.allowsEmpty && InputForm.isEmpty(buffer.text)),
       try InputForm(of: buffer.name, head: maker?.head ?? buffer.text) == .document
     else { return nil }
     var text: [UInt8] = []
     if maker == nil {
-      try await buffer.read(on: loop) { $0.count > InputForm.documentBytes }
+      try await buffer.read(on: loop) { $0.count > InputForm.maxDocumentBytes }
       text = buffer.text
     }
-    while maker != nil, text.count <= InputForm.documentBytes, let piece = try await nextLines() { text += piece }
+    while maker != nil, text.count <= InputForm.maxDocumentBytes, let piece = try await nextLines() { text += piece }
     try InputForm.checkSize(of: text, name)
     do throws(TableError) { text = try maker?.merged(document: text) ?? text } catch { throw failure(error) }
     try InputForm.checkSize(of: text, name)
@@ -129,7 +129,7 @@ package final class TaskSource: @unchecked Sendable {
     }
     guard let maker else { return nil }
     if !exchange(&hasEnded, with: true) { onEnd(maker.remarks) }
-    guard maker.count == 0, !maker.isText, !options.order.makesItems, !options.allowsEmpty else { return nil }
+    guard maker.count == 0, !maker.isText, !options.makerOptions.makesItems, !options.allowsEmpty else { return nil }
     throw JobError(
       "\(name.printable) contains no tasks: all of its rows are empty, skipped, or treated as headings "
         + "(--no-headings makes the first one a row)")
@@ -147,10 +147,11 @@ package final class TaskSource: @unchecked Sendable {
   /// Makes each task's id the value of this column. A file of tasks has no columns, so it allows only `id`.
   private func assignIDs(from column: String) throws(JobError) {
     var plain = TaskMaker.Options()
-    plain.format = options.order.format
-    plain.template = options.order.template
+    plain.format = options.makerOptions.format
+    plain.template = options.makerOptions.template
     if !plain.passesThrough(buffer.text[...]) {
-      options.order.overrides = (options.order.overrides ?? .null).setting("id", to: .string("{{\(column)|trim}}"))
+      options.makerOptions.overrides = (options.makerOptions.overrides ?? .null).setting(
+        "id", to: .string("{{\(column)|trim}}"))
     } else if column != "id" {
       throw .refusal("\(name) has tasks, not columns; use --id-column id")
     }
@@ -159,9 +160,9 @@ package final class TaskSource: @unchecked Sendable {
   /// Returns a stage that unwraps the input if that is a zip archive or a sitemap; otherwise nil.
   private func container(in input: InputFile) async throws(JobError) -> (any InputStage)? {
     if buffer.stage === input, ZipArchive.begins(buffer.text) {
-      return try await ArchiveStage(buffer, in: input, sheet: options.order.sheet, on: loop)
+      return try await ArchiveStage(buffer, in: input, sheet: options.makerOptions.sheet, on: loop)
     }
-    let allowsSitemap = [.auto, .urls].contains(options.order.format) && buffer.stage.origin == .file
+    let allowsSitemap = [.auto, .urls].contains(options.makerOptions.format) && buffer.stage.origin == .file
     return allowsSitemap && SitemapReader.begins(buffer.text) ? SitemapStage(buffer, name: name) : nil
   }
 
@@ -170,24 +171,25 @@ package final class TaskSource: @unchecked Sendable {
   private func chooseMaker() throws(JobError) -> TaskMaker? {
     let head = buffer.text.prefix(TableLimits.headBytes)
     let isWhole = buffer.text.count < TableLimits.headBytes
-    func start(_ order: TaskMaker.Options) throws(JobError) -> TaskMaker {
+    func start(_ makerOptions: TaskMaker.Options) throws(JobError) -> TaskMaker {
       do {
-        return try TaskMaker(order, name: buffer.name, origin: buffer.stage.origin, head: head, isWholeFile: isWhole)
+        return try TaskMaker(
+          makerOptions, name: buffer.name, origin: buffer.stage.origin, head: head, isWholeFile: isWhole)
       } catch {
         throw JobError(error, in: name, advice: error.code == .charset ? InputEncoding.advice(for: buffer.text) : "")
       }
     }
-    let maker = try start(options.order)
+    let maker = try start(options.makerOptions)
     guard maker.guessesHeading else { return maker.changesNothing ? nil : maker }
-    let heading = UploadHeading(options.order, canUpload: options.canUpload) { trial in
+    let heading = UploadHeading(options.makerOptions, canUpload: options.canUpload) { trial in
       var maker = try? start(trial)
       maker?.take(Array(head) + (isWhole ? [0x0a] : []))
       return maker
     }
     switch heading {
     case .data:
-      options.order.hasNoHeadings = true
-      return try start(options.order)
+      options.makerOptions.hasNoHeadings = true
+      return try start(options.makerOptions)
     case .doubtful(let path): warnAboutHeading("so '\(path)' is not uploaded")
     case .heading: break
     case .unrelated:
@@ -201,7 +203,7 @@ package final class TaskSource: @unchecked Sendable {
   }
 
   private func failure(_ error: TableError) -> JobError {
-    guard error.code == .invalidLines, !options.order.makesItems else { return JobError(error, in: name) }
+    guard error.code == .invalidLines, !options.makerOptions.makesItems else { return JobError(error, in: name) }
     let them = error.invalid.count == 1 ? "it" : "them"
     let fix = "fix \(them), or pass --skip-invalid to run the others and get an error result for \(them)"
     return JobError(error, in: name, advice: "\nno task was run: \(fix)")

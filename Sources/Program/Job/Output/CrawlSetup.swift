@@ -54,13 +54,13 @@ package struct CrawlSetup {
   package static func subtracting(_ count: Int, fromSummary summary: JSONValue) -> JSONValue {
     let absent = "(none)"
     guard count > 0, summary["by"]?.string?.hasPrefix("value.") == true, let counts = summary["counts"],
-      let left = counts[absent]?.int.map({ $0 - count })
+      let remaining = counts[absent]?.int.map({ $0 - count })
     else { return summary }
     return .object { object in
       summary.forEachMember { if $0.string != "counts" { object.member($0.string, $1) } }
       object.object("counts") { values in
         counts.forEachMember { if $0.string != absent { values.member($0.string, $1) } }
-        if left > 0 { values.member(absent, left) }
+        if remaining > 0 { values.member(absent, remaining) }
       }
     }
   }

@@ -48,6 +48,7 @@ package struct OutputChoice: Equatable, Sendable {
   }
 
   var rows: ResultRows {
-    ResultRows(format, columns: columns, hasMark: hasByteOrderMark, keepsColumns: keepsColumns, hasSites: hasSites)
+    ResultRows(
+      format, columns: columns, hasByteOrderMark: hasByteOrderMark, keepsColumns: keepsColumns, hasSites: hasSites)
   }
 }

@@ -81,7 +81,7 @@ package final class ResultWriter: @unchecked Sendable {
     writePages { pages throws(JobError) in try pages.add(line, write: write) }
     pager?.add(line)
     row.removeAll(keepingCapacity: true)
-    let remarks = rows?.take(line, into: &row)
+    let remarks = rows?.add(line, into: &row)
     write(row)
     report(remarks)
   }

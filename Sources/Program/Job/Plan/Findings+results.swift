@@ -10,10 +10,10 @@ extension RerunPlan.Findings {
   /// Reads the stored results only if the flags or the ids need them.
   init(_ ledger: JobLedger, _ input: JobInput, results: () throws(JobError) -> LineFile) throws(JobError) {
     self.init()
-    respelledIDs = try RespelledIDs(ledger, input, results: results)
+    reformattedIDs = try ReformattedIDs(ledger, input, results: results)
     orphans = try Self.orphans(in: ledger, input, results: results)
     // If the input ignores checks (`--ignore-check`), find out which checks caused each stored failure.
-    if !ledger.rows.isEmpty, input.rows.contains(where: { !$0.waived.isEmpty }) {
+    if !ledger.rows.isEmpty, input.rows.contains(where: { !$0.ignoredChecks.isEmpty }) {
       let reader = LineFile.Reader(try results())
       for (number, row) in ledger.rows.enumerated() where row.resultOffset >= 0 && row.outcome != .ok {
         failedChecks[number] = (try? JSONValue.parse(reader.line(at: row.resultOffset))).flatMap(Waiver.failure)?.checks

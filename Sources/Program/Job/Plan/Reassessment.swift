@@ -36,7 +36,7 @@ enum Reassessment {
       row.outcome = isOK ? .ok : task.isWrite || row.flags[.sideEffects] ? .failedAfterSending : .failed
       let current = input.rows[position]
       // A write that now counts as a success is not resent, unless its request has changed or `--resend` lists it.
-      if isOK, task.isWrite, row.hasRequest(of: current), !current.isChosen { row.flags[.queued] = false }
+      if isOK, task.isWrite, row.hasRequest(of: current), !current.isListedForResend { row.flags[.queued] = false }
       ledger.rows[number] = row
       summary.reassessed = summary.reassessed + 1
     }

@@ -8,7 +8,7 @@ import Messages
 /// A row's `number` is its index in the ledger, and its `position` is its index in the current input.
 struct RefusalText {
   /// The number of characters to show before the first difference.
-  private static let context = 40
+  private static let contextLength = 40
 
   let ledger: JobLedger
   let input: JobInput
@@ -53,7 +53,7 @@ struct RefusalText {
         If it is the same row, write its cells as they were\(zeros). \
         If it is new, keep the old row in the input for one run
         """)
-    case .respelledID(let match):
+    case .reformattedID(let match):
       let column = input.job.idColumn ?? "id"
       return .refusal(
         """
@@ -94,7 +94,7 @@ struct RefusalText {
     }
     let before = Self.redacted(old)[name]?.text ?? "(none)"
     let after = Self.redacted(new)[name]?.text ?? "(none)"
-    let start = max(0, zip(before, after).prefix { $0 == $1 }.count - Self.context)
+    let start = max(0, zip(before, after).prefix { $0 == $1 }.count - Self.contextLength)
     return """
         row \(position + 1), \(name)
           was: \(Self.excerpt(before, from: start))
@@ -107,7 +107,7 @@ struct RefusalText {
   }
 
   private static func excerpt(_ text: String, from start: Int) -> String {
-    let shown = text.dropFirst(start).prefix(3 * context)
+    let shown = text.dropFirst(start).prefix(3 * contextLength)
     return (start > 0 ? "…" : "") + shown + (shown.endIndex < text.endIndex ? "…" : "")
   }
 }

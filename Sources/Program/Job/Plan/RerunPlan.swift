@@ -22,7 +22,7 @@ struct RerunPlan {
     /// A new row may be another spelling of one that vanished.
     case ambiguous(number: Int, position: Int)
     /// A new row's id is another spelling of a vanished row's id, but its other cells differ.
-    case respelledID(RespelledIDs.Match)
+    case reformattedID(ReformattedIDs.Match)
     /// Resending the row would repeat the tasks that it added.
     case hasAddedTasks(position: Int)
     /// Rows whose later pages the job has are no longer in the input.
@@ -38,7 +38,7 @@ struct RerunPlan {
     var chosenAddedTasks: Set<Int> = []
     /// The checks (built-in tests, such as for a login page) that caused each stored failure.
     var failedChecks: [Int: CheckSet] = [:]
-    var respelledIDs = RespelledIDs()
+    var reformattedIDs = ReformattedIDs()
     /// The crawled pages whose rows were removed from the input; nil if this kind of job does not drop such pages.
     var orphans: [Int: SiteRows.Fate]?
   }
@@ -58,7 +58,7 @@ struct RerunPlan {
   /// The traits shared by all rows that may add tasks, because an added task does not know its row.
   private let parents: (areReads: Bool, waived: CheckSet)
   /// Whether this run uses the same idempotency header as the last one, so that the rows' keys stay valid.
-  private let keepsKeys: Bool
+  private let keepsIdempotencyKeys: Bool
   /// All id columns that the job has used.
   private let idColumns: [String]
   /// The 1-based index of this run's id column in `idColumns`; 0 for none.
@@ -90,7 +90,7 @@ struct RerunPlan {
     let new = input.settings
     let old = ledger.record.settings
     return new.condition != old.condition && input.hasConditions && input.hasWrites
-      || new.ignoredChecks != old.ignoredChecks && input.rows.contains { !$0.isRead && !$0.waived.isEmpty }
+      || new.ignoredChecks != old.ignoredChecks && input.rows.contains { !$0.isRead && !$0.ignoredChecks.isEmpty }
   }
 
   init(_ ledger: JobLedger, _ input: JobInput, _ findings: Findings, now: Timestamp) throws(Refusal) {
@@ -104,8 +104,11 @@ struct RerunPlan {
     hasNewCredentials = input.settings.differs(in: .credentials, from: old.settings)
     hasNewRemedies = input.settings.differs(in: .remedies, from: old.settings)
     let adding = input.rows.lazy.filter(\.mayAddTasks)
-    parents = (adding.allSatisfy(\.isRead), adding.reduce(adding.first?.waived ?? []) { $0.intersection($1.waived) })
-    keepsKeys = job.idempotencyHeader != nil && job.idempotencyHeader?.lowercased() == old.idempotencyHeader
+    parents = (
+      adding.allSatisfy(\.isRead),
+      adding.reduce(adding.first?.ignoredChecks ?? []) { $0.intersection($1.ignoredChecks) }
+    )
+    keepsIdempotencyKeys = job.idempotencyHeader != nil && job.idempotencyHeader?.lowercased() == old.idempotencyHeader
     var columns = old.idColumns
     let name = job.idColumn?.lowercased()
     if let name, !columns.contains(name) { columns.append(name) }
@@ -118,7 +121,7 @@ struct RerunPlan {
 
   private func check(_ ledger: JobLedger) throws(Refusal) {
     let rows = ledger.rows
-    let hasGrown = rows.contains { $0.flags[.added] }
+    let hasAddedTasks = rows.contains { $0.flags[.added] }
     if !matching.hasAnyMatch {
       // A cluster may be sending rows that have no result yet.
       let isRunning = old.round?.isDrained == false && old.coordinator != nil && ledger.hasSideEffects
@@ -127,15 +130,15 @@ struct RerunPlan {
       }
       // The added tasks of the old rows would end up in the new output.
       let isContinued = input.job.sendsOnlyNew && (input.target == old.target || findings.orphans != nil)
-      if hasGrown, !isContinued { throw .anotherJob }
+      if hasAddedTasks, !isContinued { throw .anotherJob }
     }
     if let (number, position) = matching.ambiguity { throw .ambiguous(number: number, position: position) }
-    if let match = findings.respelledIDs.match(excluding: matching) { throw .respelledID(match) }
+    if let match = findings.reformattedIDs.match(excluding: matching) { throw .reformattedID(match) }
     var changed: (number: Int, position: Int, count: Int)?
     for (position, row) in input.rows.enumerated() {
       guard let number = matching[position] else { continue }
       // Resending a row that has succeeded would add its child tasks a second time.
-      if hasGrown, row.isChosen, row.mayAddTasks, rows[number].outcome == .ok {
+      if hasAddedTasks, row.isListedForResend, row.mayAddTasks, rows[number].outcome == .ok {
         throw .hasAddedTasks(position: position)
       }
       guard conflicts(rows[number], row, at: position) else { continue }
@@ -144,7 +147,7 @@ struct RerunPlan {
     if let changed, !input.job.sendsOnlyNew {
       throw .changed(number: changed.number, position: changed.position, count: changed.count)
     }
-    if hasGrown, input.hasPages, findings.orphans == nil {
+    if hasAddedTasks, input.hasPages, findings.orphans == nil {
       let count = rows.indices.count { !matching.isMatched($0) && rows[$0].position >= 0 && rows[$0].outcome == .ok }
       guard count == 0 else { throw .lostFirstPage(count: count) }
     }
@@ -161,7 +164,8 @@ struct RerunPlan {
   /// Whether the request has changed for a row that succeeded or may have taken effect, and `--resend` does not cover
   /// the row.
   private func conflicts(_ stored: StoredRow, _ row: InputRow, at position: Int) -> Bool {
-    let isSame = (stored.request == row.request || matching.respelled.contains(position)) && stored.hasFiles(of: row)
+    let isSame =
+      (stored.request == row.request || matching.reformattedPositions.contains(position)) && stored.hasFiles(of: row)
     return !isSame && stored.isBoundToRequest && !isExplicitlyResent(stored, as: row)
   }
 
@@ -170,7 +174,8 @@ struct RerunPlan {
   private var repeatability: Repeatability { Repeatability(old, input.job) }
 
   private func isExplicitlyResent(_ stored: StoredRow, as row: InputRow) -> Bool {
-    input.job.resend.changedFiles && !stored.hasFiles(of: row) || isExplicitlyResent(stored, isChosen: row.isChosen)
+    input.job.resend.changedFiles && !stored.hasFiles(of: row)
+      || isExplicitlyResent(stored, isChosen: row.isListedForResend)
   }
 
   private func isExplicitlyResent(_ stored: StoredRow, isChosen: Bool) -> Bool {
@@ -191,7 +196,7 @@ struct RerunPlan {
     case .failed where hasNewRemedies && isRead && !stored.flags[.sideEffects]: true
     case .denied where hasNewCredentials: true
     case .failed, .denied, .invalid: resend.safeFailures || input.job.sendsWhatIsMissing && !stored.flags[.sideEffects]
-    case .failedAfterSending: (resend.safeFailures || stored.key == .inProgress) && hasLiveKey(stored)
+    case .failedAfterSending: (resend.safeFailures || stored.keyState == .inProgress) && hasLiveKey(stored)
     case .unknown: hasLiveKey(stored)
     }
   }
@@ -199,7 +204,7 @@ struct RerunPlan {
   /// Whether the remote API should still know the row's idempotency key, and so would deduplicate a resend.
   private func hasLiveKey(_ stored: StoredRow) -> Bool {
     let age = Timestamp(milliseconds: Int64(stored.keyedAt) * 1_000).duration(to: now)
-    return keepsKeys && stored.flags[.keyed] && age < JobDescription.idempotencyWindow
+    return keepsIdempotencyKeys && stored.flags[.keyed] && age < JobDescription.idempotencyWindow
   }
 
   /// Whether the output shows a part of the response that was not stored, and that can be fetched without side effects.
@@ -244,8 +249,11 @@ struct RerunPlan {
       let number = matching[position] ?? ledger.rows.count
       if number == ledger.rows.count { ledger.rows.append(StoredRow()) }
       // An idempotency key derives from the request. Keep it across reformatting while its outcome is unknown.
-      if matching.respelled.contains(position), [.inDoubt, .inProgress].contains(ledger.rows[number].key) {
-        ledger.record.keepKey(ofRow: number, respelledFrom: ledger.rows[number].request, to: row.request)
+      if matching.reformattedPositions.contains(position),
+        [.inDoubt, .inProgress].contains(ledger.rows[number].keyState)
+      {
+        ledger.record.preserveIdempotencyKey(
+          ofRow: number, reformattedFrom: ledger.rows[number].request, to: row.request)
       }
       update(&ledger.rows[number], number, from: row, at: position, &summary)
     }
@@ -285,7 +293,7 @@ struct RerunPlan {
   private func update(_ stored: inout StoredRow, _ number: Int, _ summary: inout RerunSummary) {
     // A `--resend` that repeats side effects applies only to the command that specified it.
     if stored.flags[.mayHaveActed], !continuesResend { stored.flags[.queued] = false }
-    if !keepsKeys { stored.flags[.keyed] = false }
+    if !keepsIdempotencyKeys { stored.flags[.keyed] = false }
     if stored.flags[.added] || !matching.isMatched(number) {
       repeatability.update(&stored, hasSideEffects: input.hasSideEffects)
     }
@@ -314,12 +322,12 @@ struct RerunPlan {
     repeatability.update(&stored, hasSideEffects: row.hasSideEffects)
     if stored.outcome == .pending {
       stored.request = row.request
-    } else if stored.echo != row.echo {
+    } else if stored.idAndMetaHash != row.idAndMetaHash {
       // The stored result has an outdated `id` or `meta`, which the output must replace.
-      stored.flags[.staleEcho] = true
+      stored.flags[.staleIDOrMeta] = true
     }
     stored.content = row.content
-    stored.echo = row.echo
+    stored.idAndMetaHash = row.idAndMetaHash
     stored.position = Int32(position)
     if row.id != Digest() {
       stored.id = row.id
@@ -328,8 +336,8 @@ struct RerunPlan {
     stored.normalized = row.normalized.resolved(by: input.dateOrder)
     if stored.files == Digest() { stored.files = row.files }
     let isExplicit = isExplicitlyResent(stored, as: row)
-    if matching.respelled.contains(position), stored.isBoundToRequest, !isExplicit {
-      summary.respelled += 1
+    if matching.reformattedPositions.contains(position), stored.isBoundToRequest, !isExplicit {
+      summary.reformatted += 1
       // An API provider may scope its idempotency keys by URL, so a reformatted request is not retried automatically.
       if stored.request != row.request {
         stored.request = row.request
@@ -337,7 +345,7 @@ struct RerunPlan {
       }
     }
     if stored.hasRequest(of: row), !isExplicit {
-      waive(row.waived, for: &stored, number, needsResponse: row.needsResponse, &summary)
+      waive(row.ignoredChecks, for: &stored, number, needsResponse: row.needsResponse, &summary)
     }
     if conflicts(stored, row, at: position) {
       stored.flags[.queued] = false

@@ -19,9 +19,9 @@ struct RowMatching {
   /// How many rows were paired only by request, counting just those that may have taken effect.
   private(set) var matchedByRequest = 0
   /// The positions of rows that differ from their stored rows only in formatting.
-  private(set) var respelled: Set<Int> = []
+  private(set) var reformattedPositions: Set<Int> = []
   /// A new row and a stored row that may be the same, but not certainly.
-  private(set) var ambiguity: Respelling.Pair?
+  private(set) var ambiguity: ReformatMatcher.Pair?
 
   /// - Parameter idColumn: the 1-based index of the current id column among those that the job has used; 0 for none.
   init(_ ledger: JobLedger, _ input: JobInput, idColumn: UInt8) {
@@ -37,21 +37,21 @@ struct RowMatching {
       // In a file of JSON tasks, the content includes the credentials, which may have been rotated. If all tasks share
       // their credentials, compare only the request and the hash of the task's `id` and `meta`.
       match(
-        stored: { hasID($0) ? nil : stored[$0].request.appending(Digest(bits: UInt64(stored[$0].echo))) },
-        input: { rows[$0].request.appending(Digest(bits: UInt64(rows[$0].echo))) })
+        stored: { hasID($0) ? nil : stored[$0].request.appending(Digest(bits: UInt64(stored[$0].idAndMetaHash))) },
+        input: { rows[$0].request.appending(Digest(bits: UInt64(rows[$0].idAndMetaHash))) })
     }
-    let respelling = Respelling(stored: stored, input: input)
-    for pair in unmatched(stored).map(respelling.pairs) ?? [] {
+    let reformatMatcher = ReformatMatcher(stored: stored, input: input)
+    for pair in unmatched(stored).map(reformatMatcher.pairs) ?? [] {
       numbers[pair.position] = Int32(pair.number)
       isTaken[pair.number] = true
     }
     matchByRequest(ledger, input, hasID: hasID)
-    ambiguity = unmatched(stored).flatMap(respelling.ambiguity)
+    ambiguity = unmatched(stored).flatMap(reformatMatcher.ambiguity)
     // A changed request template also changes the requests, so no difference can then be attributed to formatting
     // alone.
     guard input.template == ledger.record.template else { return }
-    respelled = Set(
-      rows.indices.filter { position in self[position].map { respelling.isRespelled($0, position) } == true })
+    reformattedPositions = Set(
+      rows.indices.filter { position in self[position].map { reformatMatcher.isReformatted($0, position) } == true })
   }
 
   /// The unpaired stored rows that can be compared regardless of formatting, and the unpaired input rows. Nil if there
@@ -67,13 +67,13 @@ struct RowMatching {
   private mutating func matchByRequest(_ ledger: JobLedger, _ input: JobInput, hasID: (Int) -> Bool) {
     let stored = ledger.rows
     let rows = input.rows
-    let isUnchanged = input.hasRequests(of: ledger.record)
-    guard isUnchanged || input.job.sendsOnlyNew || input.job.resend.safeFailures else { return }
+    let hasSameRequests = input.hasRequests(of: ledger.record)
+    guard hasSameRequests || input.job.sendsOnlyNew || input.job.resend.safeFailures else { return }
     // A negative position means that the row was not in the last run's input.
     let candidates = stored.indices.filter { !isTaken[$0] && !hasID($0) && stored[$0].position >= 0 }
     guard !candidates.isEmpty else { return }
     var ambiguous: Set<Digest> = []
-    if !isUnchanged, !input.settings.sharesCredentials || !ledger.record.settings.sharesCredentials {
+    if !hasSameRequests, !input.settings.sharesCredentials || !ledger.record.settings.sharesCredentials {
       // Equal requests may belong to different accounts, so they cannot be matched.
       let requests = stored.map(\.request.bits).sorted()
       ambiguous = Set(zip(requests, requests.dropFirst()).filter(==).map { Digest(bits: $0.0) })

@@ -8,20 +8,20 @@ extension StoredRow {
   ///
   /// - Parameters:
   ///   - offset: where the result is in the job's results file.
-  ///   - changed: the digest of the request that produced the result, if it differs from the stored one.
+  ///   - changedRequest: the digest of the request that produced the result, if it differs from the stored one.
   ///   - changedFiles: the digest of that request's uploaded files, if it differs from the stored one.
   mutating func record(
-    _ result: JSONValue, at offset: Int, of changed: Digest? = nil, files changedFiles: Digest? = nil
+    _ result: JSONValue, at offset: Int, of changedRequest: Digest? = nil, files changedFiles: Digest? = nil
   ) {
-    let new = outcome(of: result)
+    let newOutcome = outcome(of: result)
     flags[.queued] = false
-    if flags[.keyed] { key.record(result, new) }
+    if flags[.keyed] { keyState.record(result, newOutcome) }
     // If a resend fails without effect, keep the earlier result of a row that may have taken effect.
-    guard !new.isHarmlessFailure || !flags[.mayHaveActed] else { return }
-    outcome = new
+    guard !newOutcome.isHarmlessFailure || !flags[.mayHaveActed] else { return }
+    outcome = newOutcome
     resultOffset = offset
-    if let changed {
-      request = changed
+    if let changedRequest {
+      request = changedRequest
       requestOffset = Self.absent
     }
     if let changedFiles { files = changedFiles }

@@ -4,7 +4,7 @@ import JSON
 /// Stored results lack the links that were not followed, so the option takes effect only if the job discards its ledger
 /// (its stored state) and reads its pages again.
 enum TraversalChange {
-  private static let names = ["next", "crawl"]
+  private static let optionGroups = ["next", "crawl"]
 
   /// Whether the job must start over: only such options have changed, and starting over repeats only read-only
   /// requests.
@@ -17,12 +17,12 @@ enum TraversalChange {
     else { return false }
     var parts = TaskParts(input.job)
     let new = parts.object(.request, of: TaskOutline(try input.task(at: 0)))
-    func withoutOptions(_ request: JSONValue) -> JSONValue { names.reduce(request) { $0.setting($1, to: nil) } }
+    func withoutOptions(_ request: JSONValue) -> JSONValue { optionGroups.reduce(request) { $0.setting($1, to: nil) } }
     guard old != new, withoutOptions(old) == withoutOptions(new) else { return false }
     // An omitted option must not discard a job, because the user may have forgotten to repeat it. A changed value,
     // which may be a typo, discards only a finished job.
     // An added option always passes this test, because only the old options are compared.
-    return names.allSatisfy { name in
+    return optionGroups.allSatisfy { name in
       (old[name]?.fields ?? [:]).allSatisfy { option, value in
         new[name]?[option].map { $0 == value || ledger.record.isFinished } ?? false
       }

@@ -9,8 +9,8 @@ import Messages
 /// after a write that neither parses nor saves its response.
 enum Waiver {
   /// The checks that can be waived (ignored after the fact) at the end of a listing, and after a write.
-  private static let listingEnds = CheckSet(of: [.morePages, .unmetTotal, .shortPage])
-  private static let writes = CheckSet(of: [.loginPage, .redirectedWrite])
+  private static let listingEndChecks = CheckSet(of: [.morePages, .unmetTotal, .shortPage])
+  private static let writeChecks = CheckSet(of: [.loginPage, .redirectedWrite])
   /// Identifies the check in messages stored by an older release (commit 6bb1acf2), which do not name their checks.
   private static let legacyPhrases: [(check: Check, text: String)] = [
     (.loginPage, "; check or renew the credentials"), (.redirectedWrite, "set follow_redirects to false instead"),
@@ -24,7 +24,7 @@ enum Waiver {
     var ignored = args[CheckSet.argument].flatMap { try? CheckSet(parsing: Argument($0)) } ?? []
     if args["next"]?["total"]?.isString("none") == true { ignored.formUnion(CheckSet(of: [.unmetTotal])) }
     let isPlainWrite = !task.isRead && !task.mayAddTasks && !task.parsesBody && args["save"] == nil
-    return ignored.intersection(isPlainWrite ? writes : listingEnds)
+    return ignored.intersection(isPlainWrite ? writeChecks : listingEndChecks)
   }
 
   /// The check failure in the result; nil if the result has not failed a check.

@@ -12,7 +12,7 @@ struct ConflictRetries {
 
   /// - Parameter ledger: the ledger after planning, before this run submits its first batch.
   init(_ ledger: JobLedger, attempts limit: Int) {
-    numbers = ledger.rows.indices.filter { ledger.rows[$0].key.isUnsettled && ledger.rows[$0].isUnfinished }
+    numbers = ledger.rows.indices.filter { ledger.rows[$0].keyState.isUnsettled && ledger.rows[$0].isUnfinished }
     self.maxAttempts = limit
   }
 
@@ -20,7 +20,7 @@ struct ConflictRetries {
   ///
   /// - Returns: how long to wait before sending them; nil if no row was queued.
   mutating func requeue(in ledger: inout JobLedger) -> Duration? {
-    numbers.removeAll { ledger.rows[$0].key != .inProgress || !ledger.rows[$0].flags[.keyed] }
+    numbers.removeAll { ledger.rows[$0].keyState != .inProgress || !ledger.rows[$0].flags[.keyed] }
     guard !numbers.isEmpty, attempts < maxAttempts else { return nil }
     for number in numbers { ledger.rows[number].flags[.queued] = true }
     defer { attempts += 1 }

@@ -28,7 +28,7 @@ struct JobRounds {
   }
 
   private func openBackend(for record: JobRecord) async throws {
-    guard record.round == nil && record.origins.isEmpty || backend.isAt(record.coordinator) else {
+    guard record.round == nil && record.sourceRounds.isEmpty || backend.isAt(record.coordinator) else {
       let flag = record.coordinator.map { "with --coordinator \($0)" } ?? "without --coordinator"
       throw JobError.refusal("this job's tasks were submitted \(flag). Continue it that way; \(JobError.freshAdvice)")
     }
@@ -65,7 +65,7 @@ struct JobRounds {
         throw JobError.refusal("the last run ended while it submitted its tasks; repeat that command unchanged")
       }
       let tasks: BatchRequest.Tasks =
-        if round.isCopied { .resendable(from: ledger.record.origins.last?.batch ?? "") } else {
+        if round.isCopied { .resendable(from: ledger.record.sourceRounds.last?.batch ?? "") } else {
           .lines(try RoundBuilder(input: input, now: WallClock.now).lines(of: ledger))
         }
       let request = BatchRequest(tasks: tasks, key: round.key, isRetry: Self.isRetry(ledger))
@@ -102,7 +102,7 @@ struct JobRounds {
     // An older release wrote the results of a stopped round only to the output. Mark the output as complete, so that a
     // backup of it is kept.
     if received == nil, input.hasWrites { ledger.record.isOutputComplete = true }
-    let members = ledger.members
+    let members = ledger.roundRowNumbers
     ledger = try RoundFold(ledger, round, results: isDryRun ? nil : try store.results(), received: received)
       .finishMissing()
     emit(
@@ -130,15 +130,15 @@ struct JobRounds {
   /// Checks that the earlier batches that the next round copies from or inherits from still exist.
   ///
   /// - Throws: `Restart` if the coordinator has deleted one of them.
-  func checkOrigins(of ledger: JobLedger) async throws {
-    let origins = ledger.record.origins
-    guard !origins.isEmpty, job.coordinator != nil, Restart.isHarmless(ledger, input) else { return }
+  func checkSourceRounds(of ledger: JobLedger) async throws {
+    let sourceRounds = ledger.record.sourceRounds
+    guard !sourceRounds.isEmpty, job.coordinator != nil, Restart.isHarmless(ledger, input) else { return }
     let due = ledger.rows.lazy.filter { $0.isDue(first: job.first) }
     guard !due.isEmpty else { return }
     try await openBackend(for: ledger.record)
-    let needed = Set(due.filter { $0.flags[.added] }.map { Int($0.origin) }).union([origins.count - 1])
-    for (number, origin) in origins.enumerated() where needed.contains(number) {
-      if let batch = origin.batch, try await !backend.exists(batch) { throw Restart.batchMissing }
+    let needed = Set(due.filter { $0.flags[.added] }.map { Int($0.sourceRound) }).union([sourceRounds.count - 1])
+    for (number, source) in sourceRounds.enumerated() where needed.contains(number) {
+      if let batch = source.batch, try await !backend.exists(batch) { throw Restart.batchMissing }
     }
   }
 
@@ -197,7 +197,7 @@ struct JobRounds {
     let isFirst = ledger.record.roundCount == 0
     let results = try store.results()
     try await openBackend(for: ledger.record)
-    let canAmend = ledger.record.origins.isEmpty ? true : try await canAmend()
+    let canAmend = ledger.record.sourceRounds.isEmpty ? true : try await canAmend()
     let request = try RoundBuilder(input: input, now: WallClock.now)
       .open(in: &ledger, key: (isFirst ? job.batchKey : nil) ?? Self.uniqueID(), results: results, canAmend: canAmend)
     if case .resendable = request.tasks { emit(.addedTasksKeepSettings) }
@@ -230,8 +230,8 @@ struct JobRounds {
   private func isCertain(_ rejection: BatchRejection, of request: BatchRequest) async -> Bool {
     guard job.coordinator != nil, rejection.mayHaveArrived else { return true }
     guard rejection.isExplicit, let key = request.key, key != job.batchKey else { return rejection.isExplicit }
-    let found = try? await backend.lookUp(key: key)
-    return found == .unused || found == .unsupported
+    let lookup = try? await backend.lookUp(key: key)
+    return lookup == .unused || lookup == .unsupported
   }
 
   /// Records that the batch is suspended with no task in flight. If the embedded node's attempt log cannot be synced,
@@ -267,7 +267,7 @@ struct JobRounds {
       attemptLog: store.attempts(of: record))
     let copy = isProvisional ? received : nil
     try await backend.readResults(of: batch) { line in
-      try fold.take(line)
+      try fold.merge(line)
       try copy?.add(line)
     }
     try copy?.sync()

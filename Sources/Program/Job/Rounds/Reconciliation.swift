@@ -14,9 +14,9 @@ struct Reconciliation {
 
   /// Each step can be repeated, so a crash before the ledger is committed loses nothing.
   func update(_ ledger: inout JobLedger) async throws {
-    for round in ledger.record.missing {
+    for round in ledger.record.missingRounds {
       guard let batch = round.batch, try await backend.exists(batch) else { continue }
-      try await settle(round, batch, in: &ledger)
+      try await recoverReappeared(round, batch, in: &ledger)
     }
     // `trackedTasks` maps batch id and task index to a row number, for the rows that have not succeeded.
     for (batch, tasks) in ledger.trackedTasks.sorted(by: { $0.key < $1.key }) {
@@ -35,8 +35,8 @@ struct Reconciliation {
       let retries = try await backend.retries(of: batch)
       var tasks: [Int: Int] = [:]
       for retry in retries {
-        guard let known = lineage[retry.batch] else { continue }
-        for link in retry.links { tasks.merge(link.rekeyedBySource(known)) { $1 } }
+        guard let retryTasks = lineage[retry.batch] else { continue }
+        for link in retry.links { tasks.merge(link.rekeyedBySource(retryTasks)) { $1 } }
       }
       lineage[batch, default: [:]].merge(tasks) { $1 }
       if retries.count > 1, !tasks.isEmpty { try await adoptRetries(of: batch, tasks, outside: lineage, into: &ledger) }
@@ -55,13 +55,13 @@ struct Reconciliation {
     while let source = unvisited.popLast() {
       for retry in try await backend.retries(of: source.batch) {
         if retry.links.isEmpty { markPossiblyRetried(source.tasks.values, retriedBy: retry.batch, in: &ledger) }
-        var taken: [Int: Int] = [:]
+        var retried: [Int: Int] = [:]
         for (index, number) in source.tasks where ledger.rows[number].outcome != .ok {
           guard let target = retry.links.compactMap({ $0.target(of: index) }).first else { continue }
-          if lineage?[retry.batch]?[target] == nil { taken[target] = number }
+          if lineage?[retry.batch]?[target] == nil { retried[target] = number }
         }
-        guard try await adopt(&taken, from: retry.batch, onlyEffects: lineage != nil, into: &ledger) else { continue }
-        unvisited.append((retry.batch, taken))
+        guard try await adopt(&retried, from: retry.batch, onlyEffects: lineage != nil, into: &ledger) else { continue }
+        unvisited.append((retry.batch, retried))
       }
     }
   }
@@ -84,13 +84,13 @@ struct Reconciliation {
     let settled = try await settledTasks(among: tasks, of: batch, onlyEffects: onlyEffects, in: ledger)
     guard !settled.isEmpty else { return true }
     // A retry has the rate or concurrency limit and the settings of its source batch.
-    let origin = ledger.record.origins.dropFirst(Int(ledger.rows[first].origin)).first
+    let source = ledger.record.sourceRounds.dropFirst(Int(ledger.rows[first].sourceRound)).first
     let round = JobRecord.Round(
-      key: "", batch: batch, limit: origin?.limit ?? "", settings: origin?.settings ?? ledger.record.settings)
-    let known = ledger.rows.count
+      key: "", batch: batch, limit: source?.limit ?? "", settings: source?.settings ?? ledger.record.settings)
+    let rowCountBefore = ledger.rows.count
     try await fold(settled, of: batch, as: round, into: &ledger)
     emit(.takenOver(by: batch, rows: settled.count, isRunning: false))
-    for number in known..<ledger.rows.count where ledger.rows[number].outcome != .ok {
+    for number in rowCountBefore..<ledger.rows.count where ledger.rows[number].outcome != .ok {
       tasks[Int(ledger.rows[number].index)] = number
     }
     return true
@@ -118,10 +118,10 @@ struct Reconciliation {
   /// `batch` retried.
   private func markPossiblyRetried(_ numbers: some Sequence<Int>, retriedBy batch: String, in ledger: inout JobLedger) {
     let writes = numbers.filter { ledger.rows[$0].flags[.sideEffects] && ledger.rows[$0].outcome.isHarmlessFailure }
-    guard !writes.isEmpty, !ledger.record.origins.contains(where: { $0.batch == batch }) else { return }
+    guard !writes.isEmpty, !ledger.record.sourceRounds.contains(where: { $0.batch == batch }) else { return }
     for number in writes {
       ledger.rows[number].outcome = .failedAfterSending
-      ledger.rows[number].key = .inDoubt
+      ledger.rows[number].keyState = .inDoubt
       ledger.rows[number].flags[.mayHaveActed] = true
     }
     emit(.possiblyTakenOver(by: batch, rows: writes.count))
@@ -129,7 +129,7 @@ struct Reconciliation {
 
   /// Cancels a missing batch that has reappeared, and merges its results. The batch must not continue, because the job
   /// may have changed or resent its unsent rows since.
-  private func settle(_ round: JobRecord.Round, _ batch: String, in ledger: inout JobLedger) async throws {
+  private func recoverReappeared(_ round: JobRecord.Round, _ batch: String, in ledger: inout JobLedger) async throws {
     if results != nil, try await !backend.state(of: batch).hasEnded {
       try await backend.drain(batch)
       try await backend.cancel(batch)
@@ -137,7 +137,7 @@ struct Reconciliation {
     let tasks = (ledger.trackedTasks[batch] ?? [:]).filter { ledger.rows[$0.value].flags[.awaitsBatch] }
     // These rows counted as sent only because the batch was missing. Its results show what actually happened.
     for number in tasks.values where ledger.rows[number].flags[.presumedSent] { ledger.rows[number].resetToUnsent() }
-    ledger.record.missing.removeAll { $0.batch == batch }
+    ledger.record.missingRounds.removeAll { $0.batch == batch }
     var round = round
     round.isSuperseded = true
     try await fold(tasks, of: batch, as: round, into: &ledger)
@@ -152,11 +152,11 @@ struct Reconciliation {
   {
     let state = try await backend.state(of: batch)
     // The results may have an outdated `id` or `meta`, which the output must replace.
-    for number in tasks.values { ledger.rows[number].flags[.staleEcho] = true }
+    for number in tasks.values { ledger.rows[number].flags[.staleIDOrMeta] = true }
     let members = (0..<state.submitted).map { tasks[$0] ?? StoredRow.absent }
     let empty = JobLedger(record: ledger.record)
     let fold = RoundFold(exchange(&ledger, with: empty), round, members: members, results: results)
-    try await backend.readResults(of: batch, fold.take)
+    try await backend.readResults(of: batch, fold.merge)
     ledger = try fold.finish(state)
   }
 }

@@ -29,7 +29,11 @@ struct ResultExport {
 
   mutating func write(_ ledger: JobLedger, to output: any JobOutput) throws(JobError) -> JobTotals {
     for (index, number) in ledger.outputOrder.enumerated() {
-      if let result = try stored(ledger.rows[number], at: index) { output.add(result) } else { totals.pending += 1 }
+      if let result = try exportedResult(ledger.rows[number], at: index) {
+        output.add(result)
+      } else {
+        totals.pending += 1
+      }
     }
     return totals
   }
@@ -37,13 +41,13 @@ struct ResultExport {
   /// Returns the row's result as the output shows it, and counts it; nil if the row has no result.
   ///
   /// - Parameter index: the row's index in the output. It must ascend from call to call.
-  mutating func stored(_ row: StoredRow, at index: Int) throws(JobError) -> ArraySlice<UInt8>? {
+  mutating func exportedResult(_ row: StoredRow, at index: Int) throws(JobError) -> ArraySlice<UInt8>? {
     guard row.resultOffset >= 0 else { return nil }
     guard var result = try? JSONValue.parse(results.line(at: row.resultOffset), depthLimit: 2 * JSONLimits.depth) else {
       throw JobError("the stored result of row \(index + 1) is unreadable; --resend @FILE with its id sends it again")
     }
     // The stored result may have an outdated `id` or `meta`.
-    if row.flags[.staleEcho], !row.flags[.added] { result = Self.echoing(try task(at: index), in: result) }
+    if row.flags[.staleIDOrMeta], !row.flags[.added] { result = Self.withIDAndMeta(try task(at: index), in: result) }
     result = try withCells(result, of: row)
     // A later `--ok-if` or `--ignore-check` may have changed the row's outcome. Rewrite the result to match.
     if row.outcome != .unknown {
@@ -52,7 +56,9 @@ struct ResultExport {
     if row.outcome == .ok {
       result = Waiver.applied(to: result)
     } else if let failure = Waiver.failure(in: result) {
-      if !row.flags[.added], input.rows[index].needsResponse, failure.checks.isSubset(of: input.rows[index].waived) {
+      if !row.flags[.added], input.rows[index].needsResponse,
+        failure.checks.isSubset(of: input.rows[index].ignoredChecks)
+      {
         result = Waiver.untested(result, after: failure)
       } else {
         totals.failedChecks.formUnion(failure.checks)
@@ -119,7 +125,7 @@ struct ResultExport {
   }
 
   /// Returns the result with the task's current `id` and `meta`.
-  private static func echoing(_ task: JSONValue, in result: JSONValue) -> JSONValue {
+  private static func withIDAndMeta(_ task: JSONValue, in result: JSONValue) -> JSONValue {
     .object { object in
       result.forEachMember { key, value in
         if key == "status" { for name in ["id", "meta"] { object.member(name, ifPresent: task[name]) } }

@@ -45,7 +45,7 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
       // round is open.
       let mayChange = row.isDue(first: input.job.first) || row.batch != 0 && ledger.record.round != nil
       guard row.resultOffset >= 0, !mayChange, markEmitted(index),
-        let result = try export.stored(row, at: index)
+        let result = try export.exportedResult(row, at: index)
       else { continue }
       emit(.result(result))
       bytes += result.count
@@ -61,7 +61,7 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
     // Ignore errors here, because an interruption must reach `follow`, which pauses the batch.
     let retries = input.job.coordinator == nil ? [] : try? await backend.retries(of: batch)
     let order = ledger.outputOrder
-    let members = ledger.members
+    let members = ledger.roundRowNumbers
     var indexes = [Int](repeating: StoredRow.absent, count: ledger.rows.count)
     for (index, number) in order.enumerated() { indexes[number] = index }
     round = Round(
@@ -92,7 +92,7 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
   private static func isFinal(_ result: JSONValue, for row: StoredRow, in round: Round) -> Bool {
     let status = result["status"] ?? .null
     guard status.isString("error") else { return status.isString("ok") }
-    return !round.mayBeRetried && !row.flags[.mayHaveActed] && !row.key.isUnsettled
+    return !round.mayBeRetried && !row.flags[.mayHaveActed] && !row.keyState.isUnsettled
   }
 
   /// Marks the index as emitted. Returns false if it already was.

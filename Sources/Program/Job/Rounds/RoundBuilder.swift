@@ -11,7 +11,7 @@ import JSON
 /// source rounds. To resend them, the job asks the coordinator to retry copies of them.
 struct RoundBuilder {
   /// Keeps the body of a retry under 1 MiB.
-  private static let copiesPerRound = 100_000
+  private static let maxCopiesPerRound = 100_000
 
   let input: JobInput
   let now: Timestamp
@@ -26,13 +26,13 @@ struct RoundBuilder {
   ///   - canAmend: false if the coordinator runs an older release that cannot change the settings of retried tasks.
   func open(in ledger: inout JobLedger, key: String, results: LineFile, canAmend: Bool) throws(JobError) -> BatchRequest
   {
-    let origins = ledger.record.origins
+    let sourceRounds = ledger.record.sourceRounds
     var due = ledger.rows.indices.filter { ledger.rows[$0].isDue(first: job.first) }
     var round = JobRecord.Round(
       key: key, fingerprint: input.fingerprint, limit: job.limit.text, settings: input.settings)
     let lacksIndexes = due.contains { ledger.rows[$0].flags[.added] && ledger.rows[$0].index < 0 }
     var request: BatchRequest
-    if let last = origins.last, !canAmend || lacksIndexes {
+    if let last = sourceRounds.last, !canAmend || lacksIndexes {
       // Individual tasks cannot be selected, so retry all of the last batch's failures that are safe to resend.
       try narrowToResendable(&due, in: &ledger)
       round.isCopied = true
@@ -40,22 +40,24 @@ struct RoundBuilder {
       round.settings = last.settings
       request = BatchRequest(tasks: .resendable(from: last.batch ?? ""), key: key)
     } else if due.allSatisfy({ ledger.rows[$0].flags[.added] }) {
-      let number = ledger.rows[due[0]].origin
-      guard let origin = origins.dropFirst(Int(number)).first else {
+      let number = ledger.rows[due[0]].sourceRound
+      guard let sourceRound = sourceRounds.dropFirst(Int(number)).first else {
         throw .refusal("the tasks that results added to this job are no longer stored; \(JobError.freshAdvice)")
       }
-      due = Array(due.filter { ledger.rows[$0].origin == number }.prefix(Self.copiesPerRound))
+      due = Array(due.filter { ledger.rows[$0].sourceRound == number }.prefix(Self.maxCopiesPerRound))
       round.isCopied = true
-      round.limit = origin.limit
-      let body = retryBody(due.map { Int(ledger.rows[$0].index) }, from: origin, of: ledger.record)
-      request = BatchRequest(tasks: .copies(from: origin.batch ?? "", body), key: key, inherits: origins.last?.batch)
+      round.limit = sourceRound.limit
+      let body = retryBody(due.map { Int(ledger.rows[$0].index) }, from: sourceRound, of: ledger.record)
+      request = BatchRequest(
+        tasks: .copies(from: sourceRound.batch ?? "", body), key: key, inherits: sourceRounds.last?.batch)
     } else {
       due = ledger.inputOrder.filter { ledger.rows[$0].isDue(first: job.first) }
       let links = link(&due, in: ledger)
       for number in due { prepare(&ledger.rows[number], number, for: &round) }
-      try describe(&ledger, in: results)
+      try storeRequestTexts(&ledger, in: results)
       request = BatchRequest(
-        tasks: .lines(try lines(of: ledger, results: results)), key: key, inherits: origins.last?.batch, links: links)
+        tasks: .lines(try lines(of: ledger, results: results)), key: key, inherits: sourceRounds.last?.batch,
+        links: links)
     }
     for number in due { ledger.rows[number].flags[.inRound] = true }
     if ledger.record.startTime != job.start?.time.rfc3339 { request.earlierStart = ledger.record.startTime }
@@ -73,11 +75,11 @@ struct RoundBuilder {
     guard job.coordinator != nil else { return [] }
     let batches = ledger.record.batches.compactMapValues { UUIDv7($0) }
     var builder = RetryLink.Builder()
-    let end = due.indices.first { target in
+    let firstUnlinked = due.indices.first { target in
       let row = ledger.rows[due[target]]
       return batches[row.batch].map { !builder.add(Int(row.index), of: $0, as: target) } ?? false
     }
-    due = Array(due.prefix(end ?? .max))
+    due = Array(due.prefix(firstUnlinked ?? .max))
     return builder.links
   }
 
@@ -99,11 +101,12 @@ struct RoundBuilder {
 
   /// The body of a retry request for these tasks of an earlier batch. It amends their settings to those of the current
   /// input.
-  private func retryBody(_ indexes: [Int], from origin: JobRecord.Round, of record: JobRecord) -> JSONValue {
-    var amendment = origin.settings.amendment(to: input.sharedParts)
+  private func retryBody(_ indexes: [Int], from sourceRound: JobRecord.Round, of record: JobRecord) -> JSONValue {
+    var amendment = sourceRound.settings.amendment(to: input.sharedParts)
     // The context holds a crawl's filters. The last batch may have inherited an older one, if it began with new rows of
     // the crawl and all of those failed, so compare with every earlier batch.
-    amendment.context = record.origins.lazy.compactMap { $0.settings.amendment(to: input.sharedParts).context }.first
+    amendment.context =
+      record.sourceRounds.lazy.compactMap { $0.settings.amendment(to: input.sharedParts).context }.first
     if let cache = amendment.args?[CacheArgument.name], !cache.isNull {
       amendment.setArgument(CacheArgument.name, to: CacheArgument.setting(since: record.startedAt, in: cache))
     }
@@ -139,7 +142,7 @@ struct RoundBuilder {
   }
 
   /// Stores the text of the round's requests, so that a later run can show what has changed.
-  private func describe(_ ledger: inout JobLedger, in results: LineFile) throws(JobError) {
+  private func storeRequestTexts(_ ledger: inout JobLedger, in results: LineFile) throws(JobError) {
     let descriptions = LineFile.Reader(input.descriptions)
     for number in ledger.inputOrder {
       guard let line = try descriptions.nextLine() else { return }
@@ -193,7 +196,7 @@ struct RoundBuilder {
       var task = JSONValue(trusted: line)
       if marks { task = names.marked(task) ?? task }
       if let startTime { task = task.setting("start_at", to: .string(startTime)) }
-      if job.cacheMode != nil { task = cached(task, since: since) }
+      if job.cacheMode != nil { task = withCacheTime(task, since: since) }
       if let name = job.idempotencyHeader {
         task = IdempotencyKey(seed: keySeed(position)).added(to: task, header: name, expires: job.coordinator != nil)
       }
@@ -204,7 +207,7 @@ struct RoundBuilder {
 
   /// Adds the job's start time to the task's `cache` argument. The time is not part of the input, whose fingerprint
   /// must be the same in each run of the job.
-  private func cached(_ task: JSONValue, since: String) -> JSONValue {
+  private func withCacheTime(_ task: JSONValue, since: String) -> JSONValue {
     guard let args = task["args"], let cache = args[CacheArgument.name], FetchKind(task: task) == .http else {
       return task
     }

@@ -13,7 +13,7 @@ final class RoundFold {
   private var ledger: JobLedger
   private let round: JobRecord.Round
   /// The row number for each task index in the batch; `StoredRow.absent` for a task whose result is not wanted.
-  private var members: [Int]
+  private var rowNumbers: [Int]
   /// For each task index, whether its result has been merged or is not wanted.
   private var hasResult: [Bool]
   /// The initial state of an added task's row.
@@ -32,11 +32,11 @@ final class RoundFold {
     _ ledger: consuming JobLedger, _ round: JobRecord.Round, members: [Int]? = nil, results: LineFile?,
     received: ReceivedResults? = nil, attemptLog: String? = nil
   ) {
-    let members = members ?? ledger.members
+    let members = members ?? ledger.roundRowNumbers
     addedRow = ledger.addedRow(after: members)
     // The batch is available, so clear the flags that say that it is missing.
     for number in members where number >= 0 { ledger.rows[number].flags.subtract([.awaitsBatch, .presumedSent]) }
-    self.members = members
+    self.rowNumbers = members
     hasResult = members.map { $0 < 0 }
     self.received = received
     self.ledger = ledger
@@ -46,7 +46,7 @@ final class RoundFold {
   }
 
   /// Merges one result, given as a line of JSON. Any further result for the same task is ignored.
-  func take(_ line: ArraySlice<UInt8>) throws(JobError) {
+  func merge(_ line: ArraySlice<UInt8>) throws(JobError) {
     var result = JSONValue(trusted: line)
     guard let index = result["index"]?.integer(as: Int32.self).map(Int.init), index >= 0 else {
       throw JobError("the batch has a result without an index")
@@ -63,21 +63,21 @@ final class RoundFold {
   /// Closes the round of a batch that the coordinator no longer has. A task with side effects and no received result
   /// becomes `unknown`. Its row is flagged, so that a later run can correct it if the batch reappears.
   func finishMissing() throws(JobError) -> JobLedger {
-    try takeReceived()
-    let lost = members.indices.filter { !hasResult[$0] && ledger.rows[members[$0]].flags[.sideEffects] }
-    for number in lost.map({ members[$0] }) {
+    try mergeReceived()
+    let lost = rowNumbers.indices.filter { !hasResult[$0] && ledger.rows[rowNumbers[$0]].flags[.sideEffects] }
+    for number in lost.map({ rowNumbers[$0] }) {
       ledger.rows[number].flags.formUnion(
         ledger.rows[number].flags[.mayHaveActed] ? .awaitsBatch : [.awaitsBatch, .presumedSent])
     }
-    if !lost.isEmpty { ledger.record.missing.append(round) }
+    if !lost.isEmpty { ledger.record.missingRounds.append(round) }
     return try finish(BatchState(submitted: 0, added: 0, ok: 0, hasEnded: true))
   }
 
   /// - Parameter batch: the batch's state before its results were read. The round is closed if the batch had ended.
   func finish(_ batch: BatchState) throws(JobError) -> JobLedger {
     extend(to: batch.submitted + batch.added)
-    try takeReceived()
-    for index in members.indices where !hasResult[index] && ledger.rows[members[index]].flags[.sideEffects] {
+    try mergeReceived()
+    for index in rowNumbers.indices where !hasResult[index] && ledger.rows[rowNumbers[index]].flags[.sideEffects] {
       // If an ended batch lacks a result, its journal is corrupt. For a batch that was interrupted instead of cleanly
       // suspended, the attempt log shows which tasks were sent. Any other batch can still deliver its results.
       guard batch.hasEnded || !round.isDrained && history != nil else { break }
@@ -85,21 +85,21 @@ final class RoundFold {
       if let result = try corrected(lost, at: index) {
         try record(result, at: index)
         // This result was made up here, so it lacks the task's `id` and `meta`.
-        ledger.rows[members[index]].flags[.staleEcho] = true
+        ledger.rows[rowNumbers[index]].flags[.staleIDOrMeta] = true
       }
     }
     if batch.hasEnded {
       // Record where each task is, because an added task exists only in its batch, and a retry must copy it from there.
-      for (index, number) in members.enumerated() where number >= 0 {
+      for (index, number) in rowNumbers.enumerated() where number >= 0 {
         ledger.rows[number].index = Int32(index)
-        ledger.rows[number].origin = UInt32(ledger.record.origins.count)
+        ledger.rows[number].sourceRound = UInt32(ledger.record.sourceRounds.count)
       }
       if ledger.rows.contains(where: { $0.flags[.added] }) {
-        ledger.record.origins.append(round)
-        ledger.record.origins[ledger.record.origins.count - 1].changedRequests = [:]
+        ledger.record.sourceRounds.append(round)
+        ledger.record.sourceRounds[ledger.record.sourceRounds.count - 1].changedRequests = [:]
       }
       // Other clients can retry a batch only on a cluster, not on the in-process coordinator.
-      ledger.track(members.lazy.filter { $0 >= 0 }, in: ledger.record.coordinator == nil ? nil : round.batch)
+      ledger.track(rowNumbers.lazy.filter { $0 >= 0 }, in: ledger.record.coordinator == nil ? nil : round.batch)
       ledger.closeRound()
     }
     // Move the ledger out, so that the caller's changes do not copy its rows.
@@ -107,25 +107,25 @@ final class RoundFold {
     return exchange(&ledger, with: empty)
   }
 
-  private func takeReceived() throws(JobError) {
+  private func mergeReceived() throws(JobError) {
     guard let received else { return }
     extend(to: received.endIndex)
-    for index in members.indices where !hasResult[index] {
-      if let result = try received.result(at: index) { try take(result.bytes) }
+    for index in rowNumbers.indices where !hasResult[index] {
+      if let result = try received.result(at: index) { try merge(result.bytes) }
     }
   }
 
   /// Appends rows for added tasks, until there is a row for each of `count` task indexes.
   private func extend(to count: Int) {
-    while members.count < count {
-      members.append(ledger.rows.count)
+    while rowNumbers.count < count {
+      rowNumbers.append(ledger.rows.count)
       hasResult.append(false)
       ledger.rows.append(addedRow)
     }
   }
 
   private func record(_ result: JSONValue, at index: Int) throws(JobError) {
-    let number = members[index]
+    let number = rowNumbers[index]
     let offset = results?.byteCount ?? StoredRow.absent
     var result = result
     // If the response to a resend is lost, keep the row's earlier response.
@@ -140,10 +140,10 @@ final class RoundFold {
   /// Stores the id and site of a withdrawn crawl page. Only the batch has the task itself, but a rerun must know
   /// whether the page's site was removed from the input.
   private func describe(withdrawn result: JSONValue, at index: Int) throws(JobError) {
-    let row = ledger.rows[members[index]]
+    let row = ledger.rows[rowNumbers[index]]
     guard let results, row.flags[.added], row.requestOffset < 0, let page = SiteRows.description(of: result)
     else { return }
-    ledger.rows[members[index]].requestOffset = results.byteCount
+    ledger.rows[rowNumbers[index]].requestOffset = results.byteCount
     try results.append(page.bytes)
   }
 
@@ -154,7 +154,7 @@ final class RoundFold {
     let status = result["status"] ?? .null
     let wasWithdrawn = round.isSuperseded && status.isString("cancelled") && result["error"] == nil
     guard wasWithdrawn || status.isString("unknown") else { return result }
-    let flags = ledger.rows[members[index]].flags
+    let flags = ledger.rows[rowNumbers[index]].flags
     guard flags[.sideEffects] else { return wasWithdrawn ? nil : result }
     // A batch that was restored from a backup may show a task as queued although it was sent.
     if wasWithdrawn, round.isStale { return Self.unknown(result) }

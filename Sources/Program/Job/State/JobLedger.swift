@@ -32,7 +32,7 @@ struct JobLedger: Equatable, Sendable {
   }
 
   /// The numbers of the open round's rows, by their index in its batch.
-  var members: [Int] {
+  var roundRowNumbers: [Int] {
     // A batch has its tasks in input order, unless they were copied from an earlier batch, whose order they keep.
     guard record.round?.isCopied == true else { return inputOrder.filter { rows[$0].flags[.inRound] } }
     return rows.indices.filter { rows[$0].flags[.inRound] }.sorted { (rows[$0].index, $0) < (rows[$1].index, $1) }
@@ -61,12 +61,12 @@ struct JobLedger: Equatable, Sendable {
   /// - Parameter id: nil if no other client can reach the batch.
   mutating func track(_ numbers: some Sequence<Int>, in id: String?) {
     // Rows refer to a batch by a small number, where 0 means none. Reuse this batch's number, or take the next one.
-    let key = record.batches.first { $0.value == id }?.key ?? (record.batches.keys.max() ?? 0) &+ 1
-    record.batches[key] = id
+    let batchNumber = record.batches.first { $0.value == id }?.key ?? (record.batches.keys.max() ?? 0) &+ 1
+    record.batches[batchNumber] = id
     var former: Set<UInt32> = []
     for number in numbers {
-      let old = exchange(&rows[number].batch, with: id == nil || rows[number].outcome == .ok ? 0 : key)
-      if rows[number].batch != 0, old != key { former.insert(old) }
+      let old = exchange(&rows[number].batch, with: id == nil || rows[number].outcome == .ok ? 0 : batchNumber)
+      if rows[number].batch != 0, old != batchNumber { former.insert(old) }
     }
     let formerIDs = Set(record.formerBatches + former.compactMap { record.batches[$0] })
     let needed = Set(Set(rows.lazy.map(\.batch).filter { $0 != 0 }).sorted().suffix(Self.maxTrackedBatches))
@@ -77,7 +77,7 @@ struct JobLedger: Equatable, Sendable {
     record.formerBatches = needed.isEmpty ? [] : formerIDs.sorted().suffix(Self.maxTrackedFormerBatches)
     // Keep the batches that the coordinator has lost, even if no row waits for them, because a batch that reappears
     // must be canceled.
-    record.missing = record.missing.filter { $0.batch != nil }.suffix(Self.maxTrackedBatches)
+    record.missingRounds = record.missingRounds.filter { $0.batch != nil }.suffix(Self.maxTrackedBatches)
   }
 
   mutating func closeRound() {

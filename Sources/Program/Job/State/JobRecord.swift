@@ -70,7 +70,7 @@ struct JobRecord: Equatable, Sendable {
   var round: Round?
   /// The rounds that have ended since results first added tasks. An added task exists only in its batch, so a retry
   /// copies it from one of these rounds.
-  var origins: [Round] = []
+  var sourceRounds: [Round] = []
   /// The ids of the cluster's batches that hold the tasks of unsuccessful rows, keyed by `StoredRow.batch`.
   var batches: [UInt32: String] = [:]
   /// The ids of batches that had such tasks before a retry, oldest first. An operator can still retry those.
@@ -79,9 +79,9 @@ struct JobRecord: Equatable, Sendable {
   /// derives. The dictionary's key is a digest of the row's number and its new request.
   private(set) var keyRequests: [Digest: Digest] = [:]
   /// The rounds whose batches the coordinator lacked. Each run looks for them again.
-  var missing: [Round] = []
-  /// The settings that an older release included in some rows' request digests; nil until `ReleasedIdentity` has looked
-  /// for them.
+  var missingRounds: [Round] = []
+  /// The settings that an older release included in some rows' request digests; nil until `LegacyRequestDigests` has
+  /// looked for them.
   var digestedSettings: [JSONValue]? = []
 
   /// Returns the digest from which the row's idempotency key derives: `request`, unless the row was reformatted.
@@ -90,7 +90,7 @@ struct JobRecord: Equatable, Sendable {
   }
 
   /// Preserves the idempotency key of a row whose request changed only because a spreadsheet reformatted its cells.
-  mutating func keepKey(ofRow number: Int, respelledFrom old: Digest, to new: Digest) {
+  mutating func preserveIdempotencyKey(ofRow number: Int, reformattedFrom old: Digest, to new: Digest) {
     keyRequests[new.appending(Digest(bits: UInt64(number)))] = keyRequest(ofRow: number, old)
   }
 }
@@ -100,7 +100,7 @@ extension JobRecord {
     guard let id = json["id"]?.string, let startedAt = json["started_at"]?.string,
       let journal = json["journal"]?.string, !journal.contains("/"), let requests = Digest(json: json["requests"]),
       let target = Digest(json: json["target"]), let rounds = json["rounds"]?.integer(as: UInt32.self),
-      let origins = json["origins"]?.elements
+      let sourceRounds = json["origins"]?.elements
     else { return nil }
     self.init(
       id: id, startedAt: startedAt, coordinator: json["coordinator"]?.string, journal: journal,
@@ -110,7 +110,7 @@ extension JobRecord {
       idColumns: json["id_columns"]?.elements?.compactMap(\.string) ?? [],
       idempotencyHeader: json["idempotency_header"]?.string, startText: json["at"]?.string,
       startTime: json["start_at"]?.string, resend: Digest(json: json["resend"]), roundCount: Int(rounds),
-      round: json["round"].flatMap(Round.init), origins: origins.compactMap(Round.init),
+      round: json["round"].flatMap(Round.init), sourceRounds: sourceRounds.compactMap(Round.init),
       digestedSettings: json["digested_settings"]?.elements)
     template = Digest(json: json["template"])
     isRepeatable = json["repeatable"]?.bool == true
@@ -118,12 +118,12 @@ extension JobRecord {
     json["key_requests"]?.forEachMember { key, request in
       if let row = Digest(json: .string(key.string)) { keyRequests[row] = Digest(json: request) }
     }
-    missing = json["missing"]?.elements?.compactMap(Round.init) ?? []
+    missingRounds = json["missing"]?.elements?.compactMap(Round.init) ?? []
     json["batches"]?.forEachMember { key, id in
       if let number = UInt32(key.string) { batches[number] = id.string }
     }
     // Reject the record if any round could not be parsed.
-    guard self.origins.count == origins.count, (round == nil) == (json["round"] == nil) else { return nil }
+    guard self.sourceRounds.count == sourceRounds.count, (round == nil) == (json["round"] == nil) else { return nil }
   }
 
   func write(into object: inout JSONWriter) {
@@ -145,12 +145,12 @@ extension JobRecord {
     object.member("resend", ifPresent: resend?.text)
     object.member("rounds", roundCount)
     object.member("round", ifPresent: round?.json)
-    object.array("origins") { for origin in origins { $0.value(origin.json) } }
+    object.array("origins") { for origin in sourceRounds { $0.value(origin.json) } }
     object.object("batches") { for (number, id) in batches { $0.member(String(number), id) } }
     object.member("template", ifPresent: template?.text)
     object.member("former_batches", formerBatches)
     object.object("key_requests") { for (row, request) in keyRequests { $0.member(row.text, request.text) } }
-    object.array("missing") { for round in missing { $0.value(round.json) } }
+    object.array("missing") { for round in missingRounds { $0.value(round.json) } }
     if let digestedSettings { object.array("digested_settings") { for each in digestedSettings { $0.value(each) } } }
   }
 }

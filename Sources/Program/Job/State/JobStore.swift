@@ -31,7 +31,7 @@ final class JobStore {
   private var resultsBytes = 0
   private var openResults: LineFile?
   /// The files that the committed record needs; nil if they are unknown, or if the state has an older release's format.
-  private var needed: [String]?
+  private var neededFiles: [String]?
 
   init(path: String) { self.path = path }
 
@@ -65,17 +65,17 @@ final class JobStore {
   }
 
   /// The stored record, or nil if it is missing or unreadable. For a job that is about to be discarded.
-  func readableRecord() -> JobRecord? { (try? manifest()).flatMap { JobRecord($0) ?? ReleasedState($0)?.record } }
+  func readableRecord() -> JobRecord? { (try? manifest()).flatMap { JobRecord($0) ?? LegacyJobState($0)?.record } }
 
   /// Loads the ledger, and changes nothing on disk.
   ///
   /// - Parameter input: identifies the rows if an older release stored the job.
   func load(for input: JobInput) throws(JobError) -> JobLedger? {
     guard let json = try manifest() else { return nil }
-    if let released = ReleasedState(json) {
-      resultsNumber = released.resultsNumber ?? 0
-      if released.resultsNumber != nil { openResults = try LineFile(path: resultsPath) }
-      return try released.ledger(for: input, results: openResults)
+    if let legacy = LegacyJobState(json) {
+      resultsNumber = legacy.resultsNumber ?? 0
+      if legacy.resultsNumber != nil { openResults = try LineFile(path: resultsPath) }
+      return try legacy.ledger(for: input, results: openResults)
     }
     let isShort = json["format"]?.int == Self.shortRowFormat
     guard isShort || json["format"]?.int == Self.format, let record = JobRecord(json),
@@ -87,24 +87,24 @@ final class JobStore {
     checksum = sum
     resultsNumber = results
     resultsBytes = bytes
-    let ledger = JobLedger(record: record, rows: try readRows(areShort: isShort, spare: input.count))
-    needed = isShort ? nil : files(of: record)
+    let ledger = JobLedger(record: record, rows: try readRows(areShort: isShort, spareCapacity: input.count))
+    neededFiles = isShort ? nil : files(of: record)
     return ledger
   }
 
-  /// - Parameter spare: capacity for new rows, which takes no memory until it is used.
-  private func readRows(areShort: Bool, spare: Int) throws(JobError) -> [StoredRow] {
+  /// - Parameter spareCapacity: capacity for new rows, which takes no memory until it is used.
+  private func readRows(areShort: Bool, spareCapacity: Int) throws(JobError) -> [StoredRow] {
     let file = try LineFile(path: rowsPath)
     let rowBytes = areShort ? MemoryLayout<SIMD8<UInt64>>.size : MemoryLayout<StoredRow.Words>.size
     var rows = [StoredRow]()
     var sum = Digest()
-    rows.reserveCapacity(file.byteCount / rowBytes + spare)
+    rows.reserveCapacity(file.byteCount / rowBytes + spareCapacity)
     for start in stride(from: 0, to: file.byteCount, by: Self.rowsPerPiece * rowBytes) {
       let piece = try LineFile.Reader(file, bytes: start..<start + Self.rowsPerPiece * rowBytes).nextPiece() ?? []
       for offset in stride(from: 0, through: piece.count - rowBytes, by: rowBytes) {
         let row = piece.withUnsafeBytes {
           areShort
-            ? StoredRow(released: $0.loadUnaligned(fromByteOffset: offset, as: SIMD8<UInt64>.self))
+            ? StoredRow(legacy: $0.loadUnaligned(fromByteOffset: offset, as: SIMD8<UInt64>.self))
             : StoredRow($0.loadUnaligned(fromByteOffset: offset, as: StoredRow.Words.self))
         }
         guard let row else { throw corruption }
@@ -130,7 +130,7 @@ final class JobStore {
     generation = generation + 1
     checksum = Digest()
     resultsBytes = results.byteCount
-    needed = nil
+    neededFiles = nil
     try? Directory.removeFile(rowsPath)
     let file = try LineFile(path: rowsPath, length: 0)
     for start in stride(from: 0, to: ledger.rows.count, by: Self.rowsPerPiece) {
@@ -145,7 +145,7 @@ final class JobStore {
 
   /// Commits only the record, if possible. The ledger's rows must be unchanged since the last load or commit.
   func commitRecord(of ledger: JobLedger) throws(JobError) {
-    if needed == nil { try commit(ledger) } else { try write(ledger.record) }
+    if neededFiles == nil { try commit(ledger) } else { try write(ledger.record) }
   }
 
   private func write(_ record: JobRecord) throws(JobError) {
@@ -160,13 +160,13 @@ final class JobStore {
     do { try AtomicFile.write(json.bytes + [0x0a], to: "\(path)/job.json") } catch {
       throw JobError("cannot store the job's state: \(error)")
     }
-    needed = files(of: record)
+    neededFiles = files(of: record)
   }
 
   private func files(of record: JobRecord) -> [String] {
     ["\(path)/job.json", rowsPath, resultsPath]
       + (record.round == nil ? [] : [attempts(of: record), received(of: record)])
-      + (record.round == nil && record.origins.isEmpty ? [] : [journal(of: record)])
+      + (record.round == nil && record.sourceRounds.isEmpty ? [] : [journal(of: record)])
   }
 
   /// Discards the job. Only `job.json` is deleted here, so that an interruption cannot leave a record whose files are
@@ -177,20 +177,20 @@ final class JobStore {
     resultsNumber = 0
     resultsBytes = 0
     openResults = nil
-    needed = []
+    neededFiles = []
   }
 
   /// Deletes the files that the committed record does not need.
   ///
   /// - Parameter journal: the path of an open journal, which must not be deleted.
   func prune(sparing journal: String? = nil) {
-    guard var needed else { return }
-    if let journal { needed.append(journal) }
+    guard var neededFiles else { return }
+    if let journal { neededFiles.append(journal) }
     openResults?.truncate(to: resultsBytes)
     for name in (try? Directory.names(in: path)) ?? []
-    where Self.prefixes.contains(where: name.hasPrefix) && !needed.contains("\(path)/\(name)") {
+    where Self.prefixes.contains(where: name.hasPrefix) && !neededFiles.contains("\(path)/\(name)") {
       Directory.removeTree("\(path)/\(name)")
     }
-    if needed.isEmpty { try? Directory.removeEmpty(path) }
+    if neededFiles.isEmpty { try? Directory.removeEmpty(path) }
   }
 }

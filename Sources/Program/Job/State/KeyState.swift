@@ -17,10 +17,10 @@ enum KeyState: UInt8 {
     guard outcome != .ok else { return self = .spent }
     // Check whether an earlier request may have reached the API. If so, a 4xx is not definite. For example, a 401 after
     // a timeout says nothing about the first request.
-    let followsDoubt = isUnsettled || !outcome.isHarmlessFailure && result["attempts"]?.int ?? 0 > 1
+    let followsUnsettledRequest = isUnsettled || !outcome.isHarmlessFailure && result["attempts"]?.int ?? 0 > 1
     switch result["error"]?["http"]?["status"]?.int ?? 0 {
-    case 409: if followsDoubt { self = .inProgress }
-    case 400..<500 where !followsDoubt && result["error"]?["retryable"]?.bool != true: self = .spent
+    case 409: if followsUnsettledRequest { self = .inProgress }
+    case 400..<500 where !followsUnsettledRequest && result["error"]?["retryable"]?.bool != true: self = .spent
     default: if !outcome.isHarmlessFailure { self = .inDoubt }
     }
   }

@@ -15,12 +15,12 @@ package final class ReceivedResults: @unchecked Sendable {
   /// Indexes the file, and drops a partial last line that a crash has left.
   init(_ file: LineFile) throws(JobError) {
     let lines = LineFile.Reader(file)
-    var end = 0
+    var validBytes = 0
     while let line = try lines.nextLine(), let index = Self.index(of: line) {
-      offsets[index] = end
-      end = end + line.count + 1
+      offsets[index] = validBytes
+      validBytes = validBytes + line.count + 1
     }
-    file.truncate(to: end)
+    file.truncate(to: validBytes)
     self.file = file
     reader = LineFile.Reader(file)
   }

@@ -35,7 +35,7 @@ struct StoredRow: Equatable, Sendable {
     /// Some request for the row may have taken effect. A resend that fails does not clear this flag.
     static var mayHaveActed: Flags { Flags(rawValue: 64) }
     /// The stored result may have a different `id` or `meta` than the row's current task.
-    static var staleEcho: Flags { Flags(rawValue: 128) }
+    static var staleIDOrMeta: Flags { Flags(rawValue: 128) }
     /// The row's result is in a batch that the coordinator has lost.
     static var awaitsBatch: Flags { Flags(rawValue: 256) }
     /// The row counts as sent only because a lost batch may have sent it.
@@ -71,20 +71,20 @@ struct StoredRow: Equatable, Sendable {
   var requestOffset = Self.absent
   /// The row's index in the latest input.
   var position = Int32(Self.absent)
-  /// The task's index in the batch that `origin` and `batch` identify.
+  /// The task's index in the batch that `sourceRound` and `batch` identify.
   var index = Int32(Self.absent)
-  /// Identifies the batch from which a retry copies an added task, as an index into `JobRecord.origins`.
-  var origin: UInt32 = 0
+  /// Identifies the batch from which a retry copies an added task, as an index into `JobRecord.sourceRounds`.
+  var sourceRound: UInt32 = 0
   /// Identifies the cluster's batch in which another client may retry this row's task, as a key of `JobRecord.batches`.
   /// 0 if there is none.
   var batch: UInt32 = 0
   /// A hash of the task's `id` and `meta` in the latest input.
-  var echo: UInt32 = 0
+  var idAndMetaHash: UInt32 = 0
   /// The earliest time at which the remote API can have seen the row's idempotency key, in Unix seconds.
   var keyedAt: UInt32 = 0
   var outcome = Outcome.pending
   /// What the remote API knows about the row's idempotency key.
-  var key = KeyState.unused
+  var keyState = KeyState.unused
   var flags = Flags()
   /// The parts of the response, such as status and body, that the task returns.
   var fetched = FetchPlan.ResponseParts()
@@ -105,16 +105,16 @@ struct StoredRow: Equatable, Sendable {
   /// Replaces a used idempotency key before a request is performed again. With the old key, the API would replay its
   /// earlier response.
   mutating func replaceSpentKey() {
-    guard key == .spent else { return }
+    guard keyState == .spent else { return }
     keyGeneration = keyGeneration &+ 1
-    key = .unused
+    keyState = .unused
     flags[.keyed] = false
   }
 
   mutating func resetToUnsent() {
     outcome = .pending
     resultOffset = Self.absent
-    key = .unused
+    keyState = .unused
     flags[.mayHaveActed] = false
   }
 
@@ -135,9 +135,9 @@ extension StoredRow {
     let state = UInt32(outcome.rawValue) | UInt32(flags.rawValue & 0xff) << 8
     let head = SIMD8(
       id.bits, content.bits, request.bits, UInt64(resultOffset + 1), UInt64(requestOffset + 1),
-      pair(UInt32(bitPattern: position), UInt32(bitPattern: index)), pair(origin, echo),
+      pair(UInt32(bitPattern: position), UInt32(bitPattern: index)), pair(sourceRound, idAndMetaHash),
       pair(keyedAt, state | UInt32(fetched.rawValue) << 16 | UInt32(idColumn) << 24))
-    let keyAndFlags = UInt32(key.rawValue) | UInt32(flags.rawValue & 0xff00) | UInt32(keyGeneration) << 16
+    let keyAndFlags = UInt32(keyState.rawValue) | UInt32(flags.rawValue & 0xff00) | UInt32(keyGeneration) << 16
     return (head, SIMD4(files.bits, normalized.key, normalized.details, pair(batch, keyAndFlags)))
   }
 
@@ -153,16 +153,16 @@ extension StoredRow {
       id: Digest(bits: head[0]), content: Digest(bits: head[1]), request: Digest(bits: head[2]),
       files: Digest(bits: tail[0]), normalized: NormalizedRow(key: tail[1], details: tail[2]),
       keyGeneration: field(tail[3], 48), resultOffset: result - 1, requestOffset: request - 1,
-      position: field(head[5], 0), index: field(head[5], 32), origin: field(head[6], 0), batch: field(tail[3], 0),
-      echo: field(head[6], 32),
-      keyedAt: field(head[7], 0), outcome: outcome, key: key, flags: flags,
+      position: field(head[5], 0), index: field(head[5], 32), sourceRound: field(head[6], 0), batch: field(tail[3], 0),
+      idAndMetaHash: field(head[6], 32),
+      keyedAt: field(head[7], 0), outcome: outcome, keyState: key, flags: flags,
       fetched: FetchPlan.ResponseParts(rawValue: field(head[7], 48)), idColumn: field(head[7], 56))
   }
 
   /// Reads a row of the older release, which did not store the idempotency key's state. That state is inferred from the
   /// outcome.
-  init?(released head: SIMD8<UInt64>) {
+  init?(legacy head: SIMD8<UInt64>) {
     self.init((head, .zero))
-    if flags[.keyed], outcome != .pending { key = outcome != .ok && flags[.mayHaveActed] ? .inDoubt : .spent }
+    if flags[.keyed], outcome != .pending { keyState = outcome != .ok && flags[.mayHaveActed] ? .inDoubt : .spent }
   }
 }

@@ -18,7 +18,7 @@ enum Completion: Equatable {
     case "DIR": self = .directories
     case "ID": self = .column(of: "batches")
     case "NODE": self = .column(of: "nodes")
-    case "FIELD": self = .words(ResultField.known)
+    case "FIELD": self = .words(ResultField.standardNames)
     case "COMMAND": self = .words(Command.all.map(\.name))
     default:
       // Lowercase ASCII words (a to z) are literal choices, not placeholders.

@@ -114,9 +114,9 @@ struct JobMessages: Sendable {
         + "if they are new, send them with --id-column NAME --resend @FILE"
       warnings.append(("same_request", text))
     }
-    if summary.respelled > 0 {
+    if summary.reformatted > 0 {
       let text =
-        "\(rows(summary.respelled)) changed only in spelling (such as 00101 and 101, or the format of a date), and "
+        "\(rows(summary.reformatted)) changed only in spelling (such as 00101 and 101, or the format of a date), and "
         + "kept the earlier result; to send such a row again, use --id-column NAME --resend @FILE"
       warnings.append(("respelled_row", text))
     }

@@ -26,7 +26,7 @@ struct Submission: Sendable {
     async throws(Failure) -> TaskSource
   {
     var options = TaskSource.Options()
-    options.order = conversionOptions
+    options.makerOptions = conversionOptions
     options.allowsEmpty = target.mayBeEmpty
     options.idColumn = idColumn
     options.canUpload = preflight?.files?.canRead

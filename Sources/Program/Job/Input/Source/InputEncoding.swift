@@ -16,21 +16,22 @@ package enum InputEncoding {
     func isPart(_ byte: UInt8) -> Bool { byte >= 0x80 || (byte | 0x20) &- 0x61 < 26 }
     let start = text[..<offset].suffix(20).lastIndex { !isPart($0) }.map { $0 + 1 } ?? max(0, offset - 20)
     let word = Array(text[start...].prefix(24).prefix(while: isPart))
-    var readings: [(name: String, word: String)] = []
+    var candidates: [(name: String, word: String)] = []
     for name in common {
       guard let charset = Charset(label: Array(name.utf8)[...]), var stream = CharsetStream(charset) else { continue }
-      let reading = String(decoding: stream.read(word) + stream.read([]), as: UTF8.self)
-      guard stream.replacementCount == 0, reading.allSatisfy(\.isLetter), isOneScript(reading) else { continue }
-      if !readings.contains(where: { $0.word == reading }) { readings.append((name, reading)) }
+      let decoded = String(decoding: stream.read(word) + stream.read([]), as: UTF8.self)
+      guard stream.replacementCount == 0, decoded.allSatisfy(\.isLetter), isPlausibleWord(decoded) else { continue }
+      if !candidates.contains(where: { $0.word == decoded }) { candidates.append((name, decoded)) }
     }
-    guard !readings.isEmpty else { return ": save it as UTF-8 (in Excel \"CSV UTF-8\"), or pass --encoding" }
-    let shown = readings.prefix(maxSuggestions).map { "--encoding \($0.name) for '\($0.word)'" }.joined(separator: ", ")
+    guard !candidates.isEmpty else { return ": save it as UTF-8 (in Excel \"CSV UTF-8\"), or pass --encoding" }
+    let shown = candidates.prefix(maxSuggestions).map { "--encoding \($0.name) for '\($0.word)'" }.joined(
+      separator: ", ")
     return ". Pass \(shown); or save it as UTF-8 (in Excel \"CSV UTF-8\")"
   }
 
   /// Whether the word is plausible: it uses one script, and has no uppercase character after a lowercase one.
-  private static func isOneScript(_ word: String) -> Bool {
-    let kinds = Set(
+  private static func isPlausibleWord(_ word: String) -> Bool {
+    let scripts = Set(
       word.unicodeScalars.map { scalar in
         // Latin, Greek, Cyrillic, East Asian, and any other script.
         switch scalar.value {
@@ -43,6 +44,6 @@ package enum InputEncoding {
       })
     let characters = Array(word)
     let isBroken = zip(characters, characters.dropFirst()).contains { $0.isLowercase && $1.isUppercase }
-    return kinds.count == 1 && !isBroken
+    return scripts.count == 1 && !isBroken
   }
 }

@@ -10,7 +10,7 @@ package enum InputForm: Equatable {
   /// The size of the longest valid task plus its line break. That much of a file suffices to detect the form.
   package static let headBytes = 1 << 20 + 1
   /// The API's limit on a JSON body.
-  static let documentBytes = 64 << 20
+  static let maxDocumentBytes = 64 << 20
 
   /// Detects the form. An NDJSON extension means lines. Otherwise the first line decides: a complete object with `task`
   /// means lines, and anything else begins a document. So a `.json` file with one task per line works too.
@@ -42,9 +42,9 @@ package enum InputForm: Equatable {
   }
 
   static func checkSize(of document: [UInt8], _ file: String) throws(JobError) {
-    guard document.count > documentBytes else { return }
+    guard document.count > maxDocumentBytes else { return }
     throw JobError(
-      "\(file) is a JSON document of more than \(documentBytes >> 20) MiB: "
+      "\(file) is a JSON document of more than \(maxDocumentBytes >> 20) MiB: "
         + "write one task per line (NDJSON), which has no file size limit")
   }
 

@@ -18,11 +18,11 @@ enum UploadHeading {
   /// - Parameters:
   ///   - canUpload: checks whether a file can be uploaded; nil on a cluster.
   ///   - maker: starts to read the file with the given options.
-  init(_ order: TaskMaker.Options, canUpload: ((StoredFile) -> Bool)?, maker: (TaskMaker.Options) -> TaskMaker?) {
-    let template = TaskLayers(defaults: order.defaults, overrides: order.overrides)
-      .applied(to: order.template?.value ?? .object { $0.member("task", "http") })
+  init(_ options: TaskMaker.Options, canUpload: ((StoredFile) -> Bool)?, maker: (TaskMaker.Options) -> TaskMaker?) {
+    let template = TaskLayers(defaults: options.defaults, overrides: options.overrides)
+      .applied(to: options.template?.value ?? .object { $0.member("task", "http") })
     let patterns = StoredFile.all(inTask: template)
-    var trial = order
+    var trial = options
     trial.hasNoHeadings = true
     trial.returnsTasksSingly = true
     trial.skipsInvalid = true
@@ -34,14 +34,14 @@ enum UploadHeading {
     let first = nextUploads()
     let second = nextUploads()
     // Ignore fixed paths that every row uploads, because they say nothing about the first line.
-    let filled = (0..<min(first.count, patterns.count)).filter { first[$0].path != patterns[$0].path }
-    if let canUpload, filled.contains(where: { canUpload(first[$0]) }) {
+    let fromCells = (0..<min(first.count, patterns.count)).filter { first[$0].path != patterns[$0].path }
+    if let canUpload, fromCells.contains(where: { canUpload(first[$0]) }) {
       self = .data
-    } else if let index = filled.first, index < second.count,
+    } else if let index = fromCells.first, index < second.count,
       Self.isPath(first[index].path, like: second[index].path, from: patterns[index].path)
     {
       self = .doubtful(path: first[index].path)
-    } else if !filled.isEmpty {
+    } else if !fromCells.isEmpty {
       self = .heading
     }
   }

@@ -21,7 +21,7 @@ package struct FieldWatch {
 
   package init(_ columns: [String]) {
     // Standard fields are not watched, because their absence is normal: `error` is missing if no task fails.
-    watched = columns.filter { !ResultField.known.contains($0) }.map { Watched(field: ResultField($0)) }
+    watched = columns.filter { !ResultField.standardNames.contains($0) }.map { Watched(field: ResultField($0)) }
   }
 
   package var isWatching: Bool { !watched.isEmpty }
@@ -36,7 +36,7 @@ package struct FieldWatch {
     for index in watched.indices {
       guard let parent = watched[index].field.parent, let value = result[parent], !value.isNull else { continue }
       watched[index].lacking += 1
-      if !watched[index].isReported { learn(along: watched[index].field, parent, value) }
+      if !watched[index].isReported { recordSuggestions(along: watched[index].field, parent, value) }
     }
     return takeWarnings { $0.lacking >= Self.warningThreshold }
   }
@@ -45,7 +45,7 @@ package struct FieldWatch {
   mutating func end() -> [String] { takeWarnings { $0.lacking > 0 } }
 
   /// Records the members of the deepest object on the field's path as suggestions.
-  private mutating func learn(along field: ResultField, _ parent: String, _ value: JSONValue) {
+  private mutating func recordSuggestions(along field: ResultField, _ parent: String, _ value: JSONValue) {
     var parent = parent
     var value = value
     for name in field.path.tokens.dropFirst().dropLast() {

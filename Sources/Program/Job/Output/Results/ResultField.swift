@@ -10,7 +10,7 @@ package struct ResultField: Equatable {
   let fallback: JSONPointer?
 
   /// The standard fields that every coordinator provides, in table order. All other fields are parts of `value`.
-  package static let known = [
+  package static let standardNames = [
     "id", "index", "seq", "status", "value", "error", "error.code", "error.message", "error.retryable", "error.pointer",
     "error.http", "error.http.url", "error.http.status", "node", "attempts", "started_at", "queued_ms", "duration_ms",
     "meta", "late_ms", "error.http.body", "error.may_have_executed", "error.not_retried", "arrival_ms", "warnings",
@@ -52,7 +52,7 @@ package struct ResultField: Equatable {
 
   /// Returns an error message if `name` is not a valid subfield of the standard field `parent`.
   private static func problem(ofPart name: String, of parent: String) -> String? {
-    let parts = known.filter { $0.hasPrefix(parent + ".") }
+    let parts = standardNames.filter { $0.hasPrefix(parent + ".") }
     guard !parts.isEmpty else { return "\(parent) has no subfields; did you mean \(swapped(name) ?? parent)?" }
     let isKnown = parts.contains { name == $0 || name.hasPrefix($0 + ".") }
     return isKnown ? nil : NearestName.of(name, among: parts).map { "no result has '\(name)'; did you mean \($0)?" }
@@ -67,11 +67,11 @@ package struct ResultField: Equatable {
   /// Returns an error message if no result can have this field; nil if the name may be valid.
   package static func problem(of name: String) -> String? {
     let first = String(name.prefix { $0 != "." })
-    guard !known.contains(first) else {
+    guard !standardNames.contains(first) else {
       if name.hasSuffix(".") || name.contains("..") { return "'\(name)' has an empty path segment" }
       return first == name || first == "value" || first == "meta" ? nil : problem(ofPart: name, of: first)
     }
-    if let near = NearestName.of(name, among: known) { return "no result has '\(name)'; did you mean \(near)?" }
+    if let near = NearestName.of(name, among: standardNames) { return "no result has '\(name)'; did you mean \(near)?" }
     // Recognize names that other tools use, such as `status_code` and `http_status`.
     let part = httpValueMembers.first { name.hasPrefix($0) || name.hasSuffix($0) } ?? name
     return "no result has '\(name)'; a task's output is in value: did you mean value.\(part)?"

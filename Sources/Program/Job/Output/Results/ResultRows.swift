@@ -9,7 +9,7 @@ package struct ResultRows {
   static let sampleBytes = 4 << 20
   /// Without the UTF-8 byte order mark, Excel decodes non-ASCII characters incorrectly.
   package static let byteOrderMark: [UInt8] = [0xef, 0xbb, 0xbf]
-  private static let maxMissing = 10
+  private static let maxReportedMissing = 10
 
   private enum State {
     /// No row has been written.
@@ -21,8 +21,8 @@ package struct ResultRows {
   }
 
   private let format: ResultFormat
-  private let hasMark: Bool
-  private let named: [String]?
+  private let hasByteOrderMark: Bool
+  private let namedColumns: [String]?
   private let keepsColumns: Bool
   private let hasSites: Bool
   private var state: State
@@ -33,15 +33,18 @@ package struct ResultRows {
 
   /// - Parameters:
   ///   - columns: the names of the fields, nil for all.
-  ///   - hasMark: whether CSV begins with a byte order mark.
+  ///   - hasByteOrderMark: whether CSV begins with a byte order mark.
   ///   - keepsColumns: whether the output begins with the input file's columns, which each result has in `meta`.
   ///   - hasSites: whether the results are those of `crawl FILE`, whose `meta` has those columns under special keys
   ///     (see `SiteCells`).
-  init(_ format: ResultFormat, columns: [String]?, hasMark: Bool, keepsColumns: Bool = false, hasSites: Bool = false) {
+  init(
+    _ format: ResultFormat, columns: [String]?, hasByteOrderMark: Bool, keepsColumns: Bool = false,
+    hasSites: Bool = false
+  ) {
     self.hasSites = hasSites
     self.format = format
-    self.hasMark = hasMark
-    named = columns
+    self.hasByteOrderMark = hasByteOrderMark
+    namedColumns = columns
     self.keepsColumns = keepsColumns
     watch = columns.map { FieldWatch($0) }
     if let columns, !keepsColumns {
@@ -56,7 +59,7 @@ package struct ResultRows {
 
   /// - Parameter line: a result without its line break.
   /// - Returns: messages for the user.
-  mutating func take(_ line: ArraySlice<UInt8>, into bytes: inout [UInt8]) -> [String] {
+  mutating func add(_ line: ArraySlice<UInt8>, into bytes: inout [UInt8]) -> [String] {
     switch state {
     case .passing:
       bytes += line
@@ -72,10 +75,10 @@ package struct ResultRows {
     case .writing(let columns, let sample):
       let result = JSONValue(trusted: line)
       let isCovered = write(result, columns, into: &bytes)
-      let lacking = (named == nil ? sample?.missing(in: result, isCovered: isCovered) : nil) ?? []
+      let lacking = (namedColumns == nil ? sample?.missing(in: result, isCovered: isCovered) : nil) ?? []
       let lackingInput = keepsColumns ? inputColumns(among: sample?.missingInput(in: result) ?? []) : []
       for name in lacking + lackingInput.map({ "meta.\($0.key)" })
-      where missing.count < Self.maxMissing && !missing.contains(name) {
+      where missing.count < Self.maxReportedMissing && !missing.contains(name) {
         missing.append(name)
       }
       return watch?.observe(result) ?? []
@@ -105,7 +108,7 @@ package struct ResultRows {
   private mutating func chooseColumns(into bytes: inout [UInt8]) {
     guard case .sampling(let sample, let held, _) = state else { return }
     let input = keepsColumns ? inputColumns(among: sample.input) : []
-    let columns = ResultColumns(named ?? sample.columns.fields.map(\.name), after: input)
+    let columns = ResultColumns(namedColumns ?? sample.columns.fields.map(\.name), after: input)
     state = .writing(columns, sample)
     for line in held { write(JSONValue(trusted: line), columns, into: &bytes) }
   }
@@ -128,7 +131,7 @@ package struct ResultRows {
   private mutating func writeHeadings(_ columns: ResultColumns, into bytes: inout [UInt8]) {
     hasHeadings = true
     guard let delimiter = format.delimiter else { return }
-    if hasMark { bytes += Self.byteOrderMark }
+    if hasByteOrderMark { bytes += Self.byteOrderMark }
     columns.appendHeadings(delimiter: delimiter, to: &bytes)
   }
 }

@@ -31,7 +31,7 @@ struct ElementFinder: RowFinder {
       // The last page of a paginated request may lack rows if it has no body and is not also the first page.
       if hasBody || fields["page_end"] == nil || fields["page"]?.int == 1 {
         lacking += 1
-        hint = hint ?? "\(name) \(Self.removal(fields) ?? Self.hint(document, wasKept: hasBody || !isResponse))"
+        hint = hint ?? "\(name) \(Self.removal(fields) ?? Self.hint(document, hasContent: hasBody || !isResponse))"
       }
       return nil
     }
@@ -44,7 +44,7 @@ struct ElementFinder: RowFinder {
   }
 
   /// `--rows` adds no members to its rows.
-  func shared(by rows: JSONValue, members: [String: JSONValue]) -> JSONValue { .null }
+  func sharedMembers(by rows: JSONValue, members: [String: JSONValue]) -> JSONValue { .null }
 
   var hasResultWithoutRows: Bool { lacking > 0 }
   var notes: [String] { [] }
@@ -66,13 +66,13 @@ struct ElementFinder: RowFinder {
 
   /// Describes a response without rows, and suggests its largest array for `--rows`.
   ///
-  /// - Parameter wasKept: false if the task did not fetch the response's body.
-  private static func hint(_ document: JSONValue?, wasKept: Bool) -> String {
+  /// - Parameter hasContent: false if the task did not fetch the response's body.
+  private static func hint(_ document: JSONValue?, hasContent: Bool) -> String {
     let arrays = (document.map(PagePointer.outline) ?? []).filter { $0.value.kind == .array }
     if let largest = arrays.max(by: { $0.value.bytes.count < $1.value.bytes.count }) {
       return "has an array for --rows \(largest.pointer.description.prefix(maxMessageLength))"
     }
-    guard wasKept else { return "has no body: its task did not want json" }
+    guard hasContent else { return "has no body: its task did not want json" }
     return document.map { "has \($0.text.prefix(maxMessageLength))" } ?? "has a body that is not JSON"
   }
 }

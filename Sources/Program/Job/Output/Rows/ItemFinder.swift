@@ -72,7 +72,7 @@ struct ItemFinder: RowFinder {
     return items
   }
 
-  func shared(by rows: JSONValue, members: [String: JSONValue]) -> JSONValue {
+  func sharedMembers(by rows: JSONValue, members: [String: JSONValue]) -> JSONValue {
     let names = rows.at(JSONPointer(tokens: ["0"]))?.members?.map(\.key.string) ?? []
     return .object {
       $0.member(Self.pageColumn("url", avoiding: names), members["url"] ?? .null)
@@ -87,7 +87,7 @@ struct ItemFinder: RowFinder {
 
   var warnings: [(code: String, text: String)] {
     // Escape the URL for a regular expression within single shell quotes.
-    let exactly = repeated.example.map { $0 == "'" ? "." : "\\.^$|?*+()[]{}".contains($0) ? "\\\($0)" : "\($0)" }
+    let escapedURL = repeated.example.map { $0 == "'" ? "." : "\\.^$|?*+()[]{}".contains($0) ? "\\\($0)" : "\($0)" }
     let findings = [
       ("rows_mismatch", unsearched.text("ran without --each, and gave no rows; --fresh sends every request again")),
       ("dead_links", deadLinks.text("could not be found, and gave no rows")),
@@ -97,7 +97,8 @@ struct ItemFinder: RowFinder {
       ),
       (
         "repeated_items",
-        repeated.text("had the same items as an earlier page; --exclude '^\(exactly.joined())$' skips it and its links")
+        repeated.text(
+          "had the same items as an earlier page; --exclude '^\(escapedURL.joined())$' skips it and its links")
       ),
     ]
     return findings.compactMap { code, text in text.map { (code, $0) } }

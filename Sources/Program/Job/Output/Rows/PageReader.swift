@@ -45,7 +45,7 @@ package struct PageReader {
     let fields = value.fields
     guard let rows = finder.rows(in: value, members: fields, of: Self.name(members)) else { return nil }
     return Page(
-      rows: rows, shared: finder.shared(by: rows, members: fields), meta: members["meta"],
+      rows: rows, shared: finder.sharedMembers(by: rows, members: fields), meta: members["meta"],
       listing: fields["listing"]?.string, isLast: fields["page_end"] != nil)
   }
 

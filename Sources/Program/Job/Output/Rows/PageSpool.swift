@@ -12,14 +12,14 @@ struct PageSpool {
   /// memory grows only if listings are interleaved.
   private var extents: [(rank: Int, bytes: Range<Int>)] = []
   /// The rank of each listing whose last page has not arrived yet.
-  private var ranks: [String: Int] = [:]
+  private var openRanks: [String: Int] = [:]
   private var lastRank = 0
   /// The listing that most recently got `lastRank`; nil for a page without a listing.
   private var lastListing: String?
 
   mutating func append(_ page: PageReader.Page) throws(JobError) {
-    let rank = page.listing.flatMap { ranks[$0] } ?? nextRank(for: page.listing)
-    if let listing = page.listing { ranks[listing] = page.isLast ? nil : rank }
+    let rank = page.listing.flatMap { openRanks[$0] } ?? nextRank(for: page.listing)
+    if let listing = page.listing { openRanks[listing] = page.isLast ? nil : rank }
     let start = file.byteCount
     for line in [page.meta ?? .null, page.shared, page.rows] { try file.append(line.bytes) }
     if let last = extents.last, last.rank == rank {
@@ -40,7 +40,7 @@ struct PageSpool {
   /// Returns the rank for a new listing, or for a page without one. The last rank is reused if its listing has ended,
   /// because no later page can then belong before this one.
   private mutating func nextRank(for listing: String?) -> Int {
-    if let lastListing, ranks[lastListing] != nil { lastRank += 1 }
+    if let lastListing, openRanks[lastListing] != nil { lastRank += 1 }
     lastListing = listing
     return lastRank
   }

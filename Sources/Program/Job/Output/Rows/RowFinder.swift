@@ -20,7 +20,7 @@ protocol RowFinder {
   mutating func rows(in value: JSONValue, members: [String: JSONValue], of name: String) -> JSONValue?
 
   /// Returns an object with the members to add to each of these rows, such as the page's URL, or null.
-  func shared(by rows: JSONValue, members: [String: JSONValue]) -> JSONValue
+  func sharedMembers(by rows: JSONValue, members: [String: JSONValue]) -> JSONValue
 
   /// Whether a result had nothing where the user expects rows.
   var hasResultWithoutRows: Bool { get }

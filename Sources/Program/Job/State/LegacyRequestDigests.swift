@@ -6,7 +6,7 @@ import JSON
 ///
 /// The digests in the ledger (the job's stored state) stay as they are, because idempotency keys derive from them. The
 /// input's rows adopt them instead. A row is described if the text of its request is stored too.
-enum ReleasedIdentity {
+enum LegacyRequestDigests {
   private static let names = ["follow_redirects", "max_redirects"]
   /// The maximum number of combinations of these settings, each of which is tried on every new row. Rows with further
   /// combinations match only if their settings are unchanged.
@@ -19,13 +19,17 @@ enum ReleasedIdentity {
     // An empty list means that the job has no legacy digests. Nil means that they have not been looked for yet.
     guard ledger.record.digestedSettings?.isEmpty != true else { return }
     var combinations =
-      if let known = ledger.record.digestedSettings { known } else { try described(in: ledger, results: results()) }
+      if let recorded = ledger.record.digestedSettings { recorded } else {
+        try described(in: ledger, results: results())
+      }
     let stored = Set(ledger.rows.map(\.request) + (ledger.record.round?.changedRequests.map(\.value) ?? []))
     try input.replaceRequests { task, request in
       guard task.kind == .http, let args = task.args else { return request }
       // Not every request is described, and two tasks may differ in nothing but these settings.
-      if let own = settings(in: args), let digest = digest(request, of: args, with: own), stored.contains(digest) {
-        add(own, to: &combinations)
+      if let ownSettings = settings(in: args), let digest = digest(request, of: args, with: ownSettings),
+        stored.contains(digest)
+      {
+        add(ownSettings, to: &combinations)
         return digest
       }
       if stored.contains(request) { return request }
@@ -48,7 +52,7 @@ enum ReleasedIdentity {
     var combinations: [JSONValue] = [.object { _ in }]
     for row in ledger.rows where row.requestOffset >= 0 {
       let line = try reader.line(at: row.requestOffset)
-      if let found = (try? JSONValue.parse(line)).flatMap(settings) { add(found, to: &combinations) }
+      if let rowSettings = (try? JSONValue.parse(line)).flatMap(settings) { add(rowSettings, to: &combinations) }
     }
     return combinations
   }

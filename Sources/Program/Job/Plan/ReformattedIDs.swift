@@ -6,7 +6,7 @@ import Tables
 /// effect.
 ///
 /// A row's `number` is its index in the ledger (the job's stored state), and its `position` is its index in the input.
-struct RespelledIDs {
+struct ReformattedIDs {
   struct Match: Equatable {
     let position: Int
     let old: String
@@ -20,7 +20,7 @@ struct RespelledIDs {
   private var vanished: [(number: Int, digest: Digest, text: String?)] = []
   /// The input's writes whose ids the ledger lacks.
   private var appeared: [(position: Int, id: String)] = []
-  private var order = DateOrder()
+  private var dateOrder = DateOrder()
 
   init() {}
 
@@ -34,10 +34,10 @@ struct RespelledIDs {
       Self.isProtected(ledger.rows[$0]) && !current.contains(ledger.rows[$0].id)
     }
     guard !numbers.isEmpty else { return }
-    let known = Set(ledger.rows.lazy.map(\.id))
+    let storedIDs = Set(ledger.rows.lazy.map(\.id))
     let tasks = LineFile.Reader(input.lines)
     for (position, row) in input.rows.enumerated() {
-      guard let line = try tasks.nextLine(), !row.isRead, !known.contains(row.id) else { continue }
+      guard let line = try tasks.nextLine(), !row.isRead, !storedIDs.contains(row.id) else { continue }
       if let id = Self.id(of: JSONValue(trusted: line)) { appeared.append((position, id)) }
     }
     guard !appeared.isEmpty else { return }
@@ -49,7 +49,7 @@ struct RespelledIDs {
       // A result keeps the id that its row had when it was sent, which may be another column's.
       vanished.append((number, row.id, text.flatMap { columns.count == 1 || Digest($0) == row.id ? $0 : nil }))
     }
-    order = input.dateOrder
+    dateOrder = input.dateOrder
   }
 
   /// Whether the row was in the last input with an id, and sending it again may repeat its effect. A `normalized.key`
@@ -97,7 +97,9 @@ struct RespelledIDs {
     var ignored = DateOrder()
     cell.add(ArraySlice(id.utf8), seed: 0, order: &ignored)
     let orders: [DateOrder] = [.dayFirst, .monthFirst]
-    return (orders.contains(order) ? [order] : orders).map { Form(cell: cell.resolved(by: $0), order: $0.rawValue) }
+    return (orders.contains(dateOrder) ? [dateOrder] : orders).map {
+      Form(cell: cell.resolved(by: $0), order: $0.rawValue)
+    }
   }
 
   /// The common spellings of an integer id, to be compared with a digest when the old text is unknown.

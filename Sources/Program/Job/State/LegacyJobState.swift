@@ -5,7 +5,7 @@ import JSON
 /// Reads a job's state directory as an older release wrote it (commit bcc77c34, format 1), and converts it to a
 /// `JobLedger`. That format has one digest for all tasks, so its rows can be identified only by an input that begins
 /// with the same tasks. A round is one batch of the job.
-struct ReleasedState {
+struct LegacyJobState {
   private(set) var record: JobRecord
   /// The number in the name of the results file, which has one result for each task; nil during the first round.
   let resultsNumber: Int?
@@ -15,7 +15,7 @@ struct ReleasedState {
   private let succeeded: String?
   private let isRepeatable: Bool
   /// Whether results have added child tasks.
-  private let hasGrown: Bool
+  private let hasAddedTasks: Bool
 
   init?(_ json: JSONValue) {
     guard json["format"]?.int == 1, let digest = json["input"]?.string, let key = json["idempotency_key"]?.string,
@@ -27,20 +27,20 @@ struct ReleasedState {
     self.digest = digest
     succeeded = json["succeeded"]?.string
     isRepeatable = json["repeatable"]?.bool == true
-    hasGrown = grownIn != nil
+    hasAddedTasks = grownIn != nil
     // An unfinished round has no results file yet, so use that of the previous round.
     resultsNumber = failed != nil ? number : number > 0 ? number - 1 : nil
     record = JobRecord(
       id: key, startedAt: startedAt, coordinator: json["coordinator"]?.string, journal: "journal-\(grownIn ?? number)",
       isFinished: failed != nil, isOutputComplete: failed == 0, roundCount: number + 1)
     var round = JobRecord.Round(
-      key: key, batch: json["batch"]?.string, limit: json["limit"]?.text ?? "null", isCopied: hasGrown)
+      key: key, batch: json["batch"]?.string, limit: json["limit"]?.text ?? "null", isCopied: hasAddedTasks)
     if failed == nil {
       record.round = round
       round.batch = json["retry_of"]?.string
     }
     // That release deleted the journal of a job without errors.
-    if hasGrown, failed != 0 { record.origins = [round] }
+    if hasAddedTasks, failed != 0 { record.sourceRounds = [round] }
   }
 
   func ledger(for input: JobInput, results: LineFile?) throws(JobError) -> JobLedger {
@@ -54,7 +54,8 @@ struct ReleasedState {
     }
     for (position, row) in input.rows[positions].enumerated() {
       var stored = StoredRow(
-        content: row.content, request: row.request, position: Int32(position), echo: row.echo, flags: .staleEcho)
+        content: row.content, request: row.request, position: Int32(position), idAndMetaHash: row.idAndMetaHash,
+        flags: .staleIDOrMeta)
       stored.flags[.sideEffects] = row.hasSideEffects
       stored.flags[.nonRepeatable] = row.isNonRepeatable
       stored.flags[.inRound] = results == nil
@@ -66,7 +67,7 @@ struct ReleasedState {
     ledger.record.settings = settings
     ledger.record.target = input.target
     ledger.record.round?.settings = settings
-    for index in ledger.record.origins.indices { ledger.record.origins[index].settings = settings }
+    for index in ledger.record.sourceRounds.indices { ledger.record.sourceRounds[index].settings = settings }
     if positions.count == input.count { ledger.record.requests = input.requests }
     return ledger
   }
@@ -86,7 +87,7 @@ struct ReleasedState {
       // Later rounds renumbered their results.
       if resultsNumber == 0 { row.index = Int32(number) }
       // The open round was retrying the failures that had no effect, so queue those rows.
-      if record.round != nil, row.outcome.isHarmlessFailure, !hasGrown || row.outcome != .invalid {
+      if record.round != nil, row.outcome.isHarmlessFailure, !hasAddedTasks || row.outcome != .invalid {
         row.flags.formUnion([.queued, .inRound])
       }
       ledger.rows[number] = row

@@ -5,7 +5,7 @@ import Tables
 ///
 /// A `number` is the index of a stored row, and a `position` is the index of an input row. A stored row has vanished if
 /// no input row matches it exactly.
-struct Respelling {
+struct ReformatMatcher {
   typealias Pair = (number: Int, position: Int)
 
   let stored: [StoredRow]
@@ -55,12 +55,12 @@ struct Respelling {
       let matches = readings.compactMap { vanished[$0] } + forms(at: position).compactMap { older[$0] }
       if let number = matches.first { return (number, position) }
     }
-    return rounding(numbers, positions)
+    return roundedNumberMatch(numbers, positions)
   }
 
   /// A long number that a spreadsheet has rounded (1.23E+12) matches no digest, so its row may be any just-vanished row
   /// with an exact long number.
-  private func rounding(_ numbers: [Int], _ positions: [Int]) -> Pair? {
+  private func roundedNumberMatch(_ numbers: [Int], _ positions: [Int]) -> Pair? {
     let number = numbers.first {
       stored[$0].normalized.longNumbers == .exact && stored[$0].position >= 0 && stored[$0].isBoundToRequest
     }
@@ -69,7 +69,7 @@ struct Respelling {
   }
 
   /// Whether the cells of two matched rows differ, and only in formatting.
-  func isRespelled(_ number: Int, _ position: Int) -> Bool {
+  func isReformatted(_ number: Int, _ position: Int) -> Bool {
     stored[number].content != input.rows[position].content && stored[number].normalized.key != 0
       && forms(at: position).contains(stored[number].normalized.ignoringTrailingZeros)
   }
