@@ -12,7 +12,7 @@ struct ContentRange: Equatable {
     let unit = text.utf8.prefix { ($0 | 0x20) &- 0x61 < 26 || $0 == UInt8(ascii: "_") || $0 == UInt8(ascii: "-") }
     let parts = text[unit.endIndex...].drop { $0 == " " || $0 == "=" }.split(separator: "/")
     guard text[..<unit.endIndex].lowercased() != "bytes", parts.count == 2, let total = Int(parts[1]),
-      PageState.counts.contains(total)
+      PageState.validCounts.contains(total)
     else { return nil }
     let bounds = parts[0].split(separator: "-").map { Int($0) }
     guard parts[0] == "*" || bounds.count == 2 && !bounds.contains(nil) else { return nil }
@@ -21,7 +21,7 @@ struct ContentRange: Equatable {
   }
 
   /// Whether earlier rows precede the page. A start of 1 does not count, because some servers count from 1.
-  var isMidway: Bool { start ?? 0 > 1 }
+  var hasEarlierRows: Bool { start ?? 0 > 1 }
 
   /// Whether the request's `Prefer` header lets the server estimate the total with its query planner, which may be very
   /// inaccurate.

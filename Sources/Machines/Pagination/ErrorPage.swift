@@ -2,16 +2,18 @@ package import JSON
 
 /// A response from a paginated API that has a successful status, but contains an error instead of rows.
 package struct ErrorPage {
-  private static let shownCharacters = 200
+  private static let maxQuotedLength = 200
   /// A first page that has no array and more members than this is probably a record with an `error` field, not an
   /// error.
   private static let maxEnvelopeMembers = 3
   private static let errorNames = ["error", "errors", "error_message"]
   /// Phrases that show that the server rejected the request.
-  private static let refusals = ["rate limit", "too many", "quota", "throttl", "unauth", "expired", "try again"]
+  private static let rejectionPhrases = [
+    "rate limit", "too many", "quota", "throttl", "unauth", "expired", "try again",
+  ]
   /// Prefixes of messages that announce the end of the rows. Any other message counts as an error if the response has a
   /// failure flag, such as `"ok":false`.
-  private static let endings = ["no more", "no data ", "no record", "no result", "end of"]
+  private static let endOfRowsPrefixes = ["no more", "no data ", "no record", "no result", "end of"]
 
   /// Why the response counts as an error, including the server's own text.
   let cause: String
@@ -37,13 +39,14 @@ package struct ErrorPage {
     // A page or offset counter may run past the last page and get a harmless message. A page that the server itself
     // linked to must exist, so a message there is an error.
     let message = Self.text(at: ["message", "detail"], in: document)
-    let isRefusal = Self.refusals.contains { message?.lowercased().contains($0) == true }
-    let isMessageError = hadRows && lacksRows && (isRefusal || !argument.rule.isCounter)
+    let isRejection = Self.rejectionPhrases.contains { message?.lowercased().contains($0) == true }
+    let isMessageError = hadRows && lacksRows && (isRejection || !argument.rule.isCounter)
     if let text = Self.text(at: Self.errorNames, in: document) ?? (isMessageError ? message : nil) {
       self.init(message: text)
     } else if Self.failureFlag(in: document) != nil {
-      let isEnding = message.map { text in Self.endings.contains { (text.lowercased() + " ").hasPrefix($0) } } ?? true
-      self.init(message: String(document.text.prefix(Self.shownCharacters)), isOnlyFlagged: isEnding && !isRefusal)
+      let isEnding =
+        message.map { text in Self.endOfRowsPrefixes.contains { (text.lowercased() + " ").hasPrefix($0) } } ?? true
+      self.init(message: String(document.text.prefix(Self.maxQuotedLength)), isOnlyFlagged: isEnding && !isRejection)
     } else {
       return nil
     }
@@ -58,7 +61,7 @@ package struct ErrorPage {
   /// `"errors":[]`.
   private static func text(at names: [String], in document: JSONValue) -> String? {
     names.compactMap { document[$0] }.filter { $0.elements?.isEmpty != true && $0.members?.isEmpty != true }
-      .map { String(($0.string ?? $0.text).prefix(shownCharacters)) }
+      .map { String(($0.string ?? $0.text).prefix(maxQuotedLength)) }
       .first { !["", "null", "false", "0", "ok", "success"].contains($0.lowercased()) }
   }
 

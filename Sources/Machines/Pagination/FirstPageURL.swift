@@ -23,9 +23,9 @@ struct FirstPageURL {
       throw PagingError("the previous page's next URL is not a valid http or https URL")
     }
     // An API behind a TLS proxy often writes its own URLs with http.
-    let isOwn = next.hasSameOrigin(as: url) || Self.differInTLS(plain: next, secure: url)
+    let isSameOrigin = next.hasSameOrigin(as: url) || Self.differOnlyInTLS(plain: next, secure: url)
     var pairs = Self.pairs(of: next)
-    if isOwn || isTrusted(next) {
+    if isSameOrigin || isTrusted(next) {
       // Some APIs repeat the API key in their next URLs, and others expect the client to add it.
       let names = Set(pairs.map(Self.name))
       pairs += Self.pairs(of: url).filter { isSecret($0) && !names.contains(Self.name(of: $0)) }
@@ -35,7 +35,7 @@ struct FirstPageURL {
         throw PagingError("the previous page's next URL would send a secret to another origin")
       }
     }
-    return (isOwn ? "" : next.origin) + next.path + (pairs.isEmpty ? "" : "?" + pairs.joined(separator: "&"))
+    return (isSameOrigin ? "" : next.origin) + next.path + (pairs.isEmpty ? "" : "?" + pairs.joined(separator: "&"))
   }
 
   /// The inverse of `stored`. `isForeign` is true if the URL must not receive the credentials.
@@ -50,7 +50,7 @@ struct FirstPageURL {
   /// Whether the URL may receive the credentials: it has the first page's origin, or upgrades that host to https.
   private func isTrusted(_ next: ParsedURL) -> Bool { CredentialScope.extends(from: url, to: next) }
 
-  private static func differInTLS(plain: ParsedURL, secure: ParsedURL) -> Bool {
+  private static func differOnlyInTLS(plain: ParsedURL, secure: ParsedURL) -> Bool {
     (plain.scheme, secure.scheme) == ("http", "https") && plain.host == secure.host && plain.port == secure.port
   }
 

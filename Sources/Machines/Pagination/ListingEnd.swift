@@ -37,7 +37,7 @@ struct ListingEnd {
   /// The running totals. They include this page, unless it is beyond the last page.
   let tally: ListingTally
   /// A message that the first page lacks a value that the user's options refer to.
-  let note: String?
+  let missingValueNote: String?
   /// Whether the response has an error instead of rows. A separate check reports the error, and here it explains why an
   /// announced page has no rows.
   let isErrorPage: Bool
@@ -57,9 +57,9 @@ struct ListingEnd {
     if end == .maxPages, argument.maxPages != nil { return .complete }
     // `shortfall` describes an announced total that was not reached, and `announcement` a sign that more pages follow.
     let shortfall = argument.total == .ignored ? nil : tally.shortfall
-    let announcement = flag ?? nextPage
+    let announcement = morePagesFlag ?? nextPageEvidence
     if isStoppedByUser { return (shortfall ?? announcement ?? claims.next) == nil ? .complete : .bounded }
-    var findings = shortfall.map { [finding(shortfall: $0, isAlone: announcement == nil)] } ?? []
+    var findings = shortfall.map { [finding(shortfall: $0, isOnlyEvidence: announcement == nil)] } ?? []
     if shortfall == nil, argument.total != .ignored, let missingIDs = tally.missingIDs {
       let text = "\(missingIDs); if each row should have its own, sort by the id"
       findings.append(Finding(check: .unmetTotal, text: text, isOverruled: true))
@@ -75,23 +75,24 @@ struct ListingEnd {
     case .repeated, .cycle: return .suspect("rows may be missing: \(cause)")
     case .empty, .pastEnd:
       // This is only a suspicion, because many last pages also name a next page.
-      guard argument.pageNumber == 2, let next = tally.unfollowed else { return .complete }
+      guard argument.pageNumber == 2, let next = tally.unfollowedNext else { return .complete }
       return .suspect("rows may be missing: page 2 has none, but \(next) of page 1 names another page; check --next")
     case .last, .maxPages, .emptyPages: return .complete
     }
   }
 
-  /// Returns the finding for an unmet total. `isAlone` means that no flag or next page also indicates missing rows.
-  private func finding(shortfall: String, isAlone: Bool) -> Finding {
+  /// Returns the finding for an unmet total. `isOnlyEvidence` means that no flag or next page also indicates missing
+  /// rows.
+  private func finding(shortfall: String, isOnlyEvidence: Bool) -> Finding {
     // A page that was fetched without credentials may list only the public rows.
     if tally.hasAnonymousPage {
       return Finding(check: .unmetTotal, text: "\(shortfall); \(Paginator.anonymousPageAdvice)")
     }
     if case let repeats = tally.repeats.rows, repeats > 0 {
       let text = "\(shortfall), because \(repeats) repeated an earlier row; sort by a unique field, such as the id"
-      return Finding(check: .unmetTotal, text: text, isOverruled: isAlone && endOverrulesTotal)
+      return Finding(check: .unmetTotal, text: text, isOverruled: isOnlyEvidence && endOverrulesTotal)
     }
-    guard isAlone, hasFoundRows else { return Finding(check: .unmetTotal, text: explained(shortfall)) }
+    guard isOnlyEvidence, hasFoundRows else { return Finding(check: .unmetTotal, text: explained(shortfall)) }
     let text = endOverrulesTotal ? "\(shortfall), but its last page says that it is complete" : explained(shortfall)
     return Finding(
       check: .unmetTotal, text: "\(text); --next-total none ignores an inexact total", isOverruled: endOverrulesTotal)
@@ -109,7 +110,8 @@ struct ListingEnd {
   /// stopped.
   private func explained(_ evidence: String) -> String {
     guard let rows = argument.rows, !hasFoundRows else { return "\(evidence), but \(cause)" }
-    return "\(evidence), but no page has anything at \(rows); check --rows\(note.map { ". Also, \($0)" } ?? "")"
+    return
+      "\(evidence), but no page has anything at \(rows); check --rows\(missingValueNote.map { ". Also, \($0)" } ?? "")"
   }
 
   private var hasFoundRows: Bool {
@@ -118,12 +120,12 @@ struct ListingEnd {
 
   /// Whether the listing was stopped by a limit of the user's own choosing, as opposed to a standard end flag.
   private var isStoppedByUser: Bool {
-    guard end == .last, note == nil, let condition = argument.condition else { return false }
+    guard end == .last, missingValueNote == nil, let condition = argument.condition else { return false }
     return condition.holds(in: response) == false && !PageClaims.isFlag(condition.pointer)
   }
 
   /// Describes the flag that announces more pages, if there is one.
-  private var flag: String? {
+  private var morePagesFlag: String? {
     // Beyond the last page, a flag that the server computes as `page != last` becomes true again.
     guard tally.expectsMore != false, !isErrorPage else { return nil }
     if let condition = argument.condition, condition.holds(in: response) == true,
@@ -137,15 +139,15 @@ struct ListingEnd {
 
   /// Describes a next URL or cursor in the response. It is evidence of missing rows only if the rule never followed
   /// one, because many last pages also have one.
-  private var nextPage: String? {
+  private var nextPageEvidence: String? {
     guard tally.expectsMore != false, claims.more?.value != false, content.rowCount != 0 else { return nil }
     // The server repeated a page, so it probably ignored the rule's parameter or URL.
-    let isIgnored = end == .repeated && (argument.rule.isCounter || argument.pageNumber == 2)
+    let serverIgnoresRule = end == .repeated && (argument.rule.isCounter || argument.pageNumber == 2)
     // The listing ended at its first page, so the rule probably looks for the next page in the wrong location.
-    let isMissed =
-      argument.pageNumber == 1 && end != .cycle && (note != nil || argument.condition == nil)
-    if isIgnored || isMissed, let next = claims.next { return "\(next) names a next page" }
-    guard isIgnored, let source = argument.rule.source else { return nil }
+    let ruleMissesNextPage =
+      argument.pageNumber == 1 && end != .cycle && (missingValueNote != nil || argument.condition == nil)
+    if serverIgnoresRule || ruleMissesNextPage, let next = claims.next { return "\(next) names a next page" }
+    guard serverIgnoresRule, let source = argument.rule.source else { return nil }
     // A cursor that is taken from a row, such as the last row's ID, exists on the last page too.
     if case .body(let pointer) = source, pointer.isInsideArray { return nil }
     return "the response names a next page"
@@ -153,7 +155,7 @@ struct ListingEnd {
 
   /// Explains why pagination stopped.
   private var cause: String {
-    if let note { return note }
+    if let missingValueNote { return missingValueNote }
     let page = "page \(argument.pageNumber)"
     if isErrorPage { return "\(page) has an error instead of rows" }
     switch end {

@@ -42,7 +42,7 @@ struct ListingTally: Sendable {
   /// Whether rows were skipped because the counter's step exceeded a page's row count.
   var hasGap = false
   /// Where the first page names a next URL or cursor that the counter does not follow, such as `/paging/next`.
-  private(set) var unfollowed: String?
+  private(set) var unfollowedNext: String?
 
   init() {}
 
@@ -53,7 +53,7 @@ struct ListingTally: Sendable {
   ///   - hasPrevious: whether the response indicates that a page precedes it.
   init(startingAt position: String?, of url: String, rule: NextRule, hasPrevious: Bool) {
     func isStart(_ text: String) -> Bool { ["", "0", "*", "-1"].contains(text) }
-    var isMidway = hasPrevious || position.map { !isStart($0) && $0 != "1" } == true
+    var startsInMiddle = hasPrevious || position.map { !isStart($0) && $0 != "1" } == true
     for item in Query((ParsedURL(url)?.query ?? "").utf8).items where !isStart(item.value) {
       let name = PageClaims.normalized(item.name)
       let isDate = item.value.prefix(4).allSatisfy(\.isNumber) && item.value.dropFirst(4).first == "-"
@@ -62,14 +62,14 @@ struct ListingTally: Sendable {
       if Self.ambiguousNames.contains(name), rule.parameter.map({ $0.name != item.name }) ?? isDate { continue }
       let isOffset = Self.offsetNames.contains(name) && Int(item.value) != nil
       if isOffset || Self.cursorNames.contains(name) || Self.pageNames.contains(name) && item.value != "1" {
-        isMidway = true
+        startsInMiddle = true
       }
     }
     // `page=+2` asks for every other page.
     if case .counter(let parameter, let step?) = rule, step > 1, Self.pageNames.contains(parameter.name) {
-      isMidway = true
+      startsInMiddle = true
     }
-    if !isMidway {
+    if !startsInMiddle {
       rows = 0
       pages = 0
     }
@@ -100,19 +100,19 @@ struct ListingTally: Sendable {
   }
 
   private mutating func countRepeats(in page: JSONValue) {
-    guard let found = ids?.add(page) else {
+    guard let pageRepeats = ids?.add(page) else {
       ids = nil
       repeats = RecentIDs.Repeats()
       return
     }
-    repeats.rows += found.rows
-    repeats.ids += found.ids
+    repeats.rows += pageRepeats.rows
+    repeats.ids += pageRepeats.ids
   }
 
   /// Returns the lower total. Keeps the earlier total once a page was fetched without credentials, because such a page
   /// may count only public rows.
-  private func lowest(_ known: Int?, _ claimed: Int?) -> Int? {
-    hasAnonymousPage ? known ?? claimed : [known, claimed].compactMap(\.self).min()
+  private func lowest(_ earlier: Int?, _ announced: Int?) -> Int? {
+    hasAnonymousPage ? earlier ?? announced : [earlier, announced].compactMap(\.self).min()
   }
 
   /// Records whether the first page names a next page that the counter rule does not follow. A number, or a URL with
@@ -120,7 +120,7 @@ struct ListingTally: Sendable {
   mutating func recordFirstPage(_ claims: PageClaims, rule: NextRule) {
     guard case .counter(let parameter, _) = rule, Int(claims.nextText) == nil else { return }
     let query = Query(claims.nextText.drop { $0 != "?" }.dropFirst().utf8)
-    if !query.items.contains(where: { $0.name == parameter.name }) { unfollowed = claims.next }
+    if !query.items.contains(where: { $0.name == parameter.name }) { unfollowedNext = claims.next }
   }
 
   /// Returns a warning if the total has changed, because added or deleted rows shift other rows across page boundaries.
@@ -158,7 +158,7 @@ struct ListingTally: Sendable {
 
 extension ListingTally {
   init(json: JSONValue) {
-    func count(_ name: String) -> Int? { json[name]?.int.flatMap { PageState.counts.contains($0) ? $0 : nil } }
+    func count(_ name: String) -> Int? { json[name]?.int.flatMap { PageState.validCounts.contains($0) ? $0 : nil } }
     rows = count("rows")
     pages = count("pages")
     total = count("total")
@@ -171,7 +171,7 @@ extension ListingTally {
     repeats = RecentIDs.Repeats(rows: count("repeats") ?? 0, ids: count("repeated_ids") ?? count("repeats") ?? 0)
     ids = RecentIDs(tally: json)
     hasAnonymousPage = json["anonymous"]?.bool == true
-    unfollowed = json["unfollowed"]?.string
+    unfollowedNext = json["unfollowed"]?.string
   }
 
   var json: JSONValue {
@@ -189,7 +189,7 @@ extension ListingTally {
       $0.member("repeated_ids", repeats.ids)
       ids?.write(into: &$0)
       $0.member("anonymous", hasAnonymousPage)
-      $0.member("unfollowed", ifPresent: unfollowed)
+      $0.member("unfollowed", ifPresent: unfollowedNext)
     }
   }
 }

@@ -58,7 +58,7 @@ package struct NextArgument: Sendable {
   package var pageNumber: Int { state.number }
 
   /// The ID of the listing, which is the sequence of pages that follow from one first page. Nil on the first page.
-  package var listing: UInt64? { state.number > 1 ? state.listing : nil }
+  package var listingID: UInt64? { state.number > 1 ? state.listingID : nil }
 
   /// Whether the rule pages backward, so that the server's "next" page is one that was already fetched.
   var runsBackward: Bool {
@@ -72,7 +72,7 @@ package struct NextArgument: Sendable {
   }
 
   /// Returns the patch that turns this task into the task for another page.
-  func changes(for state: PageState) -> JSONValue {
+  func patch(for state: PageState) -> JSONValue {
     .object { task in
       task.object("args") { args in
         args.object("next") { next in

@@ -22,13 +22,13 @@ package enum NextRule: Equatable, Sendable {
   package init(_ text: String) throws(PagingError) {
     // Split at the `=` before a cursor's source or a counter's step, as in `cursor=/meta/cursor` or `page=+1`. A rule
     // without such an `=` names the source of a URL.
-    let sign = ["=/", "=+", "=" + Self.headerPrefix].compactMap { text.firstRange(of: $0)?.lowerBound }.min()
-    guard let sign else {
+    let separator = ["=/", "=+", "=" + Self.headerPrefix].compactMap { text.firstRange(of: $0)?.lowerBound }.min()
+    guard let separator else {
       self = .url(text == "link" ? .link : try Self.source(text[...]))
       return
     }
-    let parameter = try PageParameter(String(text[..<sign]))
-    let value = text[sign...].dropFirst()
+    let parameter = try PageParameter(String(text[..<separator]))
+    let value = text[separator...].dropFirst()
     if !value.hasPrefix("+") {
       self = .cursor(parameter, try Self.source(value))
     } else if value == "+rows" {

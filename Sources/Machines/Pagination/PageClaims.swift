@@ -30,7 +30,7 @@ struct PageClaims {
   private static let containerNames: Set = [
     "meta", "metadata", "responsemetadata", "paging", "pagination", "page", "pages", "pageinfo", "info", "links",
   ]
-  private static let fieldLimit = 400
+  private static let maxFields = 400
   private static let depthLimit = 8
 
   /// Whether more pages follow, and the flag that says so.
@@ -114,7 +114,7 @@ struct PageClaims {
     if let range, !hasTotalHeader {
       total = range.total
       hasTotalHeader = true
-      hasPrevious = hasPrevious || range.isMidway
+      hasPrevious = hasPrevious || range.hasEarlierRows
     }
     if total == nil {
       total = find(Self.vagueTotalNames)
@@ -132,13 +132,13 @@ struct PageClaims {
   private static func count(_ value: JSONValue) -> Int? {
     // Elasticsearch reports whether its total is exact.
     let number = value["relation"]?.isString("eq") == true ? value["value"] ?? .null : value
-    return Int(number.string ?? number.text).flatMap { PageState.counts.contains($0) ? $0 : nil }
+    return Int(number.string ?? number.text).flatMap { PageState.validCounts.contains($0) ? $0 : nil }
   }
 
   /// Returns the fields that may hold pagination metadata. The fields nearest to the rows come first.
   private static func fields(around rows: [String], in document: JSONValue?) -> [Field] {
     var fields = [Field]()
-    var budget = fieldLimit
+    var budget = maxFields
     func visit(_ object: JSONValue, at path: [String]) {
       var own: [Field] = []
       object.forEachMember { key, value in

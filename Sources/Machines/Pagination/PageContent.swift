@@ -22,20 +22,20 @@ struct PageContent {
   init(body: [UInt8], document: JSONValue?, rows: PagePointer?, hadRows: Bool) {
     let arrays = rows == nil ? document.map(Self.arrays) ?? [] : []
     // The values that may hold rows: the one at the configured location, or else every array.
-    let parts: [JSONValue] =
+    let candidates: [JSONValue] =
       if let rows { document.flatMap(rows.value).map { [$0] } ?? [] } else { arrays.map(\.value) }
     pointer = rows ?? arrays.max { $0.value.bytes.count < $1.value.bytes.count }?.pointer
-    rowCount = parts.filter { $0.kind == .array }.map(Self.size).max()
-    self.rows = rowCount != nil && parts.count == 1 ? parts[0] : nil
-    if parts.isEmpty {
+    rowCount = candidates.filter { $0.kind == .array }.map(Self.size).max()
+    self.rows = rowCount != nil && candidates.count == 1 ? candidates[0] : nil
+    if candidates.isEmpty {
       // JSON without an array is empty if rows were expected or if it has no data. Any other body is empty if it is
       // only whitespace.
-      isEmpty = document.map { hadRows || rows != nil || Self.isVacant($0) } ?? body.allSatisfy { $0 <= 0x20 }
+      isEmpty = document.map { hadRows || rows != nil || Self.hasNoData($0) } ?? body.allSatisfy { $0 <= 0x20 }
       // `TaskKey` serves only as a 64-bit hash function here.
       hash = TaskKey(document?.bytes ?? body[...]).hash
     } else {
-      isEmpty = parts.allSatisfy { Self.size(of: $0) == 0 }
-      hash = parts.reduce(0) { TaskKey.mix($0) ^ TaskKey($1.bytes).hash }
+      isEmpty = candidates.allSatisfy { Self.size(of: $0) == 0 }
+      hash = candidates.reduce(0) { TaskKey.mix($0) ^ TaskKey($1.bytes).hash }
     }
   }
 
@@ -50,7 +50,7 @@ struct PageContent {
   }
 
   /// Whether the document is null, or an object with only null members.
-  private static func isVacant(_ document: JSONValue) -> Bool {
+  private static func hasNoData(_ document: JSONValue) -> Bool {
     document.isNull || document.members?.allSatisfy(\.value.isNull) == true
   }
 

@@ -24,19 +24,19 @@ package struct PageOutcome: Sendable {
   /// The page number, starting at 1.
   package let number: Int
   /// The ID that all pages of the listing share.
-  package let listing: UInt64
+  package let listingID: UInt64
   package internal(set) var end: End?
   /// A message that the first page lacks a value that the pagination options refer to.
-  package internal(set) var note: String?
+  package internal(set) var missingValueNote: String?
   /// Set if the page's task fails, because the response has an error instead of rows, or has no new rows although the
   /// listing is incomplete.
   package internal(set) var failure: (message: String, isRetryable: Bool)?
   /// Why the listing may be incomplete, although nothing proves it.
   package internal(set) var warnings: [(code: TaskWarnings.Code, message: String)] = []
   /// The task to add to the batch for the next page.
-  package internal(set) var child: ChildTask?
+  package internal(set) var nextPageTask: ChildTask?
   /// Codes for the reasons why pages or rows may be missing, such as `max_pages`, for the batch's summary.
-  package internal(set) var skipped: [String] = []
+  package internal(set) var skipReasons: [String] = []
   /// Whether the task's result includes the response body.
   package internal(set) var hasBody = true
 
@@ -46,13 +46,13 @@ package struct PageOutcome: Sendable {
   /// Returns a deduplication key that makes the batch count a skip reason once per listing. The reason is hashed into
   /// the key, because a batch counts each key only once, whatever the reason.
   package func skipKey(for reason: String) -> OnceKey {
-    OnceKey(hash: TaskKey.mix(listing ^ TaskKey(reason.utf8).hash))
+    OnceKey(hash: TaskKey.mix(listingID ^ TaskKey(reason.utf8).hash))
   }
 
   package func write(into value: inout JSONWriter) {
     value.member("page", number)
-    value.member("listing", String(listing, radix: 16))
+    value.member("listing", String(listingID, radix: 16))
     value.member("page_end", ifPresent: end?.rawValue)
-    value.member("page_note", ifPresent: note)
+    value.member("page_note", ifPresent: missingValueNote)
   }
 }

@@ -4,8 +4,8 @@ package import JSON
 /// `-1` is an array's last element.
 package struct PagePointer: Equatable, Sendable, CustomStringConvertible {
   /// The limits on the depth and the number of members that `outline` returns.
-  private static let searchDepth = 3
-  private static let searchedMembers = 200
+  private static let maxOutlineDepth = 3
+  private static let maxOutlineMembers = 200
 
   package let tokens: [String]
 
@@ -37,20 +37,20 @@ package struct PagePointer: Equatable, Sendable, CustomStringConvertible {
 
   /// Returns the page itself and the members of its nested objects, a few levels deep. Does not descend into arrays.
   package static func outline(of page: JSONValue) -> [(pointer: PagePointer, value: JSONValue)] {
-    var found = [(pointer: PagePointer(tokens: []), value: page)]
+    var entries = [(pointer: PagePointer(tokens: []), value: page)]
     var index = 0
-    while index < found.count {
-      let (pointer, value) = found[index]
+    while index < entries.count {
+      let (pointer, value) = entries[index]
       index += 1
-      guard pointer.tokens.count < searchDepth else { continue }
+      guard pointer.tokens.count < maxOutlineDepth else { continue }
       value.forEachMember { key, member in
         // Arrays get twice the limit, because they may hold the rows.
-        guard found.count < searchedMembers || member.kind == .array && found.count < 2 * searchedMembers else {
+        guard entries.count < maxOutlineMembers || member.kind == .array && entries.count < 2 * maxOutlineMembers else {
           return
         }
-        found.append((PagePointer(tokens: pointer.tokens + [key.string]), member))
+        entries.append((PagePointer(tokens: pointer.tokens + [key.string]), member))
       }
     }
-    return found
+    return entries
   }
 }

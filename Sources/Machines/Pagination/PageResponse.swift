@@ -11,7 +11,7 @@ package struct PageResponse: Sendable {
   /// The JSON that pagination's pointers refer to: the parsed body, or the fields extracted from the body.
   let document: JSONValue?
   /// Encodes a link's query in the page's charset. Set for links that are extracted from a page that is not in UTF-8.
-  package var encodingQuery: (@Sendable (String) -> String)?
+  package var encodeQuery: (@Sendable (String) -> String)?
   /// Whether the response, or a redirect before it, has set a cookie.
   package var hasCookies = false
 
@@ -34,7 +34,7 @@ package struct PageResponse: Sendable {
   }
 
   /// Returns a message that the first page lacks `source`, with suggestions for `--next` based on the response.
-  func note(lacking source: NextRule.Source) -> String {
+  func missingSourceMessage(lacking source: NextRule.Source) -> String {
     let missing =
       switch source {
       case .link: "no Link header"

@@ -4,21 +4,21 @@ import JSON
 /// receives this state from the previous page as `next.state` in its arguments.
 struct PageState: Sendable {
   /// The range of valid counts, small enough that sums cannot overflow.
-  static let counts = 0...(1 << 48)
+  static let validCounts = 0...(1 << 48)
 
   /// The page number, starting at 1.
   var number = 1
   /// The listing's ID, shared by all its pages.
-  var listing: UInt64 = 0
+  var listingID: UInt64 = 0
   /// The URL, cursor or counter value that requests this page.
   var position: JSONValue?
   /// The error message if this page cannot be requested. The previous page keeps its result, and this page's task
   /// fails.
-  var problem: String?
+  var errorMessage: String?
   /// Hashes of the `position` values of the first page and the latest pages, for detecting cycles.
-  var visited: [UInt64] = []
+  var positionHashes: [UInt64] = []
   /// Hashes of the content of the first page and the previous page, for detecting repeated pages.
-  var contents: [UInt64] = []
+  var contentHashes: [UInt64] = []
   /// The row count of the last page that had an array. Nil if no page had one.
   var rowCount: Int?
   /// How many pages in a row were empty.
@@ -34,25 +34,25 @@ struct PageState: Sendable {
 extension PageState {
   init?(json: JSONValue) {
     func hash(_ value: JSONValue?) -> UInt64? { value?.string.flatMap { UInt64($0, radix: 16) } }
-    func count(_ name: String) -> Int? { json[name]?.int.flatMap { Self.counts.contains($0) ? $0 : nil } }
+    func count(_ name: String) -> Int? { json[name]?.int.flatMap { Self.validCounts.contains($0) ? $0 : nil } }
     guard let number = count("page"), number > 1, let listing = hash(json["listing"]) else { return nil }
     self.init(
-      number: number, listing: listing, position: json["position"], problem: json["problem"]?.string,
-      visited: json["visited"]?.elements?.compactMap(hash) ?? [],
-      contents: json["contents"]?.elements?.compactMap(hash) ?? [], rowCount: count("rows"),
+      number: number, listingID: listing, position: json["position"], errorMessage: json["problem"]?.string,
+      positionHashes: json["visited"]?.elements?.compactMap(hash) ?? [],
+      contentHashes: json["contents"]?.elements?.compactMap(hash) ?? [], rowCount: count("rows"),
       emptyPages: count("empty") ?? 0, tally: ListingTally(json: json["tally"] ?? .null),
       hasCookies: json["cookies"]?.bool == true, referrer: json["referrer"]?.string)
-    guard position != nil || problem != nil else { return nil }
+    guard position != nil || errorMessage != nil else { return nil }
   }
 
   var json: JSONValue {
     .object {
       $0.member("page", number)
-      $0.member("listing", String(listing, radix: 16))
+      $0.member("listing", String(listingID, radix: 16))
       $0.member("position", ifPresent: position)
-      $0.member("problem", ifPresent: problem)
-      $0.member("visited", visited.map { String($0, radix: 16) })
-      $0.member("contents", contents.map { String($0, radix: 16) })
+      $0.member("problem", ifPresent: errorMessage)
+      $0.member("visited", positionHashes.map { String($0, radix: 16) })
+      $0.member("contents", contentHashes.map { String($0, radix: 16) })
       $0.member("rows", ifPresent: rowCount)
       $0.member("empty", emptyPages)
       $0.member("tally", tally.json)

@@ -12,7 +12,7 @@ package struct Paginator: Sendable {
   /// The statuses by which a server indicates that a counter (a page number or offset) has passed the last page.
   private static let endStatuses = [404, 410, 416]
   /// Statuses that indicate the end only after a page that was marked as the last. WordPress responds with 400.
-  private static let refusalStatuses = [400, 422]
+  private static let badRequestStatuses = [400, 422]
   /// The maximum number of consecutive empty pages, unless the arguments set `while` or `max_pages`.
   static let emptyPageLimit = 100
   static let positionByteLimit = 64 << 10
@@ -27,51 +27,59 @@ package struct Paginator: Sendable {
   package let argument: NextArgument
   /// The request for this page.
   package private(set) var request: PageRequest
-  private let first: PageRequest
+  private let firstRequest: PageRequest
   /// The checks whose failures the user has reduced to warnings.
-  private let ignored: CheckSet
+  private let ignoredChecks: CheckSet
   /// The position of this page, if it has one.
-  private var current: JSONValue?
+  private var currentPosition: JSONValue?
 
   package init(_ argument: NextArgument, first: PageRequest, ignoring ignored: CheckSet = []) throws(PagingError) {
-    self.ignored = ignored
+    self.ignoredChecks = ignored
     self.argument = argument
-    self.first = first
+    self.firstRequest = first
     request = first
-    current = argument.state.position
-    if let problem = argument.state.problem { throw PagingError(problem) }
+    currentPosition = argument.state.position
+    if let problem = argument.state.errorMessage { throw PagingError(problem) }
     switch argument.rule {
     case .url:
-      guard let stored = current?.string else { break }
+      guard let stored = currentPosition?.string else { break }
       (request.url, request.isForeign) = try FirstPageURL(first.url).resolved(stored)
       guard request.isForeign, !request.body.isEmpty else { break }
       throw PagingError(
         "the next URL has a different origin from the first page, and must not receive the request's body")
     case .cursor(let parameter, _), .counter(let parameter, _):
-      if let current { try parameter.set(current, in: &request) } else { current = try parameter.value(in: first) }
+      if let currentPosition {
+        try parameter.set(currentPosition, in: &request)
+      } else {
+        currentPosition = try parameter.value(in: first)
+      }
     }
-    if argument.rule.isCounter, let text = current.map(Self.text), !text.isEmpty, Int(text) == nil {
+    if argument.rule.isCounter, let text = currentPosition.map(Self.text), !text.isEmpty, Int(text) == nil {
       throw PagingError("counts with a parameter whose value in the request is not an integer")
     }
   }
 
   /// The URL of the page that linked to this one.
-  package var referrer: String? { argument.state.referrer.flatMap { try? FirstPageURL(first.url).resolved($0).url } }
+  package var referrer: String? {
+    argument.state.referrer.flatMap { try? FirstPageURL(firstRequest.url).resolved($0).url }
+  }
 
   /// The URL that a node requests to obtain the cookies that the first page set, or nil if no URL should be requested.
   /// It is never this page's own URL, because a server that returns new rows for each request of one URL would skip a
   /// page.
   package var cookieSource: String? {
-    argument.state.hasCookies && !request.isForeign && request.url != first.url ? first.url : nil
+    argument.state.hasCookies && !request.isForeign && request.url != firstRequest.url ? firstRequest.url : nil
   }
 
   /// The first page's URL, if the rule is a counter and this is a later page. Requesting the URL again is safe, because
   /// servers keep no state for a counter, as they may for a cursor.
-  package var countedFirstPage: String? { argument.rule.isCounter && request.url != first.url ? first.url : nil }
+  package var countedFirstPage: String? {
+    argument.rule.isCounter && request.url != firstRequest.url ? firstRequest.url : nil
+  }
 
   /// Statuses that count as success on this page, in addition to those that the task expects.
   package var extraStatuses: [Int] {
-    (Self.endStatuses + (followsLastPage ? Self.refusalStatuses : [])).filter(isPastEnd)
+    (Self.endStatuses + (followsLastPage ? Self.badRequestStatuses : [])).filter(isPastEnd)
   }
 
   /// Whether a counter requests this page although the previous page appeared to be the last.
@@ -99,14 +107,15 @@ package struct Paginator: Sendable {
     // The totals, flags such as `has_more`, and next page that the response announces.
     let claims = PageClaims(response, rows: content.pointer, argument, range: range(of: response))
     if state.number == 1 {
-      state.listing = listing
-      state.visited = firstPositions(response, isSecret)
+      state.listingID = listing
+      state.positionHashes = firstPositions(response, isSecret)
       state.tally = ListingTally(
-        startingAt: current.map(Self.text), of: first.url, rule: argument.rule, hasPrevious: claims.hasPrevious)
+        startingAt: currentPosition.map(Self.text), of: firstRequest.url, rule: argument.rule,
+        hasPrevious: claims.hasPrevious)
       state.tally.recordFirstPage(claims, rule: argument.rule)
       state.hasCookies = response.hasCookies
     }
-    var outcome = PageOutcome(number: state.number, listing: state.listing)
+    var outcome = PageOutcome(number: state.number, listingID: state.listingID)
     if state.number > 1, !state.tally.hasAnonymousPage, lacksCredentials(response, isSecret) {
       state.tally.hasAnonymousPage = true
       let origin = ParsedURL(response.url)?.origin ?? ""
@@ -128,39 +137,39 @@ package struct Paginator: Sendable {
       || error != nil && (followsLastPage || followsAllRows || response.document == nil)
     {
       outcome.end = .pastEnd
-    } else if !content.isEmpty, state.contents.contains(contentHash) {
+    } else if !content.isEmpty, state.contentHashes.contains(contentHash) {
       outcome.end = .repeated
     } else {
       if skipsRows(before: content) {
-        outcome.skipped.append("offset_gap")
+        outcome.skipReasons.append("offset_gap")
         state.tally.hasGap = true
       }
       if let change = state.tally.totalChangeWarning(content, claims) {
         outcome.warnings.append((.listingChanged, change))
       }
-      state.tally.add(content, claims, pageNumber: argument.rule.countsPages ? count : nil)
+      state.tally.add(content, claims, pageNumber: argument.rule.countsPages ? counterValue : nil)
       state.emptyPages = content.isEmpty ? state.emptyPages + 1 : 0
-      outcome.end = end(response, content, position, state)
+      outcome.end = endReason(response, content, position, state)
     }
     outcome.hasBody = outcome.end?.isBeyondLastPage != true && !(content.isEmpty && response.document == nil)
     if let end = outcome.end {
-      if [.cycle, .maxPages, .emptyPages].contains(end) { outcome.skipped.append(end.rawValue) }
-      if state.number == 1 { outcome.note = note(response) }
+      if [.cycle, .maxPages, .emptyPages].contains(end) { outcome.skipReasons.append(end.rawValue) }
+      if state.number == 1 { outcome.missingValueNote = missingValueNote(response) }
       let ending = ListingEnd(
         end: end, argument: argument, response: response, content: content, claims: claims, tally: state.tally,
-        note: outcome.note, isErrorPage: error != nil)
+        missingValueNote: outcome.missingValueNote, isErrorPage: error != nil)
       conclude(&outcome, ending)
       return outcome
     }
     state.referrer = storedReferrer(response, isSecret)
-    outcome.child = child(at: position, after: state, content, hashes: (contentHash, positionHash))
+    outcome.nextPageTask = child(at: position, after: state, content, hashes: (contentHash, positionHash))
     return outcome
   }
 
   /// Returns the response's `Content-Range` if its total is exact. A later page whose range starts at 0 was selected by
   /// a filter, so its total counts only the remaining rows.
   private func range(of response: PageResponse) -> ContentRange? {
-    guard !first.asksForEstimate, let range = response.headers["content-range"].flatMap(ContentRange.init) else {
+    guard !firstRequest.asksForEstimate, let range = response.headers["content-range"].flatMap(ContentRange.init) else {
       return nil
     }
     return argument.pageNumber > 1 && range.start == 0 ? nil : range
@@ -169,15 +178,15 @@ package struct Paginator: Sendable {
   /// Nil unless the next page is reached by a link.
   private func storedReferrer(_ response: PageResponse, _ isSecret: (String) -> Bool) -> String? {
     guard case .url = argument.rule, response.url.utf8.count <= Self.referrerByteLimit else { return nil }
-    return try? FirstPageURL(first.url).stored(response.url, base: response.url, isSecret: isSecret)
+    return try? FirstPageURL(firstRequest.url).stored(response.url, base: response.url, isSecret: isSecret)
   }
 
   /// Whether the first page had credentials that this page's server did not receive, because it has another origin.
   private func lacksCredentials(_ response: PageResponse, _ isSecret: (String) -> Bool) -> Bool {
-    guard let source = ParsedURL(first.url), let target = ParsedURL(response.url),
+    guard let source = ParsedURL(firstRequest.url), let target = ParsedURL(response.url),
       request.isForeign || !CredentialScope.extends(from: source, to: target)
     else { return false }
-    return first.hasCredentials || source.userInfo != nil || isSecret(first.url)
+    return firstRequest.hasCredentials || source.userInfo != nil || isSecret(firstRequest.url)
   }
 
   /// Returns the task for the next page.
@@ -188,21 +197,23 @@ package struct Paginator: Sendable {
     var state = state
     state.number = state.number + 1
     state.rowCount = content.rowCount ?? state.rowCount
-    state.contents = state.contents.prefix(1) + [hashes.content]
+    state.contentHashes = state.contentHashes.prefix(1) + [hashes.content]
     // Keep the oldest two hashes, which include the first page's, and the most recent ones.
-    state.visited =
-      state.visited.prefix(2) + state.visited.dropFirst(2).suffix(Self.recentPositions) + [hashes.position]
+    state.positionHashes =
+      state.positionHashes.prefix(2) + state.positionHashes.dropFirst(2).suffix(Self.recentPositions) + [
+        hashes.position
+      ]
     switch position {
     case .success(let position): state.position = position
     case .failure(let error):
       state.position = nil
-      state.problem = error.message
+      state.errorMessage = error.message
     }
     // If the position repeats, as in a scroll, mix in the page number so that the batch does not drop the task as a
     // duplicate.
-    let salt = hashes.position == current.map(Self.hash) ? TaskKey.mix(UInt64(state.number)) : 0
-    let once = OnceKey(hash: TaskKey.mix(state.listing) ^ hashes.position ^ salt)
-    return ChildTask(.parentPatch(argument.changes(for: state)), once: once)
+    let salt = hashes.position == currentPosition.map(Self.hash) ? TaskKey.mix(UInt64(state.number)) : 0
+    let deduplicationKey = OnceKey(hash: TaskKey.mix(state.listingID) ^ hashes.position ^ salt)
+    return ChildTask(.parentPatch(argument.patch(for: state)), once: deduplicationKey)
   }
 
   // MARK: The end
@@ -211,14 +222,14 @@ package struct Paginator: Sendable {
   /// total shows that the listing has ended, or if the user ignores this check.
   private func handleErrorPage(_ error: ErrorPage, _ response: PageResponse, _ outcome: inout PageOutcome) {
     // Whether the user specified where the total is, and that total has not been reached.
-    let missesUsersTotal = if case .at = argument.total { argument.state.tally.shortfall != nil } else { false }
+    let isConfiguredTotalUnmet = if case .at = argument.total { argument.state.tally.shortfall != nil } else { false }
     let reason: String? =
-      if error.isOnlyFlagged, !missesUsersTotal, argument.condition?.isExplicitlyFalse(in: response) == true {
+      if error.isOnlyFlagged, !isConfiguredTotalUnmet, argument.condition?.isExplicitlyFalse(in: response) == true {
         "--next-while ends the listing there"
       } else if followsAllRows {
         "the listing has all rows that the server announced"
       } else {
-        ignored.has(.errorPage) ? "rows may be missing" : nil
+        ignoredChecks.has(.errorPage) ? "rows may be missing" : nil
       }
     guard let reason else {
       return outcome.failure = (CheckFailure([.errorPage], error.cause).message, isRetryable: true)
@@ -232,30 +243,31 @@ package struct Paginator: Sendable {
   private func conclude(_ outcome: inout PageOutcome, _ ending: ListingEnd) {
     switch ending.verdict {
     case .complete: break
-    case .bounded: outcome.skipped.append("while")
+    case .bounded: outcome.skipReasons.append("while")
     case .suspect(let warning):
       outcome.warnings.append(([.repeated, .cycle].contains(ending.end) ? .repeatedPage : .unfollowedPage, warning))
     case .incomplete(let findings):
-      func fails(_ finding: ListingEnd.Finding) -> Bool { !finding.isOverruled && !ignored.has(finding.check) }
+      func fails(_ finding: ListingEnd.Finding) -> Bool { !finding.isOverruled && !ignoredChecks.has(finding.check) }
       outcome.warnings += findings.filter { !fails($0) }.map {
         (.check($0.check), "the listing may be incomplete: \($0.text)")
       }
       guard let first = findings.first(where: fails) else { return }
       let message = CheckFailure(findings.filter(fails).map(\.check), "the listing is incomplete: \(first.text)")
         .message
-      let isVoid = ending.content.isEmpty && outcome.note == nil && outcome.skipped.isEmpty
-      if isVoid || ending.end.isBeyondLastPage {
+      let hasNothingToReport = ending.content.isEmpty && outcome.missingValueNote == nil && outcome.skipReasons.isEmpty
+      if hasNothingToReport || ending.end.isBeyondLastPage {
         outcome.failure = (message, isRetryable: ending.end != .repeated && !ending.tally.hasGap)
       } else {
         // This page keeps its rows. An added task, which sends no request, reports the failure.
-        let state = PageState(number: outcome.number + 1, listing: outcome.listing, problem: message)
-        outcome.child = ChildTask(.parentPatch(argument.changes(for: state)), once: outcome.skipKey(for: "incomplete"))
+        let state = PageState(number: outcome.number + 1, listingID: outcome.listingID, errorMessage: message)
+        outcome.nextPageTask = ChildTask(
+          .parentPatch(argument.patch(for: state)), once: outcome.skipKey(for: "incomplete"))
       }
     }
   }
 
   /// Returns why the listing ends at this page. Nil if another page follows, even one that is certain to fail.
-  private func end(
+  private func endReason(
     _ response: PageResponse, _ content: PageContent, _ position: Result<JSONValue?, PagingError>, _ state: PageState
   ) -> PageOutcome.End? {
     if hasMore(response) == false { return .last }
@@ -263,7 +275,7 @@ package struct Paginator: Sendable {
     if case .success(let position) = position {
       guard let position else { return .last }
       // A feed that has no new rows returns its current cursor again.
-      if state.visited.contains(Self.hash(position)), !scrolls(to: position, content, state) {
+      if state.positionHashes.contains(Self.hash(position)), !isScrolling(to: position, content, state) {
         return content.isEmpty ? .last : .cycle
       }
     }
@@ -273,14 +285,14 @@ package struct Paginator: Sendable {
   }
 
   /// Whether the server keeps the position itself, and returns new rows for one cursor, as Elasticsearch's scroll does.
-  private func scrolls(to position: JSONValue, _ content: PageContent, _ state: PageState) -> Bool {
+  private func isScrolling(to position: JSONValue, _ content: PageContent, _ state: PageState) -> Bool {
     let hash = Self.hash(position)
-    guard hash == current.map(Self.hash), content.rowCount ?? 0 > 0, state.tally.expectsMore != false else {
+    guard hash == currentPosition.map(Self.hash), content.rowCount ?? 0 > 0, state.tally.expectsMore != false else {
       return false
     }
     // A cursor may always repeat. A URL may repeat only if every page after the first had that URL; otherwise this is a
     // last page that links to itself. The first two hashes are skipped because they belong to the first page.
-    return argument.rule.parameter != nil || state.visited.dropFirst(2).allSatisfy { $0 == hash }
+    return argument.rule.parameter != nil || state.positionHashes.dropFirst(2).allSatisfy { $0 == hash }
   }
 
   /// Evaluates the `while` condition. Nil if there is no condition, or if the response does not determine it.
@@ -294,7 +306,7 @@ package struct Paginator: Sendable {
   }
 
   /// Returns a message if the first page lacks a value that the pagination options refer to.
-  private func note(_ response: PageResponse) -> String? {
+  private func missingValueNote(_ response: PageResponse) -> String? {
     let condition = argument.condition.flatMap { $0.isNegated ? nil : $0.pointer }
     let pointers = [condition, argument.rule.isCounter ? argument.rows : nil].compactMap(\.self)
     if let pointer = pointers.first(where: { response.value(at: .body($0)) == nil }) {
@@ -303,7 +315,7 @@ package struct Paginator: Sendable {
     guard hasMore(response) != false, let source = argument.rule.source, response.value(at: source) == nil else {
       return nil
     }
-    return response.note(lacking: source)
+    return response.missingSourceMessage(lacking: source)
   }
 
   // MARK: Positions
@@ -312,7 +324,7 @@ package struct Paginator: Sendable {
   private func nextPosition(_ response: PageResponse, _ content: PageContent, _ isSecret: (String) -> Bool)
     throws(PagingError) -> JSONValue?
   {
-    if case .counter(_, let step) = argument.rule { return try nextCount(step, content) }
+    if case .counter(_, let step) = argument.rule { return try nextCounterValue(step, content) }
     guard let source = argument.rule.source else { return nil }
     let hasMore = hasMore(response) == true
     // An empty cursor usually marks the end. It counts as a cursor only if the `while` condition shows that more pages
@@ -330,8 +342,8 @@ package struct Paginator: Sendable {
       guard let reference = position.string ?? position["href"]?.string, Self.isReference(reference) else {
         throw PagingError("the previous page's next URL is not a URL; for a cursor, write PARAMETER= before its source")
       }
-      let link = response.encodingQuery?(reference) ?? reference
-      position = .string(try FirstPageURL(first.url).stored(link, base: response.url, isSecret: isSecret))
+      let link = response.encodeQuery?(reference) ?? reference
+      position = .string(try FirstPageURL(firstRequest.url).stored(link, base: response.url, isSecret: isSecret))
     }
     return position.detached
   }
@@ -340,22 +352,24 @@ package struct Paginator: Sendable {
   private static func isReference(_ text: String) -> Bool { text.utf8.contains(where: "/?.".utf8.contains) }
 
   /// The counter's value for this page.
-  private var count: Int { current.flatMap { Int(Self.text($0)) } ?? (argument.rule.countsPages ? 1 : 0) }
+  private var counterValue: Int {
+    currentPosition.flatMap { Int(Self.text($0)) } ?? (argument.rule.countsPages ? 1 : 0)
+  }
 
-  private func nextCount(_ step: Int?, _ content: PageContent) throws(PagingError) -> JSONValue {
+  private func nextCounterValue(_ step: Int?, _ content: PageContent) throws(PagingError) -> JSONValue {
     guard let increment = step ?? content.rowCount else {
       throw PagingError("the previous page has no array for +rows to count")
     }
-    let (next, overflows) = count.addingReportingOverflow(increment)
+    let (next, overflows) = counterValue.addingReportingOverflow(increment)
     guard !overflows else { throw PagingError("the counter exceeds 64 bits") }
-    return current?.kind == .string ? .string(String(next)) : .int(next)
+    return currentPosition?.kind == .string ? .string(String(next)) : .int(next)
   }
 
   /// Returns hashes of the positions by which a later page could lead back to the first page.
   private func firstPositions(_ response: PageResponse, _ isSecret: (String) -> Bool) -> [UInt64] {
-    guard case .url = argument.rule else { return current.map { [Self.hash($0)] } ?? [] }
-    return [first.url, response.url].compactMap { url in
-      (try? FirstPageURL(first.url).stored(url, base: url, isSecret: isSecret)).map { Self.hash(.string($0)) }
+    guard case .url = argument.rule else { return currentPosition.map { [Self.hash($0)] } ?? [] }
+    return [firstRequest.url, response.url].compactMap { url in
+      (try? FirstPageURL(firstRequest.url).stored(url, base: url, isSecret: isSecret)).map { Self.hash(.string($0)) }
     }
   }
 

@@ -28,8 +28,8 @@ struct RecentHashes: Sendable {
 
   /// - Returns: the number of duplicates, meaning hashes that were already in the window or that repeat within `added`.
   mutating func add(_ added: [UInt64], capacity: Int) -> Int {
-    var known = Set(hashes)
-    let new = added.map { $0 >> (64 - 8 * Self.hashBytes) }.filter { known.insert($0).inserted }
+    var seen = Set(hashes)
+    let new = added.map { $0 >> (64 - 8 * Self.hashBytes) }.filter { seen.insert($0).inserted }
     hashes = (hashes + new).suffix(capacity)
     return added.count - new.count
   }

@@ -14,9 +14,9 @@ struct RecentIDs: Sendable {
     var ids = 0
   }
 
-  /// The window holds this many pages of rows, clamped to `capacities` rows.
-  private static let pages = 10
-  private static let capacities = 500...2_000
+  /// The window holds this many pages of rows, clamped to `capacityRange` rows.
+  private static let windowPages = 10
+  private static let capacityRange = 500...2_000
 
   private var ids = RecentHashes()
   private var rows = RecentHashes()
@@ -49,7 +49,7 @@ struct RecentIDs: Sendable {
     }
     let count = Set(idHashes).count
     guard count == Set(rowHashes).count else { return nil }
-    let capacity = min(max(Self.pages * count, Self.capacities.lowerBound), Self.capacities.upperBound)
+    let capacity = min(max(Self.windowPages * count, Self.capacityRange.lowerBound), Self.capacityRange.upperBound)
     return Repeats(rows: rows.add(rowHashes, capacity: capacity), ids: ids.add(idHashes, capacity: capacity))
   }
 }

@@ -10,7 +10,7 @@ package struct UnfetchedPages {
   /// Default pagination options, which `PageClaims` needs to detect a response's next page and flags such as
   /// `has_more`.
   private let argument = try? NextArgument(.string("link"))
-  private var count = 0
+  private var responseCount = 0
   /// Describes the evidence of further pages in the first response, if any.
   private var firstSign: String?
   /// Hashes of the fetched URLs.
@@ -22,19 +22,20 @@ package struct UnfetchedPages {
 
   /// - Parameter headers: the response headers as a JSON object, as in a task's result.
   package mutating func add(url: String, headers: JSONValue, document: JSONValue, rows: PagePointer) {
-    count += 1
-    if count == 1 { firstSign = signOfMore(headers, document, rows) }
-    guard count <= Self.maxResponses, let page = ParsedURL(url) else { return }
-    fetched.insert(Self.key(page))
+    responseCount += 1
+    if responseCount == 1 { firstSign = signOfMore(headers, document, rows) }
+    guard responseCount <= Self.maxResponses, let page = ParsedURL(url) else { return }
+    fetched.insert(Self.hash(page))
     let target = headers["link"]?.string.flatMap { LinkHeader.target(of: "next", in: $0) }
-    if let next = target.flatMap({ ParsedURL($0, base: page) }) { linked.append(Self.key(next)) }
+    if let next = target.flatMap({ ParsedURL($0, base: page) }) { linked.append(Self.hash(next)) }
   }
 
   package var warning: String? {
-    if count == 1 { return firstSign.map { "only one page was fetched, but \($0); see --next" } }
+    if responseCount == 1 { return firstSign.map { "only one page was fetched, but \($0); see --next" } }
     let missed = linked.count { !fetched.contains($0) }
     return missed == 0
-      ? nil : "in \(missed) of \(count) responses, the Link header names a page that was not fetched; see --next"
+      ? nil
+      : "in \(missed) of \(responseCount) responses, the Link header names a page that was not fetched; see --next"
   }
 
   private func signOfMore(_ headers: JSONValue, _ document: JSONValue, _ rows: PagePointer) -> String? {
@@ -49,7 +50,7 @@ package struct UnfetchedPages {
 
   /// Hashes only the last path segment and the sorted query, because a server may link to a different host or path
   /// prefix than the input uses, and may reorder the query.
-  private static func key(_ url: ParsedURL) -> UInt64 {
+  private static func hash(_ url: ParsedURL) -> UInt64 {
     let parts = url.path.split(separator: "/").suffix(1) + (url.query ?? "").split(separator: "&").sorted()
     return TaskKey(parts.joined(separator: "&").utf8).hash
   }

@@ -18,8 +18,9 @@ func fuzzListings(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let response = PageResponse(
       status: 200, url: paginator.request.url, headers: headers, body: body, document: try? JSONValue.parse(body))
     let outcome = paginator.outcome(of: response, listing: 1) { _ in false }
-    require(outcome.failure != nil || outcome.end != nil || outcome.child != nil, "a listing ends without a reason")
-    guard let state = outcome.child?.json["args"]?["next"]?["state"] else { break }
+    require(
+      outcome.failure != nil || outcome.end != nil || outcome.nextPageTask != nil, "a listing ends without a reason")
+    guard let state = outcome.nextPageTask?.json["args"]?["next"]?["state"] else { break }
     require(outcome.failure == nil, "a failed page adds another")
     next = next.setting("state", to: state)
   }

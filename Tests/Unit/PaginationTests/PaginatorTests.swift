@@ -36,7 +36,7 @@ private struct Walk {
         status: Int(text) ?? 200, url: paginator.request.url, headers: isLink ? ["Link": text] : [:],
         body: Array(text.utf8), document: try? JSONValue.parse(text))
       outcomes.append(paginator.outcome(of: response, listing: 7) { $0.contains("SECRET") })
-      guard let child = outcomes.last?.child, keys.insert(child.once).inserted else { return }
+      guard let child = outcomes.last?.nextPageTask, keys.insert(child.once).inserted else { return }
       let changes = try #require(child.json["args"]?["next"])
       argument = .object { merged in
         options.forEachMember { if changes[$0.string] == nil { merged.member($0.string, $1) } }
@@ -54,7 +54,7 @@ private func link(_ target: String) -> String { "<\(target)>; rel=next" }
     let walk = try Walk(
       "link", from: "https://api.test/v3/items?limit=1", [link("?limit=1&at=2#x"), link("../b/"), link("c.json"), "[]"])
     #expect(walk.urls == ["/v3/items?limit=1", "/v3/items?limit=1&at=2", "/b/", "/b/c.json"])
-    #expect(walk.end == .last && walk.outcomes.allSatisfy { $0.note == nil })
+    #expect(walk.end == .last && walk.outcomes.allSatisfy { $0.missingValueNote == nil })
   }
 
   @Test func onlyTheFirstOriginIsTrusted() throws {
@@ -98,7 +98,7 @@ private func link(_ target: String) -> String { "<\(target)>; rel=next" }
 
   @Test func cyclesEnd() throws {
     let short = try Walk("c=/next", [page("1", "1"), page("2", "2"), page("3", "1"), page("2", "2")])
-    #expect(short.requests.count == 3 && short.end == .cycle && short.outcomes.last?.skipped == ["cycle"])
+    #expect(short.requests.count == 3 && short.end == .cycle && short.outcomes.last?.skipReasons == ["cycle"])
     let long = try Walk("c=/next", (0..<60).map { page("\($0)", "\($0 < 30 ? $0 : 10)") })
     #expect(long.requests.count == 31)
     #expect(try Walk("/next", [page("1", #""?p=2""#), page("2", #""/items""#), ""]).end == .cycle)
@@ -126,15 +126,15 @@ private func link(_ target: String) -> String { "<\(target)>; rel=next" }
   @Test(arguments: counterEnds) func aCounterEnds(response: String, end: PageOutcome.End) throws {
     let walk = try Walk("page=+1", [page("1"), page("2"), response, page("4")])
     #expect(walk.urls == ["/items", "/items?page=2", "/items?page=3"])
-    #expect(walk.end == end && walk.outcomes.allSatisfy(\.skipped.isEmpty))
+    #expect(walk.end == end && walk.outcomes.allSatisfy(\.skipReasons.isEmpty))
   }
 
   @Test func offsets() throws {
     let pages = [page("1,2"), page("3"), page("")]
     #expect(try Walk("offset=+rows", pages).urls.dropFirst() == ["/items?offset=2", "/items?offset=3"])
     #expect(try Walk("offset=+1", pages).urls[1] == "/items?offset=1")
-    #expect(try Walk("offset=+2", pages).outcomes.flatMap(\.skipped).isEmpty)
-    #expect(try Walk("offset=+5", pages).outcomes.flatMap(\.skipped) == ["offset_gap"])
+    #expect(try Walk("offset=+2", pages).outcomes.flatMap(\.skipReasons).isEmpty)
+    #expect(try Walk("offset=+5", pages).outcomes.flatMap(\.skipReasons) == ["offset_gap"])
     #expect(try Walk("p=+1", from: "https://api.test/?p=\(Int.max)", pages).problem?.contains("64 bits") == true)
     #expect(try Walk("p=+1", from: "https://api.test/?p=x", pages).requests.isEmpty)
   }
@@ -148,7 +148,7 @@ private func link(_ target: String) -> String { "<\(target)>; rel=next" }
 
   @Test func capsAreReported() throws {
     let rule = #"{"by":"c=/next","max_pages":2}"#
-    #expect(try Walk(rule, [page("1", "1"), page("2", "2"), ""]).outcomes.map(\.skipped) == [[], ["max_pages"]])
+    #expect(try Walk(rule, [page("1", "1"), page("2", "2"), ""]).outcomes.map(\.skipReasons) == [[], ["max_pages"]])
     #expect(try Walk(rule, [page("1", "1"), page("2")]).end == .last)
     let endless = try Walk("c=/next", (0..<200).map { page("", "\($0)") })
     #expect(endless.requests.count == 100 && endless.end == .emptyPages)
@@ -157,9 +157,9 @@ private func link(_ target: String) -> String { "<\(target)>; rel=next" }
   }
 
   @Test func aFirstPageWithoutThePointerNamesCandidates() throws {
-    let note = try Walk("/next", [#"{"meta":{"next_cursor":"a","nextUrl":"/b"}}"#]).outcomes[0].note
+    let note = try Walk("/next", [#"{"meta":{"next_cursor":"a","nextUrl":"/b"}}"#]).outcomes[0].missingValueNote
     #expect(note?.hasSuffix("try --next PARAMETER=/meta/next_cursor or --next /meta/nextUrl") == true)
-    #expect(try Walk("/next", [page("1")]).outcomes[0].note == nil)
+    #expect(try Walk("/next", [page("1")]).outcomes[0].missingValueNote == nil)
   }
 
   @Test(arguments: [#""abc""#, "7", #""ftp://a/b""#, #""https://a:443:443/""#])

@@ -22,7 +22,7 @@ struct PagingStep: PageStep {
       document: try extracted ?? document(of: page))
     // As in a browser, non-ASCII text in the next URL's query is encoded in the page's own charset.
     if extracted?.bytes.contains(where: { $0 >= 0x80 }) == true, let charset = try QueryCharset(of: page) {
-      listingPage.encodingQuery = { charset.encodingQuery(of: $0) }
+      listingPage.encodeQuery = { charset.encodingQuery(of: $0) }
     }
     listingPage.hasCookies = jar?.hasReceived == true
     // The closure reports whether a text contains a secret.
@@ -31,8 +31,8 @@ struct PagingStep: PageStep {
     }
     if let (message, isRetryable) = outcome.failure { throw TaskFailure(.assertion, message, isRetryable: isRetryable) }
     output.warnings += outcome.warnings
-    if let child = outcome.child { output.children.append(child) }
-    output.skipped += outcome.skipped.map { (outcome.skipKey(for: $0), $0) }
+    if let child = outcome.nextPageTask { output.children.append(child) }
+    output.skipped += outcome.skipReasons.map { (outcome.skipKey(for: $0), $0) }
     output.hasBody = outcome.hasBody
     let position = JSONValue.object { outcome.write(into: &$0) }
     output.fields = outcome.hasBody ? position.appending(membersOf: extracted ?? .null) : position

@@ -13,7 +13,7 @@ struct ListingVisit {
 
   func value() async throws -> JSONValue {
     guard let batch = context.run.shared.batch else { throw AdditionBuffer.noBatch }
-    let listing = paginator.argument.listing ?? .random(in: 1 ... .max)
+    let listing = paginator.argument.listingID ?? .random(in: 1 ... .max)
     guard plan.request.keepsCookies else { return try await fetch(listing, with: nil) }
     return try await batch.caches.cookieJars.withJar(listing: listing, login: plan.request.login) {
       try await fetch(listing, with: $0)
