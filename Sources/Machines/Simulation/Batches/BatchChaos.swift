@@ -17,8 +17,8 @@ private struct BatchChaos {
   /// The virtual time of the next fault.
   private var time = Duration.milliseconds(100)
   /// The number of batches submitted so far.
-  private var batches = 0
-  private var coordinators = 1
+  private var batchCount = 0
+  private var coordinatorCount = 1
 
   /// The number of random events in a scenario. Most are faults, and some are further submissions.
   private static let eventCount = 10
@@ -32,7 +32,7 @@ private struct BatchChaos {
 
   mutating func scenario() -> BatchScenario {
     addBackgroundConditions()
-    if Int.random(in: 0..<4, using: &generator) == 0 { coordinators = Int.random(in: 2...3, using: &generator) }
+    if Int.random(in: 0..<4, using: &generator) == 0 { coordinatorCount = Int.random(in: 2...3, using: &generator) }
     submit()
     for _ in 0..<Self.eventCount {
       let node = Int.random(in: 0..<Self.maxNodes, using: &generator)
@@ -43,7 +43,7 @@ private struct BatchChaos {
     steps = steps.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map(\.element)
     let end = max(time, steps.last?.time ?? .zero) + .seconds(1)
     var scenario = BatchScenario(name: "chaos", steps: steps, end: end)
-    scenario.coordinators = coordinators
+    scenario.coordinators = coordinatorCount
     return scenario
   }
 
@@ -74,32 +74,32 @@ private struct BatchChaos {
     }
     // Some batches are canceled, either immediately or later.
     if Int.random(in: 0..<4, using: &generator) == 0 {
-      add("cancel \(batches)", at: time + .milliseconds([1, 15, 200, 3_000].randomElement(using: &generator)!))
+      add("cancel \(batchCount)", at: time + .milliseconds([1, 15, 200, 3_000].randomElement(using: &generator)!))
     }
     if Int.random(in: 0..<6, using: &generator) == 0 {
       let pause = time + .milliseconds(Int64.random(in: 1...900, using: &generator))
-      add("pause \(batches)", at: pause)
-      add("resume \(batches)", at: pause + .milliseconds(Int64.random(in: 1...9_000, using: &generator)))
+      add("pause \(batchCount)", at: pause)
+      add("resume \(batchCount)", at: pause + .milliseconds(Int64.random(in: 1...9_000, using: &generator)))
     }
-    batches += 1
+    batchCount += 1
   }
 
   /// Adds one random fault, usually with the step that repairs it, or submits another batch.
   private mutating func addRandomEvent(_ node: Int, duration: Duration) {
-    let after = time + duration
+    let repairTime = time + duration
     switch Int.random(in: 0..<13, using: &generator) {
-    case 0: add("crash \(node)", then: "restart \(node)", at: after)
+    case 0: add("crash \(node)", then: "restart \(node)", at: repairTime)
     // Some partitions end just within the grace period (how long a coordinator waits for an unreachable node), and some
     // end after it.
     case 1: add("partition \(node)", then: "heal \(node)", at: time + duration * [1, 2.6, 4][node % 3])
-    case 2: add("slow \(node)", then: "fast \(node)", at: after)
-    case 3: add("refuse \(node)", then: "accept \(node)", at: after)
+    case 2: add("slow \(node)", then: "fast \(node)", at: repairTime)
+    case 3: add("refuse \(node)", then: "accept \(node)", at: repairTime)
     case 4: add("suspect \(node)", at: time)
-    case 5: add("drain \(node)", then: "restart \(node)", at: after + .seconds(5))
+    case 5: add("drain \(node)", then: "restart \(node)", at: repairTime + .seconds(5))
     case 6, 7: addCoordinatorOutage("kill", duration)
     case 8: addCoordinatorOutage("power", duration)
     // `full` fills the disks, and `room` frees them again.
-    case 9: add("full", then: "room", at: after)
+    case 9: add("full", then: "room", at: repairTime)
     case 10: add("stall \(node) \(Int(duration.inMilliseconds))ms", at: time)
     default: submit()
     }
@@ -107,7 +107,7 @@ private struct BatchChaos {
 
   /// Stops a random coordinator with the step `kill` or `power`, and starts it again within 3 seconds.
   private mutating func addCoordinatorOutage(_ command: String, _ duration: Duration) {
-    let coordinator = Int.random(in: 0..<coordinators, using: &generator)
+    let coordinator = Int.random(in: 0..<coordinatorCount, using: &generator)
     add("\(command) \(coordinator)", then: "start \(coordinator)", at: time + min(duration, .seconds(3)))
   }
 

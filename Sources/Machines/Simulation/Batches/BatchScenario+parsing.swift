@@ -5,17 +5,17 @@ extension BatchScenario {
   /// Parses a scenario's text. Empty lines and everything after a `#` are ignored.
   package init(name: String, text: String) throws(ScenarioError) {
     self.init(name: name, steps: [], end: .zero)
-    var line = 0
+    var lineNumber = 0
     for raw in text.split(separator: "\n", omittingEmptySubsequences: false) {
-      line += 1
+      lineNumber += 1
       let words = raw.prefix { $0 != "#" }.split(separator: " ").map(String.init)
       guard !words.isEmpty else { continue }
       guard add(words) else {
         throw ScenarioError(
-          line: line, reason: "`\(words.joined(separator: " "))` is no step; `ignareo help simulate` lists all")
+          line: lineNumber, reason: "`\(words.joined(separator: " "))` is no step; `ignareo help simulate` lists all")
       }
     }
-    guard end > .zero else { throw ScenarioError(line: line, reason: "`until` with a time is missing") }
+    guard end > .zero else { throw ScenarioError(line: lineNumber, reason: "`until` with a time is missing") }
     // Sort by time. Steps with the same time keep their order.
     steps = steps.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map(\.element)
   }

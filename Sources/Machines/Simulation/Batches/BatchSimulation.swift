@@ -13,7 +13,7 @@ package enum BatchSimulation {
     seed: UInt64, nodes: Int, scenario: BatchScenario, fault: PlantedBatchFault? = nil
   ) -> BatchReport {
     precondition(sizes.contains(nodes), "a simulation takes 1 to 100 nodes, not \(nodes)")
-    var world = BatchWorld(seed: seed, nodes: nodes, scenario: scenario, fault: fault)
+    var world = BatchWorld(seed: seed, nodeCount: nodes, scenario: scenario, fault: fault)
     return world.run()
   }
 }

@@ -9,9 +9,9 @@ import Messages
 extension BatchWorld {
   /// Creates a crawl of a random site. The batch starts with a single task, for the start page.
   mutating func crawl(upTo pages: Int) -> VirtualBatch {
-    let drawn = Workload.batch(batches.count, upTo: pages, poison: chance(.poison), using: &generator)
-    let site = VirtualSite(of: drawn, using: &generator)
-    var batch = VirtualBatch(number: drawn.number, tasks: [site.task(named: VirtualSite.start)], initialTaskCount: 1)
+    let template = Workload.batch(batches.count, upTo: pages, poison: chance(.poison), using: &generator)
+    let site = VirtualSite(of: template, using: &generator)
+    var batch = VirtualBatch(number: template.number, tasks: [site.task(named: VirtualSite.start)], initialTaskCount: 1)
     batch.site = site
     return batch
   }
@@ -19,10 +19,10 @@ extension BatchWorld {
   /// Returns the child tasks that a successful attempt reports, or nil if its batch is not a crawl.
   mutating func additions(of run: VirtualRun) -> TaskAdditions? {
     guard let site = batches[run.batch].site, let name = run.task.name else { return nil }
-    let found = site.findings(of: name, run: run.number)
-    checkers.growth.succeeded(run: run.number, found)
+    let links = site.findings(of: name, run: run.number)
+    checkers.growth.succeeded(run: run.number, links)
     if fault == .losesChildren, run.number % 3 == 0 { return nil }
-    return site.additions(fault == .addsTwice ? found.added + found.added : found.added, skipping: found.skipped)
+    return site.additions(fault == .addsTwice ? links.added + links.added : links.added, skipping: links.skipped)
   }
 
   /// Builds child tasks from the results in the batch's result log, and passes them to the journal machine to be added.
@@ -34,7 +34,7 @@ extension BatchWorld {
     }
     let results = JournalRecord.all(in: disk.bytes(of: LogID(expansion.batch, .results)) ?? [])
     let offer = expansion.offer(of: results, resolver: { _ in resolve })
-    record(.expanded(expansion.batch, offer, at: wallClock), after: delay())
+    feedJournal(.expanded(expansion.batch, offer, at: wallClock), after: delay())
   }
 
   /// Copies newly journaled tasks into the simulation's own list of the batch's tasks, because only the journal machine

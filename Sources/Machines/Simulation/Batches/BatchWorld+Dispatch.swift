@@ -11,7 +11,7 @@ import Messages
 extension BatchWorld {
   /// Passes an input to the machine and performs the effects. Inputs that those effects cause are queued and handled in
   /// order.
-  mutating func feed(_ input: DispatchMachine.Input) {
+  mutating func feedDispatcher(_ input: DispatchMachine.Input) {
     guard coordinator != nil else { return }
     coordinator?.inputs.append(input)
     guard coordinator?.isFeeding == false else { return }
@@ -25,22 +25,24 @@ extension BatchWorld {
     coordinator?.inputs = []
     coordinator?.isFeeding = false
     // The scheduler may have capacity again for tasks that are created from pools (named lists of inputs).
-    refill()
+    refillPoolBatches()
   }
 
   private mutating func process(_ input: DispatchMachine.Input) {
-    guard let time = coordinator?.clock.shown(at: now) else { return }
+    guard let time = coordinator?.clock.reading(at: now) else { return }
     // After a restart, the machine holds restored batches back until it has asked every live node for its shards.
     if let coordinator, coordinator.machine.takeover.count > 0 {
-      let nodes = coordinator.liveNodes.sorted().map { workers[$0].name }
-      coordinator.machine.expectedNodes = nodes.isEmpty ? nil : nodes
+      let nodeNames = coordinator.liveNodes.sorted().map { nodes[$0].name }
+      coordinator.machine.expectedNodes = nodeNames.isEmpty ? nil : nodeNames
     }
     var effects: [DispatchMachine.Effect] = []
     coordinator?.machine.handle(input, at: time, into: &effects)
     checkers.idleness.observe(input, effects, at: now)
     for effect in effects {
-      if case .ended(let ends) = effect, let number = ends.first.flatMap({ coordinator?.batches[$0.batch]?.number }) {
-        for end in ends { checkers.grace.ended(end, of: batches[number], at: now) }
+      if case .ended(let results) = effect,
+        let number = results.first.flatMap({ coordinator?.batches[$0.batch]?.number })
+      {
+        for result in results { checkers.grace.ended(result, of: batches[number], at: now) }
       }
       perform(effect)
     }
@@ -49,44 +51,44 @@ extension BatchWorld {
 
   private mutating func perform(_ effect: DispatchMachine.Effect) {
     switch effect {
-    case .ended(let ends): if let first = ends.first { store(ends, of: first.batch) }
+    case .ended(let results): if let first = results.first { storeResults(results, of: first.batch) }
     case .attemptFailed(let attempt, let shard):
       let note = AttemptNote(attempt, reportedBy: fault == .countsAttemptTwice ? nil : shard) { _ in wallClock }
-      record(.record(attempt.batch, JournalRecord(attempt, note), commits: false))
+      feedJournal(.record(attempt.batch, JournalRecord(attempt, note), commits: false))
     case .stopped(let id, _): if let number = batchNumbers[id] { batchStopped(number, id) }
-    case .nodeLost(let loss): record(.record(loss.batch, JournalRecord(loss, at: wallClock), commits: true))
+    case .nodeLost(let loss): feedJournal(.record(loss.batch, JournalRecord(loss, at: wallClock), commits: true))
     case .paused(let pause):
-      let left = coordinator.map { pause.until - $0.clock.shown(at: now) } ?? .zero
-      let until = Timestamp(milliseconds: wallClock.milliseconds + Int64(left.inMilliseconds))
-      record(.record(pause.batch, JournalRecord(pause, until: until), commits: false))
+      let remaining = coordinator.map { pause.until - $0.clock.reading(at: now) } ?? .zero
+      let until = Timestamp(milliseconds: wallClock.milliseconds + Int64(remaining.inMilliseconds))
+      feedJournal(.record(pause.batch, JournalRecord(pause, until: until), commits: false))
       guard let key = pause.key else { return }
       coordinator?.batches[pause.batch]?.pauses.add(key, until: until, interval: pause.interval)
       // A pause with an interval is only the gap between two starts under a slow rate limit, not a `Retry-After`.
       guard pause.interval == nil else { return }
-      let end = coordinator?.clock.worldTime(of: pause.until) ?? now
-      checkers.retryAfters.paused(key, until: end, during: seats[currentSeat].life)
-    case .batchEnded(let id, let progress): end(id, progress)
+      let pauseEnd = coordinator?.clock.worldTime(of: pause.until) ?? now
+      checkers.retryAfters.paused(key, until: pauseEnd, during: seats[currentSeat].life)
+    case .batchEnded(let id, let progress): schedulerFinished(id, progress)
     case .wake(let time): wake(at: time)
-    case .log(let event): handleEvent(event)
+    case .log(let event): handleLogEvent(event)
     case .read(let shard): read(shard)
     // An intent is the journal record that tasks are about to be sent. It must be durable before they are.
     case .recordIntent(let shard, let wireID, let indexes):
-      record(.recordIntent(shard, wireID: wireID, indexes))
-      if fault == .sendsAtOnce { feed(.intentRecorded(shard.id)) }
-    case .retractIntent(let batch, let indexes): record(.record(batch, .returned(indexes: indexes), commits: true))
+      feedJournal(.recordIntent(shard, wireID: wireID, indexes))
+      if fault == .sendsAtOnce { feedDispatcher(.intentRecorded(shard.id)) }
+    case .retractIntent(let batch, let indexes): feedJournal(.record(batch, .returned(indexes: indexes), commits: true))
     // Nothing to do, because the simulated request is built from the shard's entries when it is sent.
     case .omitTasks: break
-    case .post(let shard, let wireID, let time):
+    case .post(let shard, let wireID, let beginWithin):
       sendRequest(.post(shard), for: shard, wireID)
-      guard let time, let node = workers.firstIndex(where: { $0.name == shard.node }) else { return }
+      guard let beginWithin, let node = nodes.firstIndex(where: { $0.name == shard.node }) else { return }
       // The node returns the tasks that it has not started by then.
-      heap.plan(.handsBack(node, wireID), at: now + latency.upperBound + time)
+      eventQueue.plan(.returnUnstartedTasks(node, wireID), at: now + latency.upperBound + beginWithin)
     case .attach(let shard, let wireID, let count):
       if let batch = batchNumbers[shard.batch], let coordinator {
         // A node does not let a coordinator attach to a shard that another coordinator owns.
-        let owner = workers.first { $0.name == shard.node }?.shards[wireID]?.owner
+        let owner = nodes.first { $0.name == shard.node }?.shards[wireID]?.owner
         if owner == nil || owner == identity(ofLife: coordinator.life) {
-          checkers.takeovers.took(shard, of: batch, during: coordinator.life)
+          checkers.takeovers.recordOwnership(shard, of: batch, during: coordinator.life)
         }
       }
       sendRequest(.attach(after: count), for: shard, wireID)
@@ -102,9 +104,9 @@ extension BatchWorld {
   private mutating func batchStopped(_ number: Int, _ id: UUIDv7) {
     trace.line(now, "batch \(number) stops")
     checkers.defects.stopped(number, at: now)
-    record(.record(id, .suspended(true), commits: true))
+    feedJournal(.record(id, .suspended(true), commits: true))
     batches[number].isPauseConfirmed = true
-    if isCalm { heap.plan(.pause(number), at: now) }
+    if haveFaultsEnded { eventQueue.plan(.pause(number), at: now) }
   }
 
   /// Sets the machine's timer. `time` is on the coordinator's drifting clock, so it is converted to simulation time.
@@ -112,28 +114,28 @@ extension BatchWorld {
     guard let coordinator else { return }
     let due = max(now, coordinator.clock.worldTime(of: time))
     self.coordinator?.wakeAt = due
-    heap.plan(.wake(life: coordinator.life, at: due), at: due)
+    eventQueue.plan(.wake(life: coordinator.life, at: due), at: due)
   }
 
-  private mutating func handleEvent(_ event: DispatchMachine.LogEvent) {
+  private mutating func handleLogEvent(_ event: DispatchMachine.LogEvent) {
     if case .ejected(let node) = event { trace.line(now, "\(node.name) is ejected") }
     if case .impaired(let node) = event {
       trace.line(now, "\(node.name) is impaired")
       checkers.suspension.reportedImpaired(node.name, at: now)
     }
     if case .restored(let node) = event { trace.line(now, "\(node) is restored") }
-    guard case .ended(let shard, let end, _) = event else { return }
+    guard case .ended(let shard, let outcome, _) = event else { return }
     checkers.idleness.shardEnded(at: now)
-    guard end != .finished else {
+    guard outcome != .finished else {
       coordinator?.shards[shard.id] = nil
       return
     }
-    trace.line(now, "a shard with \(shard.node) is over: \(end)")
-    if end == .garbled, let batch = batchNumbers[shard.batch] {
+    trace.line(now, "a shard with \(shard.node) is over: \(outcome)")
+    if outcome == .garbled, let batch = batchNumbers[shard.batch] {
       checkers.attempts.garbled(shard, of: batch)
       checkers.grace.forget(shard, of: batch)
     }
-    if end.startedNoTasks { coordinator?.shards[shard.id] = nil } else { markShardLost(shard.id) }
+    if outcome.startedNoTasks { coordinator?.shards[shard.id] = nil } else { markShardLost(shard.id) }
   }
 
   /// Notifies the loss checker that it can no longer be known whether the shard's tasks had started, so they may end as
@@ -150,20 +152,20 @@ extension BatchWorld {
     statistics.shards += 1
     trace.line(
       now, "shard of batch \(number) to \(shard.node): \(shard.entries.map { "\($0.index)" }.joined(separator: " "))")
-    checkers.idleness.sent("a shard goes out", at: now)
+    checkers.idleness.recordActivity("a shard goes out", at: now)
     checkers.pauses.sent(number, at: now)
     checkers.grace.forget(shard, of: number)
     let wireID = UUIDv7(at: wallClock, using: &generator)
     if let coordinator {
-      if coordinator.released.contains(shard.node) {
-        checkers.limits.sent(shard, batches[number].tasks, at: coordinator.clock.shown(at: now))
+      if coordinator.legacyNodes.contains(shard.node) {
+        checkers.limits.sent(shard, batches[number].tasks, at: coordinator.clock.reading(at: now))
       }
       checkers.retryAfters.sent(wireID, during: coordinator.life)
-      checkers.takeovers.took(shard, of: number, during: coordinator.life)
+      checkers.takeovers.recordOwnership(shard, of: number, during: coordinator.life)
     }
     coordinator?.shards[shard.id] = shard
     let count = happens(.partial) ? Int.random(in: 0..<shard.entries.count, using: &generator) : shard.entries.count
-    feed(.read(shard.id, ShardReadResult(wireID: wireID, count: count)))
+    feedDispatcher(.read(shard.id, ShardReadResult(wireID: wireID, count: count)))
   }
 
   // MARK: Control requests to nodes
@@ -173,57 +175,62 @@ extension BatchWorld {
 
   private mutating func sendControlRequest(_ effect: DispatchMachine.Effect) {
     guard let life = coordinator?.life else { return }
-    func number(_ name: String) -> Int { workers.firstIndex { $0.name == name } ?? 0 }
+    func nodeNumber(_ name: String) -> Int { nodes.firstIndex { $0.name == name } ?? 0 }
     switch effect {
     case .listShards(let name, let inquiry):
-      heap.plan(.asked(number(name), life: life, inquiry: inquiry), at: now + delay())
+      eventQueue.plan(.listShards(nodeNumber(name), life: life, inquiry: inquiry), at: now + delay())
     case .cancel(let cancellation, let shard, let wireID, let cancelRequest):
-      heap.plan(
-        .cancels(number(shard.node), life: life, number: cancellation, wireID, cancelRequest), at: now + delay())
+      eventQueue.plan(
+        .cancels(nodeNumber(shard.node), life: life, number: cancellation, wireID, cancelRequest), at: now + delay())
     case .acknowledge(let shard, let wireID):
-      guard let request = coordinator?.request(of: .node(number(shard.node), shard: wireID)) else { return }
+      guard let request = coordinator?.makeRequest(of: .node(nodeNumber(shard.node), shard: wireID)) else { return }
       // The journal acknowledges the barrier once all results so far are durable, and the node may then discard the
       // shard. The barrier is deferred to a later event, because the machine has not yet reported the results of the
       // current input.
-      record(.barrier(shard.batch, request), after: .zero)
-    case .forget(let wireID, let name): sendForget(wireID, number(name))
+      feedJournal(.barrier(shard.batch, request), after: .zero)
+    case .forget(let wireID, let name): sendForget(wireID, nodeNumber(name))
     default: break
     }
   }
 
   /// Notifies a node that it can discard the shard and its results.
   mutating func sendForget(_ shard: UUIDv7, _ node: Int) {
-    if workers[node].isReachable { heap.plan(.forgets(node, life: workers[node].life, shard), at: now + delay()) }
+    if nodes[node].isReachable {
+      eventQueue.plan(.discardShard(node, life: nodes[node].life, shard), at: now + delay())
+    }
   }
 
   /// Handles, on the node, a coordinator's request to list the shards that the node retains for it. `life` is the
   /// coordinator's, and `inquiry` matches the response to the request.
   mutating func listRetainedShards(_ node: Int, _ life: Int, _ inquiry: Int) {
     guard isCurrentLife(life) else { return }
-    let name = workers[node].name
-    guard workers[node].isReachable else {
-      return heap.plan(
+    let name = nodes[node].name
+    guard nodes[node].isReachable else {
+      return eventQueue.plan(
         .dispatchInput(life: life, .listingFailed(name, inquiry: inquiry, reason: "silence")),
         at: now + Self.controlRequestTimeout)
     }
     let owner = identity(ofLife: life)
-    let retained = workers[node].shards.filter { $0.value.owner == owner }.sorted { $0.key < $1.key }.map { id, shard in
+    let retained = nodes[node].shards.filter { $0.value.owner == owner }.sorted { $0.key < $1.key }.map { id, shard in
       RetainedShard(
         id: id, batch: shard.batch, epoch: shard.life, indexes: shard.indexes,
-        finishedCount: shard.indexes.count - shard.open.count, isAttached: shard.reader != nil)
+        finishedCount: shard.indexes.count - shard.unfinished.count, isAttached: shard.reader != nil)
     }
-    heap.plan(.dispatchInput(life: life, .shardsListed(by: name, inquiry: inquiry, retained)), at: now + delay())
+    eventQueue.plan(.dispatchInput(life: life, .shardsListed(by: name, inquiry: inquiry, retained)), at: now + delay())
   }
 
   /// Handles a cancellation on the node. A node that does not know the shard rejects the cancellation, because the
-  /// shard's request may not have arrived yet. `life` is the coordinator's, and `number` identifies the cancellation.
-  mutating func cancel(_ cancelRequest: ShardCancellation, of shard: UUIDv7, on node: Int, _ life: Int, _ number: Int) {
-    let isReachable = workers[node].isReachable
-    let isTaken = isReachable && workers[node].shards[shard] != nil
-    heap.plan(
-      .dispatchInput(life: life, .cancelCompleted(number, isAccepted: isTaken)),
+  /// shard's request may not have arrived yet. `life` is the coordinator's, and `cancellationNumber` identifies the
+  /// cancellation.
+  mutating func cancel(
+    _ cancelRequest: ShardCancellation, of shard: UUIDv7, on node: Int, _ life: Int, _ cancellationNumber: Int
+  ) {
+    let isReachable = nodes[node].isReachable
+    let isAccepted = isReachable && nodes[node].shards[shard] != nil
+    eventQueue.plan(
+      .dispatchInput(life: life, .cancelCompleted(cancellationNumber, isAccepted: isAccepted)),
       at: now + (isReachable ? delay() : Self.controlRequestTimeout))
-    guard isTaken else { return }
+    guard isAccepted else { return }
     func isAffected(_ run: VirtualRun) -> Bool {
       run.shard == shard && cancelRequest.indexes?.contains(run.index) ?? true
     }

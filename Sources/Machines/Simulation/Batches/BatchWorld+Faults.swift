@@ -15,13 +15,13 @@ extension BatchWorld {
     case .chance(.released, let share):
       chances[.released] = share
       // At the start, this applies to all nodes at once. Later, it applies to each node when it restarts.
-      if now == .zero { for node in workers.indices { workers[node].enforcesLimits = !happens(.released) } }
+      if now == .zero { for node in nodes.indices { nodes[node].enforcesLimits = !happens(.released) } }
     case .chance(let chance, let share): chances[chance] = share
     case .latency(let range):
       latency = range
       membership.network.latency = range
     case .sync(let range): syncLatency = range
-    case .drift(let maxDrift): drift(maxDrift)
+    case .drift(let maxDrift): setClockDrift(maxDrift)
     case .submit(let tasks):
       submit(Workload.batch(batches.count, upTo: tasks, poison: chance(.poison), using: &generator))
     case .fetch(let tasks, let limit): submit(Workload.fetch(batches.count, tasks, limit, using: &generator))
@@ -38,23 +38,23 @@ extension BatchWorld {
     case .cancel(let batch):
       guard batches.indices.contains(batch) else { return }
       batches[batch].isCancelRequested = true
-      heap.plan(.cancel(batch), at: now)
+      eventQueue.plan(.cancel(batch), at: now)
     case .pause(let batch, let isPaused):
       guard batches.indices.contains(batch) else { return }
       batches[batch].isPauseRequested = isPaused
-      heap.plan(.pause(batch), at: now)
-    case .crash(let node): crash(number(node), isHostGone: Bool.random(using: &generator))
-    case .restart(let node): restart(number(node))
-    case .partition(let node): partition(number(node))
-    case .heal(let node): heal(number(node))
+      eventQueue.plan(.pause(batch), at: now)
+    case .crash(let node): crash(nodeNumber(node), isHostGone: Bool.random(using: &generator))
+    case .restart(let node): restart(nodeNumber(node))
+    case .partition(let node): partition(nodeNumber(node))
+    case .heal(let node): heal(nodeNumber(node))
     case .star: separateNodes()
-    case .mute(let node): blockUDP(of: number(node))
-    case .slow(let node, let isSlow): workers[number(node)].slowness = isSlow ? 20 : 1
-    case .refuse(let node, let isRefusing): workers[number(node)].isRefusing = isRefusing
-    case .defect(let node, let defect): workers[number(node)].defect = defect
-    case .stall(let node, let length): stall(number(node), for: length)
-    case .suspect(let node): suspect(number(node))
-    case .drain(let node): drain(number(node))
+    case .mute(let node): blockUDP(of: nodeNumber(node))
+    case .slow(let node, let isSlow): nodes[nodeNumber(node)].slowness = isSlow ? 20 : 1
+    case .refuse(let node, let isRefusing): nodes[nodeNumber(node)].isRefusing = isRefusing
+    case .defect(let node, let defect): nodes[nodeNumber(node)].defect = defect
+    case .stall(let node, let length): stall(nodeNumber(node), for: length)
+    case .suspect(let node): suspect(nodeNumber(node))
+    case .drain(let node): drain(nodeNumber(node))
     case .kill(let seat):
       selectSeat(seat % seats.count)
       stopCoordinator(losesPower: false)
@@ -72,20 +72,20 @@ extension BatchWorld {
   /// stable while that node is defective. No other workload uses these hosts.
   private var hostOfDefectiveNode: UInt32 {
     let candidates = UInt32(100)..<1_000
-    let found = candidates.first { host in
+    let match = candidates.first { host in
       let key = TaskKey(VirtualTask.name(ofHost: host).utf8)
-      let ranks = workers.map { key.score(ofNodeWithSeed: TaskKey($0.name.utf8).hash) }
-      return zip(workers, ranks).max { $0.1 < $1.1 }?.0.defect != nil
+      let scores = nodes.map { key.score(ofNodeWithSeed: TaskKey($0.name.utf8).hash) }
+      return zip(nodes, scores).max { $0.1 < $1.1 }?.0.defect != nil
     }
-    return found ?? candidates.lowerBound
+    return match ?? candidates.lowerBound
   }
 
   /// Reports to the grace period checker which coordinators are down and which nodes are partitioned.
   private mutating func observeOutages() {
     for seat in seats.indices {
-      for node in workers.indices {
+      for node in nodes.indices {
         let isUp = seats[seat].coordinator != nil
-        let isCut = workers[node].isCut
+        let isCut = nodes[node].isPartitioned
         checkers.grace.observe(seat: seat, isUp: isUp, node: node, isCut: isCut, at: now)
       }
     }
@@ -95,16 +95,16 @@ extension BatchWorld {
     let number = batch.number
     batches.append(batch)
     batches[number].seat = number % seats.count
-    heap.plan(.submit(number), at: now)
+    eventQueue.plan(.submit(number), at: now)
   }
 
   /// Gives each coordinator's clock a random drift of up to `maxDrift` (a fraction) in either direction.
-  private mutating func drift(_ maxDrift: Double) {
+  private mutating func setClockDrift(_ maxDrift: Double) {
     let millionths = Int64(maxDrift * 1e6)
     for seat in seats.indices {
       let gain = millionths == 0 ? 0 : Int64.random(in: -millionths...millionths, using: &generator)
       seats[seat].clockDriftPPM = gain
-      seats[seat].coordinator?.clock.setGain(millionths: gain, at: now)
+      seats[seat].coordinator?.clock.setDrift(millionths: gain, at: now)
     }
   }
 
@@ -113,86 +113,87 @@ extension BatchWorld {
   /// Kills a node's process. If its host is still up, connections are reset at once. If the host is gone too, they time
   /// out.
   private mutating func crash(_ node: Int, isHostGone: Bool) {
-    guard workers[node].isUp else { return }
+    guard nodes[node].isUp else { return }
     // These polls are the long-lived requests through which coordinators lease rate limits to the node.
     if !isHostGone { breakPolls(to: node) }
-    die(node)
-    workers[node].isHostGone = isHostGone
+    endProcess(node)
+    nodes[node].isHostGone = isHostGone
     breakAll(requestsTo: node, after: isHostGone ? Self.idleTimeout : nil)
     endMembership(of: node)
   }
 
   /// Ends a node's process. Attempts that were running may already have had side effects.
-  mutating func die(_ node: Int) {
-    for run in workers[node].sortedRuns { noteEnd(of: run) }
-    workers[node].die()
-    if fault == .reusesHistoryID { workers[node].history = ShardHistory(id: 1) }
+  mutating func endProcess(_ node: Int) {
+    for run in nodes[node].sortedRuns { recordSideEffects(of: run) }
+    nodes[node].die()
+    if fault == .reusesHistoryID { nodes[node].history = ShardHistory(id: 1) }
     checkers.grace.processEnded(on: node)
   }
 
   private mutating func restart(_ node: Int) {
-    guard !workers[node].isUp else { return }
-    workers[node].isUp = true
-    workers[node].isHostGone = false
-    workers[node].knowsSince = now
-    workers[node].enforcesLimits = !happens(.released)
+    guard !nodes[node].isUp else { return }
+    nodes[node].isUp = true
+    nodes[node].isHostGone = false
+    nodes[node].remembersSince = now
+    nodes[node].enforcesLimits = !happens(.released)
     beginMembership(of: node)
   }
 
   /// Crashes the node that runs a poison task. A supervisor restarts the process within a few seconds.
   mutating func poison(_ run: VirtualRun) {
     let node = run.node
-    trace.line(now, "task \(run.index) of batch \(run.batch) takes \(workers[node].name) down")
+    trace.line(now, "task \(run.index) of batch \(run.batch) takes \(nodes[node].name) down")
     checkers.quarantine.tookDown(run, during: seats[batches[run.batch].seat].life, at: now)
     crash(node, isHostGone: false)
-    heap.plan(
-      .comesBack(node, life: workers[node].life), at: now + .milliseconds(500) + generator.jitter(upTo: .seconds(4)))
+    eventQueue.plan(
+      .restartAfterCrash(node, life: nodes[node].life),
+      at: now + .milliseconds(500) + generator.jitter(upTo: .seconds(4)))
   }
 
   /// Restarts the node, unless it has already run another process since this restart was scheduled.
-  mutating func restart(_ node: Int, life: Int) { if workers[node].life == life { restart(node) } }
+  mutating func restart(_ node: Int, life: Int) { if nodes[node].life == life { restart(node) } }
 
   /// Starts a graceful shutdown. The node returns its unstarted tasks to their coordinators and finishes the others.
   private mutating func drain(_ node: Int) {
-    guard workers[node].isUp, !workers[node].isDraining else { return }
-    workers[node].isDraining = true
+    guard nodes[node].isUp, !nodes[node].isDraining else { return }
+    nodes[node].isDraining = true
     handBack(on: node)
-    for owner in workers[node].gates.keys.sorted() { withGate(of: owner, on: node) { $0.drain(at: $1) } }
-    heap.plan(.leave(node, life: workers[node].life), at: now + .milliseconds(500))
+    for owner in nodes[node].gates.keys.sorted() { withGate(of: owner, on: node) { $0.drain(at: $1) } }
+    eventQueue.plan(.leave(node, life: nodes[node].life), at: now + .milliseconds(500))
   }
 
   /// Shuts a draining node down once it is idle, or at a random time that models the drain timeout.
   mutating func leave(_ node: Int) {
-    guard workers[node].isUp, workers[node].isDraining else { return }
-    guard workers[node].load == 0 || generator.happens(0.02) else {
-      return heap.plan(.leave(node, life: workers[node].life), at: now + .milliseconds(500))
+    guard nodes[node].isUp, nodes[node].isDraining else { return }
+    guard nodes[node].load == 0 || generator.happens(0.02) else {
+      return eventQueue.plan(.leave(node, life: nodes[node].life), at: now + .milliseconds(500))
     }
-    trace.line(now, "\(workers[node].name) leaves")
+    trace.line(now, "\(nodes[node].name) leaves")
     cancelRuns(on: node)
     breakPolls(to: node)
     // The node's final messages are still in flight, so its connections close a second later.
     breakAll(requestsTo: node, after: .seconds(1))
-    die(node)
+    endProcess(node)
     leaveMembership(of: node)
   }
 
   private mutating func suspect(_ node: Int) {
-    guard workers[node].isUp else { return }
+    guard nodes[node].isUp else { return }
     pauseMembership(of: node)
   }
 
   private mutating func partition(_ node: Int) {
-    guard !workers[node].isCut else { return }
-    workers[node].isCut = true
-    workers[node].cutRound += 1
+    guard !nodes[node].isPartitioned else { return }
+    nodes[node].isPartitioned = true
+    nodes[node].cutRound += 1
     stall(requestsTo: node)
     cut(node, fromAll: Bool.random(using: &generator))
   }
 
   private mutating func heal(_ node: Int) {
-    guard workers[node].isCut else { return }
-    workers[node].isCut = false
-    workers[node].cutRound += 1
+    guard nodes[node].isPartitioned else { return }
+    nodes[node].isPartitioned = false
+    nodes[node].cutRound += 1
     unstall(requestsTo: node)
     reconnect(node)
   }
@@ -202,25 +203,25 @@ extension BatchWorld {
   /// Ends all faults, restarts everything that is down, and resumes paused batches. A second call follows after the
   /// liveness timeout, and fails the run if any batch is still unfinished.
   mutating func endFaults() {
-    guard !isCalm else {
+    guard !haveFaultsEnded else {
       if !haveBatchesEnded { giveUp() }
       return
     }
-    isCalm = true
+    haveFaultsEnded = true
     trace.line(now, "-- all faults end")
     chances = [:]
     membership.network.loss = 0
     for seat in seats.indices { seats[seat].disk.isFull = false }
     // Tasks with adaptive limits can run only on a node of the current release, so restart one node to upgrade it.
     let needsGate = batches.contains { $0.tasks.contains { $0.limit?.isAuto == true } }
-    if needsGate, !workers.contains(where: \.enforcesLimits) { crash(0, isHostGone: false) }
-    for node in workers.indices {
+    if needsGate, !nodes.contains(where: \.enforcesLimits) { crash(0, isHostGone: false) }
+    for node in nodes.indices {
       heal(node)
       restart(node)
-      workers[node].slowness = 1
-      workers[node].defect = nil
-      workers[node].isRefusing = false
-      workers[node].isDraining = false
+      nodes[node].slowness = 1
+      nodes[node].defect = nil
+      nodes[node].isRefusing = false
+      nodes[node].isDraining = false
     }
     for seat in seats.indices {
       selectSeat(seat)
@@ -228,10 +229,10 @@ extension BatchWorld {
     }
     for batch in batches.indices where batches[batch].isPauseRequested || batches[batch].isPauseConfirmed {
       batches[batch].isPauseRequested = false
-      heap.plan(.pause(batch), at: now)
+      eventQueue.plan(.pause(batch), at: now)
     }
     observeOutages()
-    heap.plan(.calm, at: now + LivenessChecker.timeout)
+    eventQueue.plan(.faultsEnd, at: now + LivenessChecker.timeout)
     finishIfDone()
   }
 }

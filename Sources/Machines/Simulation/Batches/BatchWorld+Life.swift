@@ -25,7 +25,7 @@ extension BatchWorld {
     let isFirst = seats[currentSeat].life == 0
     seats[currentSeat].life = seatOfLife.count
     var clock = VirtualClock()
-    clock.setGain(millionths: seats[currentSeat].clockDriftPPM, at: now)
+    clock.setDrift(millionths: seats[currentSeat].clockDriftPPM, at: now)
     coordinator = VirtualCoordinator(
       life: seatOfLife.count, at: now, clock: clock, seed: generator.next(), fault: fault)
     assignIdentity(isFirst: isFirst)
@@ -36,16 +36,18 @@ extension BatchWorld {
     restorePools(running)
     if !isFirst {
       statistics.recoveries += 1
-      trace.line(now, "coordinator \(seatOfLife.count) begins with \(coordinator?.order.count ?? 0) batches")
+      trace.line(now, "coordinator \(seatOfLife.count) begins with \(coordinator?.batchIDs.count ?? 0) batches")
     }
     if let coordinator {
       checkers.readers.restarted(coordinator, isCancelled: cancelled.contains, at: now)
       // Clients resume reading results.
-      for id in coordinator.order { if let batch = coordinator.batches[id] { read(batch) } }
-      for id in coordinator.order { if let batch = coordinator.batches[id] { restorePauses(of: batch, coordinator) } }
+      for id in coordinator.batchIDs { if let batch = coordinator.batches[id] { readResults(batch) } }
+      for id in coordinator.batchIDs {
+        if let batch = coordinator.batches[id] { restorePauses(of: batch, coordinator) }
+      }
     }
     beginOwnMembership()
-    feed(.joined)
+    feedDispatcher(.joined)
   }
 
   /// Restores the waits of each rate-limit key (a host or custom string): `Retry-After` pauses, and "paces", which are
@@ -53,14 +55,16 @@ extension BatchWorld {
   ///
   /// The machine gets the waits that recovery found. The checker independently gets every pause in the result log.
   private mutating func restorePauses(of batch: VirtualCoordinator.Batch, _ coordinator: VirtualCoordinator) {
-    for (key, left) in batch.pauses.remainingPauses(at: wallClock) { feed(.keyPaused(key, left: left)) }
-    for (key, left, interval) in batch.pauses.remainingPaces(at: wallClock) {
-      feed(.keyPaced(key, left: left, interval: interval))
+    for (key, remaining) in batch.pauses.remainingPauses(at: wallClock) {
+      feedDispatcher(.keyPaused(key, left: remaining))
+    }
+    for (key, remaining, interval) in batch.pauses.remainingPaces(at: wallClock) {
+      feedDispatcher(.keyPaced(key, left: remaining, interval: interval))
     }
     let log = disk.bytes(of: LogID(batch.manifest.id, .results)) ?? []
     for case .paused(let index, let until) in JournalRecord.all(in: log) {
       guard let key = batches[batch.number].tasks[Int(index)].traits.key else { continue }
-      let end = coordinator.clock.shown(at: now) + .milliseconds(until - wallClock.milliseconds)
+      let end = coordinator.clock.reading(at: now) + .milliseconds(until - wallClock.milliseconds)
       checkers.retryAfters.paused(key, until: coordinator.clock.worldTime(of: end), during: coordinator.life)
     }
   }
@@ -86,7 +90,7 @@ extension BatchWorld {
       return nil
     }
     var scan = BatchScan(noteLimit: 100)
-    for piece in halves(of: tasks) { scan.feedTasks(piece) }
+    for piece in splitRandomly(of: tasks) { scan.feedTasks(piece) }
     let tasksEnd = scan.endTasks()
     guard let manifest = scan.recovery.manifest else {
       disk.remove(id)
@@ -94,7 +98,7 @@ extension BatchWorld {
     }
     reopenLog(log(.tasks), tasksEnd)
     let results = disk.bytes(of: log(.results)) ?? []
-    for piece in halves(of: results) { scan.feedResults(piece) }
+    for piece in splitRandomly(of: results) { scan.feedResults(piece) }
     reopenLog(log(.results), scan.endResults())
     let recovery = scan.recovery
     if !recovery.corruptionReports.isEmpty {
@@ -102,12 +106,12 @@ extension BatchWorld {
     }
     var batch = VirtualCoordinator.Batch(
       manifest: manifest, number: number(of: manifest), total: recovery.table.count, isClosed: !recovery.isOpen)
-    batch.published = recovery.resultCount
+    batch.lastPublishedSeq = recovery.resultCount
     batch.retriedBefore = recovery.retried
     batch.pauses = recovery.keyPauses
     for result in JournalRecord.results(in: results) { batch.lines[Int(result.seq)] = Array(result.line) }
-    batch.ended = BatchProgress()
-    batch.ended?.counts = recovery.table.counts
+    batch.finalProgress = BatchProgress()
+    batch.finalProgress?.counts = recovery.table.counts
     coordinator?.adopt(batch)
     checkers.losses.inherited(batch.number)
     // The grace checker requires that a task journaled as sent, but never delivered, does not end as `unknown`. A
@@ -116,23 +120,23 @@ extension BatchWorld {
     if !recovery.corruptionReports.isEmpty { checkers.grace.corrupted(batch.number) }
     for (index, sent) in recovery.sent {
       // Find the node process that the task was sent to. Its history ID changes at each restart.
-      let node = workers.first { $0.name == sent.node && $0.history.id == sent.history }
-      guard let node, !node.taken.contains(sent.shard) else { continue }
+      let node = nodes.first { $0.name == sent.node && $0.history.id == sent.history }
+      guard let node, !node.acceptedShards.contains(sent.shard) else { continue }
       checkers.grace.undelivered(Int(index), of: batch.number, to: node.number)
     }
     // If the batch creates its tasks from pool items, drop those that were not durable. They will be created again.
-    let made = batches[batch.number].tasks.count
-    if manifest.poolJoin != nil { batches[batch.number].tasks.removeLast(made - batch.total) }
+    let createdCount = batches[batch.number].tasks.count
+    if manifest.poolJoin != nil { batches[batch.number].tasks.removeLast(createdCount - batch.total) }
     checkers.pauses.set(batch.number, recovery.isPaused)
     batches[batch.number].isPauseConfirmed = recovery.isPaused
-    if batches[batch.number].isPauseRequested != recovery.isPaused { heap.plan(.pause(batch.number), at: now) }
-    record(.batchRestored(restored(id, manifest, recovery)))
+    if batches[batch.number].isPauseRequested != recovery.isPaused { eventQueue.plan(.pause(batch.number), at: now) }
+    feedJournal(.batchRestored(makeRestoredBatch(id, manifest, recovery)))
     return recovery
   }
 
   /// Builds the scheduler's input for a recovered batch, including the node crashes that its tasks were involved in.
-  private func restored(_ id: UUIDv7, _ manifest: BatchManifest, _ recovery: BatchRecovery) -> RestoredBatch {
-    let time = coordinator?.clock.shown(at: now) ?? now
+  private func makeRestoredBatch(_ id: UUIDv7, _ manifest: BatchManifest, _ recovery: BatchRecovery) -> RestoredBatch {
+    let time = coordinator?.clock.reading(at: now) ?? now
     let age = Duration.milliseconds(max(0, wallClock.milliseconds - manifest.createdAt.milliseconds))
     let losses = recovery.losses.map {
       NodeLossReport(
@@ -144,29 +148,29 @@ extension BatchWorld {
       losses: losses)
   }
 
-  /// Scans a log in two randomly sized pieces, to mimic incremental reads. Calls `record` with each record's offset and
-  /// payload, and then `end` with the finished scanner.
+  /// Scans a log in two randomly sized pieces, to mimic incremental reads. Calls `onRecord` with each record's offset
+  /// and payload, and then `onFinish` with the finished scanner.
   ///
   /// - Returns: the offset at which the last complete record ends.
   mutating func scan(
-    _ bytes: [UInt8], _ record: (Int, ArraySlice<UInt8>) -> Void, _ end: (RecordScanner) -> Void
+    _ bytes: [UInt8], _ onRecord: (Int, ArraySlice<UInt8>) -> Void, _ onFinish: (RecordScanner) -> Void
   ) -> Int {
     var scanner = RecordScanner()
-    for piece in halves(of: bytes) {
+    for piece in splitRandomly(of: bytes) {
       _ = scanner.feed(piece) {
-        record($0, $1)
+        onRecord($0, $1)
         return true
       }
     }
-    let found = scanner.finish {
-      record($0, $1)
+    let endOffset = scanner.finish {
+      onRecord($0, $1)
       return true
     }
-    end(scanner)
-    return found
+    onFinish(scanner)
+    return endOffset
   }
 
-  private mutating func halves(of bytes: [UInt8]) -> [[UInt8]] {
+  private mutating func splitRandomly(of bytes: [UInt8]) -> [[UInt8]] {
     let middle = Int.random(in: 0...bytes.count, using: &generator)
     return [Array(bytes[..<middle]), Array(bytes[middle...])]
   }
@@ -182,21 +186,21 @@ extension BatchWorld {
   /// Restores a batch that has already ended. Returns false if the batch has no valid end record or no task log.
   private mutating func restoreEnded(_ id: UUIDv7) -> Bool {
     let log = LogID(id, .ended)
-    var found: (BatchManifest, BatchOutcome)?
+    var parsed: (BatchManifest, BatchOutcome)?
     var scanner = RecordScanner()
-    func take(_ offset: Int, _ payload: ArraySlice<UInt8>) -> Bool {
-      if case .ended(let bytes)? = JournalRecord(payload) { found = EndedBatch.parse(bytes) ?? found }
-      return found == nil
+    func visitRecord(_ offset: Int, _ payload: ArraySlice<UInt8>) -> Bool {
+      if case .ended(let bytes)? = JournalRecord(payload) { parsed = EndedBatch.parse(bytes) ?? parsed }
+      return parsed == nil
     }
-    if scanner.feed(disk.bytes(of: log) ?? [], take) { _ = scanner.finish(take) }
-    guard let (manifest, outcome) = found, disk.bytes(of: LogID(id, .tasks)) != nil else {
+    if scanner.feed(disk.bytes(of: log) ?? [], visitRecord) { _ = scanner.finish(visitRecord) }
+    guard let (manifest, outcome) = parsed, disk.bytes(of: LogID(id, .tasks)) != nil else {
       return false
     }
     if fault != .trustsTheCache { disk.sync(log) }
     let total = outcome.progress.counts.total
     var batch = VirtualCoordinator.Batch(
       manifest: manifest, number: number(of: manifest), total: total, isClosed: true)
-    batch.published = outcome.resultCount
+    batch.lastPublishedSeq = outcome.resultCount
     let results = disk.bytes(of: LogID(id, .results)) ?? []
     for result in JournalRecord.results(in: results) { batch.lines[Int(result.seq)] = Array(result.line) }
     batch.outcome = outcome.progress

@@ -8,17 +8,17 @@ import Swim
 /// A seat holds one coordinator across restarts, and `currentSeat` is the seat being simulated.
 extension BatchWorld {
   /// The current coordinator's member number. Coordinators are numbered after the nodes.
-  private var ownMember: Int { workers.count + currentSeat }
-  private var members: Range<Int> { 0..<workers.count + seats.count }
+  private var ownMember: Int { nodes.count + currentSeat }
+  private var members: Range<Int> { 0..<nodes.count + seats.count }
 
   /// Creates the gossip simulation. It has no steps or checks of its own, and delivers only the coordinators' events.
-  static func membership(of nodes: Int, coordinators: Int, seed: UInt64) -> MembershipWorld {
+  static func membership(of nodeCount: Int, coordinators: Int, seed: UInt64) -> MembershipWorld {
     var scenario = Scenario(name: "beside batches", profile: .lan, steps: [], end: .seconds(1_000_000))
     scenario.isChecked = false
     // No member starts by itself, because the batch simulation starts each one.
     scenario.late = .allBut(0)
-    var world = MembershipWorld(seed: seed, members: nodes + coordinators, scenario: scenario, fault: nil)
-    world.listeners = nodes..<nodes + coordinators
+    var world = MembershipWorld(seed: seed, members: nodeCount + coordinators, scenario: scenario, fault: nil)
+    world.listeners = nodeCount..<nodeCount + coordinators
     return world
   }
 
@@ -42,10 +42,10 @@ extension BatchWorld {
     let seat = currentSeat
     defer { selectSeat(seat) }
     while !membership.listenerEvents.isEmpty {
-      let news = membership.listenerEvents
+      let events = membership.listenerEvents
       membership.listenerEvents = []
-      for (listener, event) in news {
-        selectSeat(listener - workers.count)
+      for (listener, event) in events {
+        selectSeat(listener - nodes.count)
         handleMemberEvent(event)
       }
     }
@@ -69,7 +69,7 @@ extension BatchWorld {
     case .updated, .reaped, .nameConflict, .unreachableByDatagram, .versionMismatch, .joinFailing, .joinSucceeded:
       return
     }
-    guard coordinator != nil, let node = VirtualNode.number(of: member.name), node < workers.count else { return }
+    guard coordinator != nil, let node = VirtualNode.number(of: member.name), node < nodes.count else { return }
     handleMembershipChange(change, of: node)
   }
 
@@ -102,14 +102,14 @@ extension BatchWorld {
   /// Freezes the node's gossip for 2 to 4 seconds, which is long enough that other members may suspect it.
   mutating func pauseMembership(of node: Int) {
     withMembership { $0.pause(node) }
-    heap.plan(.wakesUp(node), at: now + .seconds(2) + generator.jitter(upTo: .seconds(2)))
+    eventQueue.plan(.gossipResumes(node), at: now + .seconds(2) + generator.jitter(upTo: .seconds(2)))
   }
 
   mutating func resumeMembership(of node: Int) { withMembership { $0.resume(node) } }
 
   /// Partitions a node from the coordinators, or from all members. In the latter case, indirect probes fail too.
   mutating func cut(_ node: Int, fromAll: Bool) {
-    let others = fromAll ? members : workers.count..<members.upperBound
+    let others = fromAll ? members : nodes.count..<members.upperBound
     withMembership { world in
       for other in others where other != node {
         world.cut(node, other)
@@ -120,8 +120,8 @@ extension BatchWorld {
 
   /// Cuts all links between nodes, so that they reach only the coordinators.
   mutating func separateNodes() {
-    for one in workers.indices {
-      for other in workers.indices where other != one { membership.cut(one, other) }
+    for one in nodes.indices {
+      for other in nodes.indices where other != one { membership.cut(one, other) }
     }
   }
 
@@ -135,7 +135,7 @@ extension BatchWorld {
   /// Heals the node's partition.
   mutating func reconnect(_ node: Int) {
     // Links to other nodes that are still partitioned stay down.
-    let others = members.filter { $0 != node && ($0 >= workers.count || !workers[$0].isCut) }
+    let others = members.filter { $0 != node && ($0 >= nodes.count || !nodes[$0].isPartitioned) }
     withMembership { world in
       for other in others {
         world.restoreLink(node, other)

@@ -13,7 +13,7 @@ extension BatchWorld {
   private static let maxMissedPolls = 2
 
   mutating func handleMembershipChange(_ change: MembershipChange, of node: Int) {
-    let name = workers[node].name
+    let name = nodes[node].name
     trace.line(now, "\(name) has \(change)")
     switch change {
     case .joined:
@@ -27,7 +27,9 @@ extension BatchWorld {
       coordinator?.polled.remove(node)
       coordinator?.liveNodes.remove(node)
       withBroker { broker, _ in broker.nodeGone(node) }
-      if let known = coordinator?.knownNodes.removeValue(forKey: node) { feed(.nodeLeft(known.report)) }
+      if let knownNode = coordinator?.knownNodes.removeValue(forKey: node) {
+        feedDispatcher(.nodeLeft(knownNode.report))
+      }
     }
   }
 
@@ -41,8 +43,8 @@ extension BatchWorld {
       case .apply(let name, let state): if let node = VirtualNode.number(of: name) { apply(state, to: node) }
       case .challenge(let name, let overStream):
         guard let node = VirtualNode.number(of: name), fault != .obeysAccusations else { continue }
-        heap.plan(.challenge(node, life: coordinator.life, overStream: overStream), at: now)
-      case .wake(let time): if !haveBatchesEnded { heap.plan(.review(life: coordinator.life), at: time) }
+        eventQueue.plan(.challenge(node, life: coordinator.life, overStream: overStream), at: now)
+      case .wake(let time): if !haveBatchesEnded { eventQueue.plan(.review(life: coordinator.life), at: time) }
       }
     }
   }
@@ -51,38 +53,38 @@ extension BatchWorld {
     switch state {
     case .alive:
       coordinator?.liveNodes.insert(node)
-      set(.open, of: node)
-    case .suspect: set(.suspect, of: node)
+      setAvailability(.open, of: node)
+    case .suspect: setAvailability(.suspect, of: node)
     case .dead:
       coordinator?.liveNodes.remove(node)
       coordinator?.knownNodes[node] = nil
       withBroker { broker, _ in broker.nodeGone(node) }
-      feed(fault == .trustsGossip ? .nodeGone(workers[node].name) : .nodeUnreachable(workers[node].name))
+      feedDispatcher(fault == .trustsGossip ? .nodeGone(nodes[node].name) : .nodeUnreachable(nodes[node].name))
     }
   }
 
-  private mutating func set(_ availability: NodeReport.Availability, of node: Int) {
+  private mutating func setAvailability(_ availability: NodeReport.Availability, of node: Int) {
     guard var report = coordinator?.knownNodes[node]?.report, report.availability != availability else { return }
     report.availability = availability
     coordinator?.knownNodes[node]?.report = report
-    feed(.node(report))
+    feedDispatcher(.node(report))
   }
 
   mutating func poll(_ node: Int) {
     guard let life = coordinator?.life, coordinator?.keepsPolling(node, at: now) == true else { return }
-    heap.plan(.poll(node, life: life), at: now + pollInterval)
-    if fault == .wakesSpuriously { feed(.wake) }
-    guard workers[node].isReachable else {
+    eventQueue.plan(.poll(node, life: life), at: now + pollInterval)
+    if fault == .wakesSpuriously { feedDispatcher(.wake) }
+    guard nodes[node].isReachable else {
       let missedPolls = (coordinator?.knownNodes[node]?.missedPolls ?? 0) + 1
       coordinator?.knownNodes[node]?.missedPolls = missedPolls
       if missedPolls == Self.maxMissedPolls, coordinator?.knownNodes[node]?.report.availability == .open {
-        set(.slow, of: node)
+        setAvailability(.slow, of: node)
       }
       return
     }
-    let isSlow = workers[node].slowness > 1 && generator.happens(0.5)
-    let report = workers[node].report(isSlow ? .slow : .open, to: currentSeat, fault)
-    heap.plan(.report(node, life: life, report, enforcesLimits: workers[node].enforcesLimits), at: now + delay())
+    let isSlow = nodes[node].slowness > 1 && generator.happens(0.5)
+    let report = nodes[node].report(isSlow ? .slow : .open, to: currentSeat, fault)
+    eventQueue.plan(.report(node, life: life, report, enforcesLimits: nodes[node].enforcesLimits), at: now + delay())
   }
 
   /// Handles a node's response to a poll.
@@ -91,7 +93,11 @@ extension BatchWorld {
     if fault != .obeysAccusations { review(.responded(report.name, process: report.process)) }
     let state = coordinator?.review.state(of: report.name)
     guard state != .dead else { return }
-    if enforcesLimits { coordinator?.released.remove(report.name) } else { coordinator?.released.insert(report.name) }
+    if enforcesLimits {
+      coordinator?.legacyNodes.remove(report.name)
+    } else {
+      coordinator?.legacyNodes.insert(report.name)
+    }
     withBroker { $0.nodeSeen(node, enforcesLimits: enforcesLimits, at: $1) }
     var report = report
     report.enforcesLimits = enforcesLimits
@@ -99,7 +105,7 @@ extension BatchWorld {
     coordinator?.knownNodes[node] = VirtualCoordinator.KnownNode(report: report)
     // A process ID proves that the process is alive, so the stored copy, which is sent again later, must not have one.
     coordinator?.knownNodes[node]?.report.process = nil
-    feed(.node(report))
+    feedDispatcher(.node(report))
     checkStarvation()
   }
 }

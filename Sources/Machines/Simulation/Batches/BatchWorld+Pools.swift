@@ -17,27 +17,27 @@ extension BatchWorld {
   mutating func submitJoined(upTo items: Int) {
     let number = batches.count
     let seat = number % seats.count
-    var sources = [pool(at: seat, upTo: items, use: .once)]
+    var sources = [choosePool(at: seat, upTo: items, use: .once)]
     if Bool.random(using: &generator) {
       let use = Bool.random(using: &generator) ? Pool.Use.once : .lent(Int.random(in: 1...3, using: &generator))
-      sources.append(pool(at: seat, upTo: items, use: use))
+      sources.append(choosePool(at: seat, upTo: items, use: use))
     }
     var batch = VirtualBatch(number: number, tasks: [], initialTaskCount: 0)
     batch.seat = seat
     batch.sources = Array(Set(sources)).sorted()
     batches.append(batch)
-    heap.plan(.submit(number), at: now)
+    eventQueue.plan(.submit(number), at: now)
   }
 
   /// Returns the number of a new pool, or sometimes of an existing one with the same coordinator and usage mode.
-  private mutating func pool(at seat: Int, upTo items: Int, use: Pool.Use) -> Int {
-    let known = pools.filter { $0.seat == seat && $0.use == use }
-    if let pool = known.randomElement(using: &generator), Int.random(in: 0..<3, using: &generator) == 0 {
+  private mutating func choosePool(at seat: Int, upTo items: Int, use: Pool.Use) -> Int {
+    let candidates = pools.filter { $0.seat == seat && $0.use == use }
+    if let pool = candidates.randomElement(using: &generator), Int.random(in: 0..<3, using: &generator) == 0 {
       return pool.number
     }
     let total = use == .once ? Int.random(in: 0...items, using: &generator) : Int.random(in: 1...4, using: &generator)
     pools.append(VirtualPool(number: pools.count, seat: seat, total: total, use: use))
-    heap.plan(.bring(pools.count - 1), at: now)
+    eventQueue.plan(.addItems(pools.count - 1), at: now)
     return pools.count - 1
   }
 
@@ -47,22 +47,23 @@ extension BatchWorld {
   /// has, and closes the pool after the last item.
   mutating func addItems(to number: Int) {
     guard !pools[number].isDone else { return }
-    heap.plan(.bring(number), at: now + generator.jitter(upTo: Self.maxAddInterval))
+    eventQueue.plan(.addItems(number), at: now + generator.jitter(upTo: Self.maxAddInterval))
     guard let coordinator, !coordinator.store.isFailing else { return }
-    let id = open(number)
+    let id = ensurePool(number)
     let first = coordinator.journal.offered(to: id)
     let total = pools[number].total
-    guard first < total else { return record(.close(id, coordinator.request(of: .poolCloser(number)))) }
+    guard first < total else { return feedJournal(.close(id, coordinator.makeRequest(of: .poolCloser(number)))) }
     let items = (first..<Int.random(in: first + 1...total, using: &generator)).map { Array("\($0)".utf8)[...] }
-    record(.addItems(id, ItemOffer(items, pools[number].use, from: nil), coordinator.request(of: .source)))
+    feedJournal(.addItems(id, ItemOffer(items, pools[number].use, from: nil), coordinator.makeRequest(of: .source)))
   }
 
   /// Returns the pool's ID, and creates the pool first if the coordinator does not have it.
-  mutating func open(_ number: Int) -> UUIDv7 {
+  mutating func ensurePool(_ number: Int) -> UUIDv7 {
     if let id = coordinator?.pools[number] { return id }
     let id = UUIDv7(at: wallClock, using: &generator)
     coordinator?.pools[number] = id
-    record(.createPool(PoolManifest(id: id, name: pools[number].name, createdAt: wallClock, use: pools[number].use)))
+    feedJournal(
+      .createPool(PoolManifest(id: id, name: pools[number].name, createdAt: wallClock, use: pools[number].use)))
     feedPools(.poolAdded(id, Pool(pools[number].use)))
     return id
   }
@@ -88,9 +89,9 @@ extension BatchWorld {
   private mutating func perform(_ effect: PoolMachine.Effect) {
     switch effect {
     case .createTasks(let id, let tasks):
-      coordinator?.batches[id]?.takes += tasks
+      coordinator?.batches[id]?.reservedItems += tasks
       makeTasks(of: id)
-    case .settled(let pool, let settlements): record(.itemsSettled(pool, settlements))
+    case .settled(let pool, let settlements): feedJournal(.itemsSettled(pool, settlements))
     case .exhausted(let id, _):
       coordinator?.batches[id]?.isExhausted = true
       makeTasks(of: id)
@@ -99,14 +100,15 @@ extension BatchWorld {
   }
 
   /// Creates more tasks from pool items, to replace those that the scheduler has dispatched.
-  mutating func refill() {
-    guard let order = coordinator?.order, coordinator?.store.isFailing == false else { return }
+  mutating func refillPoolBatches() {
+    guard let order = coordinator?.batchIDs, coordinator?.store.isFailing == false else { return }
     for id in order {
       guard let coordinator, let batch = coordinator.batches[id], batch.manifest.poolJoin != nil, batch.outcome == nil
       else { continue }
       if coordinator.poolMachine.isTaking(id), let waiting = coordinator.machine.scheduler.waitingTasks(of: id) {
         // Allow as many new tasks as keep the queued, reserved and not yet durable ones within the limit.
-        feedPools(.credit(id, max(0, Self.maxWaitingTasks - waiting - batch.takes.count - batch.pendingTaskCount)))
+        feedPools(
+          .credit(id, max(0, Self.maxWaitingTasks - waiting - batch.reservedItems.count - batch.pendingTaskCount)))
       }
       makeTasks(of: id)
     }
@@ -119,15 +121,15 @@ extension BatchWorld {
     guard let coordinator, !coordinator.store.isFailing, coordinator.journal.intakeState(of: id) == .open,
       let batch = coordinator.batches[id], batch.pendingTaskCount == 0
     else { return }
-    guard !batch.takes.isEmpty else {
-      if batch.isExhausted { record(.close(id, coordinator.request(of: .closer(id)))) }
+    guard !batch.reservedItems.isEmpty else {
+      if batch.isExhausted { feedJournal(.close(id, coordinator.makeRequest(of: .closer(id)))) }
       return
     }
-    let count = Int.random(in: 1...batch.takes.count, using: &generator)
-    coordinator.batches[id]?.takes.removeFirst(count)
+    let count = Int.random(in: 1...batch.reservedItems.count, using: &generator)
+    coordinator.batches[id]?.reservedItems.removeFirst(count)
     coordinator.batches[id]?.pendingTaskCount = count
     batches[batch.number].tasks += (0..<count).map { _ in Workload.joinedTask(using: &generator) }
-    offer(batch.total..<batch.total + count, to: id, taken: Array(batch.takes[..<count]))
+    offerTasks(batch.total..<batch.total + count, to: id, taken: Array(batch.reservedItems[..<count]))
   }
 
   /// Handles the journal's response to newly created tasks. `taken` lists each task's items. Rejected tasks are created
@@ -137,18 +139,18 @@ extension BatchWorld {
     coordinator.batches[id]?.pendingTaskCount = 0
     if !isAccepted {
       batches[number].tasks.removeLast(taken.count)
-      coordinator.batches[id]?.takes.insert(contentsOf: taken, at: 0)
+      coordinator.batches[id]?.reservedItems.insert(contentsOf: taken, at: 0)
       if coordinator.journal.intakeState(of: id) != .open { stopTaking(for: id) }
     }
     makeTasks(of: id)
   }
 
   /// Records which items newly durable tasks use. Called before the scheduler gets the tasks.
-  mutating func noteTaken(_ tasks: JournalMachine.PublishedTasks, by id: UUIDv7) {
+  mutating func recordTakenItems(_ tasks: JournalMachine.PublishedTasks, by id: UUIDv7) {
     guard !tasks.taken.isEmpty, let number = coordinator?.batches[id]?.number else { return }
     let sources = batches[number].sources.map { pools[$0] }
     for (index, uses) in zip(tasks.indexes, tasks.taken) {
-      checkers.pools.made(BatchTask(batch: number, index: index), of: uses, from: sources)
+      checkers.pools.taskCreated(BatchTask(batch: number, index: index), of: uses, from: sources)
     }
     feedPools(.tasksCommitted(id, first: tasks.indexes.lowerBound, tasks.taken))
   }
@@ -156,9 +158,9 @@ extension BatchWorld {
   /// Stops creating tasks for the batch, and returns its unused items to their pools.
   mutating func stopTaking(for id: UUIDv7) {
     guard let batch = coordinator?.batches[id], batch.manifest.poolJoin != nil else { return }
-    coordinator?.batches[id]?.takes = []
+    coordinator?.batches[id]?.reservedItems = []
     feedPools(.stopped(id))
-    if !batch.takes.isEmpty { feedPools(.tasksRolledBack(id, batch.takes)) }
+    if !batch.reservedItems.isEmpty { feedPools(.tasksRolledBack(id, batch.reservedItems)) }
   }
 
   /// Starts taking items for a newly accepted or restored batch, if it has pools.
@@ -175,15 +177,15 @@ extension BatchWorld {
   mutating func restorePools(_ running: [(id: UUIDv7, recovery: BatchRecovery)]) {
     let joined = running.filter { $0.recovery.manifest?.poolJoin != nil }
     let ids = disk.pools
-    let found = ids.compactMap { recoverPool($0) }
+    let recoveries = ids.compactMap { recoverPool($0) }
     let restored = RestoredPools(
-      found, takenBy: fault == .forgetsTakes ? [] : joined.map(\.recovery), allBatchesAreReadable: true)
+      recoveries, takenBy: fault == .forgetsTakes ? [] : joined.map(\.recovery), allBatchesAreReadable: true)
     for recovery in restored.all {
       guard let manifest = recovery.manifest, let number = pools.firstIndex(where: { $0.name == manifest.name }) else {
         continue
       }
       coordinator?.pools[number] = manifest.id
-      record(.poolRestored(recovery))
+      feedJournal(.poolRestored(recovery))
       feedPools(.poolAdded(manifest.id, recovery.pool()))
     }
     for (id, recovery) in joined { restoreTaking(for: id, recovery, restored) }
@@ -207,12 +209,12 @@ extension BatchWorld {
   /// Resumes taking items for a restored batch, and reports which items its existing tasks use.
   private mutating func restoreTaking(for id: UUIDv7, _ recovery: BatchRecovery, _ restored: RestoredPools) {
     guard let number = coordinator?.batches[id]?.number, let joining = recovery.manifest?.poolJoin else { return }
-    let width = joining.sources.count
+    let poolCount = joining.sources.count
     let sources = batches[number].sources.map { pools[$0] }
     // `seqs` has one entry per task, and `takenItems` is a flat list with one entry per task and pool.
     for index in recovery.seqs.indices {
-      let uses = Array(recovery.takenItems[index * width..<(index + 1) * width])
-      checkers.pools.made(BatchTask(batch: number, index: index), of: uses, from: sources)
+      let uses = Array(recovery.takenItems[index * poolCount..<(index + 1) * poolCount])
+      checkers.pools.taskCreated(BatchTask(batch: number, index: index), of: uses, from: sources)
     }
     beginTaking(for: id)
     if !recovery.isOpen { stopTaking(for: id) }

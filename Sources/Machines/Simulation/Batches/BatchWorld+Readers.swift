@@ -9,26 +9,28 @@ import Messages
 /// from which a batch can create tasks. `fault` is a bug planted on purpose to test a checker.
 extension BatchWorld {
   /// Reports the final results of tasks to the checkers, and passes them to the journal machine.
-  mutating func store(_ ends: [TaskEnd], of id: UUIDv7) {
+  mutating func storeResults(_ results: [TaskEnd], of id: UUIDv7) {
     guard let number = coordinator?.batches[id]?.number, let life = coordinator?.life else { return }
-    for end in ends {
-      checkers.attempts.ended(end, of: number, at: now)
-      checkers.defects.ended(end, of: batches[number], at: now)
-      checkers.throughput.ended(end, of: number, at: now)
-      checkers.losses.ended(end, of: number, at: now)
-      checkers.takeovers.ended(end, of: number, during: life, isStillRunning: isStillRunning(end, of: number), at: now)
-      if end.status == .unknown, case .failure(.deadline, _) = end.detail { statistics.overdue += 1 }
+    for result in results {
+      checkers.attempts.ended(result, of: number, at: now)
+      checkers.defects.ended(result, of: batches[number], at: now)
+      checkers.throughput.ended(result, of: number, at: now)
+      checkers.losses.ended(result, of: number, at: now)
+      checkers.takeovers.ended(
+        result, of: number, during: life, isStillRunning: isStillRunning(result, of: number), at: now)
+      if result.status == .unknown, case .failure(.deadline, _) = result.detail { statistics.overdue += 1 }
     }
-    record(.results(id, ResultGroup(fault == .storesTwice ? ends + ends.filter { $0.index % 10 == 9 } : ends)))
+    feedJournal(
+      .results(id, ResultGroup(fault == .storesTwice ? results + results.filter { $0.index % 10 == 9 } : results)))
   }
 
   /// Whether the task ended as `unknown` although the node of its last attempt is reachable, and is still running an
   /// attempt that arrived before this coordinator process started.
-  private func isStillRunning(_ end: TaskEnd, of batch: Int) -> Bool {
-    guard end.status == .unknown, let began = coordinator?.beganAt,
-      let node = workers.first(where: { $0.name == end.node }), node.isReachable
+  private func isStillRunning(_ result: TaskEnd, of batch: Int) -> Bool {
+    guard result.status == .unknown, let began = coordinator?.beganAt,
+      let node = nodes.first(where: { $0.name == result.node }), node.isReachable
     else { return false }
-    return node.runs.values.contains { $0.batch == batch && $0.index == end.index && $0.arrivedAt < began }
+    return node.runs.values.contains { $0.batch == batch && $0.index == result.index && $0.arrivedAt < began }
   }
 
   mutating func publish(_ publication: JournalMachine.Publication, of id: UUIDv7) {
@@ -39,27 +41,27 @@ extension BatchWorld {
           manifest: manifest, number: number(of: manifest), total: total, isClosed: !manifest.isOpen))
       trace.line(now, "batch \(number(of: manifest)) is accepted with \(total) tasks")
     case .tasks(let tasks):
-      noteTaken(tasks, by: id)
+      recordTakenItems(tasks, by: id)
       coordinator?.batches[id]?.grow(by: tasks.indexes.count)
     case .results(let results):
-      show(results.lines, of: id)
+      publishLines(results.lines, of: id)
       if !results.itemOutcomes.isEmpty { feedPools(.ended(id, results.itemOutcomes)) }
     case .end(let outcome):
       coordinator?.batches[id]?.growth = outcome.growth
-      finished(id, outcome.progress)
+      outcomePublished(id, outcome.progress)
     case .items(let count, _): feedPools(.itemsAdded(id, count))
     case .poolClosed: feedPools(.poolClosed(id))
     }
   }
 
   /// Makes result lines visible to clients.
-  mutating func show(_ lines: [ResultLine], of id: UUIDv7) {
+  mutating func publishLines(_ lines: [ResultLine], of id: UUIDv7) {
     for line in lines { coordinator?.batches[id]?.add(line) }
-    if let batch = coordinator?.batches[id] { read(batch) }
+    if let batch = coordinator?.batches[id] { readResults(batch) }
   }
 
   /// Reads the batch's newly published results. Simulated clients read them without delay.
-  mutating func read(_ batch: VirtualCoordinator.Batch) {
+  mutating func readResults(_ batch: VirtualCoordinator.Batch) {
     let lines = checkers.readers.read(batch, at: now)
     statistics.results += lines.count
     // Mix the results into the digest that identifies the run.
@@ -69,23 +71,24 @@ extension BatchWorld {
   // MARK: The end of a batch
 
   /// Called when the scheduler has produced the batch's last result.
-  mutating func end(_ id: UUIDv7, _ progress: BatchProgress) {
+  mutating func schedulerFinished(_ id: UUIDv7, _ progress: BatchProgress) {
     guard let retried = coordinator?.batches[id]?.retriedBefore else { return }
-    coordinator?.batches[id]?.ended = progress
-    record(.batchEnded(id, progress.adding(retried: retried)))
+    coordinator?.batches[id]?.finalProgress = progress
+    feedJournal(.batchEnded(id, progress.adding(retried: retried)))
   }
 
   /// Passes the batch's final outcome to the journal machine, which stores it and then publishes it.
   mutating func conclude(_ id: UUIDv7, _ progress: BatchProgress) {
     guard let batch = coordinator?.batches[id] else { return }
     let outcome = BatchOutcome(
-      progress: progress, finishedAt: wallClock, resultCount: batch.published, nodeCounts: [:], durations: Histogram(),
+      progress: progress, finishedAt: wallClock, resultCount: batch.lastPublishedSeq, nodeCounts: [:],
+      durations: Histogram(),
       pauses: fault == .forgetsRetryAfter ? StoredPauses() : batch.pauses)
-    record(.concluded(id, outcome))
+    feedJournal(.concluded(id, outcome))
   }
 
   /// Called when the batch's outcome is durable and visible to clients.
-  private mutating func finished(_ id: UUIDv7, _ progress: BatchProgress) {
+  private mutating func outcomePublished(_ id: UUIDv7, _ progress: BatchProgress) {
     guard let batch = coordinator?.batches[id] else { return }
     coordinator?.batches[id]?.outcome = progress
     if batch.manifest.poolJoin != nil { feedPools(.batchEnded(id)) }

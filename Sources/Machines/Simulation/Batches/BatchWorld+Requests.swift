@@ -15,22 +15,22 @@ extension BatchWorld {
   private static let connectTimeout = Duration.seconds(10)
 
   mutating func sendRequest(_ kind: VirtualRequest.Kind, for shard: Shard, _ wireID: UUIDv7) {
-    guard let life = coordinator?.life, let node = workers.firstIndex(where: { $0.name == shard.node }) else { return }
-    lastRequest += 1
-    let number = lastRequest
+    guard let life = coordinator?.life, let node = nodes.firstIndex(where: { $0.name == shard.node }) else { return }
+    lastRequestNumber += 1
+    let number = lastRequestNumber
     coordinator?.requests[shard.id] = number
     requests[number] = VirtualRequest(
-      kind, life: life, shard: shard.id, wireID: wireID, node: node, nodeLife: workers[node].life)
-    let isSilent = workers[node].isCut || workers[node].isHostGone
-    let isDown = !workers[node].isUp
+      kind, life: life, shard: shard.id, wireID: wireID, node: node, nodeLife: nodes[node].life)
+    let isSilent = nodes[node].isPartitioned || nodes[node].isHostGone
+    let isDown = !nodes[node].isUp
     guard isSilent || isDown || happens(.unreached) else {
       // One delay for connecting, and one for sending the request.
-      return heap.plan(.arrives(number), at: now + delay() + delay())
+      return eventQueue.plan(.arrives(number), at: now + delay() + delay())
     }
     // The connection fails, so the request is no longer in transit.
     requests[number]?.hasArrived = true
     let isRefused = !isSilent && isDown && fault != .forgivesDeaths
-    heap.plan(
+    eventQueue.plan(
       .fails(number, .unsent(reason: "no connection", isRefused: isRefused)),
       at: now + (isSilent ? Self.connectTimeout : delay()))
   }
@@ -40,20 +40,20 @@ extension BatchWorld {
   mutating func arrive(_ number: Int) {
     guard let request = requests[number] else { return }
     let node = request.node
-    guard !workers[node].isCut else {
+    guard !nodes[node].isPartitioned else {
       requests[number]?.isStalled = true
       return scheduleIdleTimeout(number)
     }
     requests[number]?.hasArrived = true
     defer { if !request.isOpen { requests[number] = nil } }
-    guard workers[node].isUp, workers[node].life == request.nodeLife else {
+    guard nodes[node].isUp, nodes[node].life == request.nodeLife else {
       // The connection was established and then reset, so the coordinator cannot know whether the request was read.
-      return heap.plan(.fails(number, .broken(reason: "reset", isRefused: false)), at: now + delay())
+      return eventQueue.plan(.fails(number, .broken(reason: "reset", isRefused: false)), at: now + delay())
     }
     // Reject the request if the node has already seen a later process of the same coordinator.
     let owner = identity(ofLife: request.life)
-    guard request.life >= workers[node].epochs[owner] ?? 0 else { return refuse(number, 409) }
-    workers[node].epochs[owner] = request.life
+    guard request.life >= nodes[node].epochs[owner] ?? 0 else { return refuse(number, 409) }
+    nodes[node].epochs[owner] = request.life
     switch request.kind {
     case .post(let shard): handlePost(shard, number, request)
     case .attach(let count): resume(number, request, after: count)
@@ -63,98 +63,101 @@ extension BatchWorld {
   /// Responds with an error status.
   ///
   /// - Parameters:
-  ///   - knowledge: for a 404, how far back the node's records of accepted shards reach.
+  ///   - historySpan: for a 404, how far back the node's records of accepted shards reach.
   ///   - proof: for a 404, the ID of those records (the shard history), if they prove that the shard never arrived.
   private mutating func refuse(
-    _ number: Int, _ status: Int, retryAfter: Duration? = nil, knowledge: Duration? = nil, proof: UInt64? = nil
+    _ number: Int, _ status: Int, retryAfter: Duration? = nil, historySpan: Duration? = nil, proof: UInt64? = nil
   ) {
     let outcome = ShardRequestOutcome.refused(
-      status: status, reason: "it answered \(status)", retryAfter: retryAfter, historySpan: knowledge,
+      status: status, reason: "it answered \(status)", retryAfter: retryAfter, historySpan: historySpan,
       neverAcceptedBy: proof)
     sendToCoordinator(.ended(outcome), on: number)
   }
 
   private mutating func handlePost(_ shard: Shard, _ number: Int, _ request: VirtualRequest) {
     let node = request.node
-    let isFull = workers[node].load + shard.entries.count > workers[node].maxLoad
-    guard !workers[node].isRefusing, !workers[node].isDraining, !isFull, !happens(.refuses) else {
+    let isFull = nodes[node].load + shard.entries.count > nodes[node].maxLoad
+    guard !nodes[node].isRefusing, !nodes[node].isDraining, !isFull, !happens(.refuses) else {
       return refuse(number, 503, retryAfter: .seconds(1))
     }
     // The node has already reported this shard as unknown, so the shard must not start.
-    guard !workers[node].denied.contains(request.wireID) else { return refuse(number, 409) }
+    guard !nodes[node].denied.contains(request.wireID) else { return refuse(number, 409) }
     if let history = shard.history {
       // A node of an older release ignores the history ID, which names the process that the shard was planned for. It
       // still rejects the shard, because it cannot parse the first line.
-      guard workers[node].enforcesLimits else { return refuse(number, 400) }
-      guard history == workers[node].history.id else { return refuse(number, 409) }
+      guard nodes[node].enforcesLimits else { return refuse(number, 400) }
+      guard history == nodes[node].history.id else { return refuse(number, 409) }
     }
     let tasks = batchNumbers[shard.batch].map { batches[$0].tasks } ?? []
     var retained = VirtualShard(
       shard, seat: seat(ofLife: request.life), owner: identity(ofLife: request.life), life: request.life,
       isRepeatable: shard.entries.allSatisfy { tasks[Int($0.index)].isRepeatable }, at: now)
     retained.setReader(request.isOpen ? number : nil)
-    workers[node].shards[request.wireID] = retained
-    workers[node].history.record(request.wireID)
-    workers[node].taken.insert(request.wireID)
+    nodes[node].shards[request.wireID] = retained
+    nodes[node].history.record(request.wireID)
+    nodes[node].acceptedShards.insert(request.wireID)
     sendToCoordinator(.accepted(after: nil), on: number)
-    take(shard, request.wireID, on: node)
+    startTasks(shard, request.wireID, on: node)
     // The start reporter notifies the coordinator of which tasks have not started yet.
     withStartReporter(of: request.wireID, on: node) { $0.begin(at: $1) }
     // Without a reader, the node runs the tasks only for the grace period.
     if !request.isOpen { startGracePeriod(of: request.wireID, on: node) }
-    let moment = now + generator.jitter(upTo: .milliseconds(500))
-    if happens(.breaks) { heap.plan(.fails(number, .broken(reason: "reset", isRefused: false)), at: moment) }
-    if happens(.garbles) { heap.plan(.garbles(number), at: moment) }
+    let faultTime = now + generator.jitter(upTo: .milliseconds(500))
+    if happens(.breaks) { eventQueue.plan(.fails(number, .broken(reason: "reset", isRefused: false)), at: faultTime) }
+    if happens(.garbles) { eventQueue.plan(.garbles(number), at: faultTime) }
   }
 
   /// Attaches a request to a retained shard, and streams the shard's results, skipping the first `count`.
   private mutating func resume(_ number: Int, _ request: VirtualRequest, after count: Int) {
     let node = request.node
     let id = request.wireID
-    guard let retained = workers[node].shards[id], retained.owner == identity(ofLife: request.life) else {
+    guard let retained = nodes[node].shards[id], retained.owner == identity(ofLife: request.life) else {
       // The shard's POST may still be in transit, and must be rejected if it arrives after this response.
-      workers[node].denied.insert(id)
+      nodes[node].denied.insert(id)
       if fault == .forgivesDeaths { return refuse(number, 400) }
-      let proves = workers[node].enforcesLimits && fault != .provesNothing
-      let proof = proves ? workers[node].history.proof(ofMissing: id) : nil
-      return refuse(number, 404, knowledge: now - workers[node].knowsSince, proof: proof)
+      let canProve = nodes[node].enforcesLimits && fault != .provesNothing
+      let proof = canProve ? nodes[node].history.proof(ofMissing: id) : nil
+      return refuse(number, 404, historySpan: now - nodes[node].remembersSince, proof: proof)
     }
     guard count <= retained.results.count else { return refuse(number, 400) }
     if let former = retained.reader {
       fail(former, .broken(reason: "another request took its place", isRefused: false))
     }
-    workers[node].shards[id]?.take(up: request)
-    workers[node].shards[id]?.setReader(request.isOpen ? number : nil)
+    nodes[node].shards[id]?.attach(to: request)
+    nodes[node].shards[id]?.setReader(request.isOpen ? number : nil)
     sendToCoordinator(.accepted(after: count), on: number)
     sendToCoordinator(.alive, on: number)
-    for end in retained.results[count...] { sendToCoordinator(.results([end]), on: number) }
-    if retained.open.isEmpty { sendToCoordinator(.ended(.complete), on: number) }
+    for result in retained.results[count...] { sendToCoordinator(.results([result]), on: number) }
+    if retained.unfinished.isEmpty { sendToCoordinator(.ended(.complete), on: number) }
     withStartReporter(of: id, on: node) { $0.begin(at: $1) }
     if !request.isOpen { startGracePeriod(of: id, on: node) }
   }
 
   /// Stores an attempt's result and streams it to the coordinator. Ends the response after the shard's last result.
-  mutating func sendResult(_ end: AttemptResult, of shard: UUIDv7, on node: Int) {
-    guard var retained = workers[node].shards[shard] else { return }
+  mutating func sendResult(_ result: AttemptResult, of shard: UUIDv7, on node: Int) {
+    guard var retained = nodes[node].shards[shard] else { return }
     let times = happens(.doubles) ? 2 : 1
-    retained.open.remove(end.index)
-    retained.starts.taskEnded(end.index)
-    retained.results += Array(repeating: end, count: times)
-    workers[node].shards[shard] = retained
-    guard let reader = retained.reader else { return sendLateResult(end, retained) }
+    retained.unfinished.remove(result.index)
+    retained.startReporter.taskEnded(result.index)
+    retained.results += Array(repeating: result, count: times)
+    nodes[node].shards[shard] = retained
+    guard let reader = retained.reader else { return sendLateResult(result, retained) }
     // A node of an older release only occasionally lists the tasks that it has not started.
-    if !workers[node].enforcesLimits, generator.happens(0.2) {
-      sendToCoordinator(.held(workers[node].held(of: shard, at: now)), on: reader)
+    if !nodes[node].enforcesLimits, generator.happens(0.2) {
+      sendToCoordinator(.held(nodes[node].held(of: shard, at: now)), on: reader)
     }
-    for _ in 0..<times { sendToCoordinator(.results([end]), on: reader) }
-    if retained.open.isEmpty { sendToCoordinator(.ended(.complete), on: reader) }
+    for _ in 0..<times { sendToCoordinator(.results([result]), on: reader) }
+    if retained.unfinished.isEmpty { sendToCoordinator(.ended(.complete), on: reader) }
   }
 
   /// Sometimes delivers a result for a shard that has already ended. In production such a result is never received, but
   /// the machine must tolerate it.
-  private mutating func sendLateResult(_ end: AttemptResult, _ retained: VirtualShard) {
-    guard happens(.late), seats[retained.seat].coordinator?.machine.isInFlight(retained.name) == false else { return }
-    heap.plan(.dispatchInput(life: retained.life, .shardEvent(retained.name, .results([end]))), at: now + delay())
+  private mutating func sendLateResult(_ result: AttemptResult, _ retained: VirtualShard) {
+    guard happens(.late), seats[retained.seat].coordinator?.machine.isInFlight(retained.localID) == false else {
+      return
+    }
+    eventQueue.plan(
+      .dispatchInput(life: retained.life, .shardEvent(retained.localID, .results([result]))), at: now + delay())
   }
 
   /// Sends a message on a request's response stream. Messages arrive in order, after a network delay.
@@ -163,7 +166,7 @@ extension BatchWorld {
     let time = max(request.latestArrival, now + delay())
     requests[number]?.latestArrival = time
     requests[number]?.messages.append(message)
-    heap.plan(.gossiped(number, word: request.messages.count), at: time)
+    eventQueue.plan(.messageArrives(number, index: request.messages.count), at: time)
   }
 
   // MARK: At the coordinator
@@ -172,7 +175,7 @@ extension BatchWorld {
   mutating func deliverMessage(_ messageIndex: Int, on number: Int) {
     // Messages that are in flight during a partition are delivered when the partition heals.
     guard let request = requests[number], request.isOpen, messageIndex == request.receivedCount,
-      !workers[request.node].isCut
+      !nodes[request.node].isPartitioned
     else {
       return
     }
@@ -192,30 +195,30 @@ extension BatchWorld {
         guard case .complete = outcome else { return }
       }
     }
-    feed(.shardEvent(request.shard, message))
+    feedDispatcher(.shardEvent(request.shard, message))
   }
 
   /// Ends a request because its connection has failed.
   mutating func fail(_ number: Int, _ outcome: ShardRequestOutcome) {
     guard let request = requests[number], request.isOpen else { return }
-    if case .broken = outcome, workers[request.node].isCut {
+    if case .broken = outcome, nodes[request.node].isPartitioned {
       // The coordinator cannot notice the reset until the node is reachable again.
-      return heap.plan(.fails(number, outcome), at: now + .seconds(1))
+      return eventQueue.plan(.fails(number, outcome), at: now + .seconds(1))
     }
-    let seat = currentSeat
+    let previousSeat = currentSeat
     selectSeat(self.seat(ofLife: request.life))
     receive(.ended(outcome), on: number)
-    selectSeat(seat)
+    selectSeat(previousSeat)
   }
 
   private mutating func scheduleIdleTimeout(_ number: Int) {
     guard let request = requests[number] else { return }
-    heap.plan(.silence(number, cutRound: workers[request.node].cutRound), at: now + Self.idleTimeout)
+    eventQueue.plan(.idleTimeout(number, cutRound: nodes[request.node].cutRound), at: now + Self.idleTimeout)
   }
 
-  /// Times a request out if the partition that `round` identifies still lasts.
-  mutating func timeOut(_ number: Int, _ round: Int) {
-    guard let request = requests[number], workers[request.node].cutRound == round else { return }
+  /// Times a request out if the partition that `partitionGeneration` identifies still lasts.
+  mutating func timeOut(_ number: Int, _ partitionGeneration: Int) {
+    guard let request = requests[number], nodes[request.node].cutRound == partitionGeneration else { return }
     receive(.ended(.broken(reason: "silence", isRefused: false)), on: number)
   }
 
@@ -229,8 +232,8 @@ extension BatchWorld {
     }
     if request.hasArrived { requests[number] = nil }
     let node = request.node
-    guard workers[node].life == request.nodeLife, workers[node].shards[request.wireID]?.reader == number else { return }
-    workers[node].shards[request.wireID]?.setReader(nil)
+    guard nodes[node].life == request.nodeLife, nodes[node].shards[request.wireID]?.reader == number else { return }
+    nodes[node].shards[request.wireID]?.setReader(nil)
     startGracePeriod(of: request.wireID, on: node)
   }
 
@@ -248,24 +251,24 @@ extension BatchWorld {
       if request.isStalled {
         requests[number]?.isStalled = false
         // A request that the coordinator has abandoned may still be in a socket buffer, and arrive anyway.
-        if request.isOpen || generator.happens(0.5) { heap.plan(.arrives(number), at: now + delay()) }
+        if request.isOpen || generator.happens(0.5) { eventQueue.plan(.arrives(number), at: now + delay()) }
       }
       var time = now
       for messageIndex in request.receivedCount..<max(request.receivedCount, request.messages.count)
       where request.isOpen {
         time = max(time, now + delay())
-        heap.plan(.gossiped(number, word: messageIndex), at: time)
+        eventQueue.plan(.messageArrives(number, index: messageIndex), at: time)
       }
       requests[number]?.latestArrival = max(request.latestArrival, time)
-      if workers[node].shards[request.wireID]?.reader == number { sendToCoordinator(.alive, on: number) }
+      if nodes[node].shards[request.wireID]?.reader == number { sendToCoordinator(.alive, on: number) }
     }
   }
 
-  /// Resets all open requests to a node whose process has ended. Coordinators notice after `notice`, or after the
-  /// network delay if that is nil.
-  mutating func breakAll(requestsTo node: Int, after notice: Duration? = nil) {
+  /// Resets all open requests to a node whose process has ended. Coordinators notice after `detectionDelay`, or after
+  /// the network delay if that is nil.
+  mutating func breakAll(requestsTo node: Int, after detectionDelay: Duration? = nil) {
     for number in requests.keys.sorted() where requests[number]?.node == node && requests[number]?.isOpen == true {
-      heap.plan(.fails(number, .broken(reason: "reset", isRefused: false)), at: now + (notice ?? delay()))
+      eventQueue.plan(.fails(number, .broken(reason: "reset", isRefused: false)), at: now + (detectionDelay ?? delay()))
     }
   }
 }

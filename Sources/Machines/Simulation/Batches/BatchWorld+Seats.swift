@@ -43,20 +43,21 @@ extension BatchWorld {
   /// The seat that an event concerns, or nil if it concerns no particular coordinator.
   func seat(of event: Event) -> Int? {
     switch event {
-    case .submit(let batch), .responded(let batch, _), .add(let batch), .cancel(let batch), .pause(let batch):
+    case .submit(let batch), .responded(let batch, _), .addTasks(let batch), .cancel(let batch), .pause(let batch):
       batches[batch].seat
     case .lease(let event): seat(ofLife: event.life)
-    case .bring(let pool): pools[pool].seat
+    case .addItems(let pool): pools[pool].seat
     case .cancelResponded(_, let life), .wake(let life, _), .journal(let life, _), .committed(let life),
       .retryDisk(let life), .review(let life), .challenge(_, let life, _),
-      .dispatchInput(let life, _), .asked(_, let life, _), .cancels(_, let life, _, _, _), .poll(_, let life),
+      .dispatchInput(let life, _), .listShards(_, let life, _), .cancels(_, let life, _, _, _), .poll(_, let life),
       .report(_, let life, _, _):
       seat(ofLife: life)
-    case .arrives(let number), .gossiped(let number, _), .fails(let number, _), .garbles(let number),
-      .silence(let number, _):
+    case .arrives(let number), .messageArrives(let number, _), .fails(let number, _), .garbles(let number),
+      .idleTimeout(let number, _):
       requests[number].map { seat(ofLife: $0.life) }
-    case .step, .forgets, .letsGo, .handsBack, .loop, .reachesHost, .leavesHost, .wakesUp, .leave, .comesBack,
-      .calm, .quiet, .over:
+    case .step, .discardShard, .shardExpires, .returnUnstartedTasks, .loop, .reachesHost, .leavesHost, .gossipResumes,
+      .leave, .restartAfterCrash,
+      .faultsEnd, .idleCheckBegins, .simulationEnds:
       nil
     }
   }

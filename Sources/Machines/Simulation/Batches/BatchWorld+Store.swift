@@ -11,7 +11,7 @@ extension BatchWorld {
 
   /// Passes an input to the machine and performs the effects. In a reentrant call, the new effects are queued after the
   /// earlier ones.
-  mutating func record(_ input: JournalMachine.Input) {
+  mutating func feedJournal(_ input: JournalMachine.Input) {
     guard let coordinator else { return }
     let isPerforming = !coordinator.journalEffects.isEmpty
     coordinator.journal.handle(input, at: wallClock, into: &coordinator.journalEffects)
@@ -25,8 +25,8 @@ extension BatchWorld {
   }
 
   /// Passes an input to the machine after a delay, unless the coordinator process has stopped by then.
-  mutating func record(_ input: JournalMachine.Input, after delay: Duration) {
-    if let coordinator { heap.plan(.journal(life: coordinator.life, input), at: now + delay) }
+  mutating func feedJournal(_ input: JournalMachine.Input, after delay: Duration) {
+    if let coordinator { eventQueue.plan(.journal(life: coordinator.life, input), at: now + delay) }
   }
 
   private mutating func perform(journaled effect: JournalMachine.Effect, _ coordinator: VirtualCoordinator) {
@@ -36,24 +36,28 @@ extension BatchWorld {
       // In a crawl, the chunk may hold new child tasks.
       learnChildren(in: chunk)
       coordinator.store.append(chunk)
-    case .commit(let commit): if coordinator.store.commit(commit) { record(.committed(commit)) }
+    case .commit(let commit): if coordinator.store.commit(commit) { feedJournal(.committed(commit)) }
     case .truncate(let log, let bytes, _, let erasure):
       trace.line(now, "refused offers are cut off a log of \(log.kind)")
       disk.truncate(log, at: coordinator.store.truncate(log, bytes: bytes))
-      record(.erased(erasure), after: delay())
+      feedJournal(.erased(erasure), after: delay())
     case .drop(let id, let erasure):
       coordinator.store.drop(id)
       disk.remove(id)
-      record(.erased(erasure), after: delay())
+      feedJournal(.erased(erasure), after: delay())
     // The machine has paused long work, to be continued in a later event loop iteration.
-    case .yield(let id): record(.resume(id), after: delay())
+    case .yield(let id): feedJournal(.resume(id), after: delay())
     case .coalesce(let id):
-      record(.flush(id), after: generator.happens(0.5) ? .zero : generator.jitter(upTo: Self.commitInterval))
+      feedJournal(.flush(id), after: generator.happens(0.5) ? .zero : generator.jitter(upTo: Self.commitInterval))
     case .encode(let records):
       let encoded = records.encode([])
-      if fault == .showsAtOnce { show(encoded.lines, of: records.batch) }
+      if fault == .showsAtOnce { publishLines(encoded.lines, of: records.batch) }
       // In production, encoding may happen off the event loop, so the response is sometimes delayed.
-      if generator.happens(0.25) { record(.encoded(encoded), after: delay()) } else { record(.encoded(encoded)) }
+      if generator.happens(0.25) {
+        feedJournal(.encoded(encoded), after: delay())
+      } else {
+        feedJournal(.encoded(encoded))
+      }
     case .deliver: preconditionFailure("no simulated batch has a pool for its results")
     case .expand(let expansion): expand(expansion)
     case .conclude(let id, let progress): conclude(id, progress)
@@ -61,7 +65,7 @@ extension BatchWorld {
     case .publish(let id, let publication): publish(publication, of: id)
     case .schedule(.tasksAdded) where fault == .losesAddition: break
     case .schedule(.pause) where fault == .ignoresPauses: break
-    case .schedule(let input): feed(input)
+    case .schedule(let input): feedDispatcher(input)
     case .acknowledge(let request, let refusal):
       if let client = coordinator.clients.removeValue(forKey: request) { respond(to: client, refusal) }
     }
@@ -78,8 +82,8 @@ extension BatchWorld {
 
   private mutating func commit() {
     guard let coordinator, !coordinator.store.isCommitting, coordinator.store.beginGroup() else { return }
-    checkers.idleness.sent("the journal writes", at: now)
-    heap.plan(.committed(life: coordinator.life), at: now + generator.duration(in: syncLatency))
+    checkers.idleness.recordActivity("the journal writes", at: now)
+    eventQueue.plan(.committed(life: coordinator.life), at: now + generator.duration(in: syncLatency))
   }
 
   /// Retries a failed write. If the unwritten records have been rejected and removed in the meantime, nothing is left
@@ -89,7 +93,7 @@ extension BatchWorld {
     guard let coordinator, !coordinator.store.isCommitting, coordinator.store.isFailing else { return }
     _ = coordinator.store.endGroup(failed: false)
     trace.line(now, "the journal has nothing to write and takes more")
-    feed(.full(false))
+    feedDispatcher(.full(false))
   }
 
   /// Completes the group commit in progress. It fails, possibly with torn writes, if the disk is full.
@@ -99,7 +103,7 @@ extension BatchWorld {
     let isFull = disk.isFull
     if isFull {
       seats[currentSeat].disk.writePartially(coordinator.store.group, using: &generator)
-      heap.plan(.retryDisk(life: coordinator.life), at: now + VirtualStore.retryInterval)
+      eventQueue.plan(.retryDisk(life: coordinator.life), at: now + VirtualStore.retryInterval)
     } else {
       for write in coordinator.store.group {
         disk.write(write)
@@ -107,11 +111,11 @@ extension BatchWorld {
         trace.fold(write.bytes)
       }
     }
-    for commit in coordinator.store.endGroup(failed: isFull) { record(.committed(commit)) }
+    for commit in coordinator.store.endGroup(failed: isFull) { feedJournal(.committed(commit)) }
     // When the disk starts or stops failing, notify the dispatch machine, which sends no new tasks during a failure.
     guard isFull != wasFailing else { return }
     trace.line(now, isFull ? "the journal is in trouble" : "the journal is well")
-    feed(.full(isFull))
-    if isFull { record(.storeFailed) }
+    feedDispatcher(.full(isFull))
+    if isFull { feedJournal(.storeFailed) }
   }
 }

@@ -12,16 +12,16 @@ extension BatchWorld {
   /// batch.
   mutating func submit(_ number: Int) {
     guard !batches[number].isAcknowledged else { return }
-    heap.plan(.submit(number), at: now + Self.retryInterval)
+    eventQueue.plan(.submit(number), at: now + Self.retryInterval)
     guard let coordinator, !coordinator.store.isFailing else { return }
-    let key = batches[number].key
-    if let known = coordinator.keys[key] { return sendAcceptance(number, known) }
+    let key = batches[number].idempotencyKey
+    if let existingID = coordinator.batchIDsByKey[key] { return sendAcceptance(number, existingID) }
     // Ignore a retry while the first submission is not yet durable.
-    guard coordinator.drafts.insert(number).inserted else { return }
+    guard coordinator.pendingSubmissions.insert(number).inserted else { return }
     var manifest = BatchManifest(id: nextID(), createdAt: wallClock, idempotencyKey: key)
     manifest.isOpen = batches[number].isOpen
     if case let sources = batches[number].sources, !sources.isEmpty {
-      let named = sources.map { BatchManifest.NamedPool(name: pools[$0].name, pool: open($0)) }
+      let named = sources.map { BatchManifest.NamedPool(name: pools[$0].name, pool: ensurePool($0)) }
       manifest.poolJoin = BatchManifest.PoolJoin(template: Array("{}".utf8), sources: named)
     }
     batchNumbers[manifest.id] = number
@@ -31,8 +31,8 @@ extension BatchWorld {
     table.isOpen = manifest.isOpen
     var log = TaskLog(manifest.id)
     for task in tasks { if let chunk = log.append(task) { coordinator.store.append(chunk) } }
-    let request = coordinator.request(of: .submitter(number, manifest.id))
-    record(.submit(JournalMachine.Submission(manifest, log, table), request))
+    let request = coordinator.makeRequest(of: .submitter(number, manifest.id))
+    feedJournal(.submit(JournalMachine.Submission(manifest, log, table), request))
   }
 
   /// Returns a batch ID that is greater than all earlier ones of this process, even within the same millisecond.
@@ -49,23 +49,24 @@ extension BatchWorld {
 
   /// Returns the task specifications for the journal, and appends them to the scheduler's `table`. Planted faults
   /// affect only the table.
-  private func specs(_ part: Range<Int>, of number: Int, into table: inout TaskTable) -> [TaskSpec] {
+  private func specs(_ indexes: Range<Int>, of number: Int, into table: inout TaskTable) -> [TaskSpec] {
     let tasks = batches[number].tasks
-    for index in part where fault != .losesTask || index < tasks.count - 1 {
+    for index in indexes where fault != .losesTask || index < tasks.count - 1 {
       var traits = tasks[index].traits
       if fault == .ignoresLimits { traits.limit = nil }
       if fault == .ignoresConstraints { traits.constraint.tags = [] }
       table.append(tasks[index].spec(traits))
     }
-    return tasks[part].map { $0.spec($0.traits) }
+    return tasks[indexes].map { $0.spec($0.traits) }
   }
 
   /// Asks the journal to add more tasks to an open batch. `taken` lists each task's pool items, if it has any.
-  mutating func offer(_ part: Range<Int>, to id: UUIDv7, taken: [[ItemUse]] = []) {
+  mutating func offerTasks(_ indexes: Range<Int>, to id: UUIDv7, taken: [[ItemUse]] = []) {
     guard let coordinator, let number = coordinator.batches[id]?.number else { return }
-    var offer = TaskOffer(batches[number].tasks[part].map { $0.spec($0.traits) })
+    var offer = TaskOffer(batches[number].tasks[indexes].map { $0.spec($0.traits) })
     offer.takenItems = taken
-    record(.addTasks(id, offer, at: wallClock, coordinator.request(of: taken.isEmpty ? .source : .feeder(id, taken))))
+    feedJournal(
+      .addTasks(id, offer, at: wallClock, coordinator.makeRequest(of: taken.isEmpty ? .source : .feeder(id, taken))))
   }
 
   /// Handles the journal's acknowledgment of a client's request. `refusal` is nil on success.
@@ -73,13 +74,13 @@ extension BatchWorld {
     guard let coordinator else { return }
     switch client {
     case .submitter(let number, let id):
-      coordinator.drafts.remove(number)
+      coordinator.pendingSubmissions.remove(number)
       guard refusal == nil else { return }
       sendAcceptance(number, id)
       beginTaking(for: id)
-      refill()
+      refillPoolBatches()
     case .closer(let id): if refusal == nil { coordinator.batches[id]?.isClosed = true }
-    case .canceller(let number): heap.plan(.cancelResponded(number, life: coordinator.life), at: now + delay())
+    case .canceller(let number): eventQueue.plan(.cancelResponded(number, life: coordinator.life), at: now + delay())
     case .pauser(let number, let isPaused): batches[number].isPauseConfirmed = isPaused
     case .feeder(let id, let taken): tasksOffered(taken, for: id, isAccepted: refusal == nil)
     case .poolCloser(let number):
@@ -94,14 +95,14 @@ extension BatchWorld {
   /// Sends the response to a submission. The response may get lost.
   private mutating func sendAcceptance(_ number: Int, _ id: UUIDv7) {
     guard !happens(.unanswered) else { return }
-    heap.plan(.responded(number, id), at: now + delay())
+    eventQueue.plan(.responded(number, id), at: now + delay())
   }
 
   mutating func receiveAcceptance(_ number: Int, _ id: UUIDv7) {
     batches[number].isAcknowledged = true
     batches[number].id = id
-    checkers.readers.accepted(id, key: batches[number].key, at: now)
-    if batches[number].isOpen, batches[number].sources.isEmpty { heap.plan(.add(number), at: now + delay()) }
+    checkers.readers.accepted(id, key: batches[number].idempotencyKey, at: now)
+    if batches[number].isOpen, batches[number].sources.isEmpty { eventQueue.plan(.addTasks(number), at: now + delay()) }
     finishIfDone()
   }
 
@@ -109,35 +110,36 @@ extension BatchWorld {
 
   /// Sends the client's next request for an open batch. The client continues from the number of tasks that the
   /// coordinator has, and closes the batch after the last task.
-  mutating func addMore(to number: Int) {
+  mutating func addMoreTasks(to number: Int) {
     guard let id = batches[number].id, !batches[number].isCancelRequested else { return }
     guard let coordinator, !coordinator.store.isFailing, let batch = coordinator.batches[id] else {
-      return heap.plan(.add(number), at: now + Self.retryInterval)
+      return eventQueue.plan(.addTasks(number), at: now + Self.retryInterval)
     }
     guard !batch.isClosed else { return }
     let first = coordinator.journal.offered(to: id)
     let count = batches[number].tasks.count
     if first < count {
-      offer(first..<Int.random(in: first + 1...count, using: &generator), to: id)
+      offerTasks(first..<Int.random(in: first + 1...count, using: &generator), to: id)
     } else {
-      record(.close(id, coordinator.request(of: .closer(id))))
+      feedJournal(.close(id, coordinator.makeRequest(of: .closer(id))))
     }
     // Sometimes the next request is sent before this one is durable.
-    heap.plan(.add(number), at: now + (generator.happens(0.3) ? delay() : generator.jitter(upTo: Self.retryInterval)))
+    eventQueue.plan(
+      .addTasks(number), at: now + (generator.happens(0.3) ? delay() : generator.jitter(upTo: Self.retryInterval)))
   }
 
   // MARK: Canceling and pausing
 
   mutating func cancel(_ number: Int) {
     guard !batches[number].isCancelConfirmed else { return }
-    heap.plan(.cancel(number), at: now + Self.retryInterval * 2)
+    eventQueue.plan(.cancel(number), at: now + Self.retryInterval * 2)
     guard let coordinator, let id = batches[number].id, let batch = coordinator.batches[id] else { return }
     guard batch.outcome == nil else {
       batches[number].isCancelConfirmed = true
       return
     }
     trace.line(now, "batch \(number) is cancelled")
-    record(.cancel(id, coordinator.request(of: .canceller(number))))
+    feedJournal(.cancel(id, coordinator.makeRequest(of: .canceller(number))))
   }
 
   /// Requests a pause or resume, and retries until it is acknowledged, because a restarted coordinator may have lost
@@ -145,7 +147,7 @@ extension BatchWorld {
   mutating func pause(_ number: Int) {
     let isPaused = batches[number].isPauseRequested
     guard batches[number].isPauseConfirmed != isPaused else { return }
-    heap.plan(.pause(number), at: now + Self.retryInterval * 2)
+    eventQueue.plan(.pause(number), at: now + Self.retryInterval * 2)
     guard let coordinator, let id = batches[number].id, let batch = coordinator.batches[id] else { return }
     guard batch.outcome == nil else {
       batches[number].isPauseConfirmed = isPaused
@@ -153,13 +155,13 @@ extension BatchWorld {
     }
     trace.line(now, "batch \(number) \(isPaused ? "is paused" : "goes on")")
     checkers.pauses.set(number, isPaused)
-    record(.change(id, BatchChange(), isPaused: isPaused, coordinator.request(of: .pauser(number, isPaused))))
+    feedJournal(.change(id, BatchChange(), isPaused: isPaused, coordinator.makeRequest(of: .pauser(number, isPaused))))
   }
 
   /// Records that the client has received the acknowledgment of its cancellation, which must then survive restarts.
   mutating func cancelAcknowledged(of number: Int) {
     guard let id = batches[number].id else { return }
     batches[number].isCancelConfirmed = true
-    checkers.readers.cancelPromised(id)
+    checkers.readers.cancelAcknowledged(id)
   }
 }

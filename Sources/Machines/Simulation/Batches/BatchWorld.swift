@@ -19,9 +19,9 @@ struct BatchWorld {
     /// The response to a submission reaches the client.
     case responded(Int, UUIDv7)
     /// A client adds tasks to a batch that is still open.
-    case add(Int)
+    case addTasks(Int)
     /// A client adds items to a pool (a named list of task inputs).
-    case bring(Int)
+    case addItems(Int)
     case cancel(Int)
     /// The response to a cancellation reaches the client.
     case cancelResponded(Int, life: Int)
@@ -42,13 +42,13 @@ struct BatchWorld {
     case dispatchInput(life: Int, DispatchMachine.Input)
     // Requests for shards.
     case arrives(Int)
-    /// The response stream's message with the index `word` reaches the coordinator.
-    case gossiped(Int, word: Int)
+    /// The response stream's message with the index `index` reaches the coordinator.
+    case messageArrives(Int, index: Int)
     case fails(Int, ShardRequestOutcome)
     /// The response is corrupted.
     case garbles(Int)
     /// The idle timeout expires, if the partition that `cutRound` identifies still lasts.
-    case silence(Int, cutRound: Int)
+    case idleTimeout(Int, cutRound: Int)
     /// An event of the protocol that leases rate limits to nodes.
     case lease(LeaseEvent)
     // The hosts that tasks send requests to.
@@ -56,16 +56,16 @@ struct BatchWorld {
     case leavesHost(VirtualRun)
     // Nodes.
     /// The node is asked to list the shards that it retains.
-    case asked(Int, life: Int, inquiry: Int)
+    case listShards(Int, life: Int, inquiry: Int)
     /// A cancellation reaches the node. `number` identifies the cancellation.
     case cancels(Int, life: Int, number: Int, UUIDv7, ShardCancellation)
     /// The node is notified that it can discard a shard.
-    case forgets(Int, life: Int, UUIDv7)
+    case discardShard(Int, life: Int, UUIDv7)
     /// A shard expires, unless a request has attached to it since the timer was set. `round` is the count of the
     /// shard's reader changes at that time.
-    case letsGo(Int, life: Int, UUIDv7, round: Int)
+    case shardExpires(Int, life: Int, UUIDv7, round: Int)
     /// The node returns the tasks of a shard that it has not started in time.
-    case handsBack(Int, UUIDv7)
+    case returnUnstartedTasks(Int, UUIDv7)
     /// An event on one of the node's own event loops.
     case loop(Int, life: Int, LoopEvent)
     /// The coordinator polls the node for its load.
@@ -73,17 +73,17 @@ struct BatchWorld {
     /// The node's response to a poll reaches the coordinator.
     case report(Int, life: Int, NodeReport, enforcesLimits: Bool)
     /// The node's gossip resumes after a pause.
-    case wakesUp(Int)
+    case gossipResumes(Int)
     /// A draining node checks whether it can leave the cluster.
     case leave(Int, life: Int)
     /// The node restarts after a task has crashed it.
-    case comesBack(Int, life: Int)
+    case restartAfterCrash(Int, life: Int)
     // The end of the run.
     /// All faults end. Fires again when the time limit for finishing all batches expires.
-    case calm
+    case faultsEnd
     /// The check that idle coordinators do nothing begins.
-    case quiet
-    case over
+    case idleCheckBegins
+    case simulationEnds
   }
 
   /// A change in a node's membership, as reported by gossip.
@@ -100,7 +100,7 @@ struct BatchWorld {
   /// The range of disk sync latencies.
   var syncLatency: ClosedRange<Duration> = .milliseconds(1) ... .milliseconds(8)
 
-  var heap = EventHeap<Event>()
+  var eventQueue = EventHeap<Event>()
   var now = Instant.zero
   var trace = Trace(isEnabled: true)
   var checkers = BatchCheckers()
@@ -111,7 +111,7 @@ struct BatchWorld {
   var pools: [VirtualPool] = []
   /// Maps a batch ID to its index in `batches`.
   var batchNumbers: [UUIDv7: Int] = [:]
-  var workers: [VirtualWorker] = []
+  var nodes: [VirtualWorker] = []
   /// One seat per coordinator. The coordinators are independent of each other.
   var seats: [Seat]
   /// The index of the seat that is currently being simulated.
@@ -122,7 +122,7 @@ struct BatchWorld {
   var identityOfLife: [Int] = []
   /// The shard requests in flight, by request number.
   var requests: [Int: VirtualRequest] = [:]
-  var lastRequest = 0
+  var lastRequestNumber = 0
   /// The number of the latest attempt.
   var lastRun = 0
 
@@ -131,36 +131,36 @@ struct BatchWorld {
   /// The nodes that letters can be assigned to, in random order.
   private let letterCandidates: [Int]
   /// Whether all faults have ended.
-  var isCalm = false
+  var haveFaultsEnded = false
   private var isOver = false
   /// The length of the trace when a checker first failed.
   private var firstFailure: Int?
   /// Whether all batches have ended and their final state has been checked.
   private(set) var haveBatchesEnded = false
 
-  init(seed: UInt64, nodes: Int, scenario: BatchScenario, fault: PlantedBatchFault?) {
+  init(seed: UInt64, nodeCount: Int, scenario: BatchScenario, fault: PlantedBatchFault?) {
     self.seed = seed
     self.scenario = scenario
     self.fault = fault
-    let nodes = scenario.fleet?.nodes ?? nodes
+    let nodeCount = scenario.fleet?.nodes ?? nodeCount
     generator = SplitMix64(seed: seed)
     seats = (0..<scenario.coordinators).map { _ in Seat() }
     checkers.setSeatCount(seats.count)
-    checkers.ejection.watch(scenario, nodes: nodes)
-    checkers.defects.watch(scenario, nodes: nodes)
-    checkers.suspension.watch(scenario, nodes: nodes)
-    checkers.throughput.watch(scenario)
+    checkers.ejection.watch(scenario, nodes: nodeCount)
+    checkers.defects.watch(scenario, nodes: nodeCount)
+    checkers.suspension.watch(scenario, nodes: nodeCount)
+    checkers.throughput.configure(scenario)
     checkers.repeats.watch(scenario)
     // All nodes except node 0. The modulo makes node 0 the candidate if it is the only node.
-    letterCandidates = (1..<max(nodes, 2)).map { $0 % nodes }.shuffled(using: &generator)
-    membership = Self.membership(of: nodes, coordinators: seats.count, seed: generator.next())
-    for number in 0..<nodes {
-      let equal = scenario.fleet.map { VirtualWorker(number: number, capacity: $0.capacity) }
-      workers.append(equal ?? .random(number, using: &generator))
+    letterCandidates = (1..<max(nodeCount, 2)).map { $0 % nodeCount }.shuffled(using: &generator)
+    membership = Self.membership(of: nodeCount, coordinators: seats.count, seed: generator.next())
+    for number in 0..<nodeCount {
+      let uniformNode = scenario.fleet.map { VirtualWorker(number: number, capacity: $0.capacity) }
+      nodes.append(uniformNode ?? .random(number, using: &generator))
     }
-    for step in scenario.steps { heap.plan(.step(step), at: .zero + step.time) }
-    heap.plan(.calm, at: .zero + scenario.end)
-    for node in workers.indices { beginMembership(of: node) }
+    for step in scenario.steps { eventQueue.plan(.step(step), at: .zero + step.time) }
+    eventQueue.plan(.faultsEnd, at: .zero + scenario.end)
+    for node in nodes.indices { beginMembership(of: node) }
     for seat in seats.indices {
       selectSeat(seat)
       startCoordinator()
@@ -168,8 +168,8 @@ struct BatchWorld {
   }
 
   mutating func run() -> BatchReport {
-    while !isOver, let next = heap.nextTime {
-      if let gossips = nextGossip, gossips < next { gossip() } else { advance() }
+    while !isOver, let next = eventQueue.nextTime {
+      if let gossipTime = nextGossip, gossipTime < next { gossip() } else { advance() }
       for seat in seats.indices {
         selectSeat(seat)
         commitIfRequested()
@@ -182,38 +182,39 @@ struct BatchWorld {
     statistics.nodesTakenDown = checkers.quarantine.highestCrashCount
     statistics.tasks = batches.reduce(0) { $0 + $1.tasks.count }
     return BatchReport(
-      seed: seed, nodes: workers.count, scenario: scenario, failures: checkers.failures, trace: trace.lines,
+      seed: seed, nodes: nodes.count, scenario: scenario, failures: checkers.failures, trace: trace.lines,
       firstFailure: firstFailure, digest: trace.digest, statistics: statistics)
   }
 
   private mutating func advance() {
-    guard let (time, event) = heap.pop() else { return }
+    guard let (time, event) = eventQueue.pop() else { return }
     now = time
     if let seat = seat(of: event) { selectSeat(seat) }
-    happen(event)
+    handle(event)
   }
 
-  private mutating func happen(_ event: Event) {
+  private mutating func handle(_ event: Event) {
     switch event {
     case .step(let step):
       trace.line(now, "-- \(step.text)")
       perform(step.action)
     case .submit(let batch): submit(batch)
     case .responded(let batch, let id): receiveAcceptance(batch, id)
-    case .add(let batch): addMore(to: batch)
-    case .bring(let pool): addItems(to: pool)
+    case .addTasks(let batch): addMoreTasks(to: batch)
+    case .addItems(let pool): addItems(to: pool)
     case .cancel(let batch): cancel(batch)
     case .cancelResponded(let batch, let life): if isCurrentLife(life) { cancelAcknowledged(of: batch) }
     case .pause(let batch): pause(batch)
-    case .calm: endFaults()
-    case .quiet: watchIdleness()
-    case .over: isOver = true
-    case .lease(let event): happen(event)
+    case .faultsEnd: endFaults()
+    case .idleCheckBegins: watchIdleness()
+    case .simulationEnds: isOver = true
+    case .lease(let event): handle(event)
     case .reachesHost(let run): reachHost(run)
     case .leavesHost(let run): leaveHost(run)
     case .wake, .committed, .retryDisk, .review, .challenge, .journal, .dispatchInput: handleCoordinatorEvent(event)
-    case .arrives, .gossiped, .fails, .garbles, .silence: handleRequestEvent(event)
-    case .asked, .cancels, .forgets, .letsGo, .handsBack, .loop, .poll, .report, .wakesUp, .leave, .comesBack:
+    case .arrives, .messageArrives, .fails, .garbles, .idleTimeout: handleRequestEvent(event)
+    case .listShards, .cancels, .discardShard, .shardExpires, .returnUnstartedTasks, .loop, .poll, .report,
+      .gossipResumes, .leave, .restartAfterCrash:
       handleNodeEvent(event)
     }
   }
@@ -223,14 +224,14 @@ struct BatchWorld {
     case .wake(let life, let time):
       guard isCurrentLife(life), coordinator?.wakeAt == time else { return }
       coordinator?.wakeAt = nil
-      feed(.wake)
+      feedDispatcher(.wake)
     case .committed(let life): if isCurrentLife(life) { committed() }
     case .retryDisk(let life): if isCurrentLife(life) { retryDisk() }
     case .review(let life): if isCurrentLife(life) { review(.wake) }
     case .challenge(let node, let life, let overStream):
       if isCurrentLife(life) { challenge(node, overStream: overStream) }
-    case .journal(let life, let input): if isCurrentLife(life) { record(input) }
-    case .dispatchInput(let life, let input): if isCurrentLife(life) { feed(input) }
+    case .journal(let life, let input): if isCurrentLife(life) { feedJournal(input) }
+    case .dispatchInput(let life, let input): if isCurrentLife(life) { feedDispatcher(input) }
     default: preconditionFailure("\(event) is not for the coordinator")
     }
   }
@@ -238,32 +239,32 @@ struct BatchWorld {
   private mutating func handleRequestEvent(_ event: Event) {
     switch event {
     case .arrives(let number): arrive(number)
-    case .gossiped(let number, let word): deliverMessage(word, on: number)
-    case .fails(let number, let response): fail(number, response)
+    case .messageArrives(let number, let index): deliverMessage(index, on: number)
+    case .fails(let number, let outcome): fail(number, outcome)
     case .garbles(let number): receive(.malformed(reason: "noise"), on: number)
-    case .silence(let number, let round): timeOut(number, round)
+    case .idleTimeout(let number, let round): timeOut(number, round)
     default: preconditionFailure("\(event) is not on the way")
     }
   }
 
   private mutating func handleNodeEvent(_ event: Event) {
     switch event {
-    case .asked(let node, let life, let inquiry): listRetainedShards(node, life, inquiry)
+    case .listShards(let node, let life, let inquiry): listRetainedShards(node, life, inquiry)
     case .cancels(let node, let life, let number, let shard, let cancelRequest):
       cancel(cancelRequest, of: shard, on: node, life, number)
-    case .forgets(let node, let life, let shard):
-      if workers[node].life == life { discardShard(shard, on: node, isDone: true) }
-    case .letsGo(let node, let life, let shard, let round):
-      guard workers[node].life == life, workers[node].shards[shard]?.isUnread(since: round) == true else { return }
+    case .discardShard(let node, let life, let shard):
+      if nodes[node].life == life { discardShard(shard, on: node, isDone: true) }
+    case .shardExpires(let node, let life, let shard, let round):
+      guard nodes[node].life == life, nodes[node].shards[shard]?.isUnread(since: round) == true else { return }
       expire(shard, on: node)
-    case .handsBack(let node, let shard): handBack(on: node) { $0.shard == shard }
-    case .loop(let node, let life, let event): if workers[node].life == life { happen(event, on: node) }
+    case .returnUnstartedTasks(let node, let shard): handBack(on: node) { $0.shard == shard }
+    case .loop(let node, let life, let event): if nodes[node].life == life { handle(event, on: node) }
     case .poll(let node, let life): if isCurrentLife(life) { poll(node) }
     case .report(let node, let life, let report, let enforcesLimits):
       if isCurrentLife(life) { handleReport(report, of: node, enforcesLimits: enforcesLimits) }
-    case .wakesUp(let node): resumeMembership(of: node)
-    case .comesBack(let node, let life): restart(node, life: life)
-    case .leave(let node, let life): if workers[node].life == life { leave(node) }
+    case .gossipResumes(let node): resumeMembership(of: node)
+    case .restartAfterCrash(let node, let life): restart(node, life: life)
+    case .leave(let node, let life): if nodes[node].life == life { leave(node) }
     default: preconditionFailure("\(event) is not for a node")
     }
   }
@@ -279,9 +280,9 @@ struct BatchWorld {
 
   /// Resolves a scenario's node reference. Each new letter gets a different node while enough are available, and never
   /// node 0 unless it is the only one.
-  mutating func number(_ node: BatchScenario.NodeReference) -> Int {
+  mutating func nodeNumber(_ node: BatchScenario.NodeReference) -> Int {
     switch node {
-    case .number(let number): return number % workers.count
+    case .number(let number): return number % nodes.count
     case .letter(let letter):
       let drawn = nodesByLetter[letter] ?? letterCandidates[nodesByLetter.count % letterCandidates.count]
       nodesByLetter[letter] = drawn
@@ -294,26 +295,28 @@ struct BatchWorld {
   /// If all faults and batches have ended, runs the final checks and schedules the check that idle coordinators do
   /// nothing.
   mutating func finishIfDone() {
-    guard isCalm, !haveBatchesEnded, batches.allSatisfy(\.isAcknowledged), seats.indices.allSatisfy(hasFinished) else {
+    guard haveFaultsEnded, !haveBatchesEnded, batches.allSatisfy(\.isAcknowledged),
+      seats.indices.allSatisfy(hasFinished)
+    else {
       return
     }
     haveBatchesEnded = true
     statistics.seconds = (now - .zero).inSeconds
     trace.line(now, "all batches have ended")
     for seat in seats.indices { checkFinalState(of: seats[seat]) }
-    heap.plan(.quiet, at: now + IdleChecker.settlingTime)
+    eventQueue.plan(.idleCheckBegins, at: now + IdleChecker.settlingTime)
   }
 
   private mutating func watchIdleness() {
-    if let later = checkers.idleness.beginWatching(at: now) { return heap.plan(.quiet, at: later) }
-    heap.plan(.over, at: now + IdleChecker.watchDuration)
+    if let later = checkers.idleness.beginWatching(at: now) { return eventQueue.plan(.idleCheckBegins, at: later) }
+    eventQueue.plan(.simulationEnds, at: now + IdleChecker.watchDuration)
   }
 
   /// Whether the seat's coordinator is up, all its batches have ended, and all its pools are closed.
   private func hasFinished(_ seat: Int) -> Bool {
     guard let coordinator = seats[seat].coordinator else { return false }
-    return !coordinator.hasRunning && coordinator.drafts.isEmpty
-      && coordinator.order.count >= batches.count { $0.seat == seat }
+    return !coordinator.hasRunningBatches && coordinator.pendingSubmissions.isEmpty
+      && coordinator.batchIDs.count >= batches.count { $0.seat == seat }
       && pools.allSatisfy { $0.seat != seat || $0.isDone }
   }
 
@@ -322,7 +325,7 @@ struct BatchWorld {
     for pool in pools where seatOfLife[coordinator.life - 1] == pool.seat {
       checkers.pools.check(pool, coordinator.pools[pool.number].flatMap { coordinator.poolMachine[$0] }, at: now)
     }
-    for id in coordinator.order {
+    for id in coordinator.batchIDs {
       guard let batch = coordinator.batches[id], let outcome = batch.outcome else { continue }
       let log = seat.disk.bytes(of: LogID(id, .results)) ?? []
       checkers.results.check(batch.number, total: batch.total, log: log, outcome: outcome)

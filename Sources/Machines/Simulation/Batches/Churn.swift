@@ -39,11 +39,11 @@ struct Churn {
     lines += spares.map { "at 0s crash \($0)" } + ["at \(Self.startMilliseconds)ms work \(work)"]
     var time = Self.startMilliseconds + Int.random(in: 0..<interval * 1_000, using: &generator)
     for _ in 0..<replacements {
-      let slot = Int.random(in: 0..<nodes, using: &generator)
+      let victimIndex = Int.random(in: 0..<nodes, using: &generator)
       let successor = spares.removeFirst()
-      let boot = Int.random(in: 0...5_000, using: &generator)
-      lines += ["at \(time)ms crash \(live[slot])", "at \(time + boot)ms restart \(successor)"]
-      spares.append(exchange(&live[slot], with: successor))
+      let bootMilliseconds = Int.random(in: 0...5_000, using: &generator)
+      lines += ["at \(time)ms crash \(live[victimIndex])", "at \(time + bootMilliseconds)ms restart \(successor)"]
+      spares.append(exchange(&live[victimIndex], with: successor))
       time += interval * 1_000
     }
     return (lines + ["until \(time)ms"]).joined(separator: "\n")

@@ -18,19 +18,19 @@ final class VirtualCoordinator {
     /// Result lines by `seq` (result sequence number).
     var lines: [Int: [UInt8]] = [:]
     /// The highest `seq` that clients may read.
-    var published = 0
+    var lastPublishedSeq = 0
     /// Retries that earlier coordinator processes made.
     var retriedBefore = 0
     /// The `Retry-After` pauses and rate limit waits that must survive a restart.
     var pauses = StoredPauses()
     /// The scheduler's final progress report, which may not be durable yet.
-    var ended: BatchProgress?
+    var finalProgress: BatchProgress?
     /// The durable final progress. Nil while the batch runs.
     var outcome: BatchProgress?
     /// Counts of the child tasks that results added or skipped. Set when the batch has ended.
     var growth: BatchGrowth?
     /// Pool items reserved for the batch that are not tasks yet, with one element per future task.
-    var takes: [[ItemUse]] = []
+    var reservedItems: [[ItemUse]] = []
     /// Whether the batch's pools have no more items for it.
     var isExhausted = false
     /// The number of tasks created from items that are not durable yet.
@@ -38,12 +38,12 @@ final class VirtualCoordinator {
 
     mutating func grow(by count: Int) {
       total += count
-      ended?.counts.grow(by: count)
+      finalProgress?.counts.grow(by: count)
     }
 
     mutating func add(_ line: ResultLine) {
       lines[line.seq] = Array(line.bytes)
-      published = max(published, line.seq)
+      lastPublishedSeq = max(lastPublishedSeq, line.seq)
     }
   }
 
@@ -89,11 +89,11 @@ final class VirtualCoordinator {
   var store = VirtualStore()
   var batches: [UUIDv7: Batch] = [:]
   /// Batch IDs in ascending order.
-  var order: [UUIDv7] = []
+  var batchIDs: [UUIDv7] = []
   /// Batch IDs by idempotency key.
-  var keys: [String: UUIDv7] = [:]
+  var batchIDsByKey: [String: UUIDv7] = [:]
   /// The numbers of the batches whose submission is in progress.
-  var drafts: Set<Int> = []
+  var pendingSubmissions: Set<Int> = []
   var latestID: UUIDv7?
   var poolMachine = PoolMachine()
   /// The queued inputs of `poolMachine`. Empty unless an input is being handled.
@@ -120,7 +120,7 @@ final class VirtualCoordinator {
   /// Holds back gossip that a node is suspect or dead while the node responds to polls.
   var review = AccusationReview(probeInterval: .seconds(1))
   /// The names of the nodes that, by their latest report, run an older release that does not enforce limits.
-  var released: Set<String> = []
+  var legacyNodes: Set<String> = []
 
   init(life: Int, at now: Instant, clock: VirtualClock, seed: UInt64, fault: PlantedBatchFault?) {
     self.life = life
@@ -140,7 +140,7 @@ final class VirtualCoordinator {
   }
 
   /// Registers a client that waits for an acknowledgment, and returns the token to pass to the journal machine.
-  func request(of client: Client) -> JournalMachine.Request {
+  func makeRequest(of client: Client) -> JournalMachine.Request {
     lastRequest += 1
     clients[JournalMachine.Request(lastRequest)] = client
     return JournalMachine.Request(lastRequest)
@@ -157,16 +157,16 @@ final class VirtualCoordinator {
   /// Adds a newly accepted or restored batch.
   func adopt(_ batch: Batch) {
     batches[batch.manifest.id] = batch
-    order.append(batch.manifest.id)
-    if let key = batch.manifest.idempotencyKey { keys[key] = batch.manifest.id }
+    batchIDs.append(batch.manifest.id)
+    if let key = batch.manifest.idempotencyKey { batchIDsByKey[key] = batch.manifest.id }
   }
 
   /// The batch's progress, as the API would report it.
   func progress(of id: UUIDv7) -> BatchProgress? {
     guard let batch = batches[id] else { return nil }
     if let outcome = batch.outcome { return outcome }
-    return (machine.scheduler.progress(of: id) ?? batch.ended)?.adding(retried: batch.retriedBefore)
+    return (machine.scheduler.progress(of: id) ?? batch.finalProgress)?.adding(retried: batch.retriedBefore)
   }
 
-  var hasRunning: Bool { batches.values.contains { $0.outcome == nil } }
+  var hasRunningBatches: Bool { batches.values.contains { $0.outcome == nil } }
 }

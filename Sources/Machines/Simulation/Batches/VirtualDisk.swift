@@ -50,8 +50,8 @@ struct VirtualDisk {
   }
 
   /// Removes all logs of a batch or pool.
-  mutating func remove(_ batch: UUIDv7) {
-    for kind in LogID.Kind.allCases { files[LogID(batch, kind)] = nil }
+  mutating func remove(_ owner: UUIDv7) {
+    for kind in LogID.Kind.allCases { files[LogID(owner, kind)] = nil }
   }
 
   /// Simulates an interrupted group of writes. Each write reaches its file completely, partially or not at all.

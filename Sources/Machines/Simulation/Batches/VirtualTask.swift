@@ -103,7 +103,7 @@ struct VirtualBatch {
   /// Whether the coordinator has confirmed the cancellation.
   var isCancelConfirmed = false
 
-  var key: String { "k\(number)" }
+  var idempotencyKey: String { "k\(number)" }
   /// Whether the batch is submitted open, so that tasks can be added to it later.
   var isOpen: Bool { site == nil && initialTaskCount < tasks.count || !sources.isEmpty }
 }
@@ -113,7 +113,7 @@ struct Workload {
   static let types = ["echo", "http", "rare"]
   /// A `site` tag that at least one node always has.
   static let site = "a"
-  private static let keys = 4
+  private static let customKeyCount = 4
 
   /// Generates a batch of mixed tasks. One batch in ten is empty.
   ///
@@ -125,18 +125,18 @@ struct Workload {
   ) -> VirtualBatch {
     let count = Int.random(in: 0..<10, using: &generator) == 0 ? 0 : Int.random(in: 1...tasks, using: &generator)
     // None, one third or two thirds of the tasks get a rate-limit key.
-    let keyed = Int.random(in: 0..<3, using: &generator)
+    let keyedThirds = Int.random(in: 0..<3, using: &generator)
     let milliseconds = [1, 10, 60, 400].randomElement(using: &generator)!
     let limit = limit(number, using: &generator)
-    let calm = Int.random(in: 0..<3, using: &generator) == 0
+    let allSucceed = Int.random(in: 0..<3, using: &generator) == 0
     let hosts = [0, 1, 3].randomElement(using: &generator)! as UInt32
     let keysByHost = Bool.random(using: &generator)
-    let hasTimes = Int.random(in: 0..<6, using: &generator) == 0
+    let hasDelaysAndDeadlines = Int.random(in: 0..<6, using: &generator) == 0
     let constrainedFraction = [0, 0, 0, 0.3, 1].randomElement(using: &generator)!
     let drawn = (0..<count).map { _ -> VirtualTask in
-      let hasKey = Int.random(in: 0..<3, using: &generator) < keyed
+      let hasKey = Int.random(in: 0..<3, using: &generator) < keyedThirds
       let route = hosts == 0 ? [] : route(among: hosts, redirects: 0.25, using: &generator)
-      let custom = "key\(Int.random(in: 0..<keys, using: &generator))"
+      let custom = "key\(Int.random(in: 0..<customKeyCount, using: &generator))"
       let key = !hasKey ? nil : keysByHost ? route.first.map(VirtualTask.name) ?? custom : custom
       return VirtualTask(
         // The three types occur in the ratio 3:3:2.
@@ -144,10 +144,10 @@ struct Workload {
         attempts: Int.random(in: 1...4, using: &generator), isRepeatable: Bool.random(using: &generator),
         priority: [0, 0, 0, 10, -10].randomElement(using: &generator)!,
         route: route,
-        delay: hasTimes ? [0, 0, 30, 700].randomElement(using: &generator)! : 0,
-        deadline: hasTimes ? [0, 100, 900, 5_000].randomElement(using: &generator)! : 0,
+        delay: hasDelaysAndDeadlines ? [0, 0, 30, 700].randomElement(using: &generator)! : 0,
+        deadline: hasDelaysAndDeadlines ? [0, 100, 900, 5_000].randomElement(using: &generator)! : 0,
         site: generator.happens(constrainedFraction) ? site : nil,
-        behavior: generator.happens(poison) ? .poison : calm ? .good : behavior(using: &generator),
+        behavior: generator.happens(poison) ? .poison : allSucceed ? .good : behavior(using: &generator),
         duration: .microseconds(Int64.random(in: 500...1_000, using: &generator) * Int64(milliseconds)))
     }
     let isOpen = count > 0 && Int.random(in: 0..<4, using: &generator) == 0

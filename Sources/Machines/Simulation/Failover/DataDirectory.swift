@@ -6,7 +6,7 @@ struct DataDirectory {
   struct Log {
     var bytes: [UInt8] = []
     /// The number of leading bytes that have been synced to disk.
-    var durable = 0
+    var durableBytes = 0
   }
 
   /// The epoch (generation number) and fencing token of the last process that owned the journal.
@@ -20,11 +20,11 @@ struct DataDirectory {
 
   /// Discards all bytes that were not synced to disk.
   mutating func losePower() {
-    logs = logs.mapValues { Log(bytes: Array($0.bytes.prefix($0.durable)), durable: $0.durable) }
+    logs = logs.mapValues { Log(bytes: Array($0.bytes.prefix($0.durableBytes)), durableBytes: $0.durableBytes) }
   }
 
   /// Makes all written bytes durable, as opening a real data directory does.
-  mutating func sync() { logs = logs.mapValues { Log(bytes: $0.bytes, durable: $0.bytes.count) } }
+  mutating func sync() { logs = logs.mapValues { Log(bytes: $0.bytes, durableBytes: $0.bytes.count) } }
 
   /// Recovers a batch from its logs. Returns nil if the batch was never accepted.
   func recover(_ batch: UUIDv7) -> BatchRecovery? {

@@ -58,7 +58,7 @@ final class FailoverProcess {
   /// Events that were raised while another event was being handled.
   var inbox: [Event] = []
   /// Whether `inbox` is being drained. Prevents reentrant event handling.
-  var isRunning = false
+  var isDrainingInbox = false
   /// Whether another process has won the database election, so that this process's writes never complete.
   var hasLostDatabase = false
   /// Whether no other process has worked on a copy of this process's data. If so, putting batches in doubt is a bug.

@@ -70,7 +70,7 @@ extension FailoverWorld {
   /// batches have finished.
   private mutating func settle(by deadline: Instant) {
     let process = processes[primary]
-    resumeDoubted(on: process)
+    resumePausedBatches(on: process)
     // A process with outdated data claims no node until an operator orders it to take over.
     if case .stale = process.fence.standing, process.batches.isEmpty {
       deliver(.fence(.takeOver(reusesItems: false)), to: process)
@@ -118,7 +118,7 @@ extension FailoverWorld {
 
   /// Resumes, as an operator would, the batches that are in doubt (paused because another process may have run their
   /// tasks).
-  private mutating func resumeDoubted(on process: FailoverProcess) {
+  private mutating func resumePausedBatches(on process: FailoverProcess) {
     for (id, batch) in process.batches.sorted(by: { $0.key < $1.key }) where batch.doubt?.decision == .pending {
       trace.line(now, "-- \(id.text) is resumed on \(process.name)")
       var change = BatchChange()

@@ -11,7 +11,7 @@ import Messages
 /// exists. The batches recovered from that data are then paused.
 extension FailoverWorld {
   /// Tags the journal requests that pause a batch, whose acknowledgments the fence waits for.
-  private static let pause = JournalMachine.Request(1)
+  private static let pauseRequest = JournalMachine.Request(1)
   /// Tags all other journal requests, whose acknowledgments are ignored.
   static let otherRequest = JournalMachine.Request(0)
 
@@ -33,8 +33,8 @@ extension FailoverWorld {
     data.term = term
     // Set after saving the term, because this flag is never stored.
     term.isElected = isElected
-    let found = data.unfinished.compactMap { id in data.recover(id).map { (id: id, recovery: $0) } }
-    let lengths = found.map { ($0.id, data.logs[LogID($0.id, .results)]?.durable ?? 0) }
+    let recovered = data.unfinished.compactMap { id in data.recover(id).map { (id: id, recovery: $0) } }
+    let lengths = recovered.map { ($0.id, data.logs[LogID($0.id, .results)]?.durableBytes ?? 0) }
     let process = FailoverProcess(
       number: processes.count, data: data,
       fence: Fence(term: term, durableBytes: Dictionary(uniqueKeysWithValues: lengths), at: now),
@@ -42,10 +42,10 @@ extension FailoverWorld {
       seed: generator.next())
     processes.append(process)
     statistics.processes += 1
-    trace.line(now, "\(process.name) starts with \(found.count) batches")
+    trace.line(now, "\(process.name) starts with \(recovered.count) batches")
     process.fence.expectedNodes = nodes.map(\.name)
     process.dispatch.expectedNodes = nodes.map(\.name)
-    for (id, recovery) in found {
+    for (id, recovery) in recovered {
       process.batches[id] = .init(total: recovery.table.count, doubt: recovery.change.doubt, isInherited: true)
       let batch = RestoredBatch(id: id, recovery: recovery, acceptedAt: now, losses: [])
       deliver(.journal(.batchRestored(batch)), to: process)
@@ -67,10 +67,10 @@ extension FailoverWorld {
       return
     }
     process.inbox.append(event)
-    guard !process.isRunning else { return }
-    process.isRunning = true
+    guard !process.isDrainingInbox else { return }
+    process.isDrainingInbox = true
     while !process.inbox.isEmpty { handle(process.inbox.removeFirst(), process) }
-    process.isRunning = false
+    process.isDrainingInbox = false
   }
 
   private mutating func handle(_ event: FailoverProcess.Event, _ process: FailoverProcess) {
@@ -88,13 +88,13 @@ extension FailoverWorld {
       var effects: [JournalMachine.Effect] = []
       process.journal.handle(input, at: wallClock, into: &effects)
       for effect in effects { perform(effect, process) }
-    case .shardEvent(let shard, let exchange, let news):
+    case .shardEvent(let shard, let exchange, let shardEvent):
       // Ignore events of a request that has since been aborted or replaced.
-      if process.exchanges[shard] == exchange { handle(.dispatch(.shardEvent(shard, news)), process) }
+      if process.exchanges[shard] == exchange { handle(.dispatch(.shardEvent(shard, shardEvent)), process) }
     case .synced(let commit, let bytes):
       guard !process.hasLostDatabase else { return }
-      let durable = max(bytes, process.data.logs[commit.log]?.durable ?? 0)
-      process.data.logs[commit.log]?.durable = durable
+      let durable = max(bytes, process.data.logs[commit.log]?.durableBytes ?? 0)
+      process.data.logs[commit.log]?.durableBytes = durable
       handle(.journal(.committed(commit)), process)
     case .termStored(let term):
       guard !process.hasLostDatabase else { return }
@@ -121,11 +121,12 @@ extension FailoverWorld {
 
   private mutating func perform(_ effect: Fence.Effect, _ process: FailoverProcess) {
     switch effect {
-    case .inspect(let node, let request, let probes): send(.inspect(request, probes: probes), to: number(node), process)
-    case .claim(let node, let request, let claim): send(.claim(request, claim), to: number(node), process)
+    case .inspect(let node, let request, let probes):
+      send(.inspect(request, probes: probes), to: nodeIndex(node), process)
+    case .claim(let node, let request, let claim): send(.claim(request, claim), to: nodeIndex(node), process)
     case .admit(let node):
-      process.admitted.insert(number(node))
-      deliver(.dispatch(.node(nodes[number(node)].report)), to: process)
+      process.admitted.insert(nodeIndex(node))
+      deliver(.dispatch(.node(nodes[nodeIndex(node)].report)), to: process)
     case .holdTasks: if fault != .sendsBeforeClaims { deliver(.dispatch(.held(true)), to: process) }
     case .releaseTasks: deliver(.dispatch(.held(false)), to: process)
     case .skip(let node): trace.line(now, "\(process.name) skips \(node)")
@@ -149,7 +150,7 @@ extension FailoverWorld {
       change.doubt = BatchDoubt(cause, tasks: batch.total, growsAutomatically: false)
       process.batches[id]?.doubt = change.doubt
       process.pendingPauses += 1
-      deliver(.journal(.change(id, change, isPaused: true, Self.pause)), to: process)
+      deliver(.journal(.change(id, change, isPaused: true, Self.pauseRequest)), to: process)
     }
     if process.pendingPauses == 0 { deliver(.fence(.doubtRecorded), to: process) }
   }
@@ -158,12 +159,12 @@ extension FailoverWorld {
 
   private mutating func perform(_ effect: DispatchMachine.Effect, _ process: FailoverProcess) {
     switch effect {
-    case .ended(let ends):
-      if let batch = ends.first?.batch { deliver(.journal(.results(batch, ResultGroup(ends))), to: process) }
+    case .ended(let results):
+      if let batch = results.first?.batch { deliver(.journal(.results(batch, ResultGroup(results))), to: process) }
     case .batchEnded(let id, let progress): deliver(.journal(.batchEnded(id, progress)), to: process)
     case .read(let shard):
-      let reading = ShardReadResult(wireID: UUIDv7(at: wallClock, using: &generator), count: shard.entries.count)
-      deliver(.dispatch(.read(shard.id, reading)), to: process)
+      let readResult = ShardReadResult(wireID: UUIDv7(at: wallClock, using: &generator), count: shard.entries.count)
+      deliver(.dispatch(.read(shard.id, readResult)), to: process)
     case .recordIntent(let shard, let id, let indexes):
       deliver(.journal(.recordIntent(shard, wireID: id, indexes)), to: process)
     case .retractIntent(let batch, let indexes):
@@ -171,22 +172,22 @@ extension FailoverWorld {
     case .post(let shard, let id, _):
       trace.line(now, "\(process.name) sends \(shard.entries.map(\.index)) to \(shard.node)")
       let log = process.data.logs[LogID(shard.batch, .results)] ?? DataDirectory.Log()
-      let durable = fault == .overstatesProgress ? log.bytes.count : log.durable
-      send(.post(shard, id, open(shard, process), durableBytes: durable), to: number(shard.node), process)
+      let durable = fault == .overstatesProgress ? log.bytes.count : log.durableBytes
+      send(.post(shard, id, openExchange(shard, process), durableBytes: durable), to: nodeIndex(shard.node), process)
     case .attach(let shard, let id, let count):
-      send(.attach(id, open(shard, process), after: count), to: number(shard.node), process)
+      send(.attach(id, openExchange(shard, process), after: count), to: nodeIndex(shard.node), process)
     case .abortRequest(let shard): process.exchanges[shard] = nil
     case .cancel(let number, _, _, _): deliver(.dispatch(.cancelCompleted(number, isAccepted: true)), to: process)
     case .acknowledge(let shard, let id): acknowledge(id, of: shard, process)
-    case .forget(let id, let node): send(.forget(id, process.sender), to: number(node), process)
-    case .listShards(let node, let inquiry): send(.list(inquiry), to: number(node), process)
+    case .forget(let id, let node): send(.forget(id, process.sender), to: nodeIndex(node), process)
+    case .listShards(let node, let inquiry): send(.list(inquiry), to: nodeIndex(node), process)
     case .wake(let due): plan(.dispatch(.wake), process, at: due)
     default: break
     }
   }
 
   /// Numbers a new request for the shard's results, which replaces any earlier request.
-  private func open(_ shard: Shard, _ process: FailoverProcess) -> FailoverNode.Exchange {
+  private func openExchange(_ shard: Shard, _ process: FailoverProcess) -> FailoverNode.Exchange {
     process.lastExchange += 1
     process.exchanges[shard.id] = process.lastExchange
     return FailoverNode.Exchange(
@@ -195,12 +196,12 @@ extension FailoverWorld {
 
   /// Lets the node discard a shard, after a delay that is long enough for the shard's results to become durable.
   private mutating func acknowledge(_ id: UUIDv7, of shard: Shard, _ process: FailoverProcess) {
-    let node = number(shard.node)
+    let node = nodeIndex(shard.node)
     let event = Event.node(node, life: nodes[node].life, from: process.number, .forget(id, process.sender))
     heap.plan(event, at: now + .milliseconds(200))
   }
 
-  private func number(_ node: String) -> Int { nodes.firstIndex { $0.name == node } ?? 0 }
+  private func nodeIndex(_ node: String) -> Int { nodes.firstIndex { $0.name == node } ?? 0 }
 
   // MARK: The journal machine
 
@@ -220,7 +221,7 @@ extension FailoverWorld {
     case .schedule(let input): deliver(.dispatch(input), to: process)
     case .publish(let id, .batch(_, let total)): process.batches[id] = .init(total: total, isInherited: false)
     case .publish(let id, .end): process.batches[id] = nil
-    case .acknowledge(Self.pause, _):
+    case .acknowledge(Self.pauseRequest, _):
       process.pendingPauses -= 1
       if process.pendingPauses == 0 { deliver(.fence(.doubtRecorded), to: process) }
     default: break

@@ -39,7 +39,7 @@ struct FailoverNode {
     let epoch: Int
     let indexes: [Int]
     var reader: Exchange
-    var ends: [AttemptResult] = []
+    var results: [AttemptResult] = []
   }
 
   static let taskType = "http"
@@ -70,8 +70,8 @@ extension FailoverWorld {
     plan(event, process, at: now + process.latencies[node])
   }
 
-  private mutating func emit(_ news: ShardEvent, on exchange: FailoverNode.Exchange, from node: Int) {
-    respond(.shardEvent(exchange.shard, exchange: exchange.number, news), to: processes[exchange.process], from: node)
+  private mutating func emit(_ event: ShardEvent, on exchange: FailoverNode.Exchange, from node: Int) {
+    respond(.shardEvent(exchange.shard, exchange: exchange.number, event), to: processes[exchange.process], from: node)
   }
 
   /// Handles a request. `life` is the node's restart count when the request was sent.
@@ -92,7 +92,8 @@ extension FailoverWorld {
     case .list(let inquiry):
       let stored = nodes[node].shards.sorted { $0.key < $1.key }.map {
         RetainedShard(
-          id: $0, batch: $1.batch, epoch: $1.epoch, indexes: $1.indexes, finishedCount: $1.ends.count, isAttached: true)
+          id: $0, batch: $1.batch, epoch: $1.epoch, indexes: $1.indexes, finishedCount: $1.results.count,
+          isAttached: true)
       }
       respond(.dispatch(.shardsListed(by: name, inquiry: inquiry, stored)), to: process, from: node)
     case .post(let shard, let id, let exchange, let durableBytes):
@@ -166,8 +167,8 @@ extension FailoverWorld {
     emit(.accepted(after: nil), on: exchange, from: node)
     for index in indexes {
       heap.plan(.arrives(TaskID(batch: shard.batch, index: index)), at: time(upTo: 50))
-      let end = time(upTo: 900) + .milliseconds(50)
-      heap.plan(.taskEnds(node: node, life: nodes[node].life, shard: id, index: index), at: end)
+      let endTime = time(upTo: 900) + .milliseconds(50)
+      heap.plan(.taskEnds(node: node, life: nodes[node].life, shard: id, index: index), at: endTime)
     }
   }
 
@@ -182,16 +183,16 @@ extension FailoverWorld {
     emit(.ended(.broken(reason: "another request took its place", isRefused: false)), on: stored.reader, from: node)
     nodes[node].shards[id]?.reader = exchange
     emit(.accepted(after: nil), on: exchange, from: node)
-    if count < stored.ends.count { emit(.results(Array(stored.ends[count...])), on: exchange, from: node) }
-    if stored.ends.count == stored.indexes.count { emit(.ended(.complete), on: exchange, from: node) }
+    if count < stored.results.count { emit(.results(Array(stored.results[count...])), on: exchange, from: node) }
+    if stored.results.count == stored.indexes.count { emit(.ended(.complete), on: exchange, from: node) }
   }
 
   mutating func endTask(_ index: Int, of id: UUIDv7, on node: Int) {
-    let end = AttemptResult(index: index, outcome: .ok(Array("1".utf8)[...]), durationMilliseconds: 500)
-    nodes[node].shards[id]?.ends.append(end)
+    let result = AttemptResult(index: index, outcome: .ok(Array("1".utf8)[...]), durationMilliseconds: 500)
+    nodes[node].shards[id]?.results.append(result)
     guard let stored = nodes[node].shards[id] else { return }
-    emit(.results([end]), on: stored.reader, from: node)
-    if stored.ends.count == stored.indexes.count { emit(.ended(.complete), on: stored.reader, from: node) }
+    emit(.results([result]), on: stored.reader, from: node)
+    if stored.results.count == stored.indexes.count { emit(.ended(.complete), on: stored.reader, from: node) }
   }
 
   /// Restarts a node at the same address. The new process has no record of any coordinator.

@@ -75,9 +75,11 @@ struct FailoverWorld {
   /// Counts a request at the host, regardless of which coordinator sent the task.
   private mutating func arrive(_ task: TaskID) {
     statistics.arrivals += 1
-    guard let before = arrivals[task] else { return }
-    arrivals[task] = before + 1
-    if before > 0 { fail("repeats", "non-repeatable task \(task.index) of \(task.batch.text) reaches the host again") }
+    guard let earlierArrivals = arrivals[task] else { return }
+    arrivals[task] = earlierArrivals + 1
+    if earlierArrivals > 0 {
+      fail("repeats", "non-repeatable task \(task.index) of \(task.batch.text) reaches the host again")
+    }
   }
 
   mutating func fail(_ checker: String, _ text: String) {

@@ -18,11 +18,11 @@ private struct Chaos {
   /// The time of the next step. The initial delay lets the members join first.
   private var time = Duration.seconds(8)
   /// When the last fault is repaired.
-  private var calmAt = Duration.zero
+  private var lastRepairTime = Duration.zero
   /// Whether the scenario uses the `local` timing profile instead of `lan`.
   private let isLocal: Bool
 
-  private static let faults = 10
+  private static let faultCount = 10
   /// The maximum time between two faults, in milliseconds.
   private static let maxGapMilliseconds: Int64 = 16_000
 
@@ -36,19 +36,19 @@ private struct Chaos {
 
   mutating func scenario() -> Scenario {
     addBackgroundFaults()
-    let lasting = Int.random(in: 0..<Self.faults, using: &generator)
-    for number in 0..<Self.faults {
+    let longCrashIndex = Int.random(in: 0..<Self.faultCount, using: &generator)
+    for number in 0..<Self.faultCount {
       let member = Int.random(in: 0..<members, using: &generator)
       var other = Int.random(in: 0..<members - 1, using: &generator)
       if other >= member { other += 1 }
-      if number == lasting {
+      if number == longCrashIndex {
         add("crash \(member)", then: "restart \(member)", after: longCrashDuration())
       } else {
         addRandomFault(member, other, duration: milliseconds(500...20_000))
       }
       time += milliseconds(0...Self.maxGapMilliseconds)
     }
-    time = max(time, calmAt)
+    time = max(time, lastRepairTime)
     for calm in ["loss 0%", "reorder 0%", "duplicates 0%"] { add(calm) }
     // Sort by time, keeping simultaneous steps in the order in which they were added.
     steps = steps.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map(\.element)
@@ -94,7 +94,7 @@ private struct Chaos {
   private mutating func add(_ text: String, then undo: String, after duration: Duration) {
     add(text)
     add(undo, at: time + duration)
-    calmAt = max(calmAt, time + duration)
+    lastRepairTime = max(lastRepairTime, time + duration)
   }
 
   private mutating func add(_ text: String, at moment: Duration? = nil) {

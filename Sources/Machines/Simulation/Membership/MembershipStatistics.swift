@@ -22,7 +22,7 @@ package struct MembershipStatistics: Sendable, Equatable {
   }
 
   /// How long the other members took to notice an event.
-  package struct Spread: Sendable, Equatable {
+  package struct DetectionTimes: Sendable, Equatable {
     package let observers: Int
     package let first: Duration
     package let median: Duration
@@ -48,7 +48,7 @@ package struct MembershipStatistics: Sendable, Equatable {
   package let deaths: Deaths
   package let load: Load
   /// The detection times of each crash that at least one member noticed.
-  package let detections: [Spread]
+  package let detections: [DetectionTimes]
   /// The propagation times of each change to a member's metadata.
-  package let metaUpdates: [Spread]
+  package let metaUpdates: [DetectionTimes]
 }

@@ -13,7 +13,7 @@ extension MembershipWorld {
     case .openPushPull(let exchange, let address, let state):
       open(exchange, from: number, to: address, .pushPull(state))
     case .openStreamPing(let exchange, let address, let ping): open(exchange, from: number, to: address, .ping(ping))
-    case .cancel(let exchange): abandoned.insert(key(number, nodes[number].life, exchange))
+    case .cancel(let exchange): canceledExchanges.insert(exchangeKey(number, nodes[number].life, exchange))
     case .reply(let incoming, .pushPull(let state)):
       respond(incoming, from: number, .bytes(StreamMessage.pushPull(state).encoded))
     case .reply(let incoming, .ack(let ack)): respond(incoming, from: number, .bytes(StreamMessage.ack(ack).encoded))
@@ -80,7 +80,7 @@ extension MembershipWorld {
   /// meantime.
   mutating func connected(_ opener: Opener, to address: Swim.Address, _ bytes: [UInt8]) {
     guard nodes[opener.node].life == opener.life, nodes[opener.node].isUp,
-      abandoned.remove(key(opener.node, opener.life, opener.exchange)) == nil
+      canceledExchanges.remove(exchangeKey(opener.node, opener.life, opener.exchange)) == nil
     else { return }
     let number = VirtualNode.number(of: address)
     guard nodes[number].isUp, nodes[number].address == address else {
@@ -110,7 +110,9 @@ extension MembershipWorld {
   mutating func responseReceived(
     _ number: Int, _ life: Int, _ exchange: Swim.OutgoingExchange, _ response: StreamResponse
   ) {
-    guard nodes[number].life == life, abandoned.remove(key(number, life, exchange)) == nil else { return }
+    guard nodes[number].life == life, canceledExchanges.remove(exchangeKey(number, life, exchange)) == nil else {
+      return
+    }
     switch response {
     case .failure(let reason): deliver(.exchangeFailed(exchange, reason: reason), to: number)
     case .bytes(let bytes):
@@ -123,7 +125,7 @@ extension MembershipWorld {
   }
 
   /// The key of an exchange in the set of canceled exchanges.
-  private func key(_ number: Int, _ life: Int, _ exchange: Swim.OutgoingExchange) -> [UInt64] {
+  private func exchangeKey(_ number: Int, _ life: Int, _ exchange: Swim.OutgoingExchange) -> [UInt64] {
     [UInt64(number), UInt64(life), exchange.number]
   }
 
@@ -146,15 +148,15 @@ extension MembershipWorld {
     if listeners.contains(number) { listenerEvents.append((number, event)) }
     if trace.isEnabled { trace.line(now, "\(nodes[number].name): \(event.summary)") }
     switch event {
-    case .joined(let member), .refuted(let member), .left(let member): see(member, by: number)
+    case .joined(let member), .refuted(let member), .left(let member): checkIncarnation(member, by: number)
     case .updated(let member):
-      see(member, by: number)
+      checkIncarnation(member, by: number)
       if let subject = node(named: member.name) { recorder.metaObserved(of: subject, member.meta, at: now) }
     case .suspected(let member):
       recorder.suspicions += 1
-      see(member, by: number)
+      checkIncarnation(member, by: number)
     case .died(let member, _):
-      see(member, by: number)
+      checkIncarnation(member, by: number)
       guard let subject = node(named: member.name) else { return }
       // Skip the check if the member has moved, because declaring its old address dead is correct.
       if scenario.isChecked, member.address == nodes[subject].address {
@@ -166,7 +168,7 @@ extension MembershipWorld {
     }
   }
 
-  private mutating func see(_ member: Member, by number: Int) {
+  private mutating func checkIncarnation(_ member: Member, by number: Int) {
     guard scenario.isChecked else { return }
     checkers.incarnations.saw(member, by: nodes[number])
   }

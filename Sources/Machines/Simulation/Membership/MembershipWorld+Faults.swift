@@ -15,7 +15,7 @@ extension MembershipWorld {
     nodes[number].backlog = []
     // In a warm scenario, the first process keeps the machine that was preloaded with all members.
     if !scenario.isWarm || nodes[number].life > 1 {
-      nodes[number].machine = machine(number, at: nodes[number].address, meta: nodes[number].meta)
+      nodes[number].machine = makeMachine(number, at: nodes[number].address, meta: nodes[number].meta)
       nodes[number].clock = VirtualClock(startedAt: now, keeping: nodes[number].clock)
     }
     feed(.start, to: number)
@@ -67,10 +67,10 @@ extension MembershipWorld {
   private mutating func planCheck(_ number: Int, isLeave: Bool, withOthers: Bool = false) {
     guard scenario.isChecked else { return }
     let others = nodes.filter { $0.number != number }
-    let isWellOtherwise =
+    let isOtherwiseHealthy =
       !withOthers && network.isClean && isSettled(without: number)
       && others.allSatisfy { $0.condition == .running && $0.machine.localHealthMultiplier == 0 }
-    guard isWellOtherwise else { return planLateCheck(number) }
+    guard isOtherwiseHealthy else { return planLateCheck(number) }
     let bound = CompletenessChecker.bound(scenario.profile, members: nodes.count, isLeave: isLeave)
     let deadline = CheckDeadline.early(disturbances, isLeave: isLeave)
     heap.plan(.checkGone(number, life: nodes[number].life, deadline), at: now + bound)
@@ -134,7 +134,7 @@ extension MembershipWorld {
     guard pausing.share > 0 else { return }
     let count = max(1, Int((pausing.share * Double(nodes.count)).rounded()))
     for number in (1..<nodes.count).shuffled(using: &generator).prefix(count) {
-      let delay = generator.jitter(upTo: pausing.lasts.upperBound)
+      let delay = generator.jitter(upTo: pausing.duration.upperBound)
       heap.plan(.beginRepeatedPause(number, round: pausingRound), at: now + delay)
       nodes[number].isAfflicted = true
     }
@@ -144,9 +144,11 @@ extension MembershipWorld {
   mutating func beginRepeatedPause(_ number: Int, _ round: Int) {
     guard let pausing, round == pausingRound else { return }
     pause(number)
-    let least = pausing.lasts.lowerBound
-    let most = pausing.lasts.upperBound
-    heap.plan(.endRepeatedPause(number, round: round), at: now + least + generator.jitter(upTo: most - least))
+    let minDuration = pausing.duration.lowerBound
+    let maxDuration = pausing.duration.upperBound
+    heap.plan(
+      .endRepeatedPause(number, round: round), at: now + minDuration + generator.jitter(upTo: maxDuration - minDuration)
+    )
   }
 
   mutating func endRepeatedPause(_ number: Int, _ round: Int) {
@@ -167,9 +169,9 @@ extension MembershipWorld {
   mutating func drift(_ maxDrift: Double) {
     let limit = Int64(maxDrift * 1_000_000)
     for index in nodes.indices {
-      let asked = nodes[index].wakeAt.map { nodes[index].clock.shown(at: $0) }
-      nodes[index].clock.setGain(millionths: Int64.random(in: -limit...limit, using: &generator), at: now)
-      if let asked { wake(index, at: asked) }
+      let localDeadline = nodes[index].wakeAt.map { nodes[index].clock.reading(at: $0) }
+      nodes[index].clock.setDrift(millionths: Int64.random(in: -limit...limit, using: &generator), at: now)
+      if let localDeadline { wake(index, at: localDeadline) }
     }
   }
 

@@ -23,16 +23,16 @@ extension MembershipWorld {
     case .duplicates(let share): network.duplicates = share
     case .reorder(let share): network.reordered = share
     case .latency(let range): network.latency = range
-    case .drift(let most): drift(most)
+    case .drift(let maxDrift): drift(maxDrift)
     case .cut(let from, let to): cut(number(from), number(to))
     case .restoreLink(let from, let to): restoreLink(number(from), number(to))
     case .mute(let from, let to, let isMuted): mute(number(from), number(to), isMuted)
     case .partition(let side): partition(side)
     case .heal: heal()
-    case .inject(let member, let rumour): inject(number(member), rumour)
+    case .inject(let member, let rumor): inject(number(member), rumor)
     case .expect(let observer, let subject, let state): expect(observer, number(subject), state, text)
     case .measure: recorder.begin(at: now)
-    case .record(let record): trace.recorded = record
+    case .record(let record): trace.recordingMode = record
     case .show(let member): show(number(member))
     }
   }
@@ -43,9 +43,9 @@ extension MembershipWorld {
     switch member {
     case .number(let number): return number % nodes.count
     case .letter(let letter):
-      if let known = letters[letter] { return known }
-      let drawn = drawable[letters.count % drawable.count]
-      letters[letter] = drawn
+      if let assigned = membersByLetter[letter] { return assigned }
+      let drawn = letterCandidates[membersByLetter.count % letterCandidates.count]
+      membersByLetter[letter] = drawn
       return drawn
     }
   }
@@ -84,15 +84,15 @@ extension MembershipWorld {
   private mutating func expect(
     _ observer: Scenario.MemberReference?, _ subject: Int, _ state: Scenario.ExpectedState, _ text: String
   ) {
-    let only = observer.map { number($0) }
-    for node in nodes where node.condition == .running && node.number != subject && (only ?? node.number) == node.number
-    {
-      let listed = node.machine.members(at: node.clock.shown(at: now))
+    let observerNumber = observer.map { number($0) }
+    for node in nodes
+    where node.condition == .running && node.number != subject && (observerNumber ?? node.number) == node.number {
+      let listed = node.machine.members(at: node.clock.reading(at: now))
       let seen = listed.first { $0.name == VirtualNode.name(subject) }
-      let found = seen.map { Scenario.ExpectedState.known($0.state) } ?? .unknown
-      guard found != state else { continue }
-      let complaint = "`\(text)` at \(now.inWholeMilliseconds) ms, but \(node.name) sees \(found)"
-      checkers.unmet.append(Finding(checker: "expectation", text: complaint))
+      let actual = seen.map { Scenario.ExpectedState.known($0.state) } ?? .unknown
+      guard actual != state else { continue }
+      let complaint = "`\(text)` at \(now.inWholeMilliseconds) ms, but \(node.name) sees \(actual)"
+      checkers.failedAssertions.append(Finding(checker: "expectation", text: complaint))
     }
   }
 
@@ -100,14 +100,14 @@ extension MembershipWorld {
   private mutating func show(_ number: Int) {
     let node = nodes[number]
     // The first entry is the member itself.
-    let members = node.machine.members(at: node.clock.shown(at: now)).dropFirst()
+    let members = node.machine.members(at: node.clock.reading(at: now)).dropFirst()
       .sorted { VirtualNode.number(of: $0.name)! < VirtualNode.number(of: $1.name)! }
     let views = members.map { member in
       "\(member.name) \(member.state) \(member.incarnation)"
         + (member.state == .suspect ? " by \(member.suspectedBy.joined(separator: " "))" : "")
     }
     let own = "\(node.name) \(node.machine.me.incarnation), awareness \(node.machine.localHealthMultiplier)"
-    trace.note(now, ([own] + views).joined(separator: "; "))
+    trace.appendToRecord(now, ([own] + views).joined(separator: "; "))
   }
 }
 

@@ -51,9 +51,9 @@ struct MembershipWorld {
   var now = Instant.zero
   var trace: Trace
   /// The member that each letter in the scenario refers to.
-  var letters: [Character: Int] = [:]
+  var membersByLetter: [Character: Int] = [:]
   /// The member numbers, in the order in which they are assigned to letters.
-  var drawable: [Int]
+  var letterCandidates: [Int]
   /// The settings of the repeated pauses that are in effect, if any.
   var pausing: Scenario.Pausing?
   /// The number of `pausing` steps so far. Each replaces the previous one.
@@ -66,7 +66,7 @@ struct MembershipWorld {
   /// The last number that was assigned to an incoming exchange.
   var lastIncoming: UInt64 = 0
   /// The canceled exchanges, each as member number, life and exchange number.
-  var abandoned: Set<[UInt64]> = []
+  var canceledExchanges: Set<[UInt64]> = []
 
   var checkers: Checkers
   var recorder: StatisticsRecorder
@@ -93,15 +93,15 @@ struct MembershipWorld {
     trace = Trace(isEnabled: scenario.isChecked)
     checkers = Checkers(scenario.profile, members: members)
     recorder = StatisticsRecorder(members: members)
-    drawable = (1..<members).shuffled(using: &generator) + [0]
+    letterCandidates = (1..<members).shuffled(using: &generator) + [0]
     for number in 0..<members {
-      let machine = machine(number, at: VirtualNode.address(number), meta: [])
+      let machine = makeMachine(number, at: VirtualNode.address(number), meta: [])
       nodes.append(VirtualNode(number: number, machine: machine))
     }
     // In a warm scenario, all members know each other from the start instead of joining.
     if scenario.isWarm {
-      let everybody = nodes.map(\.machine.me)
-      for index in nodes.indices { nodes[index].machine.preload(everybody) }
+      let allMembers = nodes.map(\.machine.me)
+      for index in nodes.indices { nodes[index].machine.preload(allMembers) }
     }
     for number in initialMembers() {
       heap.plan(.start(number), at: .zero + (scenario.isWarm ? .zero : generator.jitter(upTo: .seconds(1))))
@@ -127,10 +127,10 @@ struct MembershipWorld {
   mutating func advance() {
     guard let (time, event) = heap.pop() else { return }
     now = time
-    happen(event)
+    handle(event)
   }
 
-  private mutating func happen(_ event: Event) {
+  private mutating func handle(_ event: Event) {
     switch event {
     case .start(let number): start(number)
     case .wake(let number, let life):
@@ -170,7 +170,7 @@ struct MembershipWorld {
   mutating func deliver(_ input: Swim.Input, to number: Int) {
     guard nodes[number].isUp else { return }
     if nodes[number].condition == .running, nodes[number].backlog.isEmpty { return arrive(input, at: number) }
-    if case .datagram = input, nodes[number].backlog.count >= VirtualNode.backlogDatagrams { return }
+    if case .datagram = input, nodes[number].backlog.count >= VirtualNode.maxBacklogDatagrams { return }
     nodes[number].backlog.append(input)
   }
 
@@ -185,12 +185,12 @@ struct MembershipWorld {
     var effects = effects
     self.effects = []
     effects.removeAll(keepingCapacity: true)
-    nodes[number].machine.handle(input, at: nodes[number].clock.shown(at: now), into: &effects)
+    nodes[number].machine.handle(input, at: nodes[number].clock.reading(at: now), into: &effects)
     for effect in effects { perform(effect, of: number) }
     self.effects = effects
   }
 
-  mutating func machine(_ number: Int, at address: Swim.Address, meta: [UInt8]) -> Swim {
+  mutating func makeMachine(_ number: Int, at address: Swim.Address, meta: [UInt8]) -> Swim {
     Swim(
       name: VirtualNode.name(number), address: address, meta: meta, configuration: scenario.profile,
       seed: generator.next())

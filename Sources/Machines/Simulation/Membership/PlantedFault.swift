@@ -18,7 +18,7 @@ extension MembershipWorld {
     case .zero + .seconds(15):
       guard let snapshot else { return }
       nodes[1].machine = snapshot
-      wake(1, at: nodes[1].clock.shown(at: now))
+      wake(1, at: nodes[1].clock.reading(at: now))
     default: break
     }
   }

@@ -15,14 +15,14 @@ package struct Report: SimulationReport {
 
   /// A shell command that reproduces the run. A scenario that was given as text is first written to a file.
   package var repeatCommand: String {
-    let (before, name) =
+    let (setupCommand, name) =
       switch scenario.origin {
       case .builtIn: ("", scenario.name)
       case .file(let path): ("", Shell.quoted(path))
       case .inline(let text): ("printf %s \(Shell.quoted(text)) >scenario.txt; ", "scenario.txt")
       }
     let lifeguard = Scenario.lifeguards.first { $0.value == scenario.profile.lifeguard }?.key ?? "on"
-    return before + "ignareo simulate membership --seed \(seed) --members \(members) --scenario \(name)"
+    return setupCommand + "ignareo simulate membership --seed \(seed) --members \(members) --scenario \(name)"
       + (scenario.profile.lifeguard == .all ? "" : " --lifeguard \(lifeguard)")
   }
 

@@ -63,10 +63,10 @@ package struct Scenario: Sendable {
   }
 
   /// Repeated process pauses. `share` is the fraction of members affected (at least one member, and never member 0),
-  /// and `lasts` is the duration of each pause.
+  /// and `duration` is the duration of each pause.
   package struct Pausing: Sendable {
     package var share: Double
-    package var lasts: ClosedRange<Duration>
+    package var duration: ClosedRange<Duration>
   }
 
   /// A gossip message about a member, with an incarnation number.

@@ -80,15 +80,15 @@ extension Scenario {
     case ("latency", 3): return range(words).map { .latency($0) }
     case ("pausing", 4):
       guard let share = percentage(words[1]), let lasts = range(Array(words.dropFirst())) else { return nil }
-      return .pausing(Pausing(share: share, lasts: lasts))
+      return .pausing(Pausing(share: share, duration: lasts))
     default: return nil
     }
   }
 
   /// Parses the two durations that follow the first word, as in `latency 1ms 20ms`.
   static func range(_ words: [String]) -> ClosedRange<Duration>? {
-    guard let least = duration(words[1]), let most = duration(words[2]), least <= most else { return nil }
-    return least...most
+    guard let lower = duration(words[1]), let upper = duration(words[2]), lower <= upper else { return nil }
+    return lower...upper
   }
 
   static func reference(_ word: String) -> MemberReference? {

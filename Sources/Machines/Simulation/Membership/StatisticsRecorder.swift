@@ -22,7 +22,7 @@ struct StatisticsRecorder {
     var noticed: [Duration] = []
   }
 
-  private var begin = Instant.zero
+  private var measurementStart = Instant.zero
   /// Each member's traffic since `begin`. In contrast, `datagrams` and `bytes` cover the entire run.
   private var sent: [Sent]
   private(set) var datagrams = 0
@@ -30,37 +30,37 @@ struct StatisticsRecorder {
   var suspicions = 0
   private var deaths = MembershipStatistics.Deaths()
   private var crashes: [TrackedChange] = []
-  private var changes: [TrackedChange] = []
+  private var metaChanges: [TrackedChange] = []
 
   init(members: Int) { sent = Array(repeating: Sent(), count: members) }
 
   /// Restarts the measurement of rates, excluding all earlier traffic.
   mutating func begin(at now: Instant) {
-    begin = now
+    measurementStart = now
     sent = Array(repeating: Sent(), count: sent.count)
   }
 
-  mutating func sent(_ count: Int, by number: Int) {
+  mutating func sent(_ byteCount: Int, by number: Int) {
     datagrams += 1
-    bytes += count
+    bytes += byteCount
     sent[number].datagrams += 1
-    sent[number].bytes += count
+    sent[number].bytes += byteCount
   }
 
-  mutating func streamed(_ count: Int, by number: Int) { sent[number].streamBytes += count }
+  mutating func streamed(_ byteCount: Int, by number: Int) { sent[number].streamBytes += byteCount }
 
   mutating func crashed(_ number: Int, _ life: Int, at now: Instant) {
     crashes.append(TrackedChange(node: number, life: life, meta: [], began: now))
   }
 
   mutating func changed(_ number: Int, _ meta: [UInt8], at now: Instant) {
-    changes.append(TrackedChange(node: number, life: 0, meta: meta, began: now))
+    metaChanges.append(TrackedChange(node: number, life: 0, meta: meta, began: now))
   }
 
   /// Records that an observer has learned the new metadata of member `number`.
   mutating func metaObserved(of number: Int, _ meta: [UInt8], at now: Instant) {
-    for index in changes.indices where changes[index].node == number && changes[index].meta == meta {
-      changes[index].noticed.append(now - changes[index].began)
+    for index in metaChanges.indices where metaChanges[index].node == number && metaChanges[index].meta == meta {
+      metaChanges[index].noticed.append(now - metaChanges[index].began)
     }
   }
 
@@ -80,7 +80,7 @@ struct StatisticsRecorder {
   }
 
   func statistics(at now: Instant, _ nodes: [VirtualNode], crashChecks: Int) -> MembershipStatistics {
-    let seconds = (now - begin).inSeconds
+    let seconds = (now - measurementStart).inSeconds
     // The lower bound prevents a division by zero.
     let memberSeconds = max(seconds * Double(nodes.count { $0.isUp }), 1e-9)
     func rate(_ part: (Sent) -> Int) -> Double { Double(sent.reduce(0) { $0 + part($1) }) / memberSeconds }
@@ -91,7 +91,7 @@ struct StatisticsRecorder {
     return MembershipStatistics(
       datagrams: datagrams, bytes: bytes, suspicions: suspicions, crashChecks: crashChecks, deaths: deaths,
       load: load,
-      detections: crashes.compactMap { MembershipStatistics.Spread($0.noticed) },
-      metaUpdates: changes.compactMap { MembershipStatistics.Spread($0.noticed) })
+      detections: crashes.compactMap { MembershipStatistics.DetectionTimes($0.noticed) },
+      metaUpdates: metaChanges.compactMap { MembershipStatistics.DetectionTimes($0.noticed) })
   }
 }

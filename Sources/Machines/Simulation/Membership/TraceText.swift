@@ -9,14 +9,14 @@ extension Trace {
     fold(UInt64(bitPattern: time.nanoseconds))
     fold(UInt64(from) << 32 | UInt64(truncatingIfNeeded: to))
     fold(bytes)
-    guard recorded == .packets else { return }
-    note(time, "m\(from) > m\(to): \(messages.map(\.summary).joined(separator: ", "))")
+    guard recordingMode == .packets else { return }
+    appendToRecord(time, "m\(from) > m\(to): \(messages.map(\.summary).joined(separator: ", "))")
   }
 
   /// Records a summary of a message on a TCP stream, if the scenario records packets.
   mutating func stream(_ time: Instant, _ from: Int, _ to: Int, _ message: StreamMessage) {
-    guard recorded == .packets else { return }
-    note(time, "m\(from) => m\(to): \(message.summary)")
+    guard recordingMode == .packets else { return }
+    appendToRecord(time, "m\(from) => m\(to): \(message.summary)")
   }
 }
 

@@ -26,7 +26,7 @@ struct VirtualNetwork {
   private var sides: [Bool]
 
   /// The maximum extra delay of a reordered datagram.
-  private static let longestDelay = Duration.milliseconds(500)
+  private static let maxReorderDelay = Duration.milliseconds(500)
 
   init(members: Int) { sides = Array(repeating: false, count: members) }
 
@@ -73,7 +73,7 @@ struct VirtualNetwork {
     else { return [] }
     let copies = generator.happens(duplicates) ? 2 : 1
     return (0..<copies).map { _ in
-      let late = generator.happens(reordered) ? generator.jitter(upTo: Self.longestDelay) : .zero
+      let late = generator.happens(reordered) ? generator.jitter(upTo: Self.maxReorderDelay) : .zero
       return delay(using: &generator) + late
     }
   }

@@ -38,7 +38,7 @@ struct VirtualNode {
 
   /// The approximate number of small datagrams that fit in a Linux socket buffer (212,992 bytes, at about 768 each).
   /// Further datagrams are dropped.
-  static let backlogDatagrams = 256
+  static let maxBacklogDatagrams = 256
 
   init(number: Int, machine: Swim) {
     self.number = number
@@ -57,18 +57,18 @@ struct VirtualNode {
   /// Added to a member number to get an address that no member has. Member numbers are far below a million.
   static let unusedAddressOffset = 1_000_000
   /// The distance between a member's successive addresses.
-  private static let block = 2_000_000
+  private static let addressStride = 2_000_000
   /// The address of member 0, which is 10.0.0.1.
-  private static let first = 0x0a00_0001
+  private static let firstAddress = 0x0a00_0001
   /// The limit on `moves`, which keeps addresses within 32 bits.
   static let maxMoves = 1000
 
   static func address(_ number: Int, moves: Int = 0) -> Swim.Address {
-    Swim.Address(version4: UInt32(first + number + moves * block), port: 7946)
+    Swim.Address(version4: UInt32(firstAddress + number + moves * addressStride), port: 7946)
   }
 
   /// Returns the number of the member that has, or once had, the address.
   static func number(of address: Swim.Address) -> Int {
-    (Int(address.ipBytes.reduce(UInt32(0)) { $0 << 8 | UInt32($1) }) - first) % block
+    (Int(address.ipBytes.reduce(UInt32(0)) { $0 << 8 | UInt32($1) }) - firstAddress) % addressStride
   }
 }

@@ -60,32 +60,32 @@ extension DispatchScaling {
       heap.plan(.wake(time), at: time)
     case .batchEnded(let id, _):
       // A probe is a single-task batch that measures latency.
-      if let began = probes.removeValue(forKey: id) { noteProbe(began, endedAt: writtenUntil) }
+      if let began = probes.removeValue(forKey: id) { recordProbe(began, endedAt: writtenUntil) }
     default: break
     }
   }
 
   /// The result of every task: a JSON string of 100 bytes.
-  private static let value = Array("\"\(String(repeating: "x", count: 98))\"".utf8)[...]
+  private static let resultValue = Array("\"\(String(repeating: "x", count: 98))\"".utf8)[...]
 
   /// Simulates the node: it runs the shard's tasks after its queued tasks, and streams each result when it is ready.
   private mutating func run(_ shard: Shard) {
     guard let number = numbers[shard.node] else { preconditionFailure("a shard for \(shard.node)") }
     let arrival = busyUntil + Self.latency
-    nodes[number].held += shard.entries.count
+    nodes[number].outstanding += shard.entries.count
     // A single-task shard skips the queue, modeling a real node's fair queuing.
     let skipsQueue = shard.entries.count == 1
-    var lines: [(time: Instant, end: AttemptResult)] = []
+    var pendingResults: [(time: Instant, end: AttemptResult)] = []
     for entry in shard.entries {
       let start = skipsQueue ? arrival : max(arrival, nodes[number].freeAt)
       nodes[number].freeAt = max(arrival, nodes[number].freeAt) + nodes[number].work
-      let end = AttemptResult(
-        index: Int(entry.index), outcome: .ok(Self.value), startedMilliseconds: (start - arrival).inMilliseconds,
+      let result = AttemptResult(
+        index: Int(entry.index), outcome: .ok(Self.resultValue), startedMilliseconds: (start - arrival).inMilliseconds,
         durationMilliseconds: nodes[number].work.inMilliseconds)
-      lines.append((start + nodes[number].work + Self.latency, end))
+      pendingResults.append((start + nodes[number].work + Self.latency, result))
     }
-    guard let first = lines.first else { return }
-    exchanges[shard.id] = Exchange(shard: shard, lines: lines[...])
+    guard let first = pendingResults.first else { return }
+    exchanges[shard.id] = Exchange(shard: shard, results: pendingResults[...])
     heap.plan(.resultsArrived(shard.id), at: first.time)
   }
 }

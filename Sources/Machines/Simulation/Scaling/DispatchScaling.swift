@@ -41,7 +41,7 @@ package struct DispatchScaling {
   /// have arrived in the meantime at once, as from a socket.
   struct Exchange {
     let shard: Shard
-    var lines: ArraySlice<(time: Instant, end: AttemptResult)>
+    var results: ArraySlice<(time: Instant, end: AttemptResult)>
   }
 
   /// A simulated node with a single CPU. `work` is its time per task.
@@ -51,7 +51,7 @@ package struct DispatchScaling {
     /// When the node will have finished its queued tasks.
     var freeAt = Instant.zero
     /// The number of tasks sent to the node whose results the coordinator has not read.
-    var held = 0
+    var outstanding = 0
   }
 
   let cpuTime: () -> Duration
@@ -114,15 +114,15 @@ package struct DispatchScaling {
       isMeasuring = now >= .zero + Self.warmUp
       if isMeasuring { statistics.lag.record(UInt64(max(0, (now - time).inNanoseconds / 1_000))) }
       busyUntil = now
-      happen(event, at: now)
+      handle(event, at: now)
     }
     // Count unfinished probes with their latency so far, which is a lower bound.
-    for began in probes.values { noteProbe(began, endedAt: .zero + Self.duration) }
+    for began in probes.values { recordProbe(began, endedAt: .zero + Self.duration) }
     statistics.measured = Self.duration - Self.warmUp
     statistics.offered = nodes.reduce(0) { $0 + 1 / $1.work.inSeconds }
   }
 
-  mutating func noteProbe(_ began: Instant, endedAt end: Instant) {
+  mutating func recordProbe(_ began: Instant, endedAt end: Instant) {
     statistics.probes.record(UInt64(max(0, (end - began).inNanoseconds / 1_000)))
   }
 
@@ -137,24 +137,24 @@ package struct DispatchScaling {
 
   private mutating func read(_ id: ShardID, at now: Instant) {
     guard let exchange = exchanges[id] else { preconditionFailure("nothing is heard of a shard that has ended") }
-    let arrived = exchange.lines.prefix { $0.time <= now }
-    let pending = exchange.lines.dropFirst(arrived.count)
-    exchanges[id] = pending.isEmpty ? nil : Exchange(shard: exchange.shard, lines: pending)
+    let arrived = exchange.results.prefix { $0.time <= now }
+    let pending = exchange.results.dropFirst(arrived.count)
+    exchanges[id] = pending.isEmpty ? nil : Exchange(shard: exchange.shard, results: pending)
     if let next = pending.first { heap.plan(.resultsArrived(id), at: next.time) }
-    if let node = numbers[exchange.shard.node] { nodes[node].held -= arrived.count }
+    if let node = numbers[exchange.shard.node] { nodes[node].outstanding -= arrived.count }
     if isMeasuring { statistics.tasks += arrived.count }
     busyUntil += overheadPerTask * arrived.count
     feed(.attempts(id, arrived.map(\.end)), at: now)
     if pending.isEmpty { feed(.shardEnded(id, .finished), at: now) }
   }
 
-  private mutating func happen(_ event: Event, at now: Instant) {
+  private mutating func handle(_ event: Event, at now: Instant) {
     switch event {
     case .resultsArrived(let id): read(id, at: now)
     case .report(let number):
       heap.plan(event, at: now + .seconds(1))
       let report = NodeReport(
-        name: nodes[number].name, capacity: Self.capacity, load: nodes[number].held, coordinators: 1,
+        name: nodes[number].name, capacity: Self.capacity, load: nodes[number].outstanding, coordinators: 1,
         taskTypes: ["echo"])
       feed(.node(report), at: now, isReport: true)
     // The batch has 1.5 times as many tasks as the nodes can finish during the run.

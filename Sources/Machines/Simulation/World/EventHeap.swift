@@ -14,14 +14,14 @@ struct EventHeap<Event> {
   }
 
   private var heap: [Entry] = []
-  private var orders: UInt64 = 0
+  private var insertionCount: UInt64 = 0
 
   var nextTime: Instant? { heap.first?.time }
 
   /// Schedules an event.
   mutating func plan(_ event: Event, at time: Instant) {
-    orders += 1
-    heap.append(Entry(time: time, order: orders, event: event))
+    insertionCount += 1
+    heap.append(Entry(time: time, order: insertionCount, event: event))
     var child = heap.count - 1
     while child > 0, isBefore(child, (child - 1) / 2) {
       heap.swapAt(child, (child - 1) / 2)

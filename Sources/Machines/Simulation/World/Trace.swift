@@ -10,7 +10,7 @@ struct Trace {
   private(set) var digest: UInt64 = 0xcbf2_9ce4_8422_2325
 
   /// Selects what is also written to `record`.
-  var recorded = Scenario.Record.off
+  var recordingMode = Scenario.Record.off
   /// The output that is compared verbatim with the expected output in a scenario file.
   private(set) var record: [String] = []
 
@@ -21,12 +21,12 @@ struct Trace {
     guard isEnabled else { return }
     let line = "\(Self.text(time)) \(text)"
     lines.append(line)
-    fold(line)
-    if recorded != .off { record.append(line) }
+    mixIntoDigest(line)
+    if recordingMode != .off { record.append(line) }
   }
 
-  /// Appends a line to `record` only, regardless of `recorded`.
-  mutating func note(_ time: Instant, _ text: String) { record.append("\(Self.text(time)) \(text)") }
+  /// Appends a line to `record` only, regardless of `recordingMode`.
+  mutating func appendToRecord(_ time: Instant, _ text: String) { record.append("\(Self.text(time)) \(text)") }
 
   private static func text(_ time: Instant) -> String {
     let milliseconds = time.nanoseconds / 1_000_000
@@ -34,7 +34,7 @@ struct Trace {
     return "\(milliseconds / 1000).\(String(repeating: "0", count: 3 - fraction.count))\(fraction)s"
   }
 
-  mutating func fold(_ text: String) {
+  mutating func mixIntoDigest(_ text: String) {
     var text = text
     text.withUTF8 { fold(UnsafeRawBufferPointer($0)) }
   }

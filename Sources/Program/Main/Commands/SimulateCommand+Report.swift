@@ -150,7 +150,7 @@ extension Report: PrintableReport {
 }
 
 /// How long the other members took to notice an event.
-extension MembershipStatistics.Spread {
+extension MembershipStatistics.DetectionTimes {
   fileprivate func write(to writer: inout JSONWriter) {
     writer.object {
       $0.member("observers", observers)

@@ -27,7 +27,7 @@ struct ArrivalChecker {
     /// The number of these tasks that are on nodes.
     var tasks = 0
     /// When the latest of these tasks ended.
-    var lastLeft = Instant.zero
+    var lastEndedAt = Instant.zero
   }
 
   /// Identifies a series of arrival times. A nil `batch` means all batches. `node` is set only for a node whose leases
@@ -38,7 +38,7 @@ struct ArrivalChecker {
   }
 
   /// The traffic of one target.
-  private struct Ledger {
+  private struct Traffic {
     /// By batch number.
     var senders: [Int: Sender] = [:]
     var times: [Series: [Instant]] = [:]
@@ -47,7 +47,7 @@ struct ArrivalChecker {
   }
 
   /// A coordinator and a node.
-  private struct Pair: Hashable {
+  private struct Link: Hashable {
     let seat: Int
     let node: Int
   }
@@ -56,19 +56,19 @@ struct ArrivalChecker {
   private static let handover = Duration.seconds(2)
 
   private(set) var failures: [Finding] = []
-  private var ledgers: [Target: Ledger] = [:]
+  private var trafficByTarget: [Target: Traffic] = [:]
   /// The numbers of the attempts that are subject to a limit.
   private var counted: Set<Int> = []
   /// The time until which a coordinator could not know about the requests that a node starts.
-  private var startsUnknownUntil: [Pair: Instant] = [:]
+  private var startsUnknownUntil: [Link: Instant] = [:]
   /// The time until which a coordinator could not know about the concurrency slots that a node uses.
-  private var slotsUnknownUntil: [Pair: Instant] = [:]
+  private var slotsUnknownUntil: [Link: Instant] = [:]
 
   /// The highest number of limited requests that one host received within ten seconds.
   var peak: Int {
     var peak = 0
-    for (target, ledger) in ledgers where target.countsRequests {
-      let times = ledger.times[Series(batch: nil, node: nil)] ?? []
+    for (target, traffic) in trafficByTarget where target.countsRequests {
+      let times = traffic.times[Series(batch: nil, node: nil)] ?? []
       // Grow the peak whenever `peak + 1` consecutive arrivals, ending at `last`, fit into the window.
       for last in times.indices where last >= peak && times[last] - times[last - peak] < .seconds(10) { peak += 1 }
     }
@@ -82,33 +82,35 @@ struct ArrivalChecker {
     guard let limit = run.task.limit else { return }
     counted.insert(run.number)
     let sender = Sender(rate: limit.ratePerSecond ?? .infinity, concurrency: limit.concurrency ?? .max)
-    for target in targets(of: run) { ledgers[target, default: Ledger()].senders[run.batch, default: sender].tasks += 1 }
+    for target in targets(of: run) {
+      trafficByTarget[target, default: Traffic()].senders[run.batch, default: sender].tasks += 1
+    }
   }
 
   /// The attempt has ended, and its connection is closed.
   mutating func ended(_ run: VirtualRun, at now: Instant) {
     guard counted.contains(run.number) else { return }
     for target in targets(of: run) {
-      ledgers[target]?.senders[run.batch]?.tasks -= 1
-      ledgers[target]?.senders[run.batch]?.lastLeft = now
-      ledgers[target]?.open.removeAll { $0 === run }
+      trafficByTarget[target]?.senders[run.batch]?.tasks -= 1
+      trafficByTarget[target]?.senders[run.batch]?.lastEndedAt = now
+      trafficByTarget[target]?.open.removeAll { $0 === run }
     }
   }
 
   /// Records a documented exception: a restarted coordinator cannot know the leases of a node that it cannot reach.
   /// Until it adopts them, that node and the remaining nodes are checked against the limits separately.
   mutating func missedAdoption(_ node: Int, by seat: Int) {
-    startsUnknownUntil[Pair(seat: seat, node: node)] = .distantFuture
+    startsUnknownUntil[Link(seat: seat, node: node)] = .distantFuture
     expired(node, at: seat)
   }
 
   /// Records the other documented exception: after a node has been silent for a minute, its running tasks no longer
   /// count toward the concurrency of other nodes.
-  mutating func expired(_ node: Int, at seat: Int) { slotsUnknownUntil[Pair(seat: seat, node: node)] = .distantFuture }
+  mutating func expired(_ node: Int, at seat: Int) { slotsUnknownUntil[Link(seat: seat, node: node)] = .distantFuture }
 
   /// Ends both exceptions for a node that has reported its leases, after the `handover` time.
   mutating func adopted(_ node: Int, by seat: Int, at now: Instant) {
-    let pair = Pair(seat: seat, node: node)
+    let pair = Link(seat: seat, node: node)
     startsUnknownUntil[pair] = startsUnknownUntil[pair].map { min($0, now + Self.handover) }
     slotsUnknownUntil[pair] = slotsUnknownUntil[pair].map { min($0, now + Self.handover) }
   }
@@ -129,7 +131,7 @@ struct ArrivalChecker {
   }
 
   mutating func responded(to run: VirtualRun) {
-    if run.task.hasHostKey { ledgers[target(run.host, of: run)]?.open.removeAll { $0 === run } }
+    if run.task.hasHostKey { trafficByTarget[target(run.host, of: run)]?.open.removeAll { $0 === run } }
   }
 
   // MARK: Counting
@@ -147,25 +149,27 @@ struct ArrivalChecker {
 
   /// Whether the attempt reached its node while the coordinator could not know about that node's concurrency slots.
   private func hasUnknownSlot(_ run: VirtualRun) -> Bool {
-    slotsUnknownUntil[Pair(seat: run.seat, node: run.node)] ?? .zero > run.arrivedAt
+    slotsUnknownUntil[Link(seat: run.seat, node: run.node)] ?? .zero > run.arrivedAt
   }
 
   /// Records an arrival, and checks the rate and concurrency limits for its batch and for all batches together.
   private mutating func count(_ run: VirtualRun, at target: Target, isOpen: Bool, _ now: Instant) {
-    guard var ledger = ledgers.removeValue(forKey: target), let own = ledger.senders[run.batch] else { return }
-    defer { ledgers[target] = ledger }
+    guard var traffic = trafficByTarget.removeValue(forKey: target), let own = traffic.senders[run.batch] else {
+      return
+    }
+    defer { trafficByTarget[target] = traffic }
     // The batches whose limits count toward the combined limit: those that have had tasks on nodes since `time`.
     func senders(since time: Instant) -> [Sender] {
-      [own] + ledger.senders.values.filter { $0.tasks > 0 || $0.lastLeft >= time }
+      [own] + traffic.senders.values.filter { $0.tasks > 0 || $0.lastEndedAt >= time }
     }
-    let isUnknown = startsUnknownUntil[Pair(seat: run.seat, node: run.node)] ?? .zero > now
+    let isUnknown = startsUnknownUntil[Link(seat: run.seat, node: run.node)] ?? .zero > now
     for batch in [run.batch, nil] {
       let series = Series(batch: batch, node: isUnknown ? run.node : nil)
-      ledger.times[series, default: []].append(now)
+      traffic.times[series, default: []].append(now)
       for seconds in [1, 10] {
         // The combined limit is the highest among the batches active in the window, extended by one second.
         let rate = batch == nil ? senders(since: now + .seconds(-seconds - 1)).map(\.rate).max() ?? 0 : own.rate
-        guard rate.isFinite, let times = ledger.times[series] else { continue }
+        guard rate.isFinite, let times = traffic.times[series] else { continue }
         let allowed = Self.allowed(at: rate, within: seconds)
         // The rate is exceeded if the latest `allowed + 1` arrivals all fall within the window.
         guard times.count > allowed, now - times[times.count - 1 - allowed] < .seconds(seconds) else { continue }
@@ -173,9 +177,9 @@ struct ArrivalChecker {
       }
     }
     guard isOpen else { return }
-    ledger.open.append(run)
+    traffic.open.append(run)
     // Attempts on different nodes count together only if the coordinator could know about both.
-    let open = ledger.open.filter { $0.node == run.node || !hasUnknownSlot($0) && !hasUnknownSlot(run) }
+    let open = traffic.open.filter { $0.node == run.node || !hasUnknownSlot($0) && !hasUnknownSlot(run) }
     let highest = senders(since: open.map(\.arrivedAt).min() ?? now).map(\.concurrency).max() ?? 0
     for (batch, limit) in [(Optional(run.batch), own.concurrency), (nil, highest)] {
       // A nil `batch` matches every attempt.

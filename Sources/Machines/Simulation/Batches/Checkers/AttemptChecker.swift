@@ -16,11 +16,11 @@ struct AttemptChecker {
     for entry in shard.entries { began(Int(entry.index), of: batch) }
   }
 
-  mutating func ended(_ end: TaskEnd, of batch: Int, at now: Instant) {
-    let made = attemptCounts[BatchTask(batch: batch, index: end.index)] ?? 0
-    guard case .error = end.detail, end.attempts > made, failures.count < 3 else { return }
+  mutating func ended(_ result: TaskEnd, of batch: Int, at now: Instant) {
+    let actualAttempts = attemptCounts[BatchTask(batch: batch, index: result.index)] ?? 0
+    guard case .error = result.detail, result.attempts > actualAttempts, failures.count < 3 else { return }
     let text =
-      "task \(end.index) of batch \(batch) fails at \(now.text) after \(end.attempts) attempts, and had \(made)"
+      "task \(result.index) of batch \(batch) fails at \(now.text) after \(result.attempts) attempts, and had \(actualAttempts)"
     failures.append(Finding(checker: "attempts", text: text))
   }
 }

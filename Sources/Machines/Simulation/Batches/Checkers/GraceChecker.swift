@@ -36,8 +36,8 @@ struct GraceChecker {
       // Only a change between up and down matters.
       guard isDown != (latest != nil && latest?.until == nil) else { return }
       if isDown {
-        let resumes = latest?.until.map { now - $0 < GraceChecker.recovery } ?? false
-        latest = (resumes ? latest?.since ?? now : now, nil)
+        let continuesLastOutage = latest?.until.map { now - $0 < GraceChecker.minGapBetweenOutages } ?? false
+        latest = (continuesLastOutage ? latest?.since ?? now : now, nil)
       } else {
         if isLong(at: now) { lastLongEnd = now }
         latest?.until = now
@@ -51,14 +51,14 @@ struct GraceChecker {
 
     private func isLong(at now: Instant) -> Bool {
       guard let latest, latest.until == nil else { return false }
-      return now - latest.since >= GraceChecker.shortOutage
+      return now - latest.since >= GraceChecker.maxShortOutage
     }
   }
 
   /// The documented grace period of 60 s, minus a few seconds for reconnecting.
-  private static let shortOutage = Duration.seconds(55)
+  private static let maxShortOutage = Duration.seconds(55)
   /// Outages that are closer together than this count as one, because no connection may have been made in between.
-  private static let recovery = Duration.seconds(15)
+  private static let minGapBetweenOutages = Duration.seconds(15)
 
   private(set) var failures: [Finding] = []
   private var deliveries: [BatchTask: Delivery] = [:]
@@ -103,24 +103,24 @@ struct GraceChecker {
     deliveries = deliveries.filter { $0.value.node != node }
   }
 
-  mutating func ended(_ end: TaskEnd, of batch: VirtualBatch, at now: Instant) {
-    if case .failure(.rejected, _) = end.detail, !hasProcessEnded {
-      reportViolation("is rejected at \(now.text), and no node has gone down", end, batch)
+  mutating func ended(_ result: TaskEnd, of batch: VirtualBatch, at now: Instant) {
+    if case .failure(.rejected, _) = result.detail, !hasProcessEnded {
+      reportViolation("is rejected at \(now.text), and no node has gone down", result, batch)
     }
     // A task that is canceled, by its client or its deadline, may be interrupted after a side effect, so it may end as
     // `unknown`.
-    guard end.status == .unknown, !batch.isCancelRequested, batch.tasks[end.index].traits.deadline == 0,
-      let delivery = deliveries[BatchTask(batch: batch.number, index: end.index)]
+    guard result.status == .unknown, !batch.isCancelRequested, batch.tasks[result.index].traits.deadline == 0,
+      let delivery = deliveries[BatchTask(batch: batch.number, index: result.index)]
     else { return }
     // A retained result survives any coordinator downtime, so only a long partition excuses its loss.
     let downtime = (delivery.isRetained ? partitions : outages)[Link(seat: batch.seat, node: delivery.node)]
     guard downtime?.wasLong(after: delivery.at, at: now) != true else { return }
     reportViolation(
-      "is unknown at \(now.text), though n\(delivery.node) lives and was never out of reach for long", end, batch)
+      "is unknown at \(now.text), though n\(delivery.node) lives and was never out of reach for long", result, batch)
   }
 
-  private mutating func reportViolation(_ text: String, _ end: TaskEnd, _ batch: VirtualBatch) {
+  private mutating func reportViolation(_ text: String, _ result: TaskEnd, _ batch: VirtualBatch) {
     guard failures.count < 3 else { return }
-    failures.append(Finding(checker: "grace", text: "task \(end.index) of batch \(batch.number) \(text)"))
+    failures.append(Finding(checker: "grace", text: "task \(result.index) of batch \(batch.number) \(text)"))
   }
 }

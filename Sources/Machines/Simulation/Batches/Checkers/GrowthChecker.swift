@@ -8,7 +8,7 @@ struct GrowthChecker {
   /// The child tasks that each successful attempt added and skipped, by attempt number.
   private var findings: [Int: (added: [String], skipped: [String])] = [:]
 
-  mutating func succeeded(run: Int, _ found: (added: [String], skipped: [String])) { findings[run] = found }
+  mutating func succeeded(run: Int, _ links: (added: [String], skipped: [String])) { findings[run] = links }
 
   /// Checks a batch that has ended. In `VirtualSite`, the names of pages start with `p`, and only pages count toward
   /// the quota.
@@ -17,24 +17,24 @@ struct GrowthChecker {
   ///   - tasks: the bytes of the batch's task log.
   ///   - growth: the counts of added and skipped tasks that the coordinator reports.
   mutating func check(_ batch: Int, quota: Int?, tasks: [UInt8], results: [UInt8], growth: BatchGrowth?) {
-    var found: Set<String> = [VirtualSite.start]
+    var expected: Set<String> = [VirtualSite.start]
     var skipped: Set<String> = []
     for result in JournalRecord.results(in: results) where result.status == .ok {
       // A successful result holds the number of the attempt that produced it. `dropLast` removes the newline.
       let run = JSONValue(trusted: result.line.dropLast())["value"]?["run"]?.int
       guard let reported = run.flatMap({ findings[$0] }) else { continue }
-      found.formUnion(reported.added)
+      expected.formUnion(reported.added)
       skipped.formUnion(reported.skipped)
     }
     var names: Set<String> = []
     for case .task(let task) in JournalRecord.all(in: tasks) {
       let name = JSONValue(trusted: task.id).string ?? ""
       if !names.insert(name).inserted { reportViolation("has \(name) twice", batch) }
-      if !found.contains(name) { reportViolation("has \(name), which no result added", batch) }
+      if !expected.contains(name) { reportViolation("has \(name), which no result added", batch) }
     }
     // The start page was submitted, not added.
     let addedPages = names.count { $0.hasPrefix("p") } - 1
-    let missing = found.subtracting(names).sorted()
+    let missing = expected.subtracting(names).sorted()
     if addedPages > quota ?? .max { reportViolation("has added \(addedPages) pages, beyond its quota", batch) }
     // A page may be missing only if the quota is used up.
     for name in missing where addedPages != quota || !name.hasPrefix("p") { reportViolation("lacks \(name)", batch) }

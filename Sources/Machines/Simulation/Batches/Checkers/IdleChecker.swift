@@ -34,7 +34,9 @@ struct IdleChecker {
     if let first = effects.first { reportViolation("the machine asked for \(first)", at: now) }
   }
 
-  mutating func sent(_ activity: String, at now: Instant) { if isWatching { reportViolation(activity, at: now) } }
+  mutating func recordActivity(_ activity: String, at now: Instant) {
+    if isWatching { reportViolation(activity, at: now) }
+  }
 
   private mutating func reportViolation(_ text: String, at now: Instant) {
     failures.append(Finding(checker: "idleness", text: "nothing is to be done, and \(text) at \(now.text)"))

@@ -14,7 +14,7 @@ struct LimitChecker {
     var at = Instant.zero
   }
 
-  private struct Pace: Hashable {
+  private struct BucketKey: Hashable {
     let key: String
     let rate: Double
   }
@@ -25,7 +25,7 @@ struct LimitChecker {
   private static let slack = 0.01
 
   private(set) var failures: [Finding] = []
-  private var buckets: [Pace: Bucket] = [:]
+  private var buckets: [BucketKey: Bucket] = [:]
 
   mutating func restarted() { buckets = [:] }
 
@@ -35,10 +35,10 @@ struct LimitChecker {
     for entry in shard.entries {
       let task = tasks[Int(entry.index)]
       guard let key = task.key, let rate = task.limit?.ratePerSecond else { continue }
-      var bucket = buckets[Pace(key: key, rate: rate)] ?? Bucket()
+      var bucket = buckets[BucketKey(key: key, rate: rate)] ?? Bucket()
       bucket.level = max(0, bucket.level - (now - bucket.at).inSeconds * rate) + 1
       bucket.at = now
-      buckets[Pace(key: key, rate: rate)] = bucket
+      buckets[BucketKey(key: key, rate: rate)] = bucket
       if bucket.level > max(1, (rate * Self.burstSeconds).rounded(.down)) + Self.slack {
         reportViolation("\(key) may start \(rate) a second and \(shard.node) gets \(bucket.level) at once")
       }

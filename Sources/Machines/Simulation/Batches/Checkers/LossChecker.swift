@@ -19,15 +19,15 @@ struct LossChecker {
 
   mutating func inherited(_ batch: Int) { inherited.insert(batch) }
 
-  mutating func ended(_ end: TaskEnd, of batch: Int, at now: Instant) {
+  mutating func ended(_ result: TaskEnd, of batch: Int, at now: Instant) {
     // The deadline expired before the coordinator could learn whether the task had started.
-    if case .failure(.deadline, _) = end.detail { return }
-    guard end.status == .unknown, !inherited.contains(batch), failures.count < 3,
-      !excused.contains(BatchTask(batch: batch, index: end.index))
+    if case .failure(.deadline, _) = result.detail { return }
+    guard result.status == .unknown, !inherited.contains(batch), failures.count < 3,
+      !excused.contains(BatchTask(batch: batch, index: result.index))
     else { return }
     failures.append(
       Finding(
         checker: "losses",
-        text: "task \(end.index) of batch \(batch) is unknown at \(now.text), and no node had begun it"))
+        text: "task \(result.index) of batch \(batch) is unknown at \(now.text), and no node had begun it"))
   }
 }

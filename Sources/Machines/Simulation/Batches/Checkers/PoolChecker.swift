@@ -16,7 +16,7 @@ struct PoolChecker {
   private var users: [Item: BatchTask] = [:]
 
   /// Records the items of a task that has become durable.
-  mutating func made(_ task: BatchTask, of uses: [ItemUse], from pools: [VirtualPool]) {
+  mutating func taskCreated(_ task: BatchTask, of uses: [ItemUse], from pools: [VirtualPool]) {
     // `ItemUse.none` is a placeholder for an item whose journal record was lost.
     items[task] = zip(uses, pools).filter { $1.use == .once && $0 != .none }
       .map { Item(pool: $1.number, number: $0.item) }

@@ -6,7 +6,7 @@ import Clockwork
 /// Crashes are counted per coordinator process (`life`), because what the next process knows depends on what was
 /// durable when the previous one died.
 struct QuarantineChecker {
-  private struct Attempt: Hashable {
+  private struct TaskInLife: Hashable {
     let task: BatchTask
     let life: Int
   }
@@ -23,14 +23,14 @@ struct QuarantineChecker {
 
   private(set) var failures: [Finding] = []
   /// Each task's total crashes, and its current streak of immediate ones.
-  private var crashCounts: [Attempt: (all: Int, atOnce: Int)] = [:]
+  private var crashCounts: [TaskInLife: (all: Int, atOnce: Int)] = [:]
   var highestCrashCount: Int { crashCounts.values.map(\.all).max() ?? 0 }
 
   mutating func tookDown(_ run: VirtualRun, during life: Int, at now: Instant) {
-    let task = Attempt(task: BatchTask(batch: run.batch, index: run.index), life: life)
-    let isAtOnce = now - (run.beganAt ?? now) < Self.immediateCrashWindow
+    let task = TaskInLife(task: BatchTask(batch: run.batch, index: run.index), life: life)
+    let isImmediate = now - (run.beganAt ?? now) < Self.immediateCrashWindow
     var count = crashCounts[task] ?? (0, 0)
-    count = (count.all + 1, isAtOnce ? count.atOnce + 1 : 0)
+    count = (count.all + 1, isImmediate ? count.atOnce + 1 : 0)
     crashCounts[task] = count
     // Report once, when a limit is first exceeded.
     guard count.all == Self.maxCrashes + 1 || count.atOnce == Self.maxConsecutiveCrashes + 1 else { return }

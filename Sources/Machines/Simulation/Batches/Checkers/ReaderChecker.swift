@@ -17,17 +17,17 @@ struct ReaderChecker {
 
   private(set) var failures: [Finding] = []
   private var seen: [UUIDv7: Seen] = [:]
-  private var batchOfKey: [String: UUIDv7] = [:]
+  private var batchByIdempotencyKey: [String: UUIDv7] = [:]
 
   mutating func accepted(_ id: UUIDv7, key: String, at now: Instant) {
     seen[id, default: Seen()].isAccepted = true
-    let first = batchOfKey[key] ?? id
-    batchOfKey[key] = first
+    let first = batchByIdempotencyKey[key] ?? id
+    batchByIdempotencyKey[key] = first
     if first != id { reportViolation("a submission under \(key) was answered with a second batch at \(now.text)") }
   }
 
   /// Records that a client has received the acknowledgment of its cancellation.
-  mutating func cancelPromised(_ id: UUIDv7) { seen[id, default: Seen()].isCancelled = true }
+  mutating func cancelAcknowledged(_ id: UUIDv7) { seen[id, default: Seen()].isCancelled = true }
 
   mutating func ended(_ id: UUIDv7) { seen[id, default: Seen()].hasEnded = true }
 
@@ -38,7 +38,7 @@ struct ReaderChecker {
     // Removed from the dictionary while it is modified, to avoid a copy-on-write of all lines.
     var view = seen.removeValue(forKey: batch.manifest.id) ?? Seen()
     var new: [[UInt8]] = []
-    while view.lastSeq < batch.published {
+    while view.lastSeq < batch.lastPublishedSeq {
       view.lastSeq += 1
       // A sequence number whose result was lost before any client saw it stays a permanent gap.
       guard let line = batch.lines[view.lastSeq] else { continue }

@@ -12,21 +12,21 @@ struct ResultChecker {
   ///   - log: the bytes of the batch's result log.
   ///   - outcome: the final progress that clients see.
   mutating func check(_ batch: Int, total: Int, log: [UInt8], outcome: BatchProgress) {
-    var results = Array(repeating: 0, count: total)
+    var resultCounts = Array(repeating: 0, count: total)
     var statuses = [TaskState: Int]()
-    var latest = 0
+    var lastSeq = 0
     for result in JournalRecord.results(in: log) {
       guard Int(result.index) < total else {
         reportViolation("batch \(batch) has a result for index \(result.index)")
         continue
       }
-      results[Int(result.index)] += 1
+      resultCounts[Int(result.index)] += 1
       statuses[result.status, default: 0] += 1
-      if Int(result.seq) <= latest { reportViolation("batch \(batch) has seq \(result.seq) behind \(latest)") }
-      latest = Int(result.seq)
+      if Int(result.seq) <= lastSeq { reportViolation("batch \(batch) has seq \(result.seq) behind \(lastSeq)") }
+      lastSeq = Int(result.seq)
     }
-    for index in 0..<total where results[index] != 1 {
-      reportViolation("task \(index) of batch \(batch) has \(results[index]) results")
+    for index in 0..<total where resultCounts[index] != 1 {
+      reportViolation("task \(index) of batch \(batch) has \(resultCounts[index]) results")
     }
     let counts = outcome.counts
     let reported: [TaskState: Int] = [
@@ -50,12 +50,12 @@ extension JournalRecord {
   static func all(in log: [UInt8]) -> [JournalRecord] {
     var records: [JournalRecord] = []
     var scanner = RecordScanner()
-    func take(_ offset: Int, _ payload: ArraySlice<UInt8>) -> Bool {
+    func collect(_ offset: Int, _ payload: ArraySlice<UInt8>) -> Bool {
       if let record = JournalRecord(payload) { records.append(record) }
       return true
     }
-    _ = scanner.feed(log, take)
-    _ = scanner.finish(take)
+    _ = scanner.feed(log, collect)
+    _ = scanner.finish(collect)
     return records
   }
 }

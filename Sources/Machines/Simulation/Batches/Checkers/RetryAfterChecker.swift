@@ -19,29 +19,29 @@ struct RetryAfterChecker {
 
   private(set) var failures: [Finding] = []
   /// The end of each pause that a coordinator knows of, by the coordinator's life.
-  private var ends: [Int: [TaskKey: Instant]] = [:]
+  private var pauseEndsByLife: [Int: [TaskKey: Instant]] = [:]
   /// The pauses that the coordinator knew of when it sent each shard, by the ID that the node knows the shard by.
-  private var endsOfShards: [UUIDv7: [TaskKey: Instant]] = [:]
-  private var endsAtNodes: [Receiver: Instant] = [:]
+  private var pauseEndsByShard: [UUIDv7: [TaskKey: Instant]] = [:]
+  private var pauseEndsByReceiver: [Receiver: Instant] = [:]
 
   /// Records that a coordinator process has learned of a pause.
   mutating func paused(_ key: TaskKey, until: Instant, during life: Int) {
-    ends[life, default: [:]][key] = max(until, ends[life]?[key] ?? until)
+    pauseEndsByLife[life, default: [:]][key] = max(until, pauseEndsByLife[life]?[key] ?? until)
   }
 
-  mutating func sent(_ shard: UUIDv7, during life: Int) { endsOfShards[shard] = ends[life] }
+  mutating func sent(_ shard: UUIDv7, during life: Int) { pauseEndsByShard[shard] = pauseEndsByLife[life] }
 
   /// Records that an attempt has received a `Retry-After`. `life` is that of its node.
   mutating func received(by run: VirtualRun, life: Int, until: Instant) {
     let receiver = Receiver(node: run.node, life: life, owner: run.owner, key: run.task.key)
-    endsAtNodes[receiver] = max(until, endsAtNodes[receiver] ?? until)
+    pauseEndsByReceiver[receiver] = max(until, pauseEndsByReceiver[receiver] ?? until)
   }
 
   mutating func begins(_ run: VirtualRun, life: Int, at now: Instant) {
     guard let key = run.task.key, failures.count < 3 else { return }
-    var end = endsOfShards[run.shard]?[TaskKey(key.utf8)] ?? .zero
+    var end = pauseEndsByShard[run.shard]?[TaskKey(key.utf8)] ?? .zero
     if !run.task.route.isEmpty {
-      end = max(end, endsAtNodes[Receiver(node: run.node, life: life, owner: run.owner, key: key)] ?? .zero)
+      end = max(end, pauseEndsByReceiver[Receiver(node: run.node, life: life, owner: run.owner, key: key)] ?? .zero)
     }
     guard now < end else { return }
     let text = "task \(run.index) of batch \(run.batch) begins at \(now.text), and \(key) is paused until \(end.text)"

@@ -16,7 +16,7 @@ struct SumChecker {
 
   mutating func check(_ coordinator: VirtualCoordinator, at now: Instant) {
     var interval = Self.recountInterval
-    for id in coordinator.order {
+    for id in coordinator.batchIDs {
       guard let batch = coordinator.batches[id], batch.outcome == nil, let progress = coordinator.progress(of: id)
       else { continue }
       interval = max(interval, batch.total / Self.tasksPerSkippedInput)

@@ -22,9 +22,9 @@ struct SuspensionChecker {
 
   private(set) var failures: [Finding] = []
   private var isWatching = false
-  private var defective: String?
-  private var work = Streak()
-  private var hangs = Streak()
+  private var defectiveNode: String?
+  private var workStreak = Streak()
+  private var hangStreak = Streak()
   private var hungHosts: Set<UInt32> = []
   /// When the coordinator must have learned of enough hung requests to suspect the node.
   private var evidenceCompleteAt = Instant.distantFuture
@@ -36,42 +36,44 @@ struct SuspensionChecker {
   /// Must be called after the attempt's `serviceTime` has been set.
   mutating func began(_ run: VirtualRun, on worker: VirtualWorker, at now: Instant) {
     guard isWatching else { return }
-    if worker.defect != nil { defective = worker.name }
-    guard worker.name == defective else { return beganOnPeer(run, at: now) }
+    if worker.defect != nil { defectiveNode = worker.name }
+    guard worker.name == defectiveNode else { return beganOnPeer(run, at: now) }
     if run.task.route.isEmpty { beganWork(run, on: worker, at: now) } else { beganRequest(run, on: worker, at: now) }
   }
 
   /// Records that the scheduler has reported a node as impaired.
   mutating func reportedImpaired(_ node: String, at now: Instant) {
-    if isWatching, node != defective { reportViolation("\(node) works, and has a problem", at: now) }
+    if isWatching, node != defectiveNode { reportViolation("\(node) works, and has a problem", at: now) }
   }
 
   /// A healthy node's request to a host that hung shows that the host is up, so the defective node must now be
   /// suspended.
   private mutating func beganOnPeer(_ run: VirtualRun, at now: Instant) {
     guard now > evidenceCompleteAt, run.task.route.first.map(hungHosts.contains) == true else { return }
-    hangs.probesOnlyFrom = min(hangs.probesOnlyFrom, now + Self.detectionDelay)
+    hangStreak.probesOnlyFrom = min(hangStreak.probesOnlyFrom, now + Self.detectionDelay)
   }
 
   private mutating func beganWork(_ run: VirtualRun, on worker: VirtualWorker, at now: Instant) {
-    guard worker.defect == .failsWork, !Self.hasGoodRun(worker, withRequests: false) else { return work = Streak() }
-    work = extended(work, by: run, on: worker, at: now)
-    if work.failures == Self.failureThreshold { work.probesOnlyFrom = now + Self.detectionDelay }
+    guard worker.defect == .failsWork, !Self.hasGoodRun(worker, withRequests: false) else {
+      return workStreak = Streak()
+    }
+    workStreak = extended(workStreak, by: run, on: worker, at: now)
+    if workStreak.failures == Self.failureThreshold { workStreak.probesOnlyFrom = now + Self.detectionDelay }
   }
 
   /// Counts only non-repeatable requests (POSTs). The node's rate limiter may excuse the first hang of a GET, which
   /// then does not count against the node.
   private mutating func beganRequest(_ run: VirtualRun, on worker: VirtualWorker, at now: Instant) {
     guard worker.defect == .hangs, !Self.hasGoodRun(worker, withRequests: true) else {
-      hangs = Streak()
+      hangStreak = Streak()
       hungHosts = []
       evidenceCompleteAt = .distantFuture
       return
     }
     guard !run.task.isRepeatable else { return }
-    hangs = extended(hangs, by: run, on: worker, at: now)
+    hangStreak = extended(hangStreak, by: run, on: worker, at: now)
     hungHosts.insert(run.host)
-    if hangs.failures == Self.failureThreshold { evidenceCompleteAt = now + run.serviceTime + Self.detectionDelay }
+    if hangStreak.failures == Self.failureThreshold { evidenceCompleteAt = now + run.serviceTime + Self.detectionDelay }
   }
 
   /// Whether an attempt that started before the defect will still succeed, which resets the scheduler's failure count

@@ -14,7 +14,7 @@ struct TakeoverChecker {
   private var ownTasks: [Int: Set<BatchTask>] = [:]
 
   /// Records that a coordinator process has sent a shard or taken it over.
-  mutating func took(_ shard: Shard, of batch: Int, during life: Int) {
+  mutating func recordOwnership(_ shard: Shard, of batch: Int, during life: Int) {
     for entry in shard.entries { ownTasks[life, default: []].insert(BatchTask(batch: batch, index: Int(entry.index))) }
   }
 

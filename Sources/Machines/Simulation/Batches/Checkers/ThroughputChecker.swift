@@ -12,25 +12,27 @@ struct ThroughputChecker {
   private var batches: Set<Int> = []
   /// The time of the first submission.
   private var start: Instant?
-  private var tasks = 0
-  private var ended: Set<BatchTask> = []
+  private var taskCount = 0
+  private var endedTasks: Set<BatchTask> = []
 
-  mutating func watch(_ scenario: BatchScenario) { minRate = scenario.throughput }
+  mutating func configure(_ scenario: BatchScenario) { minRate = scenario.throughput }
 
   mutating func submitted(_ batch: VirtualBatch, at now: Instant) {
     guard minRate != nil else { return }
     batches.insert(batch.number)
     start = start ?? now
-    tasks = tasks + batch.tasks.count
+    taskCount = taskCount + batch.tasks.count
   }
 
   mutating func ended(_ end: TaskEnd, of batch: Int, at now: Instant) {
     guard let minRate, let start, batches.contains(batch) else { return }
     if end.status != .ok { fail("task \(end.index) of batch \(batch) is harmless, but ends as \(end.status)") }
-    guard ended.insert(BatchTask(batch: batch, index: end.index)).inserted, ended.count == tasks else { return }
-    let rate = Double(tasks) / (now - start).inSeconds
+    guard endedTasks.insert(BatchTask(batch: batch, index: end.index)).inserted, endedTasks.count == taskCount else {
+      return
+    }
+    let rate = Double(taskCount) / (now - start).inSeconds
     ratePerSecond = rate
-    if rate < minRate { fail("\(tasks) tasks took until \(now.text): \(rate) a second, instead of \(minRate)") }
+    if rate < minRate { fail("\(taskCount) tasks took until \(now.text): \(rate) a second, instead of \(minRate)") }
   }
 
   private mutating func fail(_ text: String) {

@@ -28,21 +28,23 @@ extension BatchWorld {
   }
 
   /// The interval at which TCP retransmits a poll or its response across a network partition.
-  private static let retransmission = Duration.milliseconds(400)
+  private static let retransmissionInterval = Duration.milliseconds(400)
   /// How long a poll is retransmitted. This exceeds the poll timeout, so nodes also receive polls that have already
   /// timed out.
-  private static let longestTransit = Duration.seconds(25)
+  private static let maxTransitTime = Duration.seconds(25)
 
-  mutating func happen(_ event: LeaseEvent) {
+  mutating func handle(_ event: LeaseEvent) {
     guard !haveBatchesEnded else { return }
     switch event {
     case .timer(let life, let timer): if isCurrentLife(life) { withBroker { $0.fire(timer, at: $1) } }
     case .arrives(let poll, let nodeLife, let sentAt):
-      guard workers[poll.node].isCut else { return arrive(poll, nodeLife: nodeLife) }
-      if now - sentAt < Self.longestTransit { heap.plan(.lease(event), at: now + Self.retransmission) }
+      guard nodes[poll.node].isPartitioned else { return arrive(poll, nodeLife: nodeLife) }
+      if now - sentAt < Self.maxTransitTime { eventQueue.plan(.lease(event), at: now + Self.retransmissionInterval) }
     case .ends(let poll, let outcome):
-      guard isCurrentLife(poll.life), coordinator?.broker.awaits(poll) == true else { return }
-      guard !workers[poll.node].isCut else { return heap.plan(.lease(event), at: now + Self.retransmission) }
+      guard isCurrentLife(poll.life), coordinator?.broker.isAwaiting(poll) == true else { return }
+      guard !nodes[poll.node].isPartitioned else {
+        return eventQueue.plan(.lease(event), at: now + Self.retransmissionInterval)
+      }
       withBroker { $0.end(poll, outcome, at: $1) }
     case .timesOut(let poll):
       if isCurrentLife(poll.life) { withBroker { $0.end(poll, .failure(isRefused: false), at: $1) } }
@@ -54,21 +56,22 @@ extension BatchWorld {
   /// Calls `body` with the current coordinator's broker and clock time, then performs the broker's outputs.
   mutating func withBroker(_ body: (inout VirtualBroker, Instant) -> Void) {
     guard let coordinator else { return }
-    let time = coordinator.clock.shown(at: now)
+    let time = coordinator.clock.reading(at: now)
     body(&coordinator.broker, time)
-    coordinator.broker.expect(coordinator.liveNodes, at: time)
+    coordinator.broker.endAdoptionIfComplete(coordinator.liveNodes, at: time)
     for output in coordinator.broker.takeOutputs() {
       switch output {
       case .send(let poll): send(poll)
       case .set(let timer, let due):
-        heap.plan(.lease(.timer(life: coordinator.life, timer)), at: max(now, coordinator.clock.worldTime(of: due)))
+        eventQueue.plan(
+          .lease(.timer(life: coordinator.life, timer)), at: max(now, coordinator.clock.worldTime(of: due)))
       case .synced(let node): checkers.arrivals.adopted(node, by: currentSeat, at: now)
       case .expired(let node):
-        trace.line(now, "the leases of \(workers[node].name) expire")
+        trace.line(now, "the leases of \(nodes[node].name) expire")
         checkers.arrivals.expired(node, at: currentSeat)
       case .granting(let adopted):
         let owner = identity(ofLife: coordinator.life)
-        for worker in workers where !adopted.contains(worker.number) && worker.gates[owner] != nil {
+        for worker in nodes where !adopted.contains(worker.number) && worker.gates[owner] != nil {
           trace.line(now, "leases are granted without a report from \(worker.name)")
           checkers.arrivals.missedAdoption(worker.number, by: currentSeat)
         }
@@ -78,38 +81,38 @@ extension BatchWorld {
 
   /// Sends a poll to its node. A machine that is down never responds, whereas a dead process refuses the connection.
   private mutating func send(_ poll: LeasePoll) {
-    heap.plan(.lease(.timesOut(poll)), at: now + GateLimits.pollTimeout * 2)
-    guard !workers[poll.node].isHostGone else { return }
-    guard workers[poll.node].isUp else { return end(poll, .failure(isRefused: true)) }
+    eventQueue.plan(.lease(.timesOut(poll)), at: now + GateLimits.pollTimeout * 2)
+    guard !nodes[poll.node].isHostGone else { return }
+    guard nodes[poll.node].isUp else { return end(poll, .failure(isRefused: true)) }
     // `.unreached` is the random fault of a request that cannot connect.
     guard !happens(.unreached) else { return end(poll, .failure(isRefused: false)) }
-    heap.plan(.lease(.arrives(poll, nodeLife: workers[poll.node].life, sentAt: now)), at: now + delay())
+    eventQueue.plan(.lease(.arrives(poll, nodeLife: nodes[poll.node].life, sentAt: now)), at: now + delay())
   }
 
   /// Sends the poll's outcome back to the coordinator.
   private mutating func end(_ poll: LeasePoll, _ outcome: LeasePoll.Outcome) {
-    heap.plan(.lease(.ends(poll, outcome)), at: now + delay())
+    eventQueue.plan(.lease(.ends(poll, outcome)), at: now + delay())
   }
 
   // MARK: The node
 
   private mutating func arrive(_ poll: LeasePoll, nodeLife: Int) {
-    guard !workers[poll.node].isHostGone else { return }
+    guard !nodes[poll.node].isHostGone else { return }
     // The poll fails if the node has restarted since, or runs an older release that has no leases.
-    guard workers[poll.node].life == nodeLife, workers[poll.node].enforcesLimits else {
+    guard nodes[poll.node].life == nodeLife, nodes[poll.node].enforcesLimits else {
       return end(poll, .failure(isRefused: false))
     }
-    happen(.polled(poll), on: poll.node)
+    handle(.polled(poll), on: poll.node)
   }
 
   /// Passes a poll to the node's gate, unless a newer process of the same coordinator has already contacted the node.
-  mutating func take(_ poll: LeasePoll) {
+  mutating func handlePoll(_ poll: LeasePoll) {
     let owner = identity(ofLife: poll.life)
-    guard poll.life >= workers[poll.node].epochs[owner] ?? 0 else { return end(poll, .failure(isRefused: false)) }
-    workers[poll.node].epochs[owner] = poll.life
+    guard poll.life >= nodes[poll.node].epochs[owner] ?? 0 else { return end(poll, .failure(isRefused: false)) }
+    nodes[poll.node].epochs[owner] = poll.life
     var poll = poll
     if fault == .forgetsHandovers { poll = poll.withoutHandovers }
-    withGate(of: owner, on: poll.node) { $0.take(poll, at: $1) }
+    withGate(of: owner, on: poll.node) { $0.handlePoll(poll, at: $1) }
   }
 
   /// Calls `body` with the gate that a node has for one coordinator, then performs the gate's outputs.
@@ -119,8 +122,8 @@ extension BatchWorld {
     of owner: Int, on node: Int, _ body: (inout VirtualGate, Instant) -> Result
   ) -> Result {
     let now = now
-    let result = body(&workers[node].gates[owner, default: VirtualGate()], now)
-    for output in workers[node].gates[owner]?.takeOutputs() ?? [] {
+    let result = body(&nodes[node].gates[owner, default: VirtualGate()], now)
+    for output in nodes[node].gates[owner]?.takeOutputs() ?? [] {
       switch output {
       case .granted(let run): plan(.granted(run: run, at: now), on: node, at: now + lag(of: node))
       case .wake(let due): plan(.gateWakes(owner: owner), on: node, at: max(now, due) + lag(of: node))
@@ -136,14 +139,14 @@ extension BatchWorld {
   /// Responds to the poll if the gate is still delaying its response.
   mutating func endIfHeld(_ poll: LeasePoll) {
     withGate(of: identity(ofLife: poll.life), on: poll.node) {
-      if $0.poll?.life == poll.life, $0.poll?.id == poll.id { $0.endPoll(at: $1) }
+      if $0.heldPoll?.life == poll.life, $0.heldPoll?.id == poll.id { $0.endPoll(at: $1) }
     }
   }
 
   /// Fails the open polls of a node whose process has exited, as a connection reset would.
   mutating func breakPolls(to node: Int) {
-    for owner in workers[node].gates.keys.sorted() {
-      if let poll = workers[node].gates[owner]?.poll { end(poll, .failure(isRefused: false)) }
+    for owner in nodes[node].gates.keys.sorted() {
+      if let poll = nodes[node].gates[owner]?.heldPoll { end(poll, .failure(isRefused: false)) }
     }
   }
 }

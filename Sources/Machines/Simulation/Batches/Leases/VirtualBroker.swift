@@ -40,7 +40,7 @@ struct VirtualBroker {
     /// Numbers the orders and reports, and keeps each order until the node has acknowledged it.
     var stream = LeaseStream<LeaseOrder>()
     /// The highest `nodeTimestamp` received. Polls echo it to renew the node's leases.
-    var stamp = 0
+    var nodeTimestamp = 0
     /// The IDs of the polls in flight.
     var polls: Set<Int> = []
     /// Consecutive failed polls.
@@ -53,7 +53,7 @@ struct VirtualBroker {
 
   private static let adoptionWait = Duration.seconds(5)
   /// After this many consecutive refused connections, the node's process is assumed to have exited.
-  private static let refusalsOfEndedProcess = 3
+  private static let maxRefusals = 3
 
   /// Identifies this coordinator process. Each start of a coordinator gets a new number.
   private let life: Int
@@ -70,7 +70,7 @@ struct VirtualBroker {
 
   mutating func takeOutputs() -> [Output] { exchange(&outputs, with: []) }
 
-  func awaits(_ poll: LeasePoll) -> Bool { links[poll.node]?.polls.contains(poll.id) == true }
+  func isAwaiting(_ poll: LeasePoll) -> Bool { links[poll.node]?.polls.contains(poll.id) == true }
 
   // MARK: Members
 
@@ -88,7 +88,7 @@ struct VirtualBroker {
   mutating func nodeGone(_ node: Int) { links[node]?.isMember = false }
 
   /// Ends the adoption once all the members have reported their leases.
-  mutating func expect(_ members: Set<Int>, at now: Instant) {
+  mutating func endAdoptionIfComplete(_ members: Set<Int>, at now: Instant) {
     if !table.isGranting, !members.isEmpty, members.isSubset(of: adopted) { startGranting(at: now) }
   }
 
@@ -141,7 +141,7 @@ struct VirtualBroker {
     var message = LeaseMessage(session: link.sessionID)
     message.received = link.stream.received
     message.offset = link.stream.offset
-    message.nodeTimestamp = link.stamp
+    message.nodeTimestamp = link.nodeTimestamp
     message.orders = link.stream.nextItems()
     lastID += 1
     link.polls.insert(lastID)
@@ -157,7 +157,7 @@ struct VirtualBroker {
     case .response(let response) where response.session == link.sessionID:
       link.failures = 0
       link.refusals = 0
-      link.stamp = max(link.stamp, response.nodeTimestamp)
+      link.nodeTimestamp = max(link.nodeTimestamp, response.nodeTimestamp)
       let reports = link.stream.accept(response.reports, from: response.offset, acknowledging: response.received)
       links[node] = link
       update(at: now) { [link] in $0.receive(reports, from: link.session, at: now, into: &$1) }
@@ -173,7 +173,7 @@ struct VirtualBroker {
       link.failures = link.failures + 1
       link.refusals = isRefused ? link.refusals + 1 : 0
       links[node] = link
-      guard link.refusals >= Self.refusalsOfEndedProcess else { return }
+      guard link.refusals >= Self.maxRefusals else { return }
       update(at: now) { $0.nodeEnded(node, at: now, into: &$1) }
       adopted.insert(node)
       reopen(node, at: now)

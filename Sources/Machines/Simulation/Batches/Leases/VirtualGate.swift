@@ -24,14 +24,14 @@ struct VirtualGate {
 
   private var gate = HostGate()
   /// The run numbers of the waiting claims, by claim ID.
-  private var waiting: [Int: Int] = [:]
+  private var waitingRuns: [Int: Int] = [:]
   /// The ID of the lease session with the coordinator, or 0 if there is none.
-  private var session = 0
+  private var sessionID = 0
   /// Numbers the reports and orders, and keeps each report until the coordinator has acknowledged it.
   private var stream = LeaseStream<LeaseReport>()
   private var outputs: [Output] = []
   /// The poll whose response is delayed until there is a report.
-  private(set) var poll: LeasePoll?
+  private(set) var heldPoll: LeasePoll?
 
   mutating func takeOutputs() -> [Output] { exchange(&outputs, with: []) }
 
@@ -61,7 +61,7 @@ struct VirtualGate {
   /// - Returns: whether the outcome is a failure caused by an outage of the host. Such a failure does not count against
   ///   the task's attempts.
   mutating func leave(_ claim: Claim, _ outcome: HostOutcome, url: Int, at now: Instant) -> Bool {
-    waiting[claim.id] = nil
+    waitingRuns[claim.id] = nil
     var isExcused = false
     update(at: now) { isExcused = $0.leave(claim, outcome, url: UInt64(url), at: now, into: &$1) }
     return isExcused
@@ -87,16 +87,16 @@ struct VirtualGate {
   // MARK: The lease session
 
   /// Applies the orders in a poll. Responds at once if there are reports to deliver, and delays the response if not.
-  mutating func take(_ poll: LeasePoll, at now: Instant) {
+  mutating func handlePoll(_ poll: LeasePoll, at now: Instant) {
     let message = poll.message
     // A new session has no node timestamp to echo yet, so an unknown session with a timestamp is one that this node has
     // lost. Session 0 in the response makes the coordinator open a new one.
-    guard message.session == session || message.nodeTimestamp == 0 else {
+    guard message.session == sessionID || message.nodeTimestamp == 0 else {
       return outputs.append(.respond(poll, LeaseMessage(session: 0)))
     }
     endPoll(at: now)
-    if message.session != session {
-      session = message.session
+    if message.session != sessionID {
+      sessionID = message.session
       stream = LeaseStream()
       update(at: now) { $0.resync(at: now, into: &$1) }
     }
@@ -108,14 +108,14 @@ struct VirtualGate {
         gate.renew(from: .zero + .milliseconds(message.nodeTimestamp), at: now, into: &effects)
       }
     }
-    self.poll = poll
+    self.heldPoll = poll
     if stream.isEmpty { outputs.append(.holds(poll)) } else { endPoll(at: now) }
   }
 
   /// Responds to the delayed poll, if there is one.
   mutating func endPoll(at now: Instant) {
-    guard let poll = poll.take() else { return }
-    var message = LeaseMessage(session: session)
+    guard let poll = heldPoll.take() else { return }
+    var message = LeaseMessage(session: sessionID)
     message.received = stream.received
     message.offset = stream.offset
     message.reports = stream.nextItems()
@@ -137,16 +137,17 @@ struct VirtualGate {
   {
     perform(effects, at: now)
     if effects.contains(.resume(claim)) { return true }
-    waiting[claim.id] = run
+    waitingRuns[claim.id] = run
     return false
   }
 
   private mutating func perform(_ effects: [HostGate.Effect], at now: Instant) {
     for effect in effects {
       switch effect {
-      case .resume(let claim): if let run = waiting.removeValue(forKey: claim.id) { outputs.append(.granted(run: run)) }
+      case .resume(let claim):
+        if let run = waitingRuns.removeValue(forKey: claim.id) { outputs.append(.granted(run: run)) }
       case .wake(let due): outputs.append(.wake(due))
-      case .report(let report): if session != 0 { stream.append(report) }
+      case .report(let report): if sessionID != 0 { stream.append(report) }
       }
     }
     if stream.hasUnsentItems { endPoll(at: now) }

@@ -25,36 +25,36 @@ extension BatchWorld {
     case startReportIsDue(shard: UUIDv7)
   }
 
-  private static let longestLag = Duration.milliseconds(2)
+  private static let maxLag = Duration.milliseconds(2)
 
   /// Schedules an event on the node's current process. The event is dropped if that process exits first.
   mutating func plan(_ event: LoopEvent, on node: Int, at time: Instant) {
-    heap.plan(.loop(node, life: workers[node].life, event), at: time)
+    eventQueue.plan(.loop(node, life: nodes[node].life, event), at: time)
   }
 
   /// Returns a random delay for a timer, or for a message from one loop to another.
-  mutating func lag(of node: Int) -> Duration { generator.jitter(upTo: Self.longestLag * workers[node].slowness) }
+  mutating func lag(of node: Int) -> Duration { generator.jitter(upTo: Self.maxLag * nodes[node].slowness) }
 
   /// Stalls the loops that run tasks. In half of the stalls the first loop keeps running, so its gates permit requests
   /// to start that the stalled loops cannot send yet.
   mutating func stall(_ node: Int, for length: Duration) {
-    workers[node].stalledUntil = max(workers[node].stalledUntil, now + length)
-    if Bool.random(using: &generator) { workers[node].firstLoopStalledUntil = workers[node].stalledUntil }
+    nodes[node].stalledUntil = max(nodes[node].stalledUntil, now + length)
+    if Bool.random(using: &generator) { nodes[node].firstLoopStalledUntil = nodes[node].stalledUntil }
   }
 
-  mutating func happen(_ event: LoopEvent, on node: Int) {
+  mutating func handle(_ event: LoopEvent, on node: Int) {
     let stalledUntil =
       switch event {
-      case .proceeds, .granted, .acts: workers[node].stalledUntil
-      case .gateWakes, .polled, .pollIsDue, .startReportIsDue: workers[node].firstLoopStalledUntil
+      case .proceeds, .granted, .acts: nodes[node].stalledUntil
+      case .gateWakes, .polled, .pollIsDue, .startReportIsDue: nodes[node].firstLoopStalledUntil
       }
     guard now >= stalledUntil else { return plan(event, on: node, at: stalledUntil) }
     switch event {
-    case .proceeds(let number): if let run = workers[node].runs[number] { proceed(run) }
-    case .granted(let number, let time): if let run = workers[node].runs[number] { granted(run, at: time) }
-    case .acts(let number): workers[node].runs[number]?.hasActed = true
+    case .proceeds(let number): if let run = nodes[node].runs[number] { proceed(run) }
+    case .granted(let number, let time): if let run = nodes[node].runs[number] { granted(run, at: time) }
+    case .acts(let number): nodes[node].runs[number]?.hasActed = true
     case .gateWakes(let owner): withGate(of: owner, on: node) { $0.wake(at: $1) }
-    case .polled(let poll): take(poll)
+    case .polled(let poll): handlePoll(poll)
     case .pollIsDue(let poll): endIfHeld(poll)
     case .startReportIsDue(let shard): reportStarts(of: shard, on: node)
     }
@@ -68,23 +68,23 @@ extension BatchWorld {
   mutating func withStartReporter(
     of shard: UUIDv7, on node: Int, _ change: (inout VirtualStartReporter, Instant) -> Instant?
   ) {
-    guard workers[node].enforcesLimits, var starts = workers[node].shards[shard]?.starts else { return }
+    guard nodes[node].enforcesLimits, var starts = nodes[node].shards[shard]?.startReporter else { return }
     let due = change(&starts, now)
-    workers[node].shards[shard]?.starts = starts
+    nodes[node].shards[shard]?.startReporter = starts
     if let due { plan(.startReportIsDue(shard: shard), on: node, at: due) }
   }
 
   private mutating func reportStarts(of shard: UUIDv7, on node: Int) {
-    guard let stored = workers[node].shards[shard], stored.starts.isDue(at: now), let reader = stored.reader,
-      !stored.open.isEmpty
+    guard let stored = nodes[node].shards[shard], stored.startReporter.isDue(at: now), let reader = stored.reader,
+      !stored.unfinished.isEmpty
     else { return }
-    let held = workers[node].held(of: shard, at: now)
+    let unstarted = nodes[node].held(of: shard, at: now)
     var hasChanged = false
     withStartReporter(of: shard, on: node) {
-      let (news, next) = $0.report(held, at: $1)
-      hasChanged = news
+      let (isChanged, next) = $0.report(unstarted, at: $1)
+      hasChanged = isChanged
       return next
     }
-    if hasChanged { sendToCoordinator(.held(held), on: reader) }
+    if hasChanged { sendToCoordinator(.held(unstarted), on: reader) }
   }
 }

@@ -12,38 +12,38 @@ extension BatchWorld {
 
   /// Starts the grace period of a shard that has lost its reader.
   mutating func startGracePeriod(of shard: UUIDv7, on node: Int) {
-    workers[node].shards[shard]?.isPastGrace = false
+    nodes[node].shards[shard]?.isPastGrace = false
     plan(expiryOf: shard, on: node, after: Self.grace)
   }
 
   /// Handles the end of either period. At the end of the grace period the shard's tasks are stopped. A node that
   /// simulates an older release (`enforcesLimits` is false) also discards the results at that time.
   mutating func expire(_ shard: UUIDv7, on node: Int) {
-    guard let stored = workers[node].shards[shard], !stored.isPastGrace, workers[node].enforcesLimits,
+    guard let stored = nodes[node].shards[shard], !stored.isPastGrace, nodes[node].enforcesLimits,
       fault != .forgetsResults
     else { return discardShard(shard, on: node, isDone: false) }
-    workers[node].shards[shard]?.isPastGrace = true
+    nodes[node].shards[shard]?.isPastGrace = true
     plan(expiryOf: shard, on: node, after: Self.retention)
-    guard !stored.open.isEmpty else { return }
+    guard !stored.unfinished.isEmpty else { return }
     // Return the unstarted tasks of all of this coordinator's unread shards first. Otherwise they would start in the
     // capacity that the cancellation frees.
-    let detached = Set(workers[node].shards.filter { $0.value.owner == stored.owner && $0.value.reader == nil }.keys)
+    let detached = Set(nodes[node].shards.filter { $0.value.owner == stored.owner && $0.value.reader == nil }.keys)
     handBack(on: node) { detached.contains($0.shard) }
     cancelRuns(on: node) { $0.shard == shard }
   }
 
   private mutating func plan(expiryOf shard: UUIDv7, on node: Int, after wait: Duration) {
-    guard let round = workers[node].shards[shard]?.readerGeneration else { return }
-    heap.plan(.letsGo(node, life: workers[node].life, shard, round: round), at: now + wait)
+    guard let generation = nodes[node].shards[shard]?.readerGeneration else { return }
+    eventQueue.plan(.shardExpires(node, life: nodes[node].life, shard, round: generation), at: now + wait)
   }
 
   /// Removes a shard from the node and cancels its attempts.
   ///
   /// - Parameter isDone: whether the coordinator has confirmed that it no longer needs the shard.
   mutating func discardShard(_ shard: UUIDv7, on node: Int, isDone: Bool) {
-    guard let stored = workers[node].shards.removeValue(forKey: shard) else { return }
+    guard let stored = nodes[node].shards.removeValue(forKey: shard) else { return }
     // The node can no longer claim to remember every shard from before this one's acceptance.
-    if !isDone { workers[node].knowsSince = max(workers[node].knowsSince, stored.takenAt) }
+    if !isDone { nodes[node].remembersSince = max(nodes[node].remembersSince, stored.acceptedAt) }
     cancelRuns(on: node) { $0.shard == shard }
   }
 }

@@ -15,12 +15,12 @@ extension BatchWorld {
   /// Priority increase that puts the follow-up requests of running tasks ahead of all tasks that have sent nothing yet.
   private static let runningBoost = 1_000
   /// The maximum duration of a DNS lookup that the random fault `.lookups` slows down.
-  private static let slowLookup = Duration.seconds(3)
+  private static let maxLookupDelay = Duration.seconds(3)
   private static let transitToHost = Duration.milliseconds(1)...Duration.milliseconds(5)
 
   /// Takes steps until the attempt has to wait.
   mutating func proceed(_ run: VirtualRun) {
-    guard now >= workers[run.node].stalledUntil else { return resume(run, after: .zero) }
+    guard now >= nodes[run.node].stalledUntil else { return resume(run, after: .zero) }
     while takeStep(run) {}
   }
 
@@ -42,22 +42,22 @@ extension BatchWorld {
     switch run.step {
     case .admitTask:
       run.step = .takeProcess
-      run.hold = .limit
+      run.holdReason = .limit
       return run.task.traits.key.map { admit(run, $0, .task, into: \.taskTicket) } ?? true
     case .takeProcess:
       run.step = run.task.route.isEmpty ? .work : .admitRequest
-      run.hold = .capacity
-      return workers[run.node].slots.take(.process(type: run.task.type), for: run.number)
+      run.holdReason = .capacity
+      return nodes[run.node].slots.acquire(.process(type: run.task.type), for: run.number)
     case .admitRequest: return admitRequest(run)
     case .resolve:
       run.step = .takeConnection
-      run.hold = .dns
+      run.holdReason = .dns
       guard happens(.lookups) else { return true }
-      resume(run, after: generator.jitter(upTo: Self.slowLookup))
+      resume(run, after: generator.jitter(upTo: Self.maxLookupDelay))
     case .takeConnection:
       run.step = .connect
-      run.hold = .connection
-      return workers[run.node].slots.take(.connection(host: run.host), for: run.number)
+      run.holdReason = .connection
+      return nodes[run.node].slots.acquire(.connection(host: run.host), for: run.number)
     case .connect: return connect(run)
     case .start: if start(run, \.taskTicket), start(run, \.requestTicket) { send(run) }
     case .receive:
@@ -76,9 +76,9 @@ extension BatchWorld {
     _ run: VirtualRun, _ key: TaskKey, _ scope: Claim.Scope,
     into ticket: ReferenceWritableKeyPath<VirtualRun, VirtualRun.Ticket?>
   ) -> Bool {
-    guard workers[run.node].enforcesLimits, let limit = run.task.limit else { return true }
-    if fault == .ignoresRedirects, run.responses > 0 { return true }
-    let priority = run.task.priority + (run.responses > 0 ? Self.runningBoost : 0)
+    guard nodes[run.node].enforcesLimits, let limit = run.task.limit else { return true }
+    if fault == .ignoresRedirects, run.responseCount > 0 { return true }
+    let priority = run.task.priority + (run.responseCount > 0 ? Self.runningBoost : 0)
     let terms = Claim.Terms(limit: limit, priority: priority, order: run.number)
     let (claim, isGranted) = withGate(of: run.owner, on: run.node) {
       $0.enter(key, scope, terms, for: run.number, at: $1)
@@ -100,8 +100,8 @@ extension BatchWorld {
     // Use an earlier permission unless it has expired. The validity doubles each time, so that a loop that always lags
     // still makes progress.
     if let grantedAt = ticket.startGrantedAt.take() {
-      ticket.hasStarted = validity.map { now - grantedAt <= $0 * ticket.leniency } ?? true
-      ticket.leniency *= 2
+      ticket.hasStarted = validity.map { now - grantedAt <= $0 * ticket.validityFactor } ?? true
+      ticket.validityFactor *= 2
     }
     if !ticket.hasStarted {
       ticket.hasStarted = withGate(of: run.owner, on: run.node) { $0.start(ticket.claim, for: run.number, at: $1) }
@@ -113,7 +113,7 @@ extension BatchWorld {
   /// The remaining time of a `Retry-After` pause that delays the run's first request, or nil if there is none.
   private func remainingPause(_ run: VirtualRun) -> Duration? {
     guard !run.hasBegun, let key = run.task.traits.key, fault != .ignoresRetryAfter,
-      let end = workers[run.node].gates[run.owner]?.pausedUntil(key), end > now
+      let end = nodes[run.node].gates[run.owner]?.pausedUntil(key), end > now
     else { return nil }
     return end - now
   }
@@ -122,12 +122,12 @@ extension BatchWorld {
 
   private mutating func admitRequest(_ run: VirtualRun) -> Bool {
     if let pause = remainingPause(run) {
-      run.hold = .backoff
+      run.holdReason = .backoff
       resume(run, after: pause)
       return false
     }
     run.step = .resolve
-    run.hold = .limit
+    run.holdReason = .limit
     guard run.task.hasHostKey else { return true }
     return admit(run, TaskKey(VirtualTask.name(ofHost: run.host).utf8), .request, into: \.requestTicket)
   }
@@ -154,20 +154,20 @@ extension BatchWorld {
     run.step = .receive
     run.hasActed = true
     let transit = generator.duration(in: Self.transitToHost)
-    heap.plan(.reachesHost(run), at: now + transit)
-    heap.plan(.leavesHost(run), at: now + transit + run.serviceTime)
+    eventQueue.plan(.reachesHost(run), at: now + transit)
+    eventQueue.plan(.leavesHost(run), at: now + transit + run.serviceTime)
   }
 
   mutating func reachHost(_ run: VirtualRun) {
     // A request also arrives if its attempt was canceled in transit, in which case `isOpen` is false.
-    let isOpen = workers[run.node].runs[run.number] != nil
-    if run.responses == 0 { checkers.arrivals.taskArrived(run, isOpen: isOpen, at: now) }
+    let isOpen = nodes[run.node].runs[run.number] != nil
+    if run.responseCount == 0 { checkers.arrivals.taskArrived(run, isOpen: isOpen, at: now) }
     checkers.arrivals.requestArrived(run, isOpen: isOpen, at: now)
   }
 
   mutating func leaveHost(_ run: VirtualRun) {
     checkers.arrivals.responded(to: run)
-    if workers[run.node].runs[run.number] != nil { proceed(run) }
+    if nodes[run.node].runs[run.number] != nil { proceed(run) }
   }
 
   /// Handles the response to the current request, or its timeout.
@@ -178,20 +178,20 @@ extension BatchWorld {
       run.step = .finish
       return
     }
-    let isLast = run.responses == run.task.route.count - 1
+    let isLast = run.responseCount == run.task.route.count - 1
     // Pause the key before releasing the request's slot. Otherwise the next request would start despite `Retry-After`.
     if isLast, case .error(let error) = run.ending, let length = error.retryAfter, let key = run.task.traits.key,
-      workers[run.node].enforcesLimits
+      nodes[run.node].enforcesLimits
     {
       withGate(of: run.owner, on: run.node) { $0.pause(key, until: $1 + length, at: $1) }
-      checkers.retryAfters.received(by: run, life: workers[run.node].life, until: now + length)
+      checkers.retryAfters.received(by: run, life: nodes[run.node].life, until: now + length)
     }
     endRequest(of: run, .response(status: 200, latency: run.serviceTime, quotas: []))
     if isLast {
       run.step = .finish
     } else {
       run.step = .admitRequest
-      run.responses = run.responses + 1
+      run.responseCount = run.responseCount + 1
     }
   }
 
@@ -230,7 +230,7 @@ extension BatchWorld {
   }
 
   private mutating func release(_ slot: VirtualSlots.Kind, of run: VirtualRun) {
-    if let next = workers[run.node].slots.release(slot, of: run.number) {
+    if let next = nodes[run.node].slots.release(slot, of: run.number) {
       plan(.proceeds(run: next), on: run.node, at: now)
     }
   }

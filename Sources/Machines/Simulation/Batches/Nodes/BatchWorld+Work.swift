@@ -9,82 +9,84 @@ extension BatchWorld {
   /// How many times longer a straggler (a randomly slowed attempt) takes.
   private static let stragglerFactor = 30
   /// The limit to which slowness can extend an attempt.
-  private static let longestAttempt = Duration.seconds(20)
+  private static let maxSlowedDuration = Duration.seconds(20)
   /// The duration of an attempt whose request gets no response.
   private static let timeout = Duration.seconds(1)
   /// The duration of an attempt that fails because of the node defect `failsWork`.
   private static let quickFailure = Duration.milliseconds(1)
 
   /// Queues a run for each task of a shard that the node has accepted.
-  mutating func take(_ shard: Shard, _ id: UUIDv7, on node: Int) {
+  mutating func startTasks(_ shard: Shard, _ id: UUIDv7, on node: Int) {
     guard let batch = batchNumbers[shard.batch] else { preconditionFailure("a shard of a batch that nobody submitted") }
-    let owner = workers[node].shards[id]?.owner ?? 0
+    let owner = nodes[node].shards[id]?.owner ?? 0
     for entry in shard.entries {
       lastRun += 1
       let run = VirtualRun(
         number: lastRun, node: node, shard: id, owner: owner, batch: batches[batch], index: Int(entry.index),
         arrivedAt: now)
-      workers[node].add(run)
+      nodes[node].add(run)
       checkers.grace.received(run)
-      if workers[node].enforcesLimits { checkers.arrivals.received(run) } else { checkReleasedLimit(run) }
+      if nodes[node].enforcesLimits { checkers.arrivals.received(run) } else { checkLegacyLimit(run) }
     }
     pickUpRuns(on: node)
   }
 
   /// Checks a concurrency limit for nodes of an older release, for which the coordinator must enforce the limit itself.
-  private mutating func checkReleasedLimit(_ run: VirtualRun) {
+  private mutating func checkLegacyLimit(_ run: VirtualRun) {
     guard run.task.limit?.concurrency != nil, let life = coordinator?.life else { return }
     // Count only the runs of shards that the current coordinator process has sent and is still reading.
-    let awaited = workers.filter { !$0.enforcesLimits }.flatMap { worker in
-      worker.runs.values.filter { worker.shards[$0.shard].map { $0.sentBy == life && $0.reader != nil } ?? false }
+    let awaited = nodes.filter { !$0.enforcesLimits }.flatMap { worker in
+      worker.runs.values.filter { worker.shards[$0.shard].map { $0.senderLife == life && $0.reader != nil } ?? false }
     }
     checkers.limits.received(run, among: awaited, at: now)
   }
 
   /// Starts processing queued runs while the node has capacity.
   private mutating func pickUpRuns(on node: Int) {
-    while let run = workers[node].pickUp(fault, at: now) { proceed(run) }
+    while let run = nodes[node].pickUp(fault, at: now) { proceed(run) }
   }
 
   /// Begins an attempt, and randomly chooses its outcome and duration.
   mutating func begin(_ run: VirtualRun) {
     let node = run.node
     let task = run.task
-    run.ending = ending(of: task, on: node)
+    run.ending = chooseEnding(of: task, on: node)
     run.beganAt = now
     if case .unbegun = run.ending { return }
     statistics.attempts += 1
-    checkers.ejection.began(run, among: workers, at: now)
-    checkers.defects.began(run, on: workers[node], at: now)
+    checkers.ejection.began(run, among: nodes, at: now)
+    checkers.defects.began(run, on: nodes[node], at: now)
     checkers.fairness.began(run.seat)
     checkers.attempts.began(run.index, of: run.batch)
     checkers.losses.began(run.index, of: run.batch)
-    checkers.constraints.begins(run.index, of: batches[run.batch], on: workers[node], at: now)
-    checkers.retryAfters.begins(run, life: workers[node].life, at: now)
+    checkers.constraints.begins(run.index, of: batches[run.batch], on: nodes[node], at: now)
+    checkers.retryAfters.begins(run, life: nodes[node].life, at: now)
     checkers.repeats.begins(
-      run.index, of: run.batch, isRepeatable: task.isRepeatable, on: workers[node].name, at: now)
+      run.index, of: run.batch, isRepeatable: task.isRepeatable, on: nodes[node].name, at: now)
     withStartReporter(of: run.shard, on: node) { $0.taskBegan(at: $1) }
-    var duration = task.duration * workers[node].slowness
+    var duration = task.duration * nodes[node].slowness
     if happens(.straggles) { duration = duration * Self.stragglerFactor }
     // The duration is divided evenly among the task's requests (`route` has one host for each).
-    run.serviceTime = min(duration, max(task.duration, Self.longestAttempt)) / max(1, task.route.count)
+    run.serviceTime = min(duration, max(task.duration, Self.maxSlowedDuration)) / max(1, task.route.count)
     if case .hang = run.ending { run.serviceTime = Self.timeout }
-    if workers[node].defect == .failsWork, task.route.isEmpty { run.serviceTime = Self.quickFailure }
-    checkers.suspension.began(run, on: workers[node], at: now)
+    if nodes[node].defect == .failsWork, task.route.isEmpty { run.serviceTime = Self.quickFailure }
+    checkers.suspension.began(run, on: nodes[node], at: now)
   }
 
   /// Chooses an attempt's outcome from the node's defect, if any, and the task's behavior. Once all faults have ended
-  /// (`isCalm`), there are no internal errors and no `Retry-After` headers.
-  private mutating func ending(of task: VirtualTask, on node: Int) -> VirtualRun.Ending {
-    if !isCalm, generator.happens(0.005) {
+  /// (`haveFaultsEnded`), there are no internal errors and no `Retry-After` headers.
+  private mutating func chooseEnding(of task: VirtualTask, on node: Int) -> VirtualRun.Ending {
+    if !haveFaultsEnded, generator.happens(0.005) {
       return .unbegun(.virtual(.internal, retryable: true, acts: false, hasBegun: false))
     }
-    if let ending = workers[node].defectEnding(of: task, fault) { return ending }
+    if let ending = nodes[node].defectEnding(of: task, fault) { return ending }
     switch task.behavior {
     case .good: return .ok
     case .shaky:
       var refusal = AttemptError.virtual(.httpStatus, retryable: true, acts: true)
-      if !isCalm, generator.happens(0.2) { refusal.retryAfter = .seconds(Int.random(in: 1...5, using: &generator)) }
+      if !haveFaultsEnded, generator.happens(0.2) {
+        refusal.retryAfter = .seconds(Int.random(in: 1...5, using: &generator))
+      }
       return generator.happens(0.6) ? .error(refusal) : .ok
     case .unconnected: return generator.happens(0.6) ? .error(.virtual(.connect, retryable: true, acts: false)) : .ok
     case .hopeless: return .error(.virtual(.badArguments, retryable: false, acts: false))
@@ -97,7 +99,7 @@ extension BatchWorld {
   mutating func finish(_ run: VirtualRun) {
     let outcome: AttemptResult.Outcome
     switch run.ending {
-    case .ok: outcome = .ok(Array("{\"node\":\"\(workers[run.node].name)\",\"run\":\(run.number)}".utf8)[...])
+    case .ok: outcome = .ok(Array("{\"node\":\"\(nodes[run.node].name)\",\"run\":\(run.number)}".utf8)[...])
     case .error(let error), .hang(let error), .unbegun(let error): outcome = .error(error)
     case .nodeDown: return poison(run)
     case nil: preconditionFailure("an attempt finishes that has not begun")
@@ -108,7 +110,7 @@ extension BatchWorld {
   }
 
   /// Informs the checkers of the run's actual side effects, regardless of what the node reports to the coordinator.
-  mutating func noteEnd(of run: VirtualRun) {
+  mutating func recordSideEffects(of run: VirtualRun) {
     checkers.arrivals.ended(run, at: now)
     guard run.hasBegun else { return }
     if case .unbegun = run.ending { return }
@@ -124,29 +126,29 @@ extension BatchWorld {
       hasBegun: false)
     // The injected bug `drainsInDoubt` reports that these unstarted tasks may have had side effects.
     let outcome = fault == .drainsInDoubt ? AttemptResult.Outcome.cancelled(mayHaveActed: true) : .error(error)
-    for run in workers[node].sortedRuns where !run.hasBegun && matches(run) { end(run, outcome) }
+    for run in nodes[node].sortedRuns where !run.hasBegun && matches(run) { end(run, outcome) }
     pickUpRuns(on: node)
   }
 
   mutating func cancelRuns(on node: Int, where matches: (VirtualRun) -> Bool = { _ in true }) {
-    for run in workers[node].sortedRuns where matches(run) { end(run, .cancelled(mayHaveActed: run.hasActed)) }
+    for run in nodes[node].sortedRuns where matches(run) { end(run, .cancelled(mayHaveActed: run.hasActed)) }
     pickUpRuns(on: node)
   }
 
   /// Removes a run from its node, and sends its result to the coordinator.
   private mutating func end(_ run: VirtualRun, _ outcome: AttemptResult.Outcome) {
-    workers[run.node].remove(run)
+    nodes[run.node].remove(run)
     releaseSlots(of: run)
-    noteEnd(of: run)
+    recordSideEffects(of: run)
     let isInterrupted = if case .cancelled = outcome { run.hasBegun } else { false }
-    if workers[run.node].enforcesLimits, !isInterrupted { checkers.grace.retained(run) }
+    if nodes[run.node].enforcesLimits, !isInterrupted { checkers.grace.retained(run) }
     let began = run.beganAt ?? run.arrivedAt
-    var end = AttemptResult(
+    var result = AttemptResult(
       index: run.index, outcome: outcome, startedMilliseconds: (began - run.arrivedAt).inMilliseconds,
       durationMilliseconds: run.beganAt.map { (now - $0).inMilliseconds } ?? 0,
       heldMilliseconds: max(.zero, began - (run.pickedUpAt ?? began)).inMilliseconds)
     // In a crawl, a successful task reports child tasks to add to its batch.
-    if case .ok = outcome { end.additions = additions(of: run) }
-    sendResult(end, of: run.shard, on: run.node)
+    if case .ok = outcome { result.additions = additions(of: run) }
+    sendResult(result, of: run.shard, on: run.node)
   }
 }

@@ -48,7 +48,7 @@ final class VirtualRun {
     var isStarting = false
     var startGrantedAt: Instant?
     /// Multiplies the time for which a permission to start stays valid. Doubles with each permission.
-    var leniency = 1
+    var validityFactor = 1
   }
 
   /// Unique within the simulation, and increasing in order of arrival.
@@ -68,7 +68,7 @@ final class VirtualRun {
 
   var step = Step.admitTask
   /// The wait reason that the node reports until the attempt begins.
-  var hold = HoldReason.capacity
+  var holdReason = HoldReason.capacity
   /// When the attempt left the node's queue and started to count against its capacity.
   var pickedUpAt: Instant?
   var beganAt: Instant?
@@ -78,7 +78,7 @@ final class VirtualRun {
   /// The duration of the task's work or, if the task makes requests, of each response.
   var serviceTime = Duration.zero
   /// The number of responses received so far, not counting the final one.
-  var responses = 0
+  var responseCount = 0
   var taskTicket: Ticket?
   var requestTicket: Ticket?
 
@@ -98,7 +98,7 @@ final class VirtualRun {
 
   var hasBegun: Bool { ending != nil }
   /// The host of the current request.
-  var host: UInt32 { task.route[responses] }
+  var host: UInt32 { task.route[responseCount] }
 }
 
 extension AttemptError {

@@ -12,23 +12,23 @@ struct VirtualShard {
   /// That coordinator's identity, by which nodes recognize it across restarts.
   let owner: Int
   /// The life of the coordinator process that sent the shard.
-  let sentBy: Int
+  let senderLife: Int
   /// The life of the coordinator process that most recently requested the shard's results.
   private(set) var life: Int
   /// That process's own ID for the shard.
-  private(set) var name: ShardID
+  private(set) var localID: ShardID
   let batch: UUIDv7
   /// The indexes of the shard's tasks in their batch.
   let indexes: [Int]
-  let takenAt: Instant
+  let acceptedAt: Instant
   /// The task indexes of the unfinished attempts.
-  var open: Set<Int>
+  var unfinished: Set<Int>
   /// The results so far, in the order of the result stream.
   var results: [AttemptResult] = []
   /// Whether the shard has had no reader for the entire grace period, after which its tasks are stopped.
   var isPastGrace = false
   /// Decides when to report the tasks that have not started.
-  var starts: VirtualStartReporter
+  var startReporter: VirtualStartReporter
   /// The number of the request whose response streams the results, or nil if there is none.
   private(set) var reader: Int?
   /// Incremented whenever `reader` is set, so that outdated expiry timers can be ignored.
@@ -36,15 +36,15 @@ struct VirtualShard {
 
   init(_ shard: Shard, seat: Int, owner: Int, life: Int, isRepeatable: Bool, at now: Instant) {
     self.owner = owner
-    sentBy = life
-    starts = VirtualStartReporter(isUrgent: !isRepeatable)
+    senderLife = life
+    startReporter = VirtualStartReporter(isUrgent: !isRepeatable)
     self.seat = seat
     self.life = life
-    name = shard.id
+    localID = shard.id
     batch = shard.batch
-    takenAt = now
+    acceptedAt = now
     indexes = shard.entries.map { Int($0.index) }
-    open = Set(indexes)
+    unfinished = Set(indexes)
   }
 
   mutating func setReader(_ request: Int?) {
@@ -53,11 +53,11 @@ struct VirtualShard {
   }
 
   /// Records which coordinator process has attached to the shard.
-  mutating func take(up request: VirtualRequest) {
+  mutating func attach(to request: VirtualRequest) {
     life = request.life
-    name = request.shard
+    localID = request.shard
   }
 
   /// Whether the shard has had no reader since `readerGeneration` had the given value.
-  func isUnread(since round: Int) -> Bool { reader == nil && self.readerGeneration == round }
+  func isUnread(since generation: Int) -> Bool { reader == nil && self.readerGeneration == generation }
 }

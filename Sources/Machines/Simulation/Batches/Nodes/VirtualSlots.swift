@@ -20,7 +20,7 @@ struct VirtualSlots {
   /// Acquires a slot, or queues the run for one.
   ///
   /// - Returns: false if the run must wait until a call to `release` returns its number.
-  mutating func take(_ kind: Kind, for run: Int) -> Bool {
+  mutating func acquire(_ kind: Kind, for run: Int) -> Bool {
     guard let count = count(of: kind) else { return true }
     queues[kind, default: []].append(run)
     return queues[kind, default: []].count <= count

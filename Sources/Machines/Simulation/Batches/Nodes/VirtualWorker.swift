@@ -29,7 +29,7 @@ struct VirtualWorker {
   /// Identifies the current process. Incremented when the process exits, so that its pending events are dropped.
   var life = 1
   /// Whether the node is partitioned from the coordinator.
-  var isCut = false
+  var isPartitioned = false
   /// Incremented whenever a partition starts or heals.
   var cutRound = 0
   /// Whether the node rejects all shards with status 503.
@@ -50,13 +50,13 @@ struct VirtualWorker {
   var shards: [UUIDv7: VirtualShard] = [:]
   /// Every shard accepted after this time is still in `shards`, unless its coordinator has confirmed that it no longer
   /// needs the shard.
-  var knowsSince = Instant.zero
+  var remembersSince = Instant.zero
   /// Shards that the node has reported as unknown to a coordinator. They must not start if they arrive later.
   var denied: Set<UUIDv7> = []
   /// The record of accepted shards, with which the node proves that a missing shard never arrived.
   var history = ShardHistory(id: 1)
   /// Every shard that this process has accepted. Used by the checkers.
-  var taken: Set<UUIDv7> = []
+  var acceptedShards: Set<UUIDv7> = []
   /// The gates, by coordinator identity.
   var gates: [Int: VirtualGate] = [:]
   /// The worker processes and connections.
@@ -68,7 +68,7 @@ struct VirtualWorker {
   private var nextSeat = 0
   /// The number of runs that use capacity, including those that wait at the gate, for a worker process or for a
   /// connection.
-  private var pickedUp = 0
+  private var activeRunCount = 0
 
   init(
     number: Int, capacity: Int, types: [String] = Workload.types, workerSlots: [String: Int] = [:],
@@ -100,7 +100,7 @@ struct VirtualWorker {
   }
 
   var load: Int { runs.count }
-  var isReachable: Bool { isUp && !isCut }
+  var isReachable: Bool { isUp && !isPartitioned }
   /// The node rejects a shard that would raise `load` above this limit.
   var maxLoad: Int { capacity * 4 + 64 }
 
@@ -114,12 +114,12 @@ struct VirtualWorker {
 
   /// Dequeues the next run and counts it against the capacity. Returns nil if the node is full or no run is queued.
   mutating func pickUp(_ fault: PlantedBatchFault?, at now: Instant) -> VirtualRun? {
-    guard pickedUp < capacity else { return nil }
+    guard activeRunCount < capacity else { return nil }
     let waiting = queues.filter { !$0.value.isEmpty }.keys.sorted()
-    let following = fault == .favorsFirstCoordinator ? nil : waiting.first { $0 >= nextSeat }
-    guard let seat = following ?? waiting.first, let number = queues[seat]?.removeFirst() else { return nil }
+    let nextInTurn = fault == .favorsFirstCoordinator ? nil : waiting.first { $0 >= nextSeat }
+    guard let seat = nextInTurn ?? waiting.first, let number = queues[seat]?.removeFirst() else { return nil }
     nextSeat = seat + 1
-    pickedUp = pickedUp + 1
+    activeRunCount = activeRunCount + 1
     runs[number]?.pickedUpAt = now
     return runs[number]
   }
@@ -144,8 +144,8 @@ struct VirtualWorker {
   func held(of shard: UUIDv7, at now: Instant) -> [HeldTask] {
     runs.values.filter { $0.shard == shard && !$0.hasBegun }.sorted { $0.index < $1.index }.map { run in
       guard enforcesLimits else { return HeldTask(index: run.index) }
-      guard run.hold == .limit, let key = run.task.traits.key else {
-        return HeldTask(index: run.index, reason: run.hold)
+      guard run.holdReason == .limit, let key = run.task.traits.key else {
+        return HeldTask(index: run.index, reason: run.holdReason)
       }
       return HeldTask(index: run.index, reason: gates[run.owner]?.holdReason(key, at: now) ?? .limit)
     }
@@ -154,7 +154,7 @@ struct VirtualWorker {
   /// Removes a run, whether it is queued or in progress.
   mutating func remove(_ run: VirtualRun) {
     runs[run.number] = nil
-    if run.pickedUpAt == nil { queues[run.seat]?.removeAll { $0 == run.number } } else { pickedUp -= 1 }
+    if run.pickedUpAt == nil { queues[run.seat]?.removeAll { $0 == run.number } } else { activeRunCount -= 1 }
   }
 
   /// Simulates the exit of the process, which loses all in-memory state.
@@ -164,7 +164,7 @@ struct VirtualWorker {
     isRefusing = false
     runs = [:]
     queues = [:]
-    pickedUp = 0
+    activeRunCount = 0
     gates = [:]
     slots = VirtualSlots(processes: workerSlots, connectionsPerHost: connectionsPerHost)
     epochs = [:]
@@ -174,7 +174,7 @@ struct VirtualWorker {
     firstLoopStalledUntil = .zero
     life += 1
     history = ShardHistory(id: UInt64(life))
-    taken = []
+    acceptedShards = []
   }
 
   /// The status report that the node sends to the coordinator in `seat`. `fault` is a bug that a test has injected.

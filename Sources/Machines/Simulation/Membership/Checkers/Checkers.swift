@@ -11,7 +11,7 @@ struct Checkers {
   var load: LoadChecker
   var memory: MemoryChecker
   /// The scenario's assertions that failed.
-  var unmet: [Finding] = []
+  var failedAssertions: [Finding] = []
 
   init(_ profile: Swim.Configuration, members: Int) {
     incarnations = IncarnationChecker(profile)
@@ -23,7 +23,7 @@ struct Checkers {
   mutating func sample(_ nodes: [VirtualNode], over interval: Duration, at now: Instant) {
     for node in nodes where node.condition == .running {
       // The first entry is the member itself.
-      for member in node.machine.members(at: node.clock.shown(at: now)).dropFirst() {
+      for member in node.machine.members(at: node.clock.reading(at: now)).dropFirst() {
         incarnations.saw(member, by: node)
       }
       memory.check(node, at: now)
@@ -35,11 +35,11 @@ struct Checkers {
   var haveFailed: Bool {
     !(accuracy.failures.isEmpty && completeness.failures.isEmpty && convergence.failures.isEmpty
       && incarnations.failures.isEmpty && packetSizes.failures.isEmpty && load.failures.isEmpty
-      && memory.failures.isEmpty && unmet.isEmpty)
+      && memory.failures.isEmpty && failedAssertions.isEmpty)
   }
 
   var failures: [Finding] {
     accuracy.failures + completeness.failures + convergence.failures + incarnations.failures + packetSizes.failures
-      + load.failures + memory.failures + unmet
+      + load.failures + memory.failures + failedAssertions
   }
 }

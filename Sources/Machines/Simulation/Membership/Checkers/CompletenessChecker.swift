@@ -16,10 +16,10 @@ struct CompletenessChecker {
     // The profile is recognized by its suspicion multiplier. The remaining profile, `wan`, gets 150 s.
     let isLocal = profile.suspicionMultiplier == Swim.Configuration.local.suspicionMultiplier
     let isLAN = profile.suspicionMultiplier == Swim.Configuration.lan.suspicionMultiplier
-    let small: Duration = isLocal ? .seconds(10) : isLAN ? .seconds(30) : .seconds(150)
+    let smallClusterBound: Duration = isLocal ? .seconds(10) : isLAN ? .seconds(30) : .seconds(150)
     let digits = String(members).count
     // The factor is 1.5 for up to 99 members, 2 for up to 999, and so on.
-    return members <= 20 ? small : small * (digits + 1) / 2
+    return members <= 20 ? smallClusterBound : smallClusterBound * (digits + 1) / 2
   }
 
   mutating func check(_ subject: VirtualNode, in nodes: [VirtualNode], at now: Instant, isLeave: Bool) {

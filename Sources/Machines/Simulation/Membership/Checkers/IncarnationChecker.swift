@@ -30,12 +30,13 @@ struct IncarnationChecker {
   /// Whether the incarnation may start over. `since` is when a member entered its state, and a dead or departed member
   /// may be forgotten after `gossipToTheDeadTime`.
   private func mayBeginAgain(_ last: Member, as member: Member) -> Bool {
-    let gone = member.since - last.since
+    let elapsed = member.since - last.since
     switch last.state {
     case .alive, .suspect: return false
-    case .left: return member.address != last.address || gone >= profile.gossipToTheDeadTime
+    case .left: return member.address != last.address || elapsed >= profile.gossipToTheDeadTime
     case .dead:
-      return gone >= profile.gossipToTheDeadTime || member.address != last.address && gone > profile.deadNodeReclaimTime
+      return elapsed >= profile.gossipToTheDeadTime
+        || member.address != last.address && elapsed > profile.deadNodeReclaimTime
     }
   }
 }

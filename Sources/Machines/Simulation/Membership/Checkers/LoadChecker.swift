@@ -58,7 +58,8 @@ struct LoadChecker {
     for node in nodes {
       let window = windows[node.number]
       let limit =
-        probes(interval) + gossip(window, node, interval) + window.allowedLeaveMessages + window.allowedResponses
+        maxProbeDatagrams(interval) + maxGossipDatagrams(window, node, interval) + window.allowedLeaveMessages
+        + window.allowedResponses
       if window.sent > limit {
         let text = "\(node.name) sent \(window.sent) datagrams in \(interval), \(limit) are its share"
         failures.append(Finding(checker: "load", text: "\(text), at \(now.inWholeMilliseconds) ms"))
@@ -73,20 +74,20 @@ struct LoadChecker {
   }
 
   /// The maximum number of datagrams that a member's own probes may send in a window.
-  private func probes(_ interval: Duration) -> Int {
-    let begun = Int(interval / profile.probeInterval * Self.clockMargin) + 1
+  private func maxProbeDatagrams(_ interval: Duration) -> Int {
+    let probeCount = Int(interval / profile.probeInterval * Self.clockMargin) + 1
     // Each probe may send a ping, the indirect ping requests, and a suspect message to the target.
-    return begun * (2 + profile.indirectChecks)
+    return probeCount * (2 + profile.indirectChecks)
   }
 
   /// The maximum number of gossip datagrams in a window. Each carries at least one broadcast, and each broadcast is
   /// sent at most `transmitLimit` times.
-  private func gossip(_ window: Window, _ node: VirtualNode, _ interval: Duration) -> Int {
+  private func maxGossipDatagrams(_ window: Window, _ node: VirtualNode, _ interval: Duration) -> Int {
     let rounds = Int(interval / profile.gossipInterval * Self.clockMargin) + 1
-    let share = rounds * profile.gossipNodes
+    let intervalLimit = rounds * profile.gossipNodes
     // The member has restarted, so the broadcast count of its earlier process is lost.
-    guard window.life == node.life else { return share }
+    guard window.life == node.life else { return intervalLimit }
     let broadcasts = window.queued + node.machine.totalBroadcasts - window.totalBroadcasts
-    return min(share, broadcasts * max(window.transmitLimit, node.machine.transmitLimit))
+    return min(intervalLimit, broadcasts * max(window.transmitLimit, node.machine.transmitLimit))
   }
 }

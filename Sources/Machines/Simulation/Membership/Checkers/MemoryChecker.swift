@@ -9,21 +9,21 @@ struct MemoryChecker {
   init(members: Int) { self.members = members }
 
   mutating func check(_ node: VirtualNode, at now: Instant) {
-    let held = node.machine.resourceCounts
+    let counts = node.machine.resourceCounts
     // The member table excludes the member itself, and a name is either in the table or a tombstone, never both.
-    expect(held.members + held.tombstones, atMost: members - 1, "members", node, now)
-    expect(held.broadcasts, atMost: members, "broadcasts", node, now)
+    expect(counts.members + counts.tombstones, atMost: members - 1, "members", node, now)
+    expect(counts.broadcasts, atMost: members, "broadcasts", node, now)
     // Each peer may be suspected and connected to, which takes a few timers. Each peer may also request a few relays
     // (indirect probes) at a time.
-    expect(held.timers, atMost: 64 + 32 * members, "timers", node, now)
-    expect(held.relays, atMost: 32 + 8 * members, "relays", node, now)
+    expect(counts.timers, atMost: 64 + 32 * members, "timers", node, now)
+    expect(counts.relays, atMost: 32 + 8 * members, "relays", node, now)
     // An exchange is an open request on a TCP stream.
-    expect(held.exchanges, atMost: 32 + members, "exchanges", node, now)
+    expect(counts.exchanges, atMost: 32 + members, "exchanges", node, now)
   }
 
-  private mutating func expect(_ count: Int, atMost most: Int, _ what: String, _ node: VirtualNode, _ now: Instant) {
-    guard count > most else { return }
-    let text = "\(node.name) holds \(count) \(what) at \(now.inWholeMilliseconds) ms; \(most) are enough"
+  private mutating func expect(_ count: Int, atMost limit: Int, _ what: String, _ node: VirtualNode, _ now: Instant) {
+    guard count > limit else { return }
+    let text = "\(node.name) holds \(count) \(what) at \(now.inWholeMilliseconds) ms; \(limit) are enough"
     failures.append(Finding(checker: "memory", text: text))
   }
 }
