@@ -11,21 +11,21 @@ struct Columns: Sendable {
 
   /// - Returns: the zero-based index of the column that the placeholder refers to.
   func index(of placeholder: RowPlaceholder) throws(TableError) -> Int {
-    let named =
+    let indexesByName =
       hasHeaderRow ? headings.indices.filter { headings[$0] == placeholder.column && !placeholder.column.isEmpty } : []
-    let counted = placeholder.number.flatMap { $0 <= headings.count ? $0 - 1 : nil }
-    if let counted, let other = named.first(where: { $0 != counted }) {
+    let indexByNumber = placeholder.number.flatMap { $0 <= headings.count ? $0 - 1 : nil }
+    if let indexByNumber, let other = indexesByName.first(where: { $0 != indexByNumber }) {
       throw TableError(
         .usage,
-        "{{\(placeholder.column)}} may mean column \(counted + 1), or column \(other + 1), whose heading is "
+        "{{\(placeholder.column)}} may mean column \(indexByNumber + 1), or column \(other + 1), whose heading is "
           + "'\(placeholder.column)': refer to the latter as {{\(other + 1)}}, or change the heading")
     }
-    if let counted { return counted }
-    guard let first = named.first ?? Heading.onlyMatch(of: placeholder.column, in: headings) else {
+    if let indexByNumber { return indexByNumber }
+    guard let first = indexesByName.first ?? Heading.onlyMatch(of: placeholder.column, in: headings) else {
       throw missing(placeholder)
     }
-    if named.count > 1 {
-      let all = named.map { "\($0 + 1)" }.joined(separator: ", ")
+    if indexesByName.count > 1 {
+      let all = indexesByName.map { "\($0 + 1)" }.joined(separator: ", ")
       throw TableError(
         .usage,
         "columns \(all) are all called '\(placeholder.column)': select one by its position, such as {{\(first + 1)}}")
@@ -41,14 +41,14 @@ struct Columns: Sendable {
   /// A distinct name for each of the first columns: its heading, or its number if it has none. A name that is taken
   /// gets a suffix, as in `name_2`.
   func uniqueNames(count: Int) -> [String] {
-    let written = Set(headings)
+    let allHeadings = Set(headings)
     var used: Set<String> = []
     return (0..<count).map { index in
       let heading = index < headings.count ? headings[index] : ""
       let base = heading.isEmpty ? "\(index + 1)" : heading
       var name = base
       var suffix = 1
-      while used.contains(name) || name != heading && written.contains(name) {
+      while used.contains(name) || name != heading && allHeadings.contains(name) {
         suffix += 1
         name = "\(base)_\(suffix)"
       }
@@ -85,8 +85,8 @@ struct Columns: Sendable {
   /// Returns the error for a placeholder that matches none of `names`, with a suggestion. `subject` is where the column
   /// was sought, such as "the table".
   static func missing(_ placeholder: RowPlaceholder, among names: [String], of subject: String) -> TableError {
-    let bare = placeholder.column.split(separator: "|").first.map { Heading.normalized($0.utf8) }
-    if let function = placeholder.unknownFunction, let bare, names.contains(bare) {
+    let nameWithoutFunctions = placeholder.column.split(separator: "|").first.map { Heading.normalized($0.utf8) }
+    if let function = placeholder.unknownFunction, let nameWithoutFunctions, names.contains(nameWithoutFunctions) {
       return TableError(
         .usage,
         "{{\(placeholder.column)}}: there is no function '\(function)'; did you mean "

@@ -33,7 +33,7 @@ struct DecimalMark: Sendable {
 
   /// Converts a cell to the text of a JSON number.
   func number(of text: [UInt8]) throws(TextFunction.Failure) -> [UInt8] {
-    if let number = Self.plain(text) { return number }
+    if let number = Self.plainNumber(text) { return number }
     do throws(TextFunction.Failure) {
       return try TextFunction.number.applied(to: text)
     } catch {
@@ -54,7 +54,7 @@ struct DecimalMark: Sendable {
   }
 
   /// The fast path for common, unambiguous numbers: `42`, `-7`, `19.99`, `12,5`. Returns nil for any other text.
-  private static func plain(_ text: [UInt8]) -> [UInt8]? {
+  private static func plainNumber(_ text: [UInt8]) -> [UInt8]? {
     let start = text.first == UInt8(ascii: "-") ? 1 : 0
     var mark: Int?
     for index in start..<text.count where text[index] &- 0x30 >= 10 {

@@ -3,7 +3,7 @@ struct FileDescription {
   let kind: FileKind
   /// The table's separator and headings; nil if the file is not a table.
   let shape: TableShape?
-  let coding: TextEncoding
+  let encoding: TextEncoding
   /// Whether the text comes from a text file, a workbook's sheet or a sitemap.
   let origin: TextOrigin
 
@@ -13,17 +13,17 @@ struct FileDescription {
   ///   - listHeading: the heading above the first line of a list, if there is one.
   ///   - needsURLs: whether each line of a list must be a URL.
   ///   - guessesHeadings: whether the header row was detected by heuristics alone.
-  func note(listHeading: ArraySlice<UInt8>?, needsURLs: Bool, guessesHeadings: Bool) -> String? {
+  func summary(listHeading: ArraySlice<UInt8>?, needsURLs: Bool, guessesHeadings: Bool) -> String? {
     switch kind {
-    case .json, .tasks: return coding.name == nil ? nil : "JSON\(codingNote)"
+    case .json, .tasks: return encoding.name == nil ? nil : "JSON\(encodingSuffix)"
     case .list:
       if origin == .sitemap { return "a sitemap" }
-      return "a list\(needsURLs ? " of URLs" : "")\(codingNote)"
+      return "a list\(needsURLs ? " of URLs" : "")\(encodingSuffix)"
         + (listHeading.map {
           " below the heading \(TableError.quoted($0))" + (needsURLs ? "" : " (otherwise use --no-headings)")
         } ?? "")
-    case .lines: return "lines of text\(codingNote)"
-    case .rows: return "rows of JSON\(codingNote)"
+    case .lines: return "lines of text\(encodingSuffix)"
+    case .rows: return "rows of JSON\(encodingSuffix)"
     case .table:
       guard let shape else { return nil }
       let above =
@@ -42,11 +42,11 @@ struct FileDescription {
     let separatorNote =
       (origin == .file ? shape.separator : nil).map { _ in " separated by \(Self.noun(of: shape.separator))s" } ?? ""
     let more = headings.count > 8 ? ", …" : ""
-    return "a table\(codingNote) of \(count)\(separatorNote)"
+    return "a table\(encodingSuffix) of \(count)\(separatorNote)"
       + (shape.columns.hasHeaderRow ? ": \(headings.prefix(8).joined(separator: ", "))\(more)" : " without headings")
   }
 
-  private var codingNote: String { coding.name.map { " in \($0)" } ?? "" }
+  private var encodingSuffix: String { encoding.name.map { " in \($0)" } ?? "" }
 
   /// The separator's name in messages.
   static func noun(of separator: UInt8?) -> String {

@@ -69,7 +69,7 @@ enum FileKind: Equatable {
     if usesOnlyLine(template), !hasLineColumn(text, isWholeFile, name) { return .lines }
     let isTabbed = ["tsv", "tab"].contains(fileExtension) && text.contains(tab)
     let table = FileKind.table(separators: isTabbed ? [tab] : TableShape.separators)
-    guard fitsList(template) else { return table }
+    guard listSatisfies(template) else { return table }
     // A template that uses {{1}} expects a table.
     let isTable = hasTableExtension(name) || template?.placeholders.contains { $0.column == "1" } == true
     if let list = URLList.kind(text, isWholeFile, isTable: isTable) { return list }
@@ -84,13 +84,13 @@ enum FileKind: Equatable {
   private static func sheet(_ text: ArraySlice<UInt8>, _ isWholeFile: Bool, _ template: RowTemplate?) -> FileKind {
     let comma = UInt8(ascii: ",")
     guard let columns = (try? TableShape(ofSheet: text, isWholeFile: isWholeFile))?.columns,
-      columns.headings.count == 1, fitsList(template), URLList.begins(text, isWholeFile, comma)
+      columns.headings.count == 1, listSatisfies(template), URLList.begins(text, isWholeFile, comma)
     else { return .table(separators: [comma]) }
     return .list(separator: comma)
   }
 
   /// Whether a URL list, whose only column is `{{url}}` or `{{1}}`, has all the columns that the template needs.
-  private static func fitsList(_ template: RowTemplate?) -> Bool {
+  private static func listSatisfies(_ template: RowTemplate?) -> Bool {
     let columns = Set(template?.placeholders.map(\.column) ?? [])
     return columns.isSubset(of: ["url", "1"]) || template?.isFlow == true && !columns.isDisjoint(with: ["url", "1"])
   }

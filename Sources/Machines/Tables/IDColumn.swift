@@ -1,7 +1,7 @@
 /// Compares a cell of a table's first row with the cells below it, to decide whether the cell is a heading or an id.
 struct IDColumn {
   /// Ids of one kind differ in length by at most this much.
-  private static let tolerance = 2
+  private static let maxLengthDifference = 2
   /// Checksum names. Headings such as `sha256sum` and `md5hash` would otherwise look like short hashes.
   private static let checksums = ["md5", "sha1", "sha256", "sha512", "crc32"]
   /// Common terms that mix digits and letters, and so make a heading look like an id.
@@ -18,7 +18,7 @@ struct IDColumn {
   private let first: ArraySlice<UInt8>
   private let below: [ArraySlice<UInt8>]
   /// Whether a cell of the first row has letters and no digit, as most headings do.
-  private let isNextToWord: Bool
+  private let firstRowHasWord: Bool
 
   /// Returns an `IDColumn` for each cell of the first row.
   static func all(first: TableRow, below: ArraySlice<TableRow>) -> [IDColumn] {
@@ -27,7 +27,7 @@ struct IDColumn {
       IDColumn(
         first: Whitespace.trimmed(first[column]),
         below: below.map { Whitespace.trimmed($0[column]) }.filter { !$0.isEmpty },
-        isNextToWord: hasWord)
+        firstRowHasWord: hasWord)
     }
   }
 
@@ -35,7 +35,7 @@ struct IDColumn {
   var beginsWithID: Bool { isLikeIDsBelow && (!mayBeHeading || sharesPrefix) }
 
   /// The first cell, if it resembles the cells below it enough that it may be data.
-  var doubtfulCell: ArraySlice<UInt8>? {
+  var possibleDataCell: ArraySlice<UInt8>? {
     !first.contains(0x20) && (isLikeIDsBelow || sharesSlash || sharesPrefix || mayBeRandomID) ? first : nil
   }
 
@@ -43,7 +43,8 @@ struct IDColumn {
 
   /// Whether the first cell may be a column name that only looks like an id, such as `s3Key`.
   private var mayBeHeading: Bool {
-    Self.isName(first) && (isNextToWord || Self.terms.contains(where: Heading.normalized(first).lowercased().contains))
+    Self.isName(first)
+      && (firstRowHasWord || Self.terms.contains(where: Heading.normalized(first).lowercased().contains))
   }
 
   private var hasIDsOfSimilarLength: Bool { holdsForMost { Self.isID($0) && hasSimilarLength($0) } }
@@ -74,7 +75,9 @@ struct IDColumn {
     2 * below.count(where: predicate) > below.count
   }
 
-  private func hasSimilarLength(_ cell: ArraySlice<UInt8>) -> Bool { abs(cell.count - first.count) <= Self.tolerance }
+  private func hasSimilarLength(_ cell: ArraySlice<UInt8>) -> Bool {
+    abs(cell.count - first.count) <= Self.maxLengthDifference
+  }
 
   /// Whether the cell has no space, and has a digit directly followed by a letter, as hashes and UUIDs usually do.
   private static func isID(_ cell: ArraySlice<UInt8>) -> Bool {

@@ -4,19 +4,19 @@ package struct InvalidLines: Equatable, Sendable {
 
   package private(set) var count = 0
   /// The messages for the first invalid lines, each with a position and a cause.
-  package private(set) var first: [String] = []
+  package private(set) var firstMessages: [String] = []
 
   package init() {}
 
   package mutating func record(_ problem: String) {
     count += 1
-    if first.count < Self.maxListed { first.append(problem) }
+    if firstMessages.count < Self.maxListed { firstMessages.append(problem) }
   }
 
   /// One line for a single problem; otherwise the count, then a line for each.
   package var report: String {
-    guard count > 1 else { return first.first ?? "" }
-    let more = count > first.count ? ["and \(count - first.count) more"] : []
-    return (["\(count) invalid lines:"] + first + more).joined(separator: "\n  ")
+    guard count > 1 else { return firstMessages.first ?? "" }
+    let more = count > firstMessages.count ? ["and \(count - firstMessages.count) more"] : []
+    return (["\(count) invalid lines:"] + firstMessages + more).joined(separator: "\n  ")
   }
 }

@@ -13,11 +13,11 @@ enum RequestURL {
     guard !Whitespace.isBlank(url[...]) else { return "the URL is empty" }
     // A URL that refers to a secret cannot be checked here, because only the node fills in the secret.
     guard SecretPlaceholder.occurrences(in: url[...]) == 0 else { return nil }
-    return cause(url).map { "\(URLLine.quoted(url[...])) is not a valid URL: \($0)" }
+    return invalidReason(url).map { "\(URLLine.quoted(url[...])) is not a valid URL: \($0)" }
   }
 
   /// Returns the reason why the URL is invalid, or nil if it is acceptable.
-  private static func cause(_ url: [UInt8]) -> String? {
+  private static func invalidReason(_ url: [UInt8]) -> String? {
     do throws(URLParseError) {
       let parsed = try ParsedURL(request: url)
       // The template `http://{{1}}/` with a cell that already has a scheme gives a URL whose host parses as `http`.

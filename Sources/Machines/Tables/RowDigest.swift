@@ -17,7 +17,7 @@ struct RowDigest: Equatable, Sendable {
 
   /// Returns the digest of the row's exact content. `OnceKey` wraps a 64-bit hash that is used for deduplication, and
   /// `TaskKey` serves here only as a stable hash function.
-  func of(_ row: borrowing TableRow) -> OnceKey {
+  func exact(_ row: borrowing TableRow) -> OnceKey {
     var sum: UInt64 = 0
     forEachCell(of: row) { cell, seed in sum &+= TaskKey.mix(seed ^ TaskKey(cell).hash) }
     return OnceKey(hash: sum)
@@ -68,7 +68,7 @@ struct RowDigest: Equatable, Sendable {
   }
 
   /// Returns the digest of a JSON row's exact content. A scalar is treated as the cell of the first column.
-  func of(_ row: JSONValue) -> OnceKey {
+  func exact(_ row: JSONValue) -> OnceKey {
     let hash = Self.hash(row)
     return OnceKey(hash: row.kind == .object || row.kind == .array ? hash : TaskKey.mix(seeds[0] ^ hash))
   }

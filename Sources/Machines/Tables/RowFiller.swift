@@ -48,7 +48,7 @@ final class RowFiller: Sendable {
           + #"{{url}} is the cell below the heading "url", {{2}} the second one"#)
     }
     self.placeholders = placeholders
-    self.template = try Self.template(value, labels: placeholders.map(\.text))
+    self.template = try Self.compiledTemplate(value, labels: placeholders.map(\.text))
     // The task's fields, other than `args`, that contain a placeholder.
     var filledFields: Set<String> = []
     value.forEachMember { key, member in
@@ -65,7 +65,7 @@ final class RowFiller: Sendable {
       && value["args"]?["url"]?.string.map { $0.hasSuffix("}}") && $0.count { $0 == "{" } == 2 } == true
   }
 
-  static func template(_ value: JSONValue, labels: [String] = []) throws(TableError) -> TaskTemplate {
+  static func compiledTemplate(_ value: JSONValue, labels: [String] = []) throws(TableError) -> TaskTemplate {
     do throws(TaskSpecError) { return try TaskTemplate(value, taking: [rowVariable], labels: labels) } catch {
       let location = error.pointer.tokens.isEmpty ? "" : "\(error.pointer): "
       throw TableError(.usage, "the template: \(location)\(error.detail)")

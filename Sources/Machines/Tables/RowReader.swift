@@ -20,7 +20,7 @@ package struct RowReader: Sendable {
   var isVerbatim = false
   /// Whether text after a closing quote sets the row's `problem` instead of throwing. This applies only if the row
   /// certainly ends on the same line.
-  var recovers = false
+  var toleratesTextAfterQuote = false
   private var state = State.plain
   package private(set) var row = TableRow()
   private var isRowComplete = false
@@ -166,7 +166,7 @@ package struct RowReader: Sendable {
     }
     // Spaces after a closing quote are appended temporarily, so that a later quote is not read as a doubled quote.
     if byte != 0x20 {
-      guard recovers, quoteLine == line else { throw TableError(line: line, textAfterQuoteMessage) }
+      guard toleratesTextAfterQuote, quoteLine == line else { throw TableError(line: line, textAfterQuoteMessage) }
       row.problem = textAfterQuoteMessage
       state = .malformed(isInQuotes: byte == Self.quote)
     }

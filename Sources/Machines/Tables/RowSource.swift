@@ -3,23 +3,23 @@ import Messages
 
 /// Iterates over the rows of an input file in any supported format: a list, a table, lines of text or JSON.
 ///
-/// Feed it bytes with `take` and `end`, and call `next` to advance. The other members describe the current row and
+/// Feed it bytes with `append` and `end`, and call `next` to advance. The other members describe the current row and
 /// extract its cells for the placeholders, such as `{{url}}`, of the task template.
 struct RowSource: Sendable {
   let kind: FileKind
   private(set) var columns = Columns(headings: ["url"], hasHeaderRow: true)
   /// The table's separator and headings; nil if the file is not a table.
   private let shape: TableShape?
-  private var reader: TextReader
-  private let coding: TextEncoding
+  private var textReader: TextReader
+  private let encoding: TextEncoding
   /// The decoded chunk that is being parsed, and the read offset in it.
   private var text: ArraySlice<UInt8> = []
   private var offset = 0
   private var hasInputEnded = false
 
   /// The parsers for delimited text and for JSON. `kind` determines which of them is used.
-  private var cells: RowReader
-  private var lines: JSONRows
+  private var rowReader: RowReader
+  private var jsonRows: JSONRows
   /// The number of title and header rows that remain to be skipped.
   private var rowsToSkip: Int
   /// The current row, if it is JSON.
@@ -31,8 +31,8 @@ struct RowSource: Sendable {
   /// Whether the current row is a single valid URL that needs no escaping.
   private var isPlainURL = false
   /// The column index for each of the template's placeholders.
-  private var indexes: [Int] = []
-  private var decimals: DecimalMark
+  private var columnIndexes: [Int] = []
+  private var decimalMark: DecimalMark
   /// Whether the text comes from a text file, or is CSV that was converted from a workbook's sheet or a sitemap.
   private let origin: TextOrigin
   /// The keys of `allCells`.
@@ -49,16 +49,16 @@ struct RowSource: Sendable {
   ///   - isNamedTable: whether the file is a sheet or has a table's extension, so that a list's heading names its
   ///     column.
   init(
-    _ kind: FileKind, _ coding: TextEncoding, _ origin: TextOrigin, _ text: ArraySlice<UInt8>, _ isWholeFile: Bool,
+    _ kind: FileKind, _ encoding: TextEncoding, _ origin: TextOrigin, _ text: ArraySlice<UInt8>, _ isWholeFile: Bool,
     template: RowTemplate?, hasNoHeadings: Bool, isNamedTable: Bool
   ) throws(TableError) {
-    let names = template?.requiredPlaceholders ?? []
+    let placeholders = template?.requiredPlaceholders ?? []
     self.kind = kind
-    self.coding = coding
+    self.encoding = encoding
     self.origin = origin
-    reader = TextReader(coding)
-    lines = kind == .rows ? JSONRows(text, width: names.compactMap(\.number).max() ?? 0) : JSONRows()
-    decimals = DecimalMark(isPoint: origin == .sheet)
+    textReader = TextReader(encoding)
+    jsonRows = kind == .rows ? JSONRows(text, width: placeholders.compactMap(\.number).max() ?? 0) : JSONRows()
+    decimalMark = DecimalMark(isPoint: origin == .sheet)
     var separator: UInt8?
     var shape: TableShape?
     switch kind {
@@ -69,26 +69,26 @@ struct RowSource: Sendable {
       hasSeenURL = hasNoHeadings || origin == .sitemap
       listHeading = hasSeenURL ? nil : URLList.heading(text, isWholeFile, listSeparator)
     case .table(let separators):
-      let found =
+      let detected =
         origin == .sheet
         ? try TableShape(ofSheet: text, isWholeFile: isWholeFile, template: template, hasNoHeadings)
         : try TableShape(of: text, isWholeFile: isWholeFile, separators: separators, template: template, hasNoHeadings)
-      shape = found
-      separator = found.separator
-      columns = found.columns
+      shape = detected
+      separator = detected.separator
+      columns = detected.columns
     }
     self.shape = shape
-    guessesHeadings = !names.isEmpty && names.allSatisfy { $0.number != nil }
-    cells = RowReader(separator: separator)
-    cells.isVerbatim = origin != .file
-    cells.recovers = true
+    guessesHeadings = !placeholders.isEmpty && placeholders.allSatisfy { $0.number != nil }
+    rowReader = RowReader(separator: separator)
+    rowReader.isVerbatim = origin != .file
+    rowReader.toleratesTextAfterQuote = true
     rowsToSkip = shape.map { $0.rowsAbove + ($0.columns.hasHeaderRow ? 1 : 0) } ?? 0
     cellNames = columns.uniqueNames(count: columns.headings.count)
     if isNamedTable, let listHeading { cellNames = [Heading.normalized(listHeading)] }
   }
 
   /// Whether the file is converted from another encoding to UTF-8.
-  var isTranscoded: Bool { coding.name != nil }
+  var isTranscoded: Bool { encoding.name != nil }
   var hasHeading: Bool { shape?.columns.hasHeaderRow ?? (listHeading != nil) }
   /// The headings that an earlier run may have read from the first row, which this run treats as data.
   var formerColumns: Columns? { shape?.formerColumns }
@@ -96,22 +96,22 @@ struct RowSource: Sendable {
   var doubtfulHeading: ArraySlice<UInt8>? { shape?.doubtfulHeading }
 
   /// Warnings about the valid rows read so far.
-  private(set) var remarks = RowRemarks()
+  private(set) var warnings = RowWarnings()
 
   /// The line in the file on which the current row begins.
-  var line: Int { isJSON ? lines.rowLine : cells.row.line }
+  var line: Int { isJSON ? jsonRows.rowLine : rowReader.row.line }
 
   /// The position of the current row, for messages.
-  var position: String { "\(origin.unit) \(line)" + (lines.isDocument ? " (row \(lines.rowNumber))" : "") }
+  var position: String { "\(origin.unit) \(line)" + (jsonRows.isDocument ? " (row \(jsonRows.rowNumber))" : "") }
 
   private var isJSON: Bool { kind == .rows || kind == .tasks }
 
   /// Resolves the placeholders to column indexes.
   mutating func resolveColumns(_ placeholders: [RowPlaceholder]) throws(TableError) {
     guard shape != nil || isList || kind == .lines else { return }
-    indexes = []
+    columnIndexes = []
     needsURLs = placeholders.isEmpty || placeholders.contains { $0.startsURL || $0.column == "url" }
-    for placeholder in placeholders { indexes.append(try columns.index(of: placeholder)) }
+    for placeholder in placeholders { columnIndexes.append(try columns.index(of: placeholder)) }
   }
 
   private var isTable: Bool { if case .table = kind { true } else { false } }
@@ -120,13 +120,13 @@ struct RowSource: Sendable {
 
   // MARK: Reading
 
-  mutating func take(_ bytes: ArraySlice<UInt8>) {
-    text = reader.read(bytes)
+  mutating func append(_ bytes: ArraySlice<UInt8>) {
+    text = textReader.read(bytes)
     offset = text.startIndex
   }
 
   mutating func end() {
-    text = reader.read([], isLast: true)
+    text = textReader.read([], isLast: true)
     offset = text.startIndex
     hasInputEnded = true
   }
@@ -134,7 +134,7 @@ struct RowSource: Sendable {
   /// Returns the next chunk of a JSON file, transcoded to UTF-8; nil if no input is left.
   mutating func nextText() throws(TableError) -> [UInt8]? {
     defer { text = [] }
-    if text.isEmpty { try checkText(line: nil) }
+    if text.isEmpty { try checkEncoding(line: nil) }
     return text.isEmpty ? nil : Array(text)
   }
 
@@ -142,30 +142,30 @@ struct RowSource: Sendable {
   mutating func next() throws(TableError) -> Bool {
     problem = nil
     if isJSON {
-      if let row = try lines.next(in: text, at: &offset) { return setCurrentRow(row) }
-      try checkText(line: nil)
-      return hasInputEnded ? try lines.end().map { setCurrentRow($0) } ?? false : false
+      if let row = try jsonRows.next(in: text, at: &offset) { return setCurrentRow(row) }
+      try checkEncoding(line: nil)
+      return hasInputEnded ? try jsonRows.end().map { setCurrentRow($0) } ?? false : false
     }
-    while try cells.next(in: text, at: &offset) { if acceptRecord() { return true } }
-    try checkText(line: cells.currentLine)
-    guard hasInputEnded, try cells.end() else { return false }
+    while try rowReader.next(in: text, at: &offset) { if acceptRecord() { return true } }
+    try checkEncoding(line: rowReader.currentLine)
+    guard hasInputEnded, try rowReader.end() else { return false }
     return acceptRecord()
   }
 
   private mutating func setCurrentRow(_ row: JSONValue) -> Bool {
     value = row
-    problem = lines.problem
+    problem = jsonRows.problem
     if kind == .rows, SecretPlaceholder.occurrences(in: row) > 0 { problem = SecretPlaceholder.rejectionMessage }
     return true
   }
 
   /// Throws if decoding stopped at a byte that is invalid in the file's encoding.
-  private func checkText(line: Int?) throws(TableError) {
-    guard let invalidByte = reader.invalidByte else { return }
+  private func checkEncoding(line: Int?) throws(TableError) {
+    guard let invalidByte = textReader.invalidByte else { return }
     let byte = "0x" + (invalidByte < 16 ? "0" : "") + String(invalidByte, radix: 16)
     throw TableError(
       .content,
-      "\(line.map { "line \($0): " } ?? "")the byte \(byte) is not valid in \(reader.coding.name ?? "UTF-8"), "
+      "\(line.map { "line \($0): " } ?? "")the byte \(byte) is not valid in \(textReader.encoding.name ?? "UTF-8"), "
         + "the encoding that the file starts in: the file mixes encodings or is corrupt. Save it again as UTF-8")
   }
 
@@ -178,58 +178,63 @@ struct RowSource: Sendable {
     }
     if origin == .sheet, isTotalsRow {
       let position = position
-      remarks.totals.add(position)
+      warnings.totals.add(position)
       return false
     }
     if isList {
       guard acceptListRecord() else { return false }
     } else {
-      let filled = cells.row.filledCount
+      let filled = rowReader.row.filledCount
       guard filled > 0 else { return false }
       if let maxCells = shape?.maxCells, filled > maxCells {
         problem =
           "the row has \(filled) cells but the header has \(maxCells): a cell that contains a "
-          + "\(FileDescription.noun(of: cells.separator)) must be quoted"
+          + "\(FileDescription.noun(of: rowReader.separator)) must be quoted"
       }
     }
-    if SecretPlaceholder.occurrences(in: cells.row.text[...]) > 0 { problem = SecretPlaceholder.rejectionMessage }
-    problem = cells.row.problem ?? problem
+    if SecretPlaceholder.occurrences(in: rowReader.row.text[...]) > 0 { problem = SecretPlaceholder.rejectionMessage }
+    problem = rowReader.row.problem ?? problem
     return true
   }
 
   /// Whether the row is a workbook table's totals row. Totals that are only in unused columns do not count, unless the
   /// used columns are empty.
   private var isTotalsRow: Bool {
-    func isTotal(_ index: Int) -> Bool { CellMark(of: cells.row[index]) == .total }
-    guard (0..<cells.row.count).contains(where: isTotal) else { return false }
-    let used = indexes.isEmpty ? [0] : indexes
-    return used.contains(where: isTotal) || used.allSatisfy { Whitespace.isBlank(cells.row[$0]) }
+    func isTotal(_ index: Int) -> Bool { CellMark(of: rowReader.row[index]) == .total }
+    guard (0..<rowReader.row.count).contains(where: isTotal) else { return false }
+    let used = columnIndexes.isEmpty ? [0] : columnIndexes
+    return used.contains(where: isTotal) || used.allSatisfy { Whitespace.isBlank(rowReader.row[$0]) }
   }
 
   /// Records a warning if the current row fills a placeholder with a formula error such as `#N/A`.
   mutating func checkForErrorCells() {
-    guard isTable, let index = indexes.first(where: { RowRemarks.isError(cells.row[$0]) }) else { return }
-    let example = "\(position) has \(String(decoding: cells.row[index], as: UTF8.self)) in column '\(cellNames[index])'"
-    remarks.errorCells.add(example)
+    guard isTable, let index = columnIndexes.first(where: { RowWarnings.isFormulaError(rowReader.row[$0]) }) else {
+      return
+    }
+    let example =
+      "\(position) has \(String(decoding: rowReader.row[index], as: UTF8.self)) in column '\(cellNames[index])'"
+    warnings.errorCells.add(example)
   }
 
   /// The part of `acceptRecord` for a URL list. Returns false for the heading, comments and empty lines.
   private mutating func acceptListRecord() -> Bool {
     let isFirst = !hasSeenURL
-    isPlainURL = cells.row.count == 1 && RequestURL.isPlain(cells.row[0])
+    isPlainURL = rowReader.row.count == 1 && RequestURL.isPlain(rowReader.row[0])
     if !isPlainURL {
-      switch URLLine(cells.row[0]) {
+      switch URLLine(rowReader.row[0]) {
       case .url(let url):
         // The parsed URL is longer than the line only if `http://` was added.
-        guard needsURLs, url.count > Whitespace.trimmed(cells.row[0]).count else { break }
-        remarks.addedSchemes.add(URLLine.quoted(url[...]))
+        guard needsURLs, url.count > Whitespace.trimmed(rowReader.row[0]).count else { break }
+        warnings.addedSchemes.add(URLLine.quoted(url[...]))
       case .skipped:
         // A sitemap has no comments, and a row is not empty if a later cell is filled.
-        guard origin == .sitemap || Whitespace.isBlank(cells.row[0]) && cells.row.filledCount > 0 else { return false }
+        guard origin == .sitemap || Whitespace.isBlank(rowReader.row[0]) && rowReader.row.filledCount > 0 else {
+          return false
+        }
         problem = "the URL is missing"
       case .invalid(let reason):
         hasSeenURL = true
-        if isFirst, URLList.isHeading(cells.row[0]) { return false }
+        if isFirst, URLList.isHeading(rowReader.row[0]) { return false }
         if needsURLs { problem = reason }
       }
     }
@@ -240,15 +245,15 @@ struct RowSource: Sendable {
   // MARK: The current row's content
 
   /// The current row of a list, if it is a single valid URL that needs no escaping.
-  var plainURL: ArraySlice<UInt8>? { isPlainURL ? cells.row[0] : nil }
+  var plainURL: ArraySlice<UInt8>? { isPlainURL ? rowReader.row[0] : nil }
 
   /// A hash of the row's exact content, by which a rerun recognizes rows that were already sent.
-  func content(_ digest: RowDigest) -> OnceKey { isJSON ? digest.of(value) : digest.of(cells.row) }
+  func contentHash(_ digest: RowDigest) -> OnceKey { isJSON ? digest.exact(value) : digest.exact(rowReader.row) }
 
   /// A hash of the row that ignores how numbers and dates are formatted.
   func normalized(_ digest: RowDigest, _ order: inout DateOrder) -> NormalizedRow {
     if kind == .tasks { return RowDigest.normalized(task: value, &order) }
-    return isJSON ? digest.normalized(value, &order) : digest.normalized(cells.row, &order)
+    return isJSON ? digest.normalized(value, &order) : digest.normalized(rowReader.row, &order)
   }
 
   /// The key of a list's only column in `allCells`.
@@ -260,35 +265,38 @@ struct RowSource: Sendable {
   func values(for placeholders: [RowPlaceholder], from first: Int = 0) throws(TableError) -> JSONValue {
     var writer = JSONWriter(appendingTo: [UInt8(ascii: "[")])
     for (number, placeholder) in placeholders.enumerated() {
-      if origin == .sheet, isUncomputed(indexes[first + number]) {
+      if origin == .sheet, isUncomputed(columnIndexes[first + number]) {
         throw UncomputedCells.error(column: placeholder.column)
       }
       switch kind {
       case .json, .tasks: break
       case .lines, .list:
-        try RowFiller.write(Whitespace.trimmed(cells.row[0]), for: placeholder, decimals, into: &writer)
-      case .table: try RowFiller.write(cell(indexes[first + number]), for: placeholder, decimals, into: &writer)
+        try RowFiller.write(Whitespace.trimmed(rowReader.row[0]), for: placeholder, decimalMark, into: &writer)
+      case .table:
+        try RowFiller.write(cell(columnIndexes[first + number]), for: placeholder, decimalMark, into: &writer)
       case .rows:
-        guard lines.problem == nil, let cell = value.cell(placeholder.column, number: placeholder.number) else {
+        guard jsonRows.problem == nil, let cell = value.cell(placeholder.column, number: placeholder.number) else {
           throw TableError(.content, "the row has no '\(placeholder.column)'")
         }
-        try RowFiller.write(cell, for: placeholder, decimals, into: &writer)
+        try RowFiller.write(cell, for: placeholder, decimalMark, into: &writer)
       }
     }
     return JSONValue(trusted: (writer.bytes + [UInt8(ascii: "]")])[...])
   }
 
   /// Whether a workbook cell has a formula whose result was never calculated.
-  private func isUncomputed(_ index: Int) -> Bool { origin == .sheet && CellMark(of: cells.row[index]) == .uncomputed }
+  private func isUncomputed(_ index: Int) -> Bool {
+    origin == .sheet && CellMark(of: rowReader.row[index]) == .uncomputed
+  }
 
   /// Returns the cell that fills a placeholder.
   ///
   /// - Parameter number: the placeholder's index among those passed to `resolveColumns`.
-  func cell(ofPlaceholder number: Int) -> ArraySlice<UInt8> { isTable ? cell(indexes[number]) : cells.row[0] }
+  func cell(ofPlaceholder number: Int) -> ArraySlice<UInt8> { isTable ? cell(columnIndexes[number]) : rowReader.row[0] }
 
   /// Returns a column's cell. In a text file, a leading apostrophe that only escapes a formula is removed.
   func cell(_ index: Int) -> ArraySlice<UInt8> {
-    origin == .file ? FormulaEscape.removed(from: cells.row[index]) : text(ofCell: index)
+    origin == .file ? FormulaEscape.removed(from: rowReader.row[index]) : text(ofCell: index)
   }
 
   /// The row as an object, with every cell as it was written.
@@ -300,7 +308,7 @@ struct RowSource: Sendable {
         for (index, element) in elements.enumerated() { writer.member("\(index + 1)", element) }
         return
       }
-      let count = cells.row.filledCount
+      let count = rowReader.row.filledCount
       let names =
         count > cellNames.count ? Columns(headings: cellNames, hasHeaderRow: true).uniqueNames(count: count) : cellNames
       for (index, name) in names.enumerated() {
@@ -312,21 +320,21 @@ struct RowSource: Sendable {
   /// The cell as written, without the marker that the conversion of a sheet appends to totals and uncalculated
   /// formulas.
   private func text(ofCell index: Int) -> ArraySlice<UInt8> {
-    origin == .sheet ? CellMark.text(of: cells.row[index]) : cells.row[index]
+    origin == .sheet ? CellMark.text(of: rowReader.row[index]) : rowReader.row[index]
   }
 
   /// Writes the row as an item for a pool, which later combines items into tasks.
   func writeItem(_ writer: inout JSONWriter) throws(TableError) {
-    if let index = (0..<cells.row.count).first(where: isUncomputed) {
+    if let index = (0..<rowReader.row.count).first(where: isUncomputed) {
       throw UncomputedCells.error(column: "\(index + 1)")
     }
     switch kind {
     case .json, .rows, .tasks: writer.value(value)
     // No scheme is added, because the pool's template may put a prefix before the item.
-    case .list, .lines: writer.string(String(decoding: Whitespace.trimmed(cells.row[0]), as: UTF8.self))
+    case .list, .lines: writer.string(String(decoding: Whitespace.trimmed(rowReader.row[0]), as: UTF8.self))
     case .table:
       writer.object { writer in
-        for number in 0..<max(columns.headings.count, cells.row.filledCount) {
+        for number in 0..<max(columns.headings.count, rowReader.row.filledCount) {
           let heading = number < columns.headings.count ? columns.headings[number] : ""
           let cell = cell(number)
           guard !heading.isEmpty || !cell.isEmpty else { continue }
@@ -342,21 +350,21 @@ struct RowSource: Sendable {
 extension RowSource {
   /// Detects the decimal separator from the first rows of the columns that are converted with `|number`.
   mutating func learnDecimals(_ text: ArraySlice<UInt8>, _ placeholders: [RowPlaceholder]) {
-    let columns = placeholders.indices.filter { placeholders[$0].makesNumber && shape != nil }.map { indexes[$0] }
+    let columns = placeholders.indices.filter { placeholders[$0].makesNumber && shape != nil }.map { columnIndexes[$0] }
     guard !columns.isEmpty else { return }
-    var reader = cells
+    var reader = rowReader
     var next = text.startIndex
     var rows = 0
     while rows < 10_000, (try? reader.next(in: text, at: &next)) == true {
       rows += 1
       guard rows > rowsToSkip else { continue }
-      for column in columns { decimals.learn(from: reader.row[column]) }
+      for column in columns { decimalMark.learn(from: reader.row[column]) }
     }
   }
 
   /// The first valid rows of JSON.
   func firstValues(_ count: Int, in text: ArraySlice<UInt8>, _ isWholeFile: Bool) throws(TableError) -> [JSONValue] {
-    var lines = lines
+    var lines = jsonRows
     var next = text.startIndex
     var values: [JSONValue] = []
     do throws(TableError) {
@@ -381,10 +389,12 @@ extension RowSource {
     return try URLColumn(of: shape, table: description.table(shape), firstLine: line)
   }
 
-  private var description: FileDescription { FileDescription(kind: kind, shape: shape, coding: coding, origin: origin) }
+  private var description: FileDescription {
+    FileDescription(kind: kind, shape: shape, encoding: encoding, origin: origin)
+  }
 
   /// The detected format, as a noun phrase for the user; nil for JSON that is sent unchanged.
-  var note: String? {
-    description.note(listHeading: listHeading, needsURLs: needsURLs, guessesHeadings: guessesHeadings)
+  var formatDescription: String? {
+    description.summary(listHeading: listHeading, needsURLs: needsURLs, guessesHeadings: guessesHeadings)
   }
 }

@@ -13,9 +13,9 @@ struct RowStamp: Sendable {
   private enum Syntax { case url, integer, word, text }
 
   /// The marker prefix. Followed by a placeholder's two-digit number, it forms an integer that no template contains.
-  private static let probe = "730591826457"
+  private static let markerPrefix = "730591826457"
   /// Precedes the marker of a placeholder that starts a URL, so that the marker is a valid URL.
-  private static let probeOrigin = "http://row-stamp.invalid/"
+  private static let markerURLPrefix = "http://row-stamp.invalid/"
   private static let placeholderNumbers = 10..<100
   private static let maxCellBytes = 1_024
   /// A longer integer may be changed by the template function `|number`.
@@ -24,7 +24,7 @@ struct RowStamp: Sendable {
   /// The syntax of each of the filler's placeholders.
   private let syntaxes: [Syntax]
   /// The task's bytes before the first placeholder.
-  private let start: [UInt8]
+  private let leadingBytes: [UInt8]
   /// For each occurrence of a placeholder, its index and the task's bytes up to the next placeholder.
   private let parts: [(placeholder: Int, following: [UInt8])]
   private let templateBytes: Int
@@ -35,13 +35,13 @@ struct RowStamp: Sendable {
     guard filler.fillsOnlyData, placeholders.count <= Self.placeholderNumbers.count,
       !placeholders.contains(where: { $0.functions.contains(.base64) || $0.startsURL && $0.parsesJSON })
     else { return nil }
-    let probes = zip(placeholders, Self.placeholderNumbers).map {
-      "\($0.startsURL ? Self.probeOrigin : "")\(Self.probe)\($1)"
+    let markers = zip(placeholders, Self.placeholderNumbers).map {
+      "\($0.startsURL ? Self.markerURLPrefix : "")\(Self.markerPrefix)\($1)"
     }
     var values = JSONWriter(appendingTo: [UInt8(ascii: "[")])
-    for (placeholder, probe) in zip(placeholders, probes) {
+    for (placeholder, marker) in zip(placeholders, markers) {
       do {
-        try RowFiller.write(Array(probe.utf8)[...], for: placeholder, DecimalMark(isPoint: true), into: &values)
+        try RowFiller.write(Array(marker.utf8)[...], for: placeholder, DecimalMark(isPoint: true), into: &values)
       } catch {
         return nil
       }
@@ -49,19 +49,19 @@ struct RowStamp: Sendable {
     guard let task = try? filler.task(of: JSONValue(trusted: (values.bytes + [UInt8(ascii: "]")])[...])),
       FetchKind(task: task) == .http, let url = task["args"]?["url"]?.string,
       // The URL must either be exactly one cell, or stay valid whichever words are inserted into it.
-      placeholders.contains(where: \.startsURL) ? probes.contains(url) : Self.takesAnyWord(url),
+      placeholders.contains(where: \.startsURL) ? markers.contains(url) : Self.isValidForAnyWord(url),
       // Literal braces are not allowed, because a cell could combine with them to form a secret reference.
       task.text.ranges(of: "{{").count == SecretPlaceholder.occurrences(in: task)
     else { return nil }
-    syntaxes = zip(placeholders, probes).map { placeholder, probe in
+    syntaxes = zip(placeholders, markers).map { placeholder, marker in
       if placeholder.startsURL { return .url }
       if placeholder.makesNumber || placeholder.parsesJSON { return .integer }
       if let syntax = placeholder.syntax { return syntax == .jsonValue || syntax == .jsonElements ? .integer : .word }
-      return url.contains(probe) || placeholder.functions.contains { $0 != .trim } ? .word : .text
+      return url.contains(marker) || placeholder.functions.contains { $0 != .trim } ? .word : .text
     }
-    let pieces = task.text.replacing(Self.probeOrigin, with: "").utf8.split(
-      separator: Self.probe.utf8, omittingEmptySubsequences: false)
-    start = Array(pieces[0])
+    let pieces = task.text.replacing(Self.markerURLPrefix, with: "").utf8.split(
+      separator: Self.markerPrefix.utf8, omittingEmptySubsequences: false)
+    leadingBytes = Array(pieces[0])
     templateBytes = task.bytes.count
     // Each piece after the first begins with the two-digit number of its marker.
     parts = pieces.dropFirst().map {
@@ -77,7 +77,7 @@ struct RowStamp: Sendable {
   func task(of source: borrowing RowSource) -> JSONValue? {
     var bytes: [UInt8] = []
     bytes.reserveCapacity(2 * templateBytes)
-    bytes.append(contentsOf: start)
+    bytes.append(contentsOf: leadingBytes)
     for index in parts.indices {
       let placeholder = parts[index].placeholder
       let cell = source.cell(ofPlaceholder: placeholder)
@@ -90,8 +90,8 @@ struct RowStamp: Sendable {
 
   /// Whether the URL stays valid for any word in its placeholders. False if the URL has an `@`, if a placeholder is in
   /// the host or port, or if a cell may complete a percent-encoded dot.
-  private static func takesAnyWord(_ url: String) -> Bool {
-    guard let first = url.firstRange(of: probe) else { return !url.contains("@") }
+  private static func isValidForAnyWord(_ url: String) -> Bool {
+    guard let first = url.firstRange(of: markerPrefix) else { return !url.contains("@") }
     // The first marker must follow the third slash, which begins the path.
     return url[..<first.lowerBound].split(separator: "/", omittingEmptySubsequences: false).count > 3
       && !url.contains("@")

@@ -16,7 +16,7 @@ struct RowTasks: Sendable {
   /// Whether each row is a site to crawl.
   private let listsSites: Bool
   /// Whether a placeholder names a column of the file.
-  private let isHeading: @Sendable (RowPlaceholder) -> Bool
+  private let namesColumn: @Sendable (RowPlaceholder) -> Bool
   /// Rejects rows whose `method` column would be silently ignored; nil if the check does not apply.
   private var methodColumn: MethodColumn?
   /// Fast paths, for URL lists and for tables, that splice cells into a prebuilt task.
@@ -31,7 +31,7 @@ struct RowTasks: Sendable {
     _ template: RowTemplate, _ options: TaskMaker.Options, _ source: inout RowSource, _ text: ArraySlice<UInt8>,
     _ isWholeFile: Bool
   ) throws(TableError) {
-    let first = source.kind == .rows ? try source.firstValues(1, in: text, isWholeFile).first : nil
+    let firstJSONRow = source.kind == .rows ? try source.firstValues(1, in: text, isWholeFile).first : nil
     var template = template
     if options.listsSites {
       let url = template.value["args"]?["url"]?.string
@@ -39,7 +39,7 @@ struct RowTasks: Sendable {
       // The warning says that this column's URLs are all on one site, while another column lists different sites.
       // Crawling the wrong column would direct the load of all rows at one site, so the warning is fatal. The exception
       // is URLs that contain those other sites, as web archive URLs do.
-      if let doubt = urlColumn?.warning, urlColumn?.refersToSites == false { throw TableError(.usage, doubt) }
+      if let warning = urlColumn?.warning, urlColumn?.refersToSites == false { throw TableError(.usage, warning) }
       template = try template.crawling(url ?? "{{\(urlColumn?.placeholder ?? "1")}}")
     } else if template.lacksURL, options.template?.needsRows != true {
       urlColumn = try source.urlColumn(text, isWholeFile)
@@ -57,15 +57,15 @@ struct RowTasks: Sendable {
     // The match is case-sensitive, because a flow (a multi-step task) may have a variable that differs only in case.
     func isColumn(_ placeholder: RowPlaceholder) -> Bool {
       isJSON
-        ? first?.cell(placeholder.column, number: placeholder.number, ignoresCase: false) != nil
+        ? firstJSONRow?.cell(placeholder.column, number: placeholder.number, ignoresCase: false) != nil
         : columns.has(placeholder)
     }
-    isHeading = { placeholder in
-      if isJSON { return first?.cell(placeholder.column, number: nil) != nil }
+    namesColumn = { placeholder in
+      if isJSON { return firstJSONRow?.cell(placeholder.column, number: nil) != nil }
       return (placeholder.number == nil || !columns.hasHeaderRow) && (try? columns.index(of: placeholder)) != nil
     }
     filler = try RowFiller(template, isColumn: isColumn)
-    try filler.check(first)
+    try filler.check(firstJSONRow)
     idFiller =
       options.skipsInvalid
       ? try template.idOnly().map { id throws(TableError) in
@@ -77,9 +77,9 @@ struct RowTasks: Sendable {
     source.learnDecimals(text, filler.placeholders)
     if source.isList, filler.copiesURL {
       // Build one task with a marker URL in every placeholder. `URLStamp` replaces the marker with each line's URL.
-      let probe = JSONValue.string(URLStamp.probe)
-      let values = JSONValue.writing { $0.array { array in for _ in filler.placeholders { array.value(probe) } } }
-      let meta = keepsColumns ? JSONValue.object { $0.member(source.listColumn, probe) } : nil
+      let marker = JSONValue.string(URLStamp.marker)
+      let values = JSONValue.writing { $0.array { array in for _ in filler.placeholders { array.value(marker) } } }
+      let meta = keepsColumns ? JSONValue.object { $0.member(source.listColumn, marker) } : nil
       urlStamp = (try? filler.task(of: values)).flatMap { URLStamp(Self.task($0, meta: meta)) }
     } else if !isJSON {
       rowStamp = RowStamp(filler)
@@ -111,7 +111,7 @@ struct RowTasks: Sendable {
   func firstColumn(namedIn text: String) -> String? {
     var column: String?
     _ = try? RowPlaceholder.replaced(in: .string(text)) { placeholder in
-      if column == nil, isHeading(placeholder) { column = placeholder.column }
+      if column == nil, namesColumn(placeholder) { column = placeholder.column }
       return nil
     }
     return column

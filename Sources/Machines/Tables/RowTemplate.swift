@@ -26,7 +26,7 @@ package struct RowTemplate: Sendable {
     isFlow = FetchKind(task: value) == .flow
     // Validate now, so that errors that do not depend on the rows are reported before the file is opened.
     if placeholders.isEmpty {
-      _ = try RowFiller.template(try RowPlaceholder.replaced(in: value) { _ in nil })
+      _ = try RowFiller.compiledTemplate(try RowPlaceholder.replaced(in: value) { _ in nil })
     }
   }
 
@@ -37,7 +37,7 @@ package struct RowTemplate: Sendable {
   package var needsRows: Bool { !requiredPlaceholders.isEmpty }
 
   /// Whether each of its tasks is an HTTP GET that is safe to repeat.
-  var onlyReads: Bool {
+  var isReadOnly: Bool {
     FetchKind(task: value) == .http && value["repeatable"].map { $0.bool == true } != false
       && value["args"]?["method"]?.isString("GET") != false
   }

@@ -16,7 +16,7 @@ package struct TableError: Error, Equatable, Sendable, CustomStringConvertible {
   package private(set) var code: Code
   package let text: String
   /// All invalid lines that were found up to this error.
-  package private(set) var invalid = InvalidLines()
+  package private(set) var invalidLines = InvalidLines()
 
   /// Makes `text` printable, because it may quote cells with line breaks and a message must be one line.
   package init(_ code: Code = .content, _ text: String) {
@@ -28,9 +28,9 @@ package struct TableError: Error, Equatable, Sendable, CustomStringConvertible {
 
   /// - Parameter fatal: the error that stopped reading before the end of the file, if any.
   init(_ invalid: InvalidLines, fatal: TableError? = nil) {
-    self = fatal ?? TableError(.content, invalid.first.first ?? "")
+    self = fatal ?? TableError(.content, invalid.firstMessages.first ?? "")
     if fatal == nil { code = .invalidLines }
-    self.invalid = invalid
+    self.invalidLines = invalid
   }
 
   package var description: String { text }

@@ -11,7 +11,7 @@ package enum TableLimits {
   /// The number of rows searched for the header row, which may follow titles, dates and empty rows.
   static let maxRowsAboveHeadings = 30
   /// The approximate size of each chunk of output. Chunks are bounded because a short row may produce a long task.
-  static let pieceBytes = 64 << 10
+  static let outputChunkBytes = 64 << 10
   /// The maximum size of a JSON array of rows, which is read into memory in full.
   package static let maxDocumentBytes = 64 << 20
   /// The maximum size of a zip archive, which is held in memory because its directory is at its end.

@@ -39,18 +39,19 @@ struct TableShape: Sendable {
     }
     let samples = separators.map { Sample(text, isWholeFile, $0) }
     let unseparated = Sample(text, isWholeFile, nil)
-    let named = template?.requiredHeadings ?? []
+    let requiredHeadings = template?.requiredHeadings ?? []
     // The best evidence for a separator is that it yields the headings that the template expects.
     let fitting =
-      named.isEmpty
+      requiredHeadings.isEmpty
       ? []
       : samples.filter { sample in
         // A header row with one cell is not evidence, because a separator in later rows is then part of the cells.
-        sample.headings(named).map { sample.rows[$0].count > 1 } ?? false
+        sample.headerRowIndex(requiredHeadings).map { sample.rows[$0].count > 1 } ?? false
       }
     let best = (fitting.isEmpty ? samples : fitting).max { $0.regularity < $1.regularity }
     // Without that evidence, split rows only if the unsplit rows lack the headings and a separator gives regular rows.
-    let isSeparated = !fitting.isEmpty || unseparated.headings(named) == nil && (best?.regularity ?? 0) > 0
+    let isSeparated =
+      !fitting.isEmpty || unseparated.headerRowIndex(requiredHeadings) == nil && (best?.regularity ?? 0) > 0
     self = try Self.shape(isSeparated ? best ?? unseparated : unseparated, template, above: 0, hasNoHeadings)
   }
 
@@ -87,28 +88,33 @@ struct TableShape: Sendable {
   private static func shape(
     _ sample: Sample, _ template: RowTemplate?, above: Int, _ hasNoHeadings: Bool
   ) throws(TableError) -> TableShape {
-    let named = template?.requiredHeadings ?? []
-    let start = sample.start
+    let requiredHeadings = template?.requiredHeadings ?? []
+    let start = sample.firstNonTitleRow
     guard sample.rows.indices.contains(start) else { throw TableError(.content, "it contains no rows") }
     // The candidate for the header row.
-    let row = hasNoHeadings ? start : sample.headings(named) ?? start
-    let isData = named.isEmpty && (sample.isData(row) || sample.isLikeOthers(row) || sample.hasHost(row))
-    let usesOnlyColumnNumbers = named.isEmpty && sample.isReadByNumber(row, with: template?.placeholders ?? [])
+    let row = hasNoHeadings ? start : sample.headerRowIndex(requiredHeadings) ?? start
+    let isData =
+      requiredHeadings.isEmpty && (sample.isClearlyData(row) || sample.resemblesDataRows(row) || sample.hasHost(row))
+    let usesOnlyColumnNumbers =
+      requiredHeadings.isEmpty && sample.isReadByNumber(row, with: template?.placeholders ?? [])
     func hasID(_ row: Int) -> Bool { usesOnlyColumnNumbers && sample.idColumns(row).contains(where: \.beginsWithID) }
     guard hasNoHeadings || isData || hasID(row) else {
       // The candidate is the header row. Looking up each required heading throws if it is missing.
       var shape = TableShape(sample, above: above, row, sample.columns(namedBy: row))
-      for placeholder in named { _ = try shape.columns.index(of: placeholder) }
-      if usesOnlyColumnNumbers { shape.doubtfulHeading = sample.idColumns(row).lazy.compactMap(\.doubtfulCell).first }
+      for placeholder in requiredHeadings { _ = try shape.columns.index(of: placeholder) }
+      if usesOnlyColumnNumbers {
+        shape.doubtfulHeading = sample.idColumns(row).lazy.compactMap(\.possibleDataCell).first
+      }
       return shape
     }
     // A table without headings has no title rows either, so an earlier row with fewer cells may be data.
     let first =
       (0..<row).first {
-        sample.rows[$0].filledCount > 0 && (hasNoHeadings || sample.isData($0) || sample.hasHost($0) || hasID($0))
+        sample.rows[$0].filledCount > 0
+          && (hasNoHeadings || sample.isClearlyData($0) || sample.hasHost($0) || hasID($0))
       } ?? row
     let columns = Columns(headings: Array(repeating: "", count: sample.width(from: first)), hasHeaderRow: false)
-    for placeholder in named { _ = try columns.index(of: placeholder) }
+    for placeholder in requiredHeadings { _ = try columns.index(of: placeholder) }
     var shape = TableShape(sample, above: above, first, columns)
     if !isData, usesOnlyColumnNumbers { shape.formerColumns = sample.columns(namedBy: row) }
     return shape
@@ -154,7 +160,7 @@ private struct Sample {
 
   /// The index of the first row that has all these headings. Falls back to a case-insensitive search below any title
   /// rows.
-  func headings(_ names: [RowPlaceholder]) -> Int? {
+  func headerRowIndex(_ names: [RowPlaceholder]) -> Int? {
     guard !names.isEmpty else { return nil }
     func search(from first: Int, _ fold: (String) -> String) -> Int? {
       rows.prefix(TableLimits.maxRowsAboveHeadings).dropFirst(first).firstIndex { row in
@@ -163,12 +169,12 @@ private struct Sample {
         return names.allSatisfy { cells.contains(fold($0.column)) }
       }
     }
-    return search(from: 0) { $0 } ?? search(from: start) { $0.lowercased() }
+    return search(from: 0) { $0 } ?? search(from: firstNonTitleRow) { $0.lowercased() }
   }
 
   /// The index of the first row that is not a title. In a multi-column table, a title is a row with at most one filled
   /// cell.
-  var start: Int {
+  var firstNonTitleRow: Int {
     let isWide = rows.contains { $0.filledCount > 1 }
     let first = rows.prefix(TableLimits.maxRowsAboveHeadings).firstIndex { row in
       isWide ? row.cells.count { !Whitespace.isBlank($0) } > 1 : row.filledCount > 0
@@ -200,7 +206,7 @@ private struct Sample {
 
   /// Whether the row looks like data: it has an email address, or its cells with digits follow the same pattern as the
   /// cells below them.
-  func isLikeOthers(_ row: Int) -> Bool {
+  func resemblesDataRows(_ row: Int) -> Bool {
     let cells = rows[row].cells.map { Whitespace.trimmed($0) }
     if cells.contains(where: Self.isEmailAddress) { return true }
     if cells.contains(where: { Columns.namesURL(Heading.normalized($0)) }) { return false }
@@ -244,7 +250,7 @@ private struct Sample {
   }
 
   /// Whether the row cannot be a header row, because it contains a URL or only numbers.
-  func isData(_ row: Int) -> Bool {
+  func isClearlyData(_ row: Int) -> Bool {
     let cells = rows[row].cells.map { Whitespace.trimmed($0) }.filter { !$0.isEmpty }
     return cells.contains { $0.firstRange(of: Array("://".utf8)) != nil }
       || cells.allSatisfy { $0.allSatisfy { $0 &- 0x30 < 10 || ".,+-".utf8.contains($0) } }

@@ -20,7 +20,7 @@ struct TaskFile: Sendable {
   }
 
   /// Merges one task with its document's `defaults` and with the command-line fields, and validates the result.
-  func task(_ task: JSONValue, inheriting defaults: JSONValue? = nil) throws(TableError) -> JSONValue {
+  func validatedTask(_ task: JSONValue, inheriting defaults: JSONValue? = nil) throws(TableError) -> JSONValue {
     let task = layers.applied(to: TaskLayers.task(task, inheriting: defaults))
     if let problem = RequestURL.problem(of: task) ?? TaskMaker.validationError(of: task.bytes) {
       throw TableError(.content, problem)
@@ -38,16 +38,16 @@ struct TaskFile: Sendable {
   ///
   /// - Parameter invalid: called with each invalid task and a message with its position and cause. Returns a
   ///   replacement.
-  func document(
+  func validatedDocument(
     _ document: JSONValue, in text: [UInt8], invalid: (JSONValue, String) -> JSONValue
   ) -> JSONValue {
     let fields = document.fields
     var lines = LineCounter()
     var hasInvalid = false
-    func checked(_ own: JSONValue, _ pointer: String) -> JSONValue {
-      do throws(TableError) { return try task(own, inheriting: fields["defaults"]) } catch {
+    func checked(_ original: JSONValue, _ pointer: String) -> JSONValue {
+      do throws(TableError) { return try validatedTask(original, inheriting: fields["defaults"]) } catch {
         hasInvalid = true
-        return invalid(own, "line \(lines.line(at: own.bytes.startIndex, in: text))\(pointer): \(error.text)")
+        return invalid(original, "line \(lines.line(at: original.bytes.startIndex, in: text))\(pointer): \(error.text)")
       }
     }
     // Without a list of tasks, the document is a single task or has a `template`. Anything else is left unchanged.

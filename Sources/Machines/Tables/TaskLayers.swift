@@ -23,10 +23,10 @@ package struct TaskLayers: Sendable {
   /// - Throws: if a layer has a placeholder for a table cell, such as `{{url}}`.
   func withoutRows() throws(TableError) -> TaskLayers {
     func literal(_ layer: JSONValue) throws(TableError) -> JSONValue {
-      _ = try RowPlaceholder.replaced(in: layer) { place throws(TableError) in
+      _ = try RowPlaceholder.replaced(in: layer) { placeholder throws(TableError) in
         throw TableError(
           .usage,
-          "{{\(place.column)}} in a flag refers to a table cell, but this input contains complete tasks; literal "
+          "{{\(placeholder.column)}} in a flag refers to a table cell, but this input contains complete tasks; literal "
             + #"braces are written \{{"#)
       }
       return JSONValue(trusted: Array(layer.text.replacing(#"\\{{"#, with: "{{").utf8)[...])
@@ -57,11 +57,11 @@ package struct TaskLayers: Sendable {
       FlowOverrides.arguments.contains($0.name)
     }
     guard !flags.isEmpty else { return arguments }
-    guard let own = arguments[FlowOverrides.name] else {
+    guard let existing = arguments[FlowOverrides.name] else {
       // Append without reformatting, because a rerun recognizes its job by the flow's exact bytes.
       return arguments.appending(membersOf: Self.object([(FlowOverrides.name, Self.object(flags))]))
     }
-    var merged = Self.members(of: own, .arguments)
+    var merged = Self.members(of: existing, .arguments)
     for flag in flags { Self.merge(flag, into: &merged, wins: true, .arguments) }
     return arguments.setting(FlowOverrides.name, to: Self.object(merged))
   }
@@ -90,9 +90,9 @@ package struct TaskLayers: Sendable {
     let inner: Level? =
       level == .task && new.name == "args" ? .arguments : level == .arguments && new.name == "headers" ? .headers : nil
     if let inner, level != deepest, new.value.kind == .object, members[index].value.kind == .object {
-      var own = Self.members(of: members[index].value, inner)
-      for member in Self.members(of: new.value, inner) { merge(member, into: &own, wins: wins, inner, deepest) }
-      members[index].value = object(own)
+      var existing = Self.members(of: members[index].value, inner)
+      for member in Self.members(of: new.value, inner) { merge(member, into: &existing, wins: wins, inner, deepest) }
+      members[index].value = object(existing)
     } else if wins, level == .arguments, new.name == CheckSet.argument,
       let checks = try? CheckSet(parsing: Argument(new.value))
     {

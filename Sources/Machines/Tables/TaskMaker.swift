@@ -6,8 +6,8 @@ package import Messages
 /// fill a template, which is a task with placeholders such as `{{url}}`. Alternatively, rows become items: values that
 /// a pool later combines into tasks.
 ///
-/// Pass each chunk to `take`, then call `next` until it returns nil. Do the same after `end`. Memory use does not grow
-/// with the file, and the output does not depend on how the input is chunked.
+/// Pass each chunk to `append`, then call `next` until it returns nil. Do the same after `end`. Memory use does not
+/// grow with the file, and the output does not depend on how the input is chunked.
 package struct TaskMaker: Sendable {
   package struct Options: Sendable {
     package var format = FileFormat.auto
@@ -53,14 +53,14 @@ package struct TaskMaker: Sendable {
   }
 
   /// The detected format, as a noun phrase for the user; nil for JSON that is sent unchanged.
-  package let note: String?
+  package let formatDescription: String?
   /// The number of tasks or items produced so far.
   package private(set) var count = 0
   /// Whether the file's bytes can be sent unchanged.
   package var changesNothing: Bool { source.kind == .json && !source.isTranscoded && taskFile == nil }
   /// Whether `next` returns chunks of the file's JSON text in UTF-8, possibly one document, instead of one task per
   /// line.
-  package var isText: Bool { source.kind == .json }
+  package var returnsRawJSON: Bool { source.kind == .json }
 
   /// Whether a header row is skipped on heuristics alone, because the template uses only column numbers.
   package var guessesHeading: Bool { source.hasHeading && rowTasks?.usesOnlyColumnNumbers == true }
@@ -75,11 +75,11 @@ package struct TaskMaker: Sendable {
   /// data.
   package var hasFormerHeading: Bool { source.formerColumns != nil }
 
-  /// The beginning of the file in UTF-8 if `isText`; otherwise empty.
+  /// The beginning of the file in UTF-8 if `returnsRawJSON`; otherwise empty.
   package let head: [UInt8]
 
   /// Warnings about the rows read so far.
-  package var remarks: RowRemarks { source.remarks }
+  package var warnings: RowWarnings { source.warnings }
 
   /// The line in the file on which the latest row begins.
   package var line: Int { source.line }
@@ -101,7 +101,7 @@ package struct TaskMaker: Sendable {
   /// Hashes rows with the headings that an earlier run may have used; nil if the hashes would be the same.
   private var formerDigest: RowDigest?
   /// `next` returns once its output has reached this size.
-  private let pieceBytes: Int
+  private let outputChunkBytes: Int
   private var source: RowSource
   /// Builds the task for each row; nil for items and task files.
   private var rowTasks: RowTasks?
@@ -111,7 +111,7 @@ package struct TaskMaker: Sendable {
   private var hasEnded = false
 
   /// The invalid lines so far.
-  package private(set) var invalid = InvalidLines()
+  package private(set) var invalidLines = InvalidLines()
 
   /// - Parameters:
   ///   - name: the file name.
@@ -120,18 +120,18 @@ package struct TaskMaker: Sendable {
   package init(
     _ options: Options, name: String, origin: TextOrigin = .file, head: ArraySlice<UInt8>, isWholeFile: Bool
   ) throws(TableError) {
-    let coding = origin == .file ? try TextEncoding(of: head, isWholeFile: isWholeFile) : .utf8
-    var reader = TextReader(coding)
+    let encoding = origin == .file ? try TextEncoding(of: head, isWholeFile: isWholeFile) : .utf8
+    var reader = TextReader(encoding)
     let text = reader.read(head, isLast: isWholeFile)
     let layers = TaskLayers(defaults: options.defaults, overrides: options.overrides)
     let template = options.makesItems ? nil : try RowTemplate.merged(options.template, layers)
     let kind = FileKind(options, name: name, origin: origin, text: text, isWholeFile: isWholeFile, template: template)
-    pieceBytes = options.returnsTasksSingly ? 1 : TableLimits.pieceBytes
+    outputChunkBytes = options.returnsTasksSingly ? 1 : TableLimits.outputChunkBytes
     skipsInvalid = options.skipsInvalid && !options.makesItems
     self.head = kind == .json ? Array(text) : []
     let isNamedTable = origin == .sheet || FileKind.hasTableExtension(name)
     var source = try RowSource(
-      kind, coding, origin, text, isWholeFile, template: template, hasNoHeadings: options.hasNoHeadings,
+      kind, encoding, origin, text, isWholeFile, template: template, hasNoHeadings: options.hasNoHeadings,
       isNamedTable: isNamedTable)
     if kind == .json || kind == .tasks {
       if options.rewritesTasks, !isWholeFile || !Whitespace.isBlank(text) { taskFile = try TaskFile(layers) }
@@ -146,7 +146,7 @@ package struct TaskMaker: Sendable {
         formerDigest = source.formerColumns.map { RowDigest(columns: $0.headings) }
         if formerDigest == digest { formerDigest = nil }
       }
-      mayWrite = !template.onlyReads
+      mayWrite = !template.isReadOnly
       normalizesRows = mayWrite
     } else if case .table = kind {
       // The rows become items, which are objects keyed by heading, so the headings must be distinct.
@@ -160,11 +160,11 @@ package struct TaskMaker: Sendable {
     }
     self.source = source
     let choice = rowTasks?.urlColumn.map { "; the URLs are in \($0.label)" } ?? ""
-    note = source.note.map { $0 + choice }
+    formatDescription = source.formatDescription.map { $0 + choice }
   }
 
   /// Supplies the next chunk of the file. Call it only when `next` has no more output.
-  package mutating func take(_ bytes: [UInt8]) { source.take(bytes[...]) }
+  package mutating func append(_ bytes: [UInt8]) { source.append(bytes[...]) }
 
   /// Signals the end of the file.
   package mutating func end() {
@@ -177,38 +177,38 @@ package struct TaskMaker: Sendable {
   /// - Throws: after `end`, one error with all invalid lines, unless `skipsInvalid` is set. After the first invalid
   ///   line, the remaining input is only validated and no task is returned.
   package mutating func next() throws(TableError) -> [UInt8]? {
-    if isText { return try source.nextText() }
+    if returnsRawJSON { return try source.nextText() }
     var writer = JSONWriter()
     rowDigests.removeAll(keepingCapacity: true)
     normalizedRows.removeAll(keepingCapacity: true)
     formerRows.removeAll(keepingCapacity: true)
-    while writer.bytes.count < pieceBytes, try nextRow() {
+    while writer.bytes.count < outputChunkBytes, try nextRow() {
       write(&writer)
       writer.endLine()
       count += 1
-      if let digest { rowDigests.append(source.content(digest)) }
-      if normalizesRows, !isRefused, let digest { normalizedRows.append(source.normalized(digest, &dateOrder)) }
-      if !isRefused, let formerDigest {
+      if let digest { rowDigests.append(source.contentHash(digest)) }
+      if normalizesRows, !isRejected, let digest { normalizedRows.append(source.normalized(digest, &dateOrder)) }
+      if !isRejected, let formerDigest {
         let normalized = normalizesRows ? source.normalized(formerDigest, &dateOrder) : NormalizedRow()
-        formerRows.append((source.content(formerDigest), normalized))
+        formerRows.append((source.contentHash(formerDigest), normalized))
       }
-      guard isRefused else { continue }
+      guard isRejected else { continue }
       // Discard the output, and keep reading only to find the other invalid lines.
       writer.bytes.removeAll(keepingCapacity: true)
       rowDigests.removeAll(keepingCapacity: true)
     }
-    if isRefused, hasEnded { throw TableError(invalid) }
+    if isRejected, hasEnded { throw TableError(invalidLines) }
     return writer.bytes.isEmpty ? nil : writer.bytes
   }
 
   /// A JSON document with the defaults and overrides applied to its tasks. Text that is not JSON is returned as it is.
   package mutating func merged(document text: [UInt8]) throws(TableError) -> [UInt8] {
     guard let taskFile, let document = try? JSONValue.parse(text) else { return text }
-    let merged = taskFile.document(document, in: text) { task, problem in
-      invalid.record(problem)
+    let merged = taskFile.validatedDocument(document, in: text) { task, problem in
+      invalidLines.record(problem)
       return InvalidTask.make(problem, id: task["id"], meta: task["meta"])
     }
-    if isRefused { throw TableError(invalid) }
+    if isRejected { throw TableError(invalidLines) }
     return Array(merged.bytes)
   }
 
@@ -226,11 +226,11 @@ package struct TaskMaker: Sendable {
   }
 
   /// Whether the file as a whole is rejected, because it has an invalid line that may not be skipped.
-  private var isRefused: Bool { invalid.count > 0 && !skipsInvalid }
+  private var isRejected: Bool { invalidLines.count > 0 && !skipsInvalid }
 
   private mutating func nextRow() throws(TableError) -> Bool {
     do throws(TableError) { return try source.next() } catch {
-      throw isRefused ? TableError(invalid, fatal: error) : error
+      throw isRejected ? TableError(invalidLines, fatal: error) : error
     }
   }
 
@@ -241,7 +241,7 @@ package struct TaskMaker: Sendable {
         try rowTasks.write(source, to: &writer)
         if mayWrite { source.checkForErrorCells() }
       } else if let taskFile {
-        writer.value(try taskFile.task(source.value))
+        writer.value(try taskFile.validatedTask(source.value))
       } else {
         try source.writeItem(&writer)
       }
@@ -251,7 +251,7 @@ package struct TaskMaker: Sendable {
   /// Records the current row as invalid. With `skipsInvalid`, writes a task that fails in its stead.
   private mutating func reject(_ cause: String, _ writer: inout JSONWriter) {
     let problem = TableError(.content, "\(source.position)\(cause.hasPrefix("column ") ? "," : ":") \(cause)").text
-    invalid.record(problem)
+    invalidLines.record(problem)
     guard skipsInvalid else { return }
     guard let rowTasks else {
       return writer.value(InvalidTask.make(problem, id: source.value["id"], meta: source.value["meta"]))

@@ -21,7 +21,7 @@ package enum TextEncoding: Equatable, Sendable {
   ///   - isWholeFile: whether `head` is the entire file.
   /// - Throws: if the file is an archive or a workbook, or if its encoding cannot be detected.
   package init(of head: ArraySlice<UInt8>, isWholeFile: Bool) throws(TableError) {
-    try Self.refuseWorkbooks(head)
+    try Self.rejectWorkbooks(head)
     if head.starts(with: [0xff, 0xfe]) || head.starts(with: [0xfe, 0xff]) {
       self = .utf16(isBigEndian: head.first == 0xfe)
       return
@@ -57,7 +57,7 @@ package enum TextEncoding: Equatable, Sendable {
   }
 
   /// Throws if the file has the signature of a zip archive or of a legacy Office file.
-  private static func refuseWorkbooks(_ head: ArraySlice<UInt8>) throws(TableError) {
+  private static func rejectWorkbooks(_ head: ArraySlice<UInt8>) throws(TableError) {
     if head.starts(with: [0x50, 0x4b, 0x03, 0x04]) {
       throw TableError(.content, "this is a workbook or zip archive inside another archive: extract it first")
     }

@@ -1,6 +1,6 @@
 /// Transcodes a file's bytes to UTF-8 incrementally, validates them, and removes a leading byte order mark.
 struct TextReader: Sendable {
-  private(set) var coding: TextEncoding
+  private(set) var encoding: TextEncoding
   /// The bytes of an incomplete character or UTF-16 code unit at the end of the previous chunk.
   private var pending: [UInt8] = []
   /// The first half of a UTF-16 surrogate pair whose second half has not been read; 0 if there is none.
@@ -10,7 +10,7 @@ struct TextReader: Sendable {
   /// read.
   private(set) var invalidByte: UInt8?
 
-  init(_ coding: TextEncoding) { self.coding = coding }
+  init(_ encoding: TextEncoding) { self.encoding = encoding }
 
   /// - Parameter isLast: whether this is the last chunk, in which case a truncated character is invalid.
   mutating func read(_ piece: ArraySlice<UInt8>, isLast: Bool = false) -> ArraySlice<UInt8> {
@@ -29,7 +29,7 @@ struct TextReader: Sendable {
   }
 
   private mutating func decoded(_ bytes: ArraySlice<UInt8>, _ isLast: Bool) -> ArraySlice<UInt8> {
-    switch coding {
+    switch encoding {
     case .utf8: return validatedUTF8(bytes, isLast)
     case .utf16(let isBigEndian): return utf16(bytes, isBigEndian, isLast)
     case .windows1252: return windows1252(bytes)
@@ -43,7 +43,7 @@ struct TextReader: Sendable {
       }
       // Only the first non-ASCII character decides, so that the result does not depend on how the input is chunked.
       let length = fromFirstNonASCII[first] >= 0xf0 ? 4 : fromFirstNonASCII[first] >= 0xe0 ? 3 : 2
-      coding = UTF8Tail.isValid(fromFirstNonASCII.prefix(length)) ? .utf8 : .windows1252
+      encoding = UTF8Tail.isValid(fromFirstNonASCII.prefix(length)) ? .utf8 : .windows1252
       return decoded(bytes, isLast)
     }
   }

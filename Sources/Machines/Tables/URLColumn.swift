@@ -24,10 +24,11 @@ struct URLColumn: Sendable {
     let columns = shape.columns
     let rows = shape.sample.map(\.cells)
     let headings = columns.headings
-    let named = headings.indices.filter { Columns.namesURL(headings[$0]) }
-    let isOnly = headings.count == 1 && shape.hasURLs
+    let namedColumns = headings.indices.filter { Columns.namesURL(headings[$0]) }
+    let isOnlyColumn = headings.count == 1 && shape.hasURLs
     // Prefer the only column, then columns with a heading such as `url`, then columns whose cells look like URLs.
-    let found = isOnly ? [0] : named.isEmpty ? Self.candidates(in: rows, where: URLLine.looksLikeURL) : named
+    let urlColumns =
+      isOnlyColumn ? [0] : namedColumns.isEmpty ? Self.candidates(in: rows, where: URLLine.looksLikeURL) : namedColumns
     // Refer to a column by its heading if that is unambiguous and valid in a placeholder, and otherwise by number.
     func placeholder(_ index: Int) -> String {
       let heading = index < headings.count ? headings[index] : ""
@@ -35,8 +36,8 @@ struct URLColumn: Sendable {
         !heading.contains { "{}|$".contains($0) } && (try? columns.index(of: RowPlaceholder(heading))) == index
       return isUsable ? heading : "\(index + 1)"
     }
-    guard found.count != 1 else {
-      self.init(found[0], headings, rows, placeholder: placeholder)
+    guard urlColumns.count != 1 else {
+      self.init(urlColumns[0], headings, rows, placeholder: placeholder)
       return
     }
     guard headings.count > 1 else {
@@ -46,11 +47,12 @@ struct URLColumn: Sendable {
           + "each line as a string, write {{line}}: --task TYPE --arg 'word={{line}}'")
     }
     let cause =
-      found.isEmpty
-      ? "no column holds URLs" : "several columns may hold the URL (\(found.map(placeholder).joined(separator: ", ")))"
+      urlColumns.isEmpty
+      ? "no column holds URLs"
+      : "several columns may hold the URL (\(urlColumns.map(placeholder).joined(separator: ", ")))"
     throw TableError(
       .usage,
-      "the file is \(table), and \(cause): name one, as in \(Self.flag(placeholder(found.first ?? 0))). If each whole "
+      "the file is \(table), and \(cause): name one, as in \(Self.flag(placeholder(urlColumns.first ?? 0))). If each whole "
         + "line is a URL, pass --format urls")
   }
 
@@ -66,15 +68,15 @@ struct URLColumn: Sendable {
         ArraySlice(($0.string ?? "").utf8)
       }
     }
-    var found = names.indices.filter { names.count == 1 || Columns.namesURL(names[$0]) }
-    if found.isEmpty {
-      found = Self.candidates(in: rows) { $0.prefix(4).map { $0 | 0x20 }.elementsEqual("http".utf8) }
+    var urlColumns = names.indices.filter { names.count == 1 || Columns.namesURL(names[$0]) }
+    if urlColumns.isEmpty {
+      urlColumns = Self.candidates(in: rows) { $0.prefix(4).map { $0 | 0x20 }.elementsEqual("http".utf8) }
     }
-    guard found.count == 1 else {
-      let example = Self.flag(found.first.map { names[$0] } ?? "url")
+    guard urlColumns.count == 1 else {
+      let example = Self.flag(urlColumns.first.map { names[$0] } ?? "url")
       throw TableError(.usage, "name the field that holds each row's URL, as in \(example)")
     }
-    self.init(found[0], names, rows) { names[$0] }
+    self.init(urlColumns[0], names, rows) { names[$0] }
   }
 
   /// Chooses the column at `index`. Sets `warning` if its URLs are all on one site, while a column with a heading such
@@ -115,8 +117,8 @@ struct URLColumn: Sendable {
         if cell.offset(after: "://") != nil { counts[column]?.complete += 1 }
       }
     }
-    let most = counts.values.map(\.all).max() ?? 0
-    let frequent = counts.filter { 2 * $0.value.all > most }
+    let maxCount = counts.values.map(\.all).max() ?? 0
+    let frequent = counts.filter { 2 * $0.value.all > maxCount }
     let complete = frequent.filter { $0.value.complete > 0 }
     return (complete.isEmpty ? frequent : complete).keys.sorted()
   }

@@ -24,10 +24,10 @@ package struct JobError: Error, Equatable, CustomStringConvertible {
   /// Creates an error that names the file, then all of its invalid lines and any other error that ended the reading.
   init(_ error: TableError, in name: String, advice: String = "") {
     let text =
-      switch (error.code, error.invalid.count) {
-      case (.invalidLines, _): error.invalid.report
+      switch (error.code, error.invalidLines.count) {
+      case (.invalidLines, _): error.invalidLines.report
       case (_, 0): error.text
-      default: "\(error.invalid.report)\nreading stopped: \(error.text)"
+      default: "\(error.invalidLines.report)\nreading stopped: \(error.text)"
       }
     self.init("\(name.printable): \(text)\(advice)", kind: error.code == .usage ? .refusal : .failure)
   }

@@ -47,12 +47,12 @@ private func convert(of file: [UInt8], _ options: TaskMaker.Options, _ name: Str
     var maker = try TaskMaker(options, name: name, head: file[...], isWholeFile: true)
     var out: [UInt8] = []
     for start in stride(from: 0, to: file.count, by: chunkSize) {
-      maker.take(Array(file[start..<min(start + chunkSize, file.count)]))
+      maker.append(Array(file[start..<min(start + chunkSize, file.count)]))
       while let piece = try maker.next() { out += piece }
     }
     maker.end()
     while let piece = try maker.next() { out += piece }
-    if !maker.isText {
+    if !maker.returnsRawJSON {
       let lines = out.split(separator: 0x0a)
       require(lines.count == maker.count, "\(maker.count) tasks on \(lines.count) lines")
       for line in lines { require((try? JSONValue.parse(line)) != nil, "a line that is no JSON") }

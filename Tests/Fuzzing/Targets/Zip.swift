@@ -8,8 +8,8 @@ import Tables
 func fuzzZip(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   do throws(TableError) {
-    if ZipArchive.begins(bytes) { try readEntries(ZipArchive(bytes)) }
-    let reader = try ArchiveReader(ZipArchive.begins(bytes) ? bytes : workbook(bytes))
+    if ZipArchive.hasSignature(bytes) { try readEntries(ZipArchive(bytes)) }
+    let reader = try ArchiveReader(ZipArchive.hasSignature(bytes) ? bytes : workbook(bytes))
     while let piece = try reader.next() { require(!piece.isEmpty || reader.origin == .sheet, "an empty piece") }
   } catch {
     require(!error.text.isEmpty && !error.text.contains("\n"), "an error that is not one line: \(error.text)")

@@ -84,7 +84,7 @@ func extracted(_ archive: [UInt8]) throws(TableError) -> (text: [UInt8], reader:
         <row><c t="str"><f>X()</f><v>http://a/</v></c><c t="s"><v>1</v></c><c r="D3" t="b"><v>1</v></c>
         <c s="1"><v>45351</v></c></row><row r="9"><c r="B9" t="e"><v>#N/A</v></c></row>
         """))
-    #expect(reader.note == "sheet 'R&D', the first of 2")
+    #expect(reader.selectionDescription == "sheet 'R&D', the first of 2")
     let made = try made(
       text,
       order {

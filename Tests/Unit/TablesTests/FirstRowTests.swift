@@ -64,7 +64,7 @@ import Testing
       let text = "9fceb02,ann\na1b2c3d,bo\n0d1d7fc,kim\n"
       var maker = try TaskMaker(
         order(template) { $0.digestsRows = true }, name: "file", head: ArraySlice(text.utf8), isWholeFile: true)
-      maker.take(Array(text.utf8))
+      maker.append(Array(text.utf8))
       _ = try maker.next()
       return maker
     }

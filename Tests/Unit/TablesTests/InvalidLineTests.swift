@@ -12,7 +12,7 @@ import Testing
   @Test("all invalid lines are counted, and the first 20 are listed")
   func together() throws {
     let error = try error((1...100).map { $0 % 4 == 0 ? "not known" : "http://a/\($0)" }.joined(separator: "\n"))
-    let report = error.invalid.report.split(separator: "\n")
+    let report = error.invalidLines.report.split(separator: "\n")
     #expect(error.code == .invalidLines && report.count == 22)
     #expect(report[0] == "25 invalid lines:" && report[20].hasPrefix("  line 80: 'not") && report[21] == "  and 5 more")
   }
@@ -21,12 +21,14 @@ import Testing
   func kinds() throws {
     let rows = "url,n\nhttp://a/,1\n,2\nftp://a/,3\nhttp://a/,x\nhttp://a/,1,2\n\"a\"b\"c\",1\nhttp://a/,\"1\n"
     let error = try error(rows, order(#"{"task":"http","args":{"url":"{{url}}","json":"{{n|number}}"}}"#))
-    #expect(error.invalid.first.map { $0.prefix(6) } == (3...7).map { "line \($0)" })
-    #expect(error.invalid.first.first == "line 3: the URL is empty" && error.text.hasPrefix("line 8: a quoted cell"))
+    #expect(error.invalidLines.firstMessages.map { $0.prefix(6) } == (3...7).map { "line \($0)" })
+    #expect(
+      error.invalidLines.firstMessages.first == "line 3: the URL is empty"
+        && error.text.hasPrefix("line 8: a quoted cell"))
   }
 
   @Test("invalid lines at the top of a list are not mistaken for headings")
-  func top() throws { #expect(try error("n/a\n-\nhttp://a/\n").invalid.count == 2) }
+  func top() throws { #expect(try error("n/a\n-\nhttp://a/\n").invalidLines.count == 2) }
 
   @Test("an invalid row of a JSON array is identified by its line and row number")
   func jsonList() throws {
@@ -80,6 +82,6 @@ import Testing
     let made = try tasks(text, order { $0.skipsInvalid = true })
     #expect(
       made.map { $0["task"]?.string } == ["fail", "echo", "fail", "fail", "fail"] && made[2]["id"]?.string == "x")
-    #expect(try error(text, order { $0.defaults = json(#"{"attempts":2}"#) }).invalid.count == 4)
+    #expect(try error(text, order { $0.defaults = json(#"{"attempts":2}"#) }).invalidLines.count == 4)
   }
 }

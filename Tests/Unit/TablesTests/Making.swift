@@ -38,14 +38,14 @@ func made(
   var maker = try TaskMaker(order, name: name, origin: origin, head: file[...], isWholeFile: true)
   var out: [UInt8] = []
   for start in stride(from: 0, to: file.count, by: pieces) {
-    maker.take(Array(file[start..<min(start + pieces, file.count)]))
+    maker.append(Array(file[start..<min(start + pieces, file.count)]))
     while let piece = try maker.next() { out += piece }
   }
   maker.end()
   while let piece = try maker.next() { out += piece }
   let lines = out.split(separator: 0x0a).map { String(decoding: $0, as: UTF8.self) }
-  if !maker.isText { #expect(maker.count == lines.count) }
-  return (lines, maker.note)
+  if !maker.returnsRawJSON { #expect(maker.count == lines.count) }
+  return (lines, maker.formatDescription)
 }
 
 /// Returns one JSON array per row, with the values of the given `{{…}}` placeholders.

@@ -32,7 +32,7 @@ import Testing
       order.template = try RowTemplate(JSONValue(trusted: Array(template.utf8)[...]))
       order.hasNoHeadings = hasNoHeadings
       var maker = try TaskMaker(order, name: "x.csv", head: file[...], isWholeFile: true)
-      maker.take(file)
+      maker.append(file)
       while try maker.next() != nil {}
       maker.end()
       while try maker.next() != nil {}

@@ -20,7 +20,7 @@ import Testing
 
   private func document(_ text: String, _ order: TaskMaker.Options) throws -> JSONValue {
     var maker = try TaskMaker(order, name: "a.json", head: Array(text.utf8)[...], isWholeFile: true)
-    #expect(maker.isText && !maker.changesNothing)
+    #expect(maker.returnsRawJSON && !maker.changesNothing)
     return try .parse(maker.merged(document: Array(text.utf8)))
   }
 

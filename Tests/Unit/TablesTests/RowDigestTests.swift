@@ -12,7 +12,7 @@ private func digests(_ text: String, _ template: String? = #"{"task":"echo","arg
   }
   var maker = try TaskMaker(wanted, name: "file", head: bytes[...], isWholeFile: true)
   var found: [OnceKey] = []
-  maker.take(bytes)
+  maker.append(bytes)
   while try maker.next() != nil { found += maker.rowDigests }
   maker.end()
   while try maker.next() != nil { found += maker.rowDigests }

@@ -148,7 +148,7 @@ import Testing
     var order = TaskMaker.Options()
     order.template = try RowTemplate(try .parse(#"{"task":"echo","args":"{{a}}"}"#))
     var maker = try TaskMaker(order, name: "x", head: file.prefix(9), isWholeFile: false)
-    maker.take(file)
+    maker.append(file)
     let message = refusal { () throws(TableError) in _ = try maker.next() }
     #expect(message.hasPrefix("line 3: the byte 0xe9 is not valid in UTF-8"), "\(message)")
   }

@@ -23,7 +23,7 @@ import Testing
       </loc><image:image><image:loc>http://no/</image:loc></image:image><image:loc>http://no/</image:loc></url>
       <url><lastmod/><loc><![CDATA[http://b/?a&amp;]]>b</loc></url></urlset>
       """
-    #expect(SitemapReader.begins(Array(xml.utf8)))
+    #expect(SitemapReader.isXML(Array(xml.utf8)))
     #expect(urls(try read(xml, pieces: pieces).map(json)) == ["http://a/?x=1&y=é&z=2,3", "http://b/?a&amp;b"])
   }
 

@@ -24,7 +24,7 @@ import Testing
     ])
   func choice(text: String, label: String) throws {
     let maker = try maker(text, listsSites: true)
-    #expect(maker.note?.hasSuffix("; the URLs are in \(label)") == true)
+    #expect(maker.formatDescription?.hasSuffix("; the URLs are in \(label)") == true)
     #expect(maker.urlColumnWarning == nil)
   }
 

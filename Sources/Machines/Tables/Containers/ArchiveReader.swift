@@ -12,7 +12,7 @@ package final class ArchiveReader: @unchecked Sendable {
   /// The name of the file in the archive; nil for a workbook.
   package let name: String?
   /// A description, for the user, of the part of the archive that is read; nil if there was no choice.
-  package let note: String?
+  package let selectionDescription: String?
   private let content: Content
 
   package var origin: TextOrigin { if case .sheet = content { .sheet } else { .file } }
@@ -22,12 +22,12 @@ package final class ArchiveReader: @unchecked Sendable {
     let archive = try ZipArchive(bytes, entryLimit: entryLimit)
     if let workbook = try Workbook(archive, sheet: sheet) {
       name = nil
-      note = workbook.note
+      selectionDescription = workbook.selectionDescription
       content = .sheet(try SheetReader(workbook))
     } else {
       let entry = try Self.dataFile(in: archive)
       name = entry.name
-      note = "\(TableError.quoted(entry.name.utf8)) in the zip archive"
+      selectionDescription = "\(TableError.quoted(entry.name.utf8)) in the zip archive"
       content = .file(try archive.reader(of: entry))
     }
   }

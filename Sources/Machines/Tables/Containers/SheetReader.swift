@@ -49,12 +49,14 @@ final class SheetReader {
 
   /// Returns the next chunk of CSV, which is empty if the XML just read held no text; nil at the end.
   func next() throws(TableError) -> [UInt8]? {
-    while text.count < TableLimits.pieceBytes, let event = try TableError.mapping(scanner.next()) { try read(event) }
-    if text.count < TableLimits.pieceBytes {
+    while text.count < TableLimits.outputChunkBytes, let event = try TableError.convertingXMLError(scanner.next()) {
+      try read(event)
+    }
+    if text.count < TableLimits.outputChunkBytes {
       if let piece = try source.next() {
         scanner.append(piece)
       } else {
-        try TableError.mapping(scanner.end())
+        try TableError.convertingXMLError(scanner.end())
         if text.isEmpty { return nil }
       }
     }
@@ -86,7 +88,7 @@ final class SheetReader {
     case .end(let tag) where isInData && tag.isNamed("row"): markOmittedCells(before: .max)
     case .start(let tag) where isInData && tag.isNamed("c"):
       let column = try tag["r"].flatMap { CellRange.column(of: $0.utf8) } ?? lastColumn + 1
-      guard column > lastColumn else { throw problem(column, "is out of order: the sheet is corrupt") }
+      guard column > lastColumn else { throw cellError(column, "is out of order: the sheet is corrupt") }
       markOmittedCells(before: column)
       lastColumn = column
       cell = Cell(column: column, type: try tag["t"] ?? "n", style: Int(try tag["s"] ?? "") ?? 0)
@@ -110,7 +112,7 @@ final class SheetReader {
     default: cell.inline.read(event)
     }
     guard (cell.value?.count ?? 0) + cell.inline.count <= TableLimits.maxRowBytes else {
-      throw problem(cell.column, "exceeds the limit of \(TableLimits.maxRowBytes >> 20) MiB")
+      throw cellError(cell.column, "exceeds the limit of \(TableLimits.maxRowBytes >> 20) MiB")
     }
     self.cell = cell
   }
@@ -119,7 +121,7 @@ final class SheetReader {
     let value = try markedValue(of: cell)
     guard !value.isEmpty else { return }
     guard cell.column <= TableLimits.maxColumns else {
-      throw problem(cell.column, "is beyond the limit of \(TableLimits.maxColumns) columns")
+      throw cellError(cell.column, "is beyond the limit of \(TableLimits.maxColumns) columns")
     }
     append(value, inColumn: cell.column)
   }
@@ -156,14 +158,14 @@ final class SheetReader {
     guard let value = cell.value, !value.isEmpty || cell.type == "str" else {
       // Libraries write formulas without calculating them, and an empty cell would hide that.
       guard !cell.hasFormula || cell.inline.count > 0 else {
-        throw problem(cell.column, "has a formula without a result: open the workbook in a spreadsheet and save it")
+        throw cellError(cell.column, "has a formula without a result: open the workbook in a spreadsheet and save it")
       }
       return cell.inline.text
     }
     switch cell.type {
     case "s":
       guard let string = Int(String(decoding: value, as: UTF8.self)).flatMap({ workbook.strings[$0] }) else {
-        throw problem(cell.column, "refers to a missing string: the workbook is corrupt")
+        throw cellError(cell.column, "refers to a missing string: the workbook is corrupt")
       }
       return Array(string)
     case "b": return Array((value[...].equals("1") || value[...].equals("true") ? "TRUE" : "FALSE").utf8)
@@ -175,7 +177,7 @@ final class SheetReader {
   }
 
   /// An error that names a cell of the current row, such as `AB12`.
-  private func problem(_ column: Int, _ cause: String) -> TableError {
+  private func cellError(_ column: Int, _ cause: String) -> TableError {
     var letters = [UInt8]()
     var remaining = column
     while remaining > 0 {

@@ -8,7 +8,7 @@ package struct SitemapReader: Sendable {
   package init() {}
 
   /// Whether the file begins like XML. Sitemaps are the only supported XML input.
-  package static func begins(_ head: [UInt8]) -> Bool {
+  package static func isXML(_ head: [UInt8]) -> Bool {
     let text = Whitespace.trimmed(head.prefix(4_096))
     let openings: [StaticString] = ["<?xml", "<urlset", "<sitemapindex", "<!--", "<!DOCTYPE"]
     return openings.contains { text.has($0, at: text.startIndex) }
@@ -22,7 +22,7 @@ package struct SitemapReader: Sendable {
     }
     scanner.append(bytes)
     var text: [UInt8] = []
-    while let location = try TableError.mapping(scanner.next()) {
+    while let location = try TableError.convertingXMLError(scanner.next()) {
       let url = Whitespace.trimmed(location[...])
       if scanner.isIndex { throw Self.indexError(example: url) }
       // An entry without a location gives an empty record, so that it is reported as invalid and not dropped.
@@ -34,7 +34,7 @@ package struct SitemapReader: Sendable {
 
   /// Verifies that the sitemap is complete.
   package func end() throws(TableError) {
-    try TableError.mapping(scanner.end())
+    try TableError.convertingXMLError(scanner.end())
     if scanner.isIndex { throw Self.indexError(example: nil) }
   }
 

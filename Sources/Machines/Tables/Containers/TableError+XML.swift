@@ -2,7 +2,7 @@ import XML
 
 extension TableError {
   /// Runs a step of the XML scanner, and converts an `XMLError` to a `TableError` about the file's content.
-  static func mapping<Value>(_ step: @autoclosure () throws(XMLError) -> Value) throws(TableError) -> Value {
+  static func convertingXMLError<Value>(_ step: @autoclosure () throws(XMLError) -> Value) throws(TableError) -> Value {
     do { return try step() } catch { throw TableError(.content, error.message) }
   }
 }
@@ -10,6 +10,6 @@ extension TableError {
 extension XMLTag {
   /// The value of an attribute.
   subscript(name: StaticString) -> String? {
-    get throws(TableError) { try TableError.mapping(attribute(name)) }
+    get throws(TableError) { try TableError.convertingXMLError(attribute(name)) }
   }
 }

@@ -5,7 +5,7 @@ struct Workbook {
   let archive: ZipArchive
   let sheet: ZipArchive.Entry
   /// A description, for the user, of the sheet that is read; nil if there is only one sheet or the user chose it.
-  let note: String?
+  let selectionDescription: String?
   let strings: SharedStrings
   /// The number formats, indexed by a cell's style index.
   let formats: [NumberFormat]
@@ -62,7 +62,7 @@ struct Workbook {
     sheet = try part((chosen ?? first).path)
     self.needsCalculation = needsCalculation
     totals = Self.totals(of: sheet, in: archive)
-    note =
+    selectionDescription =
       sheets.count > 1 && chosen == nil
       ? "sheet \(TableError.quoted(first.name.utf8)), the first of \(sheets.count)" : nil
     var strings = SharedStrings()
@@ -108,9 +108,9 @@ struct Workbook {
     var scanner = XMLScanner()
     while let piece = try reader.next() {
       scanner.append(piece)
-      while let event = try TableError.mapping(scanner.next()) { try body(event) }
+      while let event = try TableError.convertingXMLError(scanner.next()) { try body(event) }
     }
-    try TableError.mapping(scanner.end())
+    try TableError.convertingXMLError(scanner.end())
   }
 
   /// - Parameter part: a path in the archive; empty for the package itself.
@@ -120,7 +120,7 @@ struct Workbook {
     guard let entry = archive.entry(named: (directory + ["_rels", "\(name).rels"]).joined(separator: "/")) else {
       return []
     }
-    var found: [Relationship] = []
+    var links: [Relationship] = []
     try scan(entry, in: archive) { event throws(TableError) in
       guard case .start(let tag) = event, tag.isNamed("Relationship"), let target = try tag["Target"] else {
         return
@@ -129,11 +129,11 @@ struct Workbook {
       for segment in target.split(separator: "/") where segment != "." {
         if segment == ".." { _ = path.popLast() } else { path.append(segment) }
       }
-      found.append(
+      links.append(
         Relationship(
           id: try tag["Id"] ?? "", type: try tag["Type"] ?? "", path: path.joined(separator: "/")))
     }
-    return found
+    return links
   }
 
   private static func formats(_ styles: ZipArchive.Entry, in archive: ZipArchive) throws(TableError) -> [NumberFormat] {

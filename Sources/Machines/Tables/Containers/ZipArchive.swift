@@ -21,7 +21,7 @@ package struct ZipArchive: Sendable {
   private let entryLimit: Int
 
   /// Whether the bytes start with a zip signature. The second signature is that of an empty archive.
-  package static func begins(_ head: [UInt8]) -> Bool {
+  package static func hasSignature(_ head: [UInt8]) -> Bool {
     head.starts(with: [0x50, 0x4b, 3, 4]) || head.starts(with: [0x50, 0x4b, 5, 6])
   }
 

@@ -10,7 +10,7 @@ package final class ZipEntryReader {
   private var offset = 0
   /// The decompressor; nil for a stored (uncompressed) entry.
   private let inflater: GzipReader?
-  private var count = 0
+  private var outputByteCount = 0
   /// The running CRC-32 of a stored entry's data.
   private var storedCRC: UInt32 = 0
 
@@ -28,14 +28,16 @@ package final class ZipEntryReader {
   package func next() throws(TableError) -> [UInt8]? {
     let piece: [UInt8]?
     if let inflater { piece = try inflated(by: inflater) } else { piece = try stored() }
-    count += piece?.count ?? 0
+    outputByteCount += piece?.count ?? 0
     // The declared size was checked against the limit, so this also stops a zip bomb that understates it.
-    guard piece == nil ? count == entry.size : count <= entry.size else { throw corrupt("has the wrong size") }
+    guard piece == nil ? outputByteCount == entry.size : outputByteCount <= entry.size else {
+      throw corrupt("has the wrong size")
+    }
     return piece
   }
 
   private func stored() throws(TableError) -> [UInt8]? {
-    let piece = Array(inputs[0].prefix(TableLimits.pieceBytes))
+    let piece = Array(inputs[0].prefix(TableLimits.outputChunkBytes))
     inputs[0] = inputs[0].dropFirst(piece.count)
     guard !piece.isEmpty else {
       guard storedCRC == entry.crc else { throw corrupt("fails its CRC check") }

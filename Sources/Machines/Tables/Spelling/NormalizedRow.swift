@@ -78,13 +78,13 @@ package struct NormalizedRow: Hashable, Sendable {
     // The column's weight in the checksums. It is odd, so that it is never zero.
     let weight = UInt16(truncatingIfNeeded: seed) | 1
     let unit = text.suffix(text.last == UInt8(ascii: "%") ? 1 : 0)
-    if let number = NumberSpelling(text.dropLast(unit.count)) {
+    if let number = SpreadsheetNumber(text.dropLast(unit.count)) {
       text = number.canonical[...] + unit
       trailingZeros &+= UInt8(truncatingIfNeeded: Int(weight) &* number.trailingZeros)
       if number.isLong, longNumbers == .absent { longNumbers = .exact }
-    } else if NumberSpelling.isRounded(text) {
+    } else if SpreadsheetNumber.isRounded(text) {
       longNumbers = .rounded
-    } else if let date = DateSpelling(text) {
+    } else if let date = SpreadsheetDate(text) {
       // Sort the day and the month, so that `key` ignores their order. The leading NUL distinguishes a date from text.
       text = ArraySlice(
         "\0\(date.year) \(min(date.day, date.month)) \(max(date.day, date.month)) \(date.secondOfDay / 60)".utf8)
@@ -92,7 +92,7 @@ package struct NormalizedRow: Hashable, Sendable {
       if date.day < date.month { dayFirst &+= weight }
       if date.isAmbiguous ? date.month < date.day : date.day < date.month { monthFirst &+= weight }
       order.formUnion(date.order)
-    } else if let second = DateSpelling.seconds(text) {
+    } else if let second = SpreadsheetDate.seconds(text) {
       text = ArraySlice("\0\(second)".utf8)
     } else if let word = ["true", "false"].first(where: { $0.utf8.elementsEqual(text.lazy.map { $0 | 0x20 }) }) {
       text = ArraySlice(word.utf8)

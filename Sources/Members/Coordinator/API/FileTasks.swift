@@ -39,7 +39,7 @@ final class FileTasks: @unchecked Sendable {
   /// The memory to reserve for a file until its last task is converted. An archive counts as the maximum body size,
   /// because it may decompress to that much.
   static func heldBytes(for file: [UInt8]) -> Int {
-    ZipArchive.begins(file) ? CoordinatorLimits.maxJSONBodyBytes : file.count
+    ZipArchive.hasSignature(file) ? CoordinatorLimits.maxJSONBodyBytes : file.count
   }
 
   /// Converts the next piece in the background, and calls `then` on the event loop.
@@ -48,7 +48,8 @@ final class FileTasks: @unchecked Sendable {
       do throws(TableError) { return .success(try next()) } catch {
         // Report the invalid lines, if any, and the error's own message unless it is only about those lines.
         let causes = [
-          error.invalid.count > 0 ? error.invalid.report : nil, error.code == .invalidLines ? nil : error.text,
+          error.invalidLines.count > 0 ? error.invalidLines.report : nil,
+          error.code == .invalidLines ? nil : error.text,
         ]
         return .failure(.badRequest(causes.compactMap(\.self).joined(separator: "\n")))
       }
@@ -63,7 +64,7 @@ final class FileTasks: @unchecked Sendable {
     }
     if maker == nil { maker = try makeTaskMaker() }
     // Any format other than JSON yields NDJSON directly. JSON text is collected first, to find out what it contains.
-    guard maker?.isText == true else { return try nextPiece().map(Piece.lines) ?? .end }
+    guard maker?.returnsRawJSON == true else { return try nextPiece().map(Piece.lines) ?? .end }
     var json: [UInt8] = []
     while let piece = try nextPiece() { json += piece }
     // Text that is not a single JSON value is treated as NDJSON with several tasks.
@@ -84,7 +85,7 @@ final class FileTasks: @unchecked Sendable {
       if let piece = try maker?.next() { return piece }
       if hasEnded { return nil }
       hasEnded = text.isEmpty
-      if hasEnded { maker?.end() } else { maker?.take(Array(text.prefix(Self.pieceBytes))) }
+      if hasEnded { maker?.end() } else { maker?.append(Array(text.prefix(Self.pieceBytes))) }
       text = text.dropFirst(Self.pieceBytes)
     }
   }
@@ -93,7 +94,7 @@ final class FileTasks: @unchecked Sendable {
   private func makeTaskMaker() throws(TableError) -> TaskMaker {
     var name = name
     var origin = TextOrigin.file
-    if ZipArchive.begins(Array(text.prefix(4))) {
+    if ZipArchive.hasSignature(Array(text.prefix(4))) {
       let archive = try ArchiveReader(Array(text), entryLimit: CoordinatorLimits.maxJSONBodyBytes)
       name = archive.name ?? name
       origin = archive.origin
@@ -105,7 +106,7 @@ final class FileTasks: @unchecked Sendable {
         }
       }
     }
-    if origin == .file, SitemapReader.begins(Array(text.prefix(Self.pieceBytes))) {
+    if origin == .file, SitemapReader.isXML(Array(text.prefix(Self.pieceBytes))) {
       var sitemap = SitemapReader()
       origin = .sitemap
       text = try sitemap.read(Array(text))[...]

@@ -247,7 +247,7 @@ package struct JobInput: Sendable {
       // An empty id has 2 bytes, its quotes.
       if let id = task.id, id.bytes.count > 2 {
         row.id = Digest(id.string ?? id.text)
-        row.hasFractionalID = task.isWrite && NumberSpelling(id.bytes.dropFirst().dropLast())?.hasFraction == true
+        row.hasFractionalID = task.isWrite && SpreadsheetNumber(id.bytes.dropFirst().dropLast())?.hasFraction == true
       } else if !task.isPlaceholder {
         throw .refusal("row \(count) has no \(column); --id-column needs a value in every row")
       }

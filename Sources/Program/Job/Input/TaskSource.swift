@@ -30,7 +30,7 @@ package final class TaskSource: @unchecked Sendable {
   /// Warnings about guesses that may be wrong, such as which column has the URLs. Each includes its fix.
   package private(set) var warnings: [(code: String, text: String)] = []
   private let loop: EventLoop
-  private let onEnd: (RowRemarks) -> Void
+  private let onEnd: (RowWarnings) -> Void
   private var options: Options
   private var buffer: InputBuffer
   /// Converts rows to tasks; nil if the file's own text can be sent.
@@ -41,7 +41,7 @@ package final class TaskSource: @unchecked Sendable {
   /// Reads only as much as it needs to detect the format.
   ///
   /// - Parameter onEnd: called once all rows are read.
-  package init(_ input: InputFile, _ options: Options, on loop: EventLoop, onEnd: @escaping (RowRemarks) -> Void)
+  package init(_ input: InputFile, _ options: Options, on loop: EventLoop, onEnd: @escaping (RowWarnings) -> Void)
     async throws(JobError)
   {
     self.options = options
@@ -68,16 +68,16 @@ package final class TaskSource: @unchecked Sendable {
 
   /// A message that says which format was detected; nil for JSON that is sent unchanged.
   package var note: String? {
-    let parts = maker.map { [buffer.stage.note, $0.note].compactMap(\.self) } ?? []
+    let parts = maker.map { [buffer.stage.note, $0.formatDescription].compactMap(\.self) } ?? []
     return parts.isEmpty ? nil : parts.joined(separator: ": ").printable
   }
 
   /// Whether `nextEncodedLines` returns gzip.
   package var isCompressed: Bool { maker == nil && buffer.isGzip }
   /// The number of invalid lines that `--skip-invalid` has turned into failing tasks so far.
-  package var invalidCount: Int { maker?.invalid.count ?? 0 }
+  package var invalidCount: Int { maker?.invalidLines.count ?? 0 }
   /// The latest row's line number; nil for JSON input, where each line is one task.
-  package var lineNumber: Int? { maker?.isText == false ? maker?.line : nil }
+  package var lineNumber: Int? { maker?.returnsRawJSON == false ? maker?.line : nil }
   /// The digest of each row that `nextLines` has just returned, if the options set `digestsRows`. Empty for a file of
   /// tasks.
   package var rowDigests: [OnceKey] { maker?.rowDigests ?? [] }
@@ -99,7 +99,8 @@ package final class TaskSource: @unchecked Sendable {
   /// - Returns: the body, and also the file's raw bytes if they are that body compressed with gzip.
   package func document(batchName: String? = nil) async throws(JobError) -> (body: [UInt8], gzip: [UInt8]?)? {
     // A pool item can be any JSON value, so a document of items would look like one item.
-    guard !options.makerOptions.makesItems, maker?.isText ?? !(options.allowsEmpty && InputForm.isEmpty(buffer.text)),
+    guard !options.makerOptions.makesItems,
+      maker?.returnsRawJSON ?? !(options.allowsEmpty && InputForm.isEmpty(buffer.text)),
       try InputForm(of: buffer.name, head: maker?.head ?? buffer.text) == .document
     else { return nil }
     var text: [UInt8] = []
@@ -125,11 +126,13 @@ package final class TaskSource: @unchecked Sendable {
       let piece = try await buffer.nextText(on: loop)
       hasReadAll = piece.isEmpty
       if maker == nil { return hasReadAll ? nil : piece }
-      if hasReadAll { maker?.end() } else { maker?.take(piece) }
+      if hasReadAll { maker?.end() } else { maker?.append(piece) }
     }
     guard let maker else { return nil }
-    if !exchange(&hasEnded, with: true) { onEnd(maker.remarks) }
-    guard maker.count == 0, !maker.isText, !options.makerOptions.makesItems, !options.allowsEmpty else { return nil }
+    if !exchange(&hasEnded, with: true) { onEnd(maker.warnings) }
+    guard maker.count == 0, !maker.returnsRawJSON, !options.makerOptions.makesItems, !options.allowsEmpty else {
+      return nil
+    }
     throw JobError(
       "\(name.printable) contains no tasks: all of its rows are empty, skipped, or treated as headings "
         + "(--no-headings makes the first one a row)")
@@ -159,11 +162,11 @@ package final class TaskSource: @unchecked Sendable {
 
   /// Returns a stage that unwraps the input if that is a zip archive or a sitemap; otherwise nil.
   private func container(in input: InputFile) async throws(JobError) -> (any InputStage)? {
-    if buffer.stage === input, ZipArchive.begins(buffer.text) {
+    if buffer.stage === input, ZipArchive.hasSignature(buffer.text) {
       return try await ArchiveStage(buffer, in: input, sheet: options.makerOptions.sheet, on: loop)
     }
     let allowsSitemap = [.auto, .urls].contains(options.makerOptions.format) && buffer.stage.origin == .file
-    return allowsSitemap && SitemapReader.begins(buffer.text) ? SitemapStage(buffer, name: name) : nil
+    return allowsSitemap && SitemapReader.isXML(buffer.text) ? SitemapStage(buffer, name: name) : nil
   }
 
   /// Creates the converter from rows to tasks, and decides whether the first line is a heading. Returns nil if the
@@ -183,7 +186,7 @@ package final class TaskSource: @unchecked Sendable {
     guard maker.guessesHeading else { return maker.changesNothing ? nil : maker }
     let heading = UploadHeading(options.makerOptions, canUpload: options.canUpload) { trial in
       var maker = try? start(trial)
-      maker?.take(Array(head) + (isWhole ? [0x0a] : []))
+      maker?.append(Array(head) + (isWhole ? [0x0a] : []))
       return maker
     }
     switch heading {
@@ -204,7 +207,7 @@ package final class TaskSource: @unchecked Sendable {
 
   private func failure(_ error: TableError) -> JobError {
     guard error.code == .invalidLines, !options.makerOptions.makesItems else { return JobError(error, in: name) }
-    let them = error.invalid.count == 1 ? "it" : "them"
+    let them = error.invalidLines.count == 1 ? "it" : "them"
     let fix = "fix \(them), or pass --skip-invalid to run the others and get an error result for \(them)"
     return JobError(error, in: name, advice: "\nno task was run: \(fix)")
   }

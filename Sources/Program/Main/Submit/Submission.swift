@@ -54,18 +54,18 @@ struct Submission: Sendable {
     if let args = task["args"] { try SecretFlag.check(args.bytes, against: secrets) }
   }
 
-  private func show(_ remarks: RowRemarks) {
+  private func show(_ remarks: RowWarnings) {
     if case let lines = remarks.addedSchemes, lines.count > 0 {
       let count = Quantity.counted(lines.count, "line")
-      Terminal.say("added http:// to \(count), such as \(Table.printable(lines.first))")
+      Terminal.say("added http:// to \(count), such as \(Table.printable(lines.firstExample))")
     }
     if case let rows = remarks.totals, rows.count > 0 {
       let others = rows.count > 1 ? ", and \(Quantity.counted(rows.count - 1, "more such row"))" : ""
-      Terminal.say("skipped \(rows.first), which has a table's totals\(others)")
+      Terminal.say("skipped \(rows.firstExample), which has a table's totals\(others)")
     }
     if case let rows = remarks.errorCells, rows.count > 0 {
       let count = Quantity.counted(rows.count, "row")
-      warn("error_cell", "a formula's error is sent as text in \(count): \(rows.first); correct the formula")
+      warn("error_cell", "a formula's error is sent as text in \(count): \(rows.firstExample); correct the formula")
     }
   }
 

@@ -54,7 +54,7 @@ package final class InputFile: InputStage, @unchecked Sendable {
         guard !bytes.starts(with: InputBuffer.gzipMagic) else {
           throw JobError("\(name) is compressed, and --encoding is for text: decompress it first (gunzip)")
         }
-        isArchive = ZipArchive.begins(bytes)
+        isArchive = ZipArchive.hasSignature(bytes)
       }
       if isArchive == true { return bytes }
       hasEnded = bytes.isEmpty

@@ -40,7 +40,7 @@ final class ArchiveStage: InputStage {
 
   var name: String { reader.name ?? input.name }
   var origin: TextOrigin { reader.origin }
-  var note: String? { reader.note }
+  var note: String? { reader.selectionDescription }
 
   func next(on loop: EventLoop) async throws(JobError) -> [UInt8] {
     while !hasEnded {

@@ -1,5 +1,5 @@
 /// Parses a date with an optional time of day, in any of the formats in which spreadsheets save dates.
-struct DateSpelling {
+struct SpreadsheetDate {
   private static let maxLength = 40
   private static let months = [
     "january", "february", "march", "april", "may", "june", "july", "august", "september", "october", "november",

@@ -1,6 +1,6 @@
 /// Parses a decimal number into a canonical form, without the padding zeros, thousands separators and plus sign that a
 /// spreadsheet drops.
-package struct NumberSpelling {
+package struct SpreadsheetNumber {
   /// Excel saves a number with at least this many digits in scientific notation, as in `1.23457E+11`.
   private static let digitsOfLongNumber = 12
 
@@ -45,7 +45,7 @@ package struct NumberSpelling {
   /// Whether the text is a long number that a spreadsheet saved in scientific notation, losing its last digits.
   static func isRounded(_ text: ArraySlice<UInt8>) -> Bool {
     // The text must end in `E+` and a two-digit exponent. A number of 12 digits has the exponent 11.
-    text.dropLast(2).suffix(2).elementsEqual("E+".utf8) && NumberSpelling(text.dropLast(4)) != nil
+    text.dropLast(2).suffix(2).elementsEqual("E+".utf8) && SpreadsheetNumber(text.dropLast(4)) != nil
       && Int(String(decoding: text.suffix(2), as: UTF8.self)) ?? 0 >= digitsOfLongNumber - 1
   }
 }

@@ -1,12 +1,12 @@
 /// Warnings about a file's valid rows, which are shown to the user after all rows have been read.
-package struct RowRemarks: Sendable {
+package struct RowWarnings: Sendable {
   /// The number of rows that one warning applies to, with the first of them as an example.
   package struct Tally: Sendable {
     package private(set) var count = 0
-    package private(set) var first = ""
+    package private(set) var firstExample = ""
 
     mutating func add(_ example: @autoclosure () -> String) {
-      if count == 0 { first = example() }
+      if count == 0 { firstExample = example() }
       count += 1
     }
   }
@@ -23,7 +23,7 @@ package struct RowRemarks: Sendable {
     "#N/A", "#REF!", "#VALUE!", "#DIV/0!", "#NAME?", "#NUM!", "#NULL!", "#SPILL!", "#CALC!", "#ERROR!",
   ]
 
-  static func isError(_ cell: ArraySlice<UInt8>) -> Bool {
+  static func isFormulaError(_ cell: ArraySlice<UInt8>) -> Bool {
     cell.first == UInt8(ascii: "#") && errors.contains { $0.utf8.elementsEqual(cell) }
   }
 }
