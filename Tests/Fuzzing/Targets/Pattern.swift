@@ -59,7 +59,7 @@ private func checkNaive(_ pattern: Pattern, _ text: [UInt8]) {
   guard pattern.size < 200, text.count < 40, let subject = String(validating: text, as: UTF8.self) else { return }
   let naiveBudget = NaiveMatcher.Timeout(2000)
   let (node, names) = try! PatternParser.parse(pattern.text)
-  let expected = NaiveMatcher(subject, groupCount: names.count - 1, timeout: naiveBudget).firstMatch(node)
+  let expected = NaiveMatcher(subject, groupCount: names.count - 1, stepBudget: naiveBudget).firstMatch(node)
   guard !naiveBudget.isOver else { return }
   let found = search(pattern, text)?.groups
   if node.hasNullableLoop {

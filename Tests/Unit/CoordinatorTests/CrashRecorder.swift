@@ -75,7 +75,7 @@ private final class SerialStore: JournalStore {
     enqueue({ [files] in files.drop(owner, leavesTombstone: leavesTombstone, $0) }, then: then)
   }
 
-  func save(uptime: Int64) { files.save(uptime: workedTime) }
+  func save(uptime: Int64) { files.save(uptime: uptime) }
   func close(_ then: @escaping () -> Void) { enqueue(files.close, then: then) }
 
   private func enqueue(_ operation: @escaping Operation, then: @escaping () -> Void) {

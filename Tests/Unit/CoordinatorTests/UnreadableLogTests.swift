@@ -233,7 +233,7 @@ private final class CountingEngine: JournalEngine {
   }
   func release(_ batch: UUIDv7) -> [LogID.Kind: Int]? { memory.release(batch) }
   func readEnded(_ batch: UUIDv7, _ then: @escaping (StoredEndedBatch?) -> Void) { memory.readEnded(batch, then) }
-  func save(uptime: Int64) { memory.save(uptime: workedTime) }
+  func save(uptime: Int64) { memory.save(uptime: uptime) }
 
   func read<Found: Sendable>(
     _ log: LogID, _ ranges: [Range<Int>], transform: @escaping @Sendable (LogRanges) -> Found,

@@ -10,7 +10,7 @@ struct NaiveMatcher {
   let groupCount: Int
   /// The byte offset of each scalar, followed by the offset of the end of the text.
   let offsets: [Int]
-  private let timeout: Timeout
+  private let stepBudget: Timeout
 
   /// A budget of match attempts, because backtracking can take exponential time.
   final class Timeout {
@@ -22,15 +22,15 @@ struct NaiveMatcher {
     func lose() { left -= 1 }
   }
 
-  init(_ text: String, groupCount: Int, timeout: Timeout = Timeout(.max)) {
-    self.timeout = timeout
+  init(_ text: String, groupCount: Int, stepBudget: Timeout = Timeout(.max)) {
+    self.stepBudget = stepBudget
     scalars = text.unicodeScalars.map(\.value)
     bytes = Array(text.utf8)
     self.groupCount = groupCount
     offsets = text.unicodeScalars.reduce(into: [0]) { $0.append($0.last! + UTF8.width($1)) }
   }
 
-  /// Returns the groups of the leftmost match. The result is meaningless if `timeout` is exhausted.
+  /// Returns the groups of the leftmost match. The result is meaningless if `stepBudget` is exhausted.
   func firstMatch(_ node: PatternNode) -> Groups? {
     let none = Groups(repeating: nil, count: groupCount + 1)
     for start in 0...scalars.count {
@@ -47,8 +47,8 @@ struct NaiveMatcher {
   private func match(
     _ node: PatternNode, _ place: Int, _ groups: Groups, _ rest: (Int, Groups) -> Groups?
   ) -> Groups? {
-    timeout.lose()
-    if timeout.isOver { return nil }
+    stepBudget.lose()
+    if stepBudget.isOver { return nil }
     switch node {
     case .empty: return rest(place, groups)
     case .scalar, .set, .any:

@@ -17,7 +17,7 @@ enum Received: Equatable {
   static func pong(_ text: String) -> Received { .pong(Array(text.utf8)) }
 }
 
-/// A WebSocket test client that sends raw bytes. It replies to Ping and Close frames unless `responses` is false.
+/// A WebSocket test client that sends raw bytes. It replies to Ping and Close frames unless `responds` is false.
 final class WebSocketClient: TCPConnectionDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private let connection: TCPConnection
@@ -26,7 +26,7 @@ final class WebSocketClient: TCPConnectionDelegate, @unchecked Sendable {
   private(set) var received: [Received] = []
   private(set) var isEnded = false
   private(set) var wasReset = false
-  var responses = true
+  var responds = true
   private var waiter: (condition: (WebSocketClient) -> Bool, continuation: UnsafeContinuation<Void, Never>)?
 
   private init(_ connection: TCPConnection) {
@@ -108,7 +108,7 @@ final class WebSocketClient: TCPConnectionDelegate, @unchecked Sendable {
       received.append(.close(close.code))
       WebSocketWire.appendClose(close, maskingKey: 7, to: &response)
     }
-    if responses, !response.isEmpty { connection.write(response) }
+    if responds, !response.isEmpty { connection.write(response) }
   }
 
   func connectionDrained(_ connection: TCPConnection) {}

@@ -41,7 +41,7 @@ struct WebSocketEndTests {
       }
     }) { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
-      client.responses = false
+      client.responds = false
       client.send(frame(.text, "one") + frame(.text, "two"))
       #expect(await client.receive(1) == [.close(.init(rawValue: 3001))])
       #expect(server.hasUnsentResponses && echoes.all[0].end == nil)
@@ -75,7 +75,7 @@ struct WebSocketEndTests {
     try await withEchoes(limits: limits, { $0.whenReceived = { socket, _ in socket.close() } }) {
       server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
-      client.responses = false
+      client.responds = false
       client.send(text: "close")
       await client.end()
       #expect(client.received == [.close(.normal)])

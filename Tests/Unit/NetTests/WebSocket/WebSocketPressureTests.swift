@@ -124,7 +124,7 @@ struct WebSocketPressureTests {
     limits.webSocket.pongTimeout = .milliseconds(20)
     try await withEchoes(limits: limits) { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
-      client.responses = false
+      client.responds = false
       await client.end()
       #expect(client.received == [.ping([]), .close(.policyViolation)])
       #expect(echoes.all[0].end?.code == .abnormal && echoes.all[0].end?.reason.contains("ping") == true)
@@ -149,7 +149,7 @@ struct WebSocketPressureTests {
     limits.webSocket.pongTimeout = .milliseconds(20)
     try await withEchoes(limits: limits) { server, loop, echoes in
       let client = try await WebSocketClient.open(server.localAddress, loop)
-      client.responses = false
+      client.responds = false
       client.send(Array(frame(.text, "half").dropLast()))
       await client.end()
       #expect(client.received.last == .close(.policyViolation) && echoes.all[0].messages.isEmpty)

@@ -6,7 +6,7 @@ import Testing
 @testable import Ignareo
 
 @Suite("The order in which queued tasks start", .timeLimit(.minutes(2)))
-struct StartLinesTests {
+struct FairStartQueueTests {
   private func drained(_ lines: inout FairStartQueue<String>) -> [String] {
     var order: [String] = []
     while let next = lines.popFirst() { order.append(next) }

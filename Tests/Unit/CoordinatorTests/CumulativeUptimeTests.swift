@@ -9,7 +9,7 @@ import Testing
 
 /// Tests the time data in a data directory: the worked time (accumulated coordinator uptime) and the history of wall
 /// clock changes.
-@Suite struct WorkedTimeTests {
+@Suite struct CumulativeUptimeTests {
   private static func names(_ path: String) throws -> [String] {
     try Directory.names(in: path).filter { $0.hasPrefix("worked") }
   }
