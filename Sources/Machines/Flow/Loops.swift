@@ -51,7 +51,8 @@ struct Loops: Sendable {
       guard loop.rounds < maxRounds else {
         throw FlowFailure(
           .assertion,
-          "until does not hold after \(maxRounds) rounds: \(condition.failureReason(&variables)); raise most to allow more"
+          "until does not hold after \(maxRounds) rounds: \(condition.failureReason(&variables)); "
+            + "raise most to allow more"
         )
       }
       stack.append(loop)

@@ -52,8 +52,8 @@ struct URLColumn: Sendable {
       : "several columns may hold the URL (\(urlColumns.map(placeholder).joined(separator: ", ")))"
     throw TableError(
       .usage,
-      "the file is \(table), and \(cause): name one, as in \(Self.flag(placeholder(urlColumns.first ?? 0))). If each whole "
-        + "line is a URL, pass --format urls")
+      "the file is \(table), and \(cause): name one, as in \(Self.flag(placeholder(urlColumns.first ?? 0))). "
+        + "If each whole line is a URL, pass --format urls")
   }
 
   /// Returns nil if the rows are scalars, and so have no columns.

@@ -95,7 +95,8 @@ enum DrainCommand {
   {
     guard outcome == .left else {
       throw Failure(
-        "\(node) \(outcome) without leaving the cluster. See its log, and `ignareo batches` for tasks that ended unknown"
+        "\(node) \(outcome) without leaving the cluster. See its log, "
+          + "and `ignareo batches` for tasks that ended unknown"
       )
     }
     let losses = [

@@ -257,7 +257,8 @@ struct JobMessages: Sendable {
     }
     if totals.notJSON > 0 {
       lines.append(
-        "the response is not JSON in \(rows(totals.notJSON)); a rerun with --columns value.body\(omitFlagsNote) shows it"
+        "the response is not JSON in \(rows(totals.notJSON)); "
+          + "a rerun with --columns value.body\(omitFlagsNote) shows it"
       )
     }
     if totals.worthRetrying > 0 {
@@ -273,7 +274,8 @@ struct JobMessages: Sendable {
           + "A rerun with --keep-columns\(omitFlagsNote) writes each row's cells next to its status")
     }
     if let first = job.first, totals.pending > 0 {
-      lines.append(
+        "stopped at --first \(first); without it\(omitFlagsNote), and with the same --output, "
+          + "the command sends the other "
         "stopped at --first \(first); without it\(omitFlagsNote), and with the same --output, the command sends the other "
           + "\(rows(totals.pending))"
       )

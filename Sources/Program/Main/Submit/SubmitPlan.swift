@@ -38,7 +38,8 @@ struct SubmitPlan: Sendable {
       Flag("open", .boolean, "accept more tasks from `ignareo add`, until `ignareo close`; FILE may be empty"),
       Flag(
         "limit", .value("LIMIT"),
-        "for each host of the tasks' URLs (or each key, if they have one), across all nodes: \(LimitText.syntaxExamples)"
+        "for each host of the tasks' URLs (or each key, if they have one), across all nodes: "
+          + "\(LimitText.syntaxExamples)"
       ),
       LimitText.outageFlag,
       Flag("results-to", .value("POOL"), "put the value of each successful task into a pool, for another batch"),

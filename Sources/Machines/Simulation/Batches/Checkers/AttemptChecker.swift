@@ -20,7 +20,8 @@ struct AttemptChecker {
     let actualAttempts = attemptCounts[BatchTask(batch: batch, index: result.index)] ?? 0
     guard case .error = result.detail, result.attempts > actualAttempts, failures.count < 3 else { return }
     let text =
-      "task \(result.index) of batch \(batch) fails at \(now.text) after \(result.attempts) attempts, and had \(actualAttempts)"
+      "task \(result.index) of batch \(batch) fails at \(now.text) after \(result.attempts) attempts, "
+      + "and had \(actualAttempts)"
     failures.append(Finding(checker: "attempts", text: text))
   }
 }

@@ -5,7 +5,7 @@ import Testing
 
 /// Tests whether a finished task's items (its input values from pools) are returned or count as used, depending on
 /// whether the task may have had side effects.
-@Suite struct ItemsEndTests {
+@Suite struct ItemOutcomeTests {
   /// Returns what happens to the items of the batch's first task, or nil if that task has no result.
   private static func end(_ driver: Driver, _ id: UUIDv7) -> ItemOutcome? {
     driver.ends[id]?[0]?.first.map { ItemOutcome($0) }

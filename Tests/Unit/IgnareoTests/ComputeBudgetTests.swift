@@ -5,7 +5,7 @@ import Testing
 @testable import Ignareo
 
 @Suite("Sharing an event loop among CPU-bound tasks", .timeLimit(.minutes(1)))
-struct ComputingTurnsTests {
+struct ComputeBudgetTests {
   @Test("each long computation runs in its own event loop iteration")
   func turns() async throws {
     let turns = try await TaskContext.run { context in

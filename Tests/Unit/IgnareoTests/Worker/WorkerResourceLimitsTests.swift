@@ -3,7 +3,7 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("Resource limits of a worker process", .timeLimit(.minutes(2))) struct WorkerBoundsTests {
+@Suite("Resource limits of a worker process", .timeLimit(.minutes(2))) struct WorkerResourceLimitsTests {
   @Test(
     "a process that exceeds its memory limit (children included) or CPU limit is killed, and the error names the flag",
     arguments: [("memory", "--worker-memory"), ("time", "--worker-cpu")])

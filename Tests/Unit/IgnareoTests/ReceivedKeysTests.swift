@@ -3,7 +3,7 @@ import Testing
 
 @testable import Ignareo
 
-@Suite struct TakenKeysTests {
+@Suite struct ReceivedKeysTests {
   private let sender = ShardSender(name: "c", epoch: 1, token: 5)
 
   @Test("a cached deduplication key applies only to its batch and its coordinator process")
