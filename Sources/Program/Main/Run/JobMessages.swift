@@ -274,10 +274,9 @@ struct JobMessages: Sendable {
           + "A rerun with --keep-columns\(omitFlagsNote) writes each row's cells next to its status")
     }
     if let first = job.first, totals.pending > 0 {
+      lines.append(
         "stopped at --first \(first); without it\(omitFlagsNote), and with the same --output, "
-          + "the command sends the other "
-        "stopped at --first \(first); without it\(omitFlagsNote), and with the same --output, the command sends the other "
-          + "\(rows(totals.pending))"
+          + "the command sends the other \(rows(totals.pending))"
       )
     }
     return lines
