@@ -5,7 +5,7 @@ import Loop
 import Net
 
 /// Serves `/batches/{id}/events`: a batch's progress as server-sent events (WHATWG HTML, section 9.2). It sends at most
-/// four events a second, and a final event of type `stop`.
+/// four events a second, and a final event of type `end`.
 ///
 /// Guarded by: the loop's thread. The HTTP exchange and the batch's list of observers (`follow`) keep this object
 /// alive.

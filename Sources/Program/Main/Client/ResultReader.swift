@@ -4,14 +4,14 @@ import Loop
 import Net
 
 /// Streams a batch's results from a given position. If the connection drops or times out, the reader resumes from its
-/// cursor, possibly at another coordinator. Results have consecutive sequence numbers (`cursorValue`), so none is
+/// cursor, possibly at another coordinator. Results have consecutive sequence numbers (`seq`), so none is
 /// missed or delivered twice.
 ///
 /// Guarded by: the loop's thread, on which commands run.
 final class ResultReader: @unchecked Sendable {
   private let client: ClusterClient
   private let id: String
-  /// The cursor: the `cursorValue` of the last delivered result or, if `isInOrder` is true, that result's task index
+  /// The cursor: the `seq` of the last delivered result or, if `isInOrder` is true, that result's task index
   /// plus 1.
   private(set) var cursor: Int
   /// Only results with one of these statuses are read. Empty means all results.
