@@ -1,11 +1,13 @@
 package import Clockwork
 import Messages
 
-/// Takeover: after a restart or failover, the coordinator reconciles a batch that it recovered from the journal with
-/// the shards that the nodes still hold. To adopt a shard is to reconnect to it instead of sending its tasks again.
+/// Takeover: after a restart or failover, nodes may still be running shards that the previous coordinator sent. The new
+/// coordinator compares a batch that it recovered from the journal with the shards that the nodes still hold. It adopts
+/// those shards, which means that it reconnects to them instead of sending their tasks again.
 ///
-/// A task that is not repeatable must never run twice, so the journal records its shard in `sent`. A task has no result
-/// yet if its entry in `seqs` (the results' sequence numbers) is 0.
+/// A task that is not repeatable must never run twice. So before such a task is sent, the journal records its shard and
+/// node, and recovery loads these records into `sent`. `seqs` holds the sequence number of each task's result, or 0 if
+/// the task has no result yet.
 extension BatchRecovery {
   /// - Parameters:
   ///   - heldShards: the batch's shards that nodes still hold, including finished shards.
@@ -29,7 +31,8 @@ extension BatchRecovery {
     // the journal names that shard. An earlier shard could report that the task never ran, while it is in fact running.
     table.adopted = heldShards.sorted { $0.wireID > $1.wireID }.compactMap { shard in
       var shard = shard
-      // For any other task, skip the shards whose failure report is already in the journal.
+      // Remove a task that is in `sent` unless this is the shard that the journal names. Remove any other task if the
+      // journal already has this shard's report that the task failed, which must not count twice.
       shard.indexes.removeAll { [id = shard.wireID] in
         sent[$0].map { $0.shard != id } ?? reportedShards[$0]?.contains(id) ?? false
       }
@@ -73,9 +76,12 @@ extension BatchRecovery {
     }
   }
 
-  /// Resolves the non-repeatable tasks that were sent, but are in no shard that a node has listed. Such a task ends as
-  /// `unknown`, with two exceptions: its node has not reported yet, or the node may be able to prove that the shard
-  /// never arrived. In those cases the shard is adopted, so that the coordinator requests it from the node.
+  /// Resolves the non-repeatable tasks that the journal records as sent, but that are in no shard that a node has
+  /// listed. Such a task may have run, so it ends as `unknown`. There are two exceptions, in which the shard is adopted
+  /// so that the coordinator requests it from the node:
+  /// - The node has not reported its shards yet.
+  /// - The node did not list the shard, and its record of accepted shards (its history) may prove that the shard never
+  ///   arrived.
   private func resolveSentTasks(
     _ batch: UUIDv7, _ table: inout TaskTable, listed: Set<UUIDv7>, _ history: (String) -> UInt64?,
     _ hasReported: (String) -> Bool
@@ -84,8 +90,9 @@ extension BatchRecovery {
     var results: [TaskEnd] = []
     var unconfirmed: [Sent: [UInt32]] = [:]
     for (index, sent) in sent.sorted(by: { $0.key < $1.key }) where !heldTasks.contains(index) {
-      // The node can prove non-delivery only with the shard history that it had when the shard was sent. If its current
-      // history is unknown, assume that it is the same.
+      // A node that has restarted has a new history, which proves nothing about earlier shards. So the history ID that
+      // the journal recorded must equal the node's current ID. If the current ID is unknown, assume that they are
+      // equal.
       let mayProveNonDelivery = sent.history.map { $0 == history(sent.node) ?? $0 } ?? false
       guard hasReported(sent.node), !mayProveNonDelivery || listed.contains(sent.shard) else {
         unconfirmed[sent, default: []].append(index)

@@ -334,8 +334,9 @@ package struct BatchRecovery: Sendable {
     if invalidRecordCount > 0 || !scanner.corruptRanges.isEmpty { invalidateDeliveryProofs() }
   }
 
-  /// Removes the history IDs from `sent`, so that no node can prove that a task never arrived. The tasks may have been
-  /// sent again, either by another coordinator or with a record that is lost.
+  /// Removes the history IDs from `sent`. Normally, a node that proves that it never received a shard also proves that
+  /// the shard's tasks did not run. That is no longer true if the tasks may have been sent a second time, either by
+  /// another coordinator or with a `sent` record that is lost.
   private mutating func invalidateDeliveryProofs() {
     sent = sent.mapValues { Sent(shard: $0.shard, node: $0.node) }
   }

@@ -17,8 +17,8 @@ package struct BatchScan: Sendable {
   /// - Parameter noteLimit: the maximum number of failed attempts to keep.
   package init(noteLimit: Int) { recovery = BatchRecovery(noteLimit: noteLimit) }
 
-  /// Whether interleaving the two logs cannot have affected the outcome. If false, scan again, reading the whole task
-  /// log before the result log.
+  /// Whether the scan is certain to give the same result as reading the whole task log before the result log. If false,
+  /// a result may have been skipped because its task had not been read yet, so scan again in that order.
   package var isExact: Bool {
     !recovery.hasSkippedRecords && tasks.scanner.corruptBytes == 0 && results.scanner.corruptBytes == 0
   }

@@ -1,12 +1,14 @@
 import Clockwork
 
-/// Finds records in a journal log by number. The search does no I/O: the caller reads `nextRanges` and passes the bytes
-/// to `search`, and repeats this step until no ranges are left. A span is the byte range that, according to the log's
-/// sparse index, contains a wanted record.
+/// Finds records in a journal log by number, such as the records of tasks 5, 90 and 4,000.
 ///
-/// The tasks for one node are scattered across the log, so most records in a range are not wanted. The fast path
-/// (`skim`) skips them by their length, and verifies only the wanted records. If it misses a record, every record in
-/// the range is verified instead (`scan`), because a corrupt length hides the records after it.
+/// The log's `SparseIndex` knows the offsets of only some records. So for each wanted record it gives a span, which is
+/// a byte range that contains the record among others. The search does no I/O. In each step, the caller reads
+/// `nextRanges` and passes the bytes to `search`, until no ranges are left.
+///
+/// Most records in a span are not wanted. The fast path (`skim`) skips them by their length field, and verifies the
+/// checksums of only the wanted records. A corrupt length would hide the records after it, so if the fast path misses a
+/// record, the slow path (`scan`) verifies every record in the range.
 package struct RecordSearch: Sendable {
   /// The records whose payload has a number after its kind. The numbers ascend through the log.
   package enum Kind: Sendable {
@@ -21,7 +23,8 @@ package struct RecordSearch: Sendable {
     }
   }
 
-  /// Adjacent spans of `SparseIndex`, or one piece of a span that is longer than a step.
+  /// A byte range to read. It is either several adjacent spans merged, or one piece of a span that is too long for one
+  /// step.
   private struct Read: Sendable {
     var range: Range<Int>
     /// The offset in `wanted` after the last record that this read looks for.
@@ -67,6 +70,7 @@ package struct RecordSearch: Sendable {
   private static func plan(_ spans: [Range<Int>]) -> [Read] {
     var merged: [Read] = []
     for (offset, span) in spans.enumerated() {
+      // Merge a span into the previous read if the two touch, unless that would grow the read beyond `maxMergedBytes`.
       if let last = merged.last?.range, span.lowerBound <= last.upperBound,
         span.upperBound <= max(last.upperBound, last.lowerBound + RecordLimits.maxMergedBytes)
       {
@@ -114,6 +118,7 @@ package struct RecordSearch: Sendable {
     while nextRead < first + count, foundBytes <= byteLimit {
       guard let bytes = bytes(nextRead - first) else { return false }
       let read = reads[nextRead]
+      // Try the fast path, unless the span was split into pieces, which may begin or end within a record.
       if !(read.isFirstPiece && read.isLastPiece && skim(bytes, of: read)) { scan(bytes, of: read) }
       nextRead += 1
       // Skip the remaining pieces of a long span once its records are found.
@@ -175,7 +180,7 @@ package struct RecordSearch: Sendable {
     return (payloads, next)
   }
 
-  /// The record's number, or nil for a record of another kind.
+  /// The record's number, or nil for a record of another kind. A payload starts with a kind byte and a 4-byte number.
   @inline(__always)
   private func number(_ payload: UnsafeRawBufferPointer) -> Int? {
     guard payload.count >= 5, payload[0] == kind else { return nil }

@@ -1,8 +1,10 @@
 import Clockwork
 
-/// For one unfinished task, the shards whose failure reports are already in the journal. Nodes may still hold these
-/// shards and report the same failure to a restarted coordinator, which must not count it as a second attempt. Shard
-/// IDs increase over time.
+/// Keeps one failure of a task from being counted twice. A node may still hold a shard in which the task failed, and
+/// report that failure again to a restarted coordinator. So recovery remembers, for each unfinished task, the shards
+/// whose failure reports are already in the journal.
+///
+/// Shard IDs increase over time, so two IDs are enough to describe these shards.
 struct ReportedShards: Sendable {
   /// The latest shard that reported a failure.
   private var latest: UUIDv7?
@@ -16,5 +18,6 @@ struct ReportedShards: Sendable {
     if endsAttempt { endedThrough = latest }
   }
 
+  /// Whether the shard's report must be ignored, because it is already recorded or its attempt has ended.
   func contains(_ shard: UUIDv7) -> Bool { shard == latest || endedThrough.map { shard <= $0 } ?? false }
 }

@@ -75,6 +75,8 @@ package struct RetryLink: Sendable, Equatable {
   package func overlaps(_ other: RetryLink) -> Bool {
     guard source == other.source else { return false }
     var index = 0
+    // `next` is the other link's first run that ends after `run` starts. The two overlap if `next` also starts before
+    // `run` ends. If not, skip ahead to `next`.
     while let run = firstRun(endingAfter: index), let next = other.firstRun(endingAfter: Int(run.source)) {
       if next.source < run.sourceEnd { return true }
       index = Int(next.source)

@@ -5,7 +5,8 @@ import Messages
 /// other.
 ///
 /// - A lane is a FIFO queue of one batch's tasks that are scheduled alike.
-/// - Routing puts a lane in a run queue, from which nodes are served.
+/// - Routing puts a lane in a run queue, which is a list of lanes that one node or several nodes take tasks from.
+/// - Dispatch builds shards from the run queues. It checks only the nodes that were touched (marked as worth checking).
 /// - A key is a host or custom string by which tasks are rate limited and routed.
 /// - A node's credit is the number of additional tasks that it can be sent.
 /// - A store is a destination for downloads.
@@ -28,7 +29,8 @@ struct Agenda: Sendable {
     case awaitsStartReport(ShardID)
     /// A `Retry-After` from this node has paused the key.
     case keyPaused(TaskKey, by: NodeID)
-    /// The node is suspended or its store has failed, so some of its tasks now prefer other nodes.
+    /// The node should get fewer kinds of task, because it keeps failing one kind or cannot write to a store. The
+    /// affected tasks prefer other nodes.
     case demoted(NodeID)
     /// The last batch that needed this task type and these node tags has ended, with `errors` failed tasks.
     case lastBatchEnded(NodeConstraint, errors: Int)

@@ -236,6 +236,7 @@ struct Ledger: Sendable {
     // Journal the interval of a slow rate limit, so that a restarted coordinator still obeys it.
     if let rate = limit.ratePerSecond, case let interval = Duration(secondsClamped: 1 / rate),
       interval >= SchedulerLimits.minJournaledInterval, let start = keys[key].limiter.lastStart
+    // The record is a pause of the key that lasts until the limit allows the next start.
     {
       let pause = KeyPause(
         batch: batches[batch].id, index: Int(last.index), key: profile.target.effectiveKey, until: start + interval,
@@ -293,7 +294,9 @@ struct Ledger: Sendable {
     keys[key].limiter.refund(limit, at: now)
   }
 
-  /// Updates the counts of the shard, of the node's workers and of the key. Returns the key, if the tasks have one.
+  /// Updates the counts of the shard, of the node's workers and of the key. A `Transition` describes tasks that enter a
+  /// node, leave it or change their `Stage` (sent, waiting on the node, or started). Returns the key, if the tasks have
+  /// one.
   @discardableResult
   private mutating func apply(_ transition: Transition, _ profile: LaneProfile, _ shard: ShardID) -> KeyID? {
     let node = shards[shard].node
@@ -357,8 +360,8 @@ struct Ledger: Sendable {
       warnings: attemptResult?.warnings)
   }
 
-  /// Emits the withheld error results of tasks that were denied access, except for tasks that have ended in the
-  /// meantime.
+  /// Emits the error results of tasks that were denied access (such as HTTP 401). These results were withheld in case
+  /// the batch's credentials were wrong (see `DenialStreak`). Tasks that have ended in the meantime are skipped.
   mutating func finishDenied(in batch: BatchID) {
     for result in batches[batch].denials.takeWithheld() where batches[batch].tasks[result.index].state == .backoff {
       batches[batch].move(result.index, to: .error)

@@ -61,7 +61,8 @@ package struct Scheduler: Sendable {
     } else {
       _ = ledger.agenda.drainTouched()
     }
-    // Hedging and recalls use spare capacity, so they wait until dispatch has served all nodes.
+    // Hedging and recalls use spare capacity, so they wait until dispatch has served all nodes. One pass over the nodes
+    // (a round) can take several inputs.
     if !planner.isInRound {
       hedger.sendCopies(isFull: isResultStorageFull, &ledger)
       if exchange(&isReviewDue, with: false) { recaller.review(mayMove: !isResultStorageFull, &ledger) }
@@ -267,6 +268,8 @@ package struct Scheduler: Sendable {
         nodesToEvacuate.insert(node)
         ledger.agenda.add(.nodesChanged(opened: false))
         ledger.effects.append(.nodeEjected(EjectedNode(node, ledger)))
+      // A hang is a request to which a host did not respond. `hanging` means that the node is proven to be the cause,
+      // because the same hosts respond to other nodes. That node is reported as impaired, but stays in service.
       case .accusedOfHangs(let node, let hangs): suspender.suspendForHangs(node, hangs, &ledger)
       case .hanging(let node): ledger.effects.append(.nodeImpaired(ImpairedNode(node, ledger)))
       case .restored(let node):
@@ -294,7 +297,8 @@ package struct Scheduler: Sendable {
       setPaused(true, batch)
       ledger.effects.append(.batchAutoPaused(ledger.batches[batch].id, reason: reason))
     }
-    // A node sends no acknowledgement for a shard that finishes before the acknowledgement is due.
+    // A node sends no acknowledgement for a shard that finishes before the acknowledgement is due, so the shard's last
+    // result counts as the acknowledgement.
     if ledger.shards[shard].remaining == 0, results.last?.isComplete == true { starts.apply([], to: shard, &ledger) }
     if ledger.nodes[node].hasWorkers { recaller.scheduleReview(&ledger) }
     hedger.watch(batch, &ledger)

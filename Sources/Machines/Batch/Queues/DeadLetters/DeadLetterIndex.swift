@@ -1,7 +1,11 @@
-/// The in-memory index of one dead letter log, which holds copies (items) of the failed tasks of one segment (one of
-/// the batches that make up a queue). It tracks how far copying has progressed, and each item's state in one byte.
+/// The in-memory index of one dead letter log. A queue is a chain of batches (segments). When a segment's task fails,
+/// the task and its result are copied into the segment's dead letter log, where the copy is called an item. A client
+/// can later retry or discard the item.
+///
+/// The index tracks how far copying has progressed, and stores each item's state in one byte.
 package struct DeadLetterIndex: Sendable {
   package enum State: UInt8, Sendable {
+    /// The item has been neither retried nor discarded.
     case pending
     /// The task was added to its queue again.
     case retried
@@ -58,6 +62,8 @@ package struct DeadLetterIndex: Sendable {
   package mutating func settle(_ items: [Int], as state: State) -> [ItemSettlement] {
     items.compactMap { item in
       guard settle(item, as: state) else { return nil }
+      // The log is stored as a pool, so the state is encoded as the outcome of the item's first and only use: `used`
+      // for `retried`, and `unsent` for `dismissed`.
       return ItemSettlement(ItemUse(item: UInt32(item), use: 1), state == .retried ? .used : .unsent)
     }
   }

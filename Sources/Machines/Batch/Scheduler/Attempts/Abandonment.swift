@@ -41,7 +41,8 @@ struct Abandonment: Sendable {
     state.isArmed = state.isUnderWay(tasks: count)
     ledger.batches[batch].abandonment = state
     if state.isArmed {
-      // A scan that stopped early waits for a type. Otherwise it only yields to the event loop.
+      // If the scan stopped before the end of the slice, it is waiting for a node that has the next task's type. If
+      // not, the 1 ns timer only yields to the event loop.
       ledger.timers.add(ledger.now + (state.cursor < end ? typeRecheckInterval : .nanoseconds(1)), .abandoning(batch))
     }
     return !state.isArmed
@@ -79,7 +80,8 @@ struct Abandonment: Sendable {
     return true
   }
 
-  /// Returns nil if the task's repeatability depends on a type that no node has.
+  /// Whether the task is safe to run twice. A task with `followsType` takes this property from its task type, which the
+  /// nodes define. Returns nil if no node has that type.
   private static func isRepeatable(_ index: Int, in batch: BatchID, _ ledger: borrowing Ledger) -> Bool? {
     let task = ledger.batches[batch].tasks[index]
     guard task.followsType, task.state != .running else { return task.isRepeatable }

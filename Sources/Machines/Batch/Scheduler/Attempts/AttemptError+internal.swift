@@ -53,9 +53,9 @@ extension AttemptResult {
 extension AttemptError {
   var message: String { JSONValue(trusted: json)["message"]?.string ?? "" }
 
-  /// The error code and the first part of the message, for a node's `problem` field. A message has the form "cause; fix
-  /// (request)". The fix is omitted because it applies to the task rather than the node, and the request because its
-  /// URL is private to the task's owner.
+  /// The error code and the first part of the message, for the `problem` field of a node's status. A message has the
+  /// form "cause; fix (request)". The fix is omitted because it applies to the task rather than the node, and the
+  /// request because its URL is private to the task's owner.
   var cause: String {
     let message = message
     let end = ["; ", " (", "\n"].compactMap { message.firstRange(of: $0)?.lowerBound }.min()
@@ -69,11 +69,14 @@ extension AttemptError {
   ///
   /// - Parameter task: the task's state before this attempt was counted.
   func resultJSON(for task: TaskSlot) -> ArraySlice<UInt8> {
-    // `may_have_executed` is normally only for tasks that are not repeatable (safe to run twice). A POST with an
-    // idempotency key is repeatable, but a client may resubmit a corrected version only if no attempt had side effects,
-    // so the field is added in that case too. Such a POST is recognized by `forbidsHedging`.
+    // `may_have_executed` is normally added only for tasks that are not repeatable (safe to run twice). The exception
+    // is a POST with an idempotency key, which is recognized by `forbidsHedging` (it must not run on two nodes at
+    // once). Such a POST is repeatable, but a client may resubmit a corrected version only if no attempt had side
+    // effects. So the field is also added when that is certain.
     let isUnexecutedWrite = task.forbidsHedging && !task.mayHaveActed && !mayHaveActed
     var members = task.isRepeatable && !isUnexecutedWrite ? "" : ",\"may_have_executed\":\(mayHaveActed)"
+    // If attempts are left, say why they were not used: either the error is not retryable, or the task is not
+    // repeatable and may already have had side effects.
     if task.attempts + 1 < task.attemptsAllowed, !isRetryable || !task.isRepeatable && mayHaveActed {
       members += ",\"not_retried\":\"\(isRetryable ? "not_repeatable" : "not_retryable")\""
     }

@@ -103,6 +103,7 @@ enum Deadlines {
     let mayHaveUnreadResult =
       ledger.shards[shard].originallySentAt != nil
       && ledger.now - ledger.shards[shard].sentAt < SchedulerLimits.adoptionGrace
+    // A hedged task (one that also runs on a second node) is never given this grace period after a takeover.
     guard task.isRepeatable, !mayHaveUnreadResult || task.isHedged else {
       ledger.batches[batch].markOverdue(index)
       return ledger.agenda.cancel(index, in: shard)

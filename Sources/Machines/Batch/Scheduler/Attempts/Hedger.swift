@@ -134,6 +134,7 @@ struct Hedger: Sendable {
     let admission = Admission(index, in: ledger.shards[shard].batch, waiting: 1, ledger)
     var best: Int?
     for (offset, destination) in destinations.enumerated()
+    // Consider only a destination with more credit than the best one so far, or with any credit if there is none yet.
     where destination.credit > best.map({ destinations[$0].credit }) ?? 0 {
       guard destination.node != ledger.shards[shard].node,
         admission.admitsOne(on: destination.node, sendsAhead: false, ledger)

@@ -1,18 +1,20 @@
 import Clockwork
 import Messages
 
-/// Finds and rejects tasks that crash their nodes.
+/// Finds and rejects tasks that crash their nodes. When a node goes down, any of its thousands of tasks may be the
+/// cause, or none of them. So tasks that were on several failed nodes are run in ever smaller groups, until the culprit
+/// is alone.
 ///
 /// - A task has a **loss** when its shard's connection breaks permanently, or its node is declared dead, before its
-///   result arrives. Each incarnation of a node counts once (`CrashHistory`). A loss is early if the node went down
+///   result arrives. Each run of a node's process (an incarnation) counts once. A loss is early if the node went down
 ///   within a few seconds of the task's start, and late otherwise.
 /// - A task with two early losses or four late ones (`TaskLosses`) is a **suspect**. This includes harmless tasks that
-///   were on the same nodes, and a node may have ten thousand tasks.
+///   were on the same nodes.
 /// - Suspects run in a **trial**, which is a shard that contains only suspects. A node has one trial at a time.
 /// - A trial is over when its suspects have ended, or have run much longer than they did before their losses. In the
 ///   second case, they keep running.
-/// - A suspect ends with the error `rejected`, which lists its losses, if it is alone in a trial at its third early or
-///   sixth late loss, or at any later loss. If other tasks with losses were on that node, this has to happen twice.
+/// - A suspect ends with the error `rejected` if its node goes down while it is alone in a trial, and it then has at
+///   least three early or six late losses. If other tasks with losses were on that node, this has to happen twice.
 /// - If a node reports the same process ID after a loss, it was only unreachable, so the loss is **retracted**.
 ///
 /// So a task that crashes its node at once takes down three nodes if there are up to 64 suspects, and one more node for
@@ -84,7 +86,8 @@ struct Quarantine: Sendable {
       let free = ledger.nodes.ids.filter {
         !isRunningTrial($0, ledger) && ledger.nodes[$0].acceptsShards(at: ledger.now)
       }
-      // A trial is conclusive only where no other task has losses.
+      // Prefer the nodes with the fewest tasks that have losses (`marked`), because a crash can be blamed on a trial
+      // only if the node has no other such task.
       let sorted = free.sorted {
         (ledger.nodes[$0].crashes.marked, $0.slot) < (ledger.nodes[$1].crashes.marked, $1.slot)
       }
@@ -102,6 +105,7 @@ struct Quarantine: Sendable {
       return false
     }
     let survival = crashes.survival(of: ledger.shards[trial].process, since: ledger.shards[trial].latestStart)
+    // The trial lasts until all its tasks have started and the node has then stayed alive for `trialLength`.
     return ledger.shards[trial].unstarted > 0 || survival < crashes.trialLength
   }
 
@@ -158,8 +162,8 @@ struct Crash {
     self.shard = shard
     loss = NodeLoss(node: ledger.nodes[node].name, life: life, at: ledger.now)
     trialSize = crashes.trial == shard ? ledger.shards[shard].remaining : nil
-    // A node that was only declared dead (a stranded shard) may be a sign that this coordinator is cut off. Any node
-    // that is still available rules that out.
+    // If the node was only declared dead (the shard is stranded), the real cause may be that this coordinator is cut
+    // off from the network. Any node that is still available rules that out.
     var isNodeFailure = isConfirmed || !ledger.shards[shard].isStranded
     for other in ledger.nodes.ids where ledger.nodes[other].report.availability == .open { isNodeFailure = true }
     isConclusive = crashes.markedAtCrash <= 1 && isNodeFailure
@@ -180,6 +184,8 @@ struct Crash {
     if task.shardSlot != shard.slot, !task.hasLosses {
       ledger.nodes[ledger.shards[ledger.shard(of: task)].node].crashes.mark(1)
     }
+    // Reject only a task that was alone in its trial. If the crash may have had another cause, the task must also have
+    // been alone in an earlier trial that crashed.
     guard trialSize == 1, isConclusive || wasTriedAlone, let record = ledger.batches[batch].losses[index],
       record.isSufficientToReject
     else { return false }

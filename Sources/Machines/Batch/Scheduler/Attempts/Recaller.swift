@@ -51,6 +51,7 @@ struct Recaller: Sendable {
   /// - Parameter source: the node that received the `Retry-After`. Its gate delays HTTP tasks without a recall.
   func keyPaused(_ key: TaskKey, by source: NodeID, _ ledger: inout Ledger) {
     guard let id = ledger.keys.id(of: key), ledger.keys.activity(of: id).occupancy.held > 0 else { return }
+    // If all of the key's tasks are HTTP tasks on the source node, its gate delays them all, so nothing is recalled.
     let isOnlyOnSource = ledger.keys[id].isConfined(
       to: source, outstanding: ledger.keys.activity(of: id).occupancy.outstanding)
     if isOnlyOnSource, ledger.nodes.contains(source), ledger.nodes[source].report.enforcesLimits { return }
@@ -84,6 +85,9 @@ struct Recaller: Sendable {
     guard let reason = task.stage.holdReason, !ledger.shards[shard].isProbe else { return false }
     let host = reason == .dns ? nil : ledger.batches[batch].lanes[task.lane.offset].host
     let type = ledger.batches[batch].type(of: task.lane)
+    // The task may have to leave if the node is ejected, the task's host was routed away from the node, its download
+    // store has failed there, or the node is suspended for such tasks. The last line then checks that routing would not
+    // send the task back to this node.
     guard
       ledger.outliers.isEjected(node) || host.flatMap({ ledger.outliers.move(of: $0, at: ledger.now)?.avoided }) == node
         || ledger.hasFailedStore(for: type, on: node)
@@ -186,6 +190,8 @@ struct Recaller: Sendable {
       let name = ledger.nodes[profile.type].name
       // A negative number of free slots means that tasks are queued for the worker.
       guard profile.target.key == nil, ledger.nodes[node].freeWorkerSlots(for: name) < 0 else { return false }
+      // A node that cannot load a batch's uploaded code is suspended for that batch alone. Such a batch has fewer
+      // eligible nodes, so its free slots are counted separately.
       let program = SuspensionScope.program(batch, type: ledger.nodes[profile.type].constraint.type)
       let demand = Demand(type: profile.type, batch: ledger.suspensions.count(for: program) > 0 ? batch : .none)
       // The number of tasks that the eligible nodes could start at once.

@@ -12,6 +12,7 @@ import Messages
 /// - A hedged task has a second copy on another node.
 /// - A detour reroutes a task whose node cannot start a worker process or write to a store (a download destination).
 /// - An excused failure does not count as an attempt.
+/// - A node is ejected (taken out of service) if it cannot reach hosts that other nodes can reach.
 struct Settlement: Sendable {
   /// An override from the `OutlierDetector`, which finds nodes that cannot reach hosts, of whether a failure counts as
   /// an attempt.
@@ -132,6 +133,8 @@ struct Settlement: Sendable {
     case .lostTask(let error): ledger.finish(result.index, of: shard, .error, .error(error), result)
     case .cancelled(let mayHaveActed):
       if ledger.batches[batch].isCancelled {
+        // The attempt counts unless the task was still waiting on the node (held), in which case its rate limit charge
+        // is refunded.
         if mayHaveActed || !ledger.batches[batch].tasks[result.index].isHeld {
           ledger.batches[batch].countAttempt(of: result.index)
         } else {
@@ -157,11 +160,14 @@ struct Settlement: Sendable {
     if error.code == .httpStatus, !error.isRetryable { stopRules.endDenials(in: batch, &ledger) }
     ledger.batches[batch].countAttempt(of: index, result.stepRetries)
     let task = ledger.batches[batch].tasks[index]
+    // A retry needs an error that may go away, and must be safe: the task is repeatable, or had no side effects.
     let mayRepeat =
       (error.isRetryable || error.isExcused || conflictDelay != nil)
       && (task.isRepeatable || !error.mayHaveActed && !task.isOverdue) && !ledger.batches[batch].isCancelled
-    // For a task with an adaptive limit, failures during an outage of its host are excused, unless another node has
-    // already excused the task (`excuseSpent`). A failure on an ejected node is excused once per task.
+    // A task with an adaptive limit waits out an outage of its host, so its failures during the outage are excused.
+    // Normally the node decides this (`error.isExcused`). `hostOutage` also excuses the failure, and `excuseSpent`
+    // overrules the node because another node has already excused the task. A failure on an ejected node is excused
+    // once per task.
     let isOutage = attemptOverride == .hostOutage || (error.isExcused && attemptOverride != .excuseSpent)
     let isExcused =
       mayRepeat

@@ -17,6 +17,9 @@ struct StartTracker: Sendable {
   func apply(_ held: [HeldTask], to shard: ShardID, _ ledger: inout Ledger) {
     let node = ledger.shards[shard].node
     if let backlog = ledger.shards[shard].unacknowledgedAtSend {
+      // The time until the acknowledgment is used to size the node's send window (its limit on unacknowledged tasks).
+      // That time is meaningless if the node is an older one (`hasGate` is false) or an earlier coordinator sent the
+      // shard.
       let isSample = ledger.shards[shard].hasGate && ledger.shards[shard].originallySentAt == nil
       let sample = isSample ? (ledger.now - ledger.shards[shard].sentAt, backlog) : nil
       ledger.nodes[node].shardAcknowledged(tasks: ledger.shards[shard].remaining, sample: sample)

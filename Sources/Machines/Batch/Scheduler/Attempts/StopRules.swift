@@ -25,7 +25,8 @@ struct StopRules: Sendable {
     let task = ledger.batches[batch].tasks[index]
     guard error.isAccessDenied || error.pausesBatch, !ledger.batches[batch].isCancelled else { return false }
     if error.pausesBatch { reason = reason ?? pauseReason ?? error.message }
-    // Denials are counted only if all tasks go to one host.
+    // Keep the task only if it is safe to run again and has neither expired nor been canceled (`isOverdue`). A denial
+    // also requires that `stop_after` is enabled and that all of the batch's tasks go to one host.
     guard task.isRepeatable || !error.mayHaveActed, !task.isOverdue,
       error.pausesBatch || ledger.batches[batch].denials.threshold > 0 && ledger.batches[batch].targetsOneHost()
     else { return false }

@@ -4,8 +4,9 @@ import Messages
 /// Reroutes downloads to other nodes when a node cannot write to a directory store (a directory that downloads are
 /// saved to). The task did not cause such a failure, so it does not count as an attempt.
 ///
-/// A task should try each node only once, but routing consults only `FailedStores`, whose entries expire. So this type
-/// renews the entries of the nodes that a task has tried for as long as the task is queued.
+/// A failure excludes the node from downloads to that store, by an entry in `FailedStores` that expires after a while.
+/// A task should try each node only once, but could return to a node whose entry has expired. So this type renews the
+/// entries of the nodes that a task has tried for as long as the task is queued.
 struct StoreDetours: Sendable {
   enum Verdict {
     /// The task is queued for another node.
@@ -41,9 +42,11 @@ struct StoreDetours: Sendable {
     for name in tried.add(node, for: attemptResult.index, in: batch, ledger).sorted() {
       if let id = ledger.nodes.id(of: name) { renew(store, on: id, &ledger) }
     }
-    // Pause the batch if the task may have had side effects and must not run twice, because the node would otherwise
-    // lose more such POSTs each time its exclusion expires. Also pause if the task's node constraint does not name the
-    // store, because routing then cannot avoid the node, or if no working node is left.
+    // Pause the batch instead of rerouting in three cases:
+    // - The task may have had side effects and must not run twice. The node would otherwise lose more such tasks each
+    //   time its exclusion expires.
+    // - The store is not among the task's node requirements, so routing cannot avoid the node.
+    // - No working node is left.
     guard task.isRepeatable || !error.mayHaveActed, ledger.nodes[profile.type].stores.contains(store),
       NodePreference(profile.type, of: batch, target: profile.target, needsGate: profile.needsGate, ledger)
         .hasWorkingNode

@@ -4,10 +4,11 @@ import Clockwork
 /// it had the task. With enough weight, the task becomes a suspect and runs in a trial (a shard that contains only
 /// suspects).
 ///
-/// A node that goes down for an unrelated reason rarely does so just after the task has started, so such an **early**
-/// loss is strong evidence. Any long task has **late** losses by chance, so they count half. Every loss counts less
-/// once the task has run much longer on another node, because a task that exhausts a node's memory does so after about
-/// the same time on every node.
+/// The weights are:
+/// - 2 for an **early** loss, in which the node went down just after the task started. That is rarely a coincidence.
+/// - 1 for a **late** loss, because any long task has those by chance.
+/// - 1 less for either kind once the task has **outlived** the loss by running much longer on another node. A task that
+///   exhausts a node's memory would do so after about the same time on every node.
 struct TaskLosses: Sendable {
   struct Entry: Sendable {
     /// The offset of the loss in the batch's `LossHistory`.

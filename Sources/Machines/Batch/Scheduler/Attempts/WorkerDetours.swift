@@ -19,6 +19,8 @@ struct WorkerDetours: Sendable {
     let task = ledger.batches[batch].tasks[attemptResult.index]
     let type = ledger.batches[batch].type(of: task.lane)
     let name = ledger.nodes[type].constraint.type
+    // Reroute only if the type runs in worker processes on this node, and the task has neither been canceled nor passed
+    // its deadline (`isOverdue`).
     guard ledger.nodes[node].report.workerSlots[name] != nil, !ledger.batches[batch].isCancelled, !task.isOverdue else {
       return false
     }

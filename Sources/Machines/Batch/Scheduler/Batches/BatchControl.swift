@@ -97,6 +97,7 @@ enum BatchControl {
     for shard in ledger.shards.running(of: batch) {
       for index in ledger.outstanding(in: shard) {
         let profile = ledger.profile(of: ledger.lane(of: index, in: batch))
+        // Skip a task unless it has a limit, and its key was changed either by name or by the wildcard entry.
         guard let subject = profile.target.effectiveKey, changed[subject] ?? changed[BatchState.wildcardKey] != nil,
           let limit = profile.limit
         else { continue }

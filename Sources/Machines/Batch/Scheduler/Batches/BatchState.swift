@@ -168,6 +168,7 @@ struct BatchState: Sendable {
   mutating func targetsOneHost() -> Bool {
     guard var (key, next) = soleHost.take() else { return false }
     for host in lanes[next...].lazy.compactMap(\.target.host) {
+      // The first host always passes, because `key` is still nil. Any later host must equal it.
       guard key ?? host == host else { return false }
       key = host
     }
@@ -180,7 +181,7 @@ struct BatchState: Sendable {
 
   /// Marks a task as running in a shard that an earlier coordinator sent. Call this only before `activate`.
   ///
-  /// - Returns: false for a task that does not exist, has a result, or runs in another shard.
+  /// - Returns: false for a task that has a result, or runs in another shard.
   mutating func adopt(_ index: Int, in shard: ShardID, typeIsRepeatable: Bool) -> Bool {
     guard tasks[index].state == .queued || tasks[index].state == .backoff else {
       // The task is in two shards, so it was already hedged.
@@ -246,6 +247,7 @@ struct BatchState: Sendable {
     countRunnable(in: lane, from: Int(lane.count) - number, to: Int(lane.count))
   }
 
+  /// Updates the type's `runnable` count after the number of tasks in a lane changed from `before` to `after`.
   private mutating func countRunnable(in lane: Lane, from before: Int, to after: Int) {
     guard lane.isRunnable else { return }
     let kind = kinds[Int(lane.kind)]
