@@ -1,13 +1,11 @@
 import Clockwork
 
-/// Keeps a new coordinator process from sending tasks until it has claimed every live node. Claiming a node makes the
-/// node reject requests from earlier processes of the same coordinator. Tasks are held back while the barrier is
-/// closed.
+/// Keeps a new coordinator process from sending tasks while an earlier process could still send the same ones.
 ///
-/// An earlier process may still be running on a copy of the data, and can use any node that is not claimed yet. A claim
-/// is a compare-and-set on the node's record of the coordinator's progress. So once all nodes are claimed, each task
-/// that the earlier process sent is either in this journal or has been detected as newer data. If even one node were
-/// left out, both processes could send the same task.
+/// The earlier process may be running on a copy of the data. The new process therefore claims each node, which makes
+/// the node reject earlier processes. While claiming a node, the new process also finds out whether the node has seen
+/// data that this journal lacks. A single unclaimed node could still get tasks from the earlier process, so the barrier
+/// stays closed, and holds back all tasks, until every live node is claimed.
 struct ClaimBarrier: Sendable {
   private enum State: Sendable {
     /// The barrier is needed but has not closed yet.
@@ -53,6 +51,8 @@ struct ClaimBarrier: Sendable {
   ///     restarted.
   /// - Returns: the nodes that the barrier stopped waiting for, or nil if this call did not open it.
   mutating func open(alive: [String], waiting: some Collection<String>, at now: Instant) -> [String]? {
+    // Open early only if no node is waiting and every live node is claimed. At least one claim is required, because an
+    // empty `alive` may only mean that no node has been discovered yet.
     guard case .closed(let until) = state,
       waiting.isEmpty && !claimed.isEmpty && alive.allSatisfy(claimed.contains) || now >= until
     else { return nil }

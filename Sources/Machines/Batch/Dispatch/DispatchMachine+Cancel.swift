@@ -75,8 +75,9 @@ extension DispatchMachine {
     else {
       return
     }
-    // Giving up would end non-repeatable tasks (those that must not run twice) as `unknown`. So their shard gets enough
-    // retries for an outage to be detected, and then waits out the grace period for unreachable nodes.
+    // Giving up would end non-repeatable tasks (those that must not run twice) as `unknown`. So their shard gets twice
+    // as many retries, which leaves time to detect that the node is unreachable. The shard then waits for the node
+    // until the grace period (`--grace`) ends.
     let hasUnrepeatableTasks = transfer.shard.entries.contains { !$0.isRepeatable }
     if isAccepted {
       // The canceled attempts' results arrive on the shard's response stream. Send the remaining indexes, if any.
@@ -86,8 +87,8 @@ extension DispatchMachine {
       || cancellation.indexes != nil
     {
       // Tries are not counted while the node has not been seen since the coordinator restarted, because that wait has
-      // its own timeout. During an outage, the count for non-repeatable tasks stays at 0, so that the grace period
-      // decides when to give up.
+      // its own timeout. While the node is unreachable (`outage.deadline` is set), the count for non-repeatable tasks
+      // stays at 0, so that the grace period decides when to give up.
       if !transfer.isUnseen {
         cancellation.tries = hasUnrepeatableTasks && transfer.outage.deadline != nil ? 0 : cancellation.tries + 1
       }

@@ -64,8 +64,9 @@ extension DispatchMachine {
     attach(id, into: &effects)
   }
 
-  /// Whether abandoning the shard could end a task as `unknown` (a non-repeatable task) or as `rejected` (a task that
-  /// is running on trial because it is suspected of crashing nodes).
+  /// Whether abandoning the shard could cost a task its result. A non-repeatable task would end as `unknown`. A task
+  /// that is suspected of crashing nodes would end as `rejected`, if one more lost node is enough to confirm the
+  /// suspicion.
   func isWorthWaiting(for id: ShardID) -> Bool {
     transfers[id]?.shard.entries.contains { !$0.isRepeatable } == true || scheduler.isDecisiveTrial(id)
   }

@@ -10,8 +10,8 @@ extension DispatchMachine {
     if nodes[report.name] == nil {
       nodes[report.name] = KnownNode(report: report)
     } else {
-      // A different `shardHistory` means that the node has restarted. The journal's record of an unsent shard names the
-      // old process, so the shard must not go to the new one.
+      // `shardHistory` identifies the node's process, so a different value means that the node has restarted. The
+      // journal's record of an unsent shard names the old process, so the shard must not go to the new one.
       if nodes[report.name]?.report.shardHistory != report.shardHistory {
         withdrawUnsent(from: report.name, into: &effects)
       }

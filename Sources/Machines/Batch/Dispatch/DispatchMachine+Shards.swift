@@ -119,6 +119,7 @@ extension DispatchMachine {
       let error = AttemptError.internal(
         "the node's result could not be read: it is too long, too deeply nested, or not valid JSON")
       notifyScheduler(.attempts(id, [AttemptResult(index: index, outcome: .error(error))]))
+      // The remainder of this response is unreadable too, so fetch the later results with a new request.
       guard isTruncated else { return }
       effects.append(.abortRequest(id))
       interrupt(id, reason, isRefused: false, at: now, into: &effects)
@@ -170,12 +171,12 @@ extension DispatchMachine {
     case .refused(let status, let reason, _, _, _) where status >= 500 || status == 429:
       interrupt(id, reason, isRefused: false, at: now, into: &effects)
     case .refused(404, _, _, _, let history?) where history == recipient(of: transfer):
-      // The node's process that the shard was sent to has no record of accepting the shard.
+      // The responding process is the one that the shard was sent to, and it has no record of accepting the shard.
       end(id, .notSent, "it never received the shard", into: &effects)
     case .refused(404, _, _, let historySpan, _):
-      // The node does not know the shard, so it has restarted or discarded the shard, and the tasks may have run. The
-      // exception is a node that remembers every shard it accepted since before this one was sent, which `historySpan`
-      // (how far back it remembers) shows. Such a node never read the shard, and never will.
+      // The node does not know the shard. Usually it has restarted or discarded the shard, so the tasks may have run.
+      // However, the node remembers every shard that it accepted within the last `historySpan`. If this shard was sent
+      // within that time, the node never accepted it, and never will.
       if let sentAt = transfer.sentAt, let historySpan, historySpan * DispatchLimits.clockDriftFactor > now - sentAt {
         return end(id, .notSent, "it never received the shard", into: &effects)
       }
@@ -184,9 +185,9 @@ extension DispatchMachine {
     }
   }
 
-  /// The ID of the `ShardHistory` (a node process's record of the shards it accepted) of the process that the shard was
-  /// sent to. Only that history can prove that the shard never arrived; the history of another process with the same
-  /// node name cannot.
+  /// Identifies the node process that the shard was sent to, by the ID of its `ShardHistory` (its record of accepted
+  /// shards). Only that process can confirm that the shard never arrived. For a shard that an earlier coordinator sent,
+  /// the ID comes from the journal, through `intents`.
   private func recipient(of transfer: ShardTransfer) -> UInt64? {
     transfer.shard.history ?? transfer.wireID.flatMap { intents.history(of: $0, in: transfer.shard.batch) }
   }
@@ -198,9 +199,11 @@ extension DispatchMachine {
     _ id: ShardID, _ reason: String, isRefused: Bool, at now: Instant, into effects: inout [Effect]
   ) {
     guard let shard = transfers[id]?.shard else { return }
+    // `leavesBy` is set only for a node that has left the cluster gracefully. Its shards get a single retry.
     let hasLeft = nodes[shard.node]?.leavesBy != nil
     beginOutage(of: id, at: now)
     guard let delay = transfers[id]?.outage.nextRetryDelay(at: now, isRefused: isRefused, isLast: hasLeft) else {
+      // Give up. Repeatedly refused connections mean that the node's process has died.
       return end(id, hasLeft ? .left : isRefused ? .died : .broken, reason, into: &effects)
     }
     transfers[id]?.phase = .waiting(until: now + delay)

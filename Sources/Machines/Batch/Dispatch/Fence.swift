@@ -1,15 +1,15 @@
 package import Clockwork
 package import Messages
 
-/// The state machine that decides whether a coordinator process may use the nodes, given that other processes may be
-/// running on copies of its data (fencing).
+/// The state machine that decides whether a coordinator process may use the nodes (fencing). Two processes can run on
+/// copies of the same data, for example after a backup is restored, and would then send the same tasks.
 ///
-/// Each node obeys one process per coordinator identity: the holder of its claim. This machine handles each node in
-/// three steps. It inspects the node (reads its claim record), claims it (becomes the holder by compare-and-set), and
-/// admits it (clears it for use).
+/// To prevent that, each node obeys only one of those processes, called the holder. This machine handles each node in
+/// three steps. It inspects the node (reads who the holder is and what data the node has seen), claims it (becomes the
+/// holder by compare-and-set), and admits it (clears it for use).
 ///
 /// A term (`JournalTerm`) identifies this process by an increasing epoch and a random token. A twin is another live
-/// process with the same identity. The rules are:
+/// process of the same coordinator. The rules are:
 ///
 /// - If a node has seen newer data, or is still in contact with a twin, no node is claimed. The unfinished batches are
 ///   put in doubt, which pauses them because their tasks may have run elsewhere.
@@ -112,6 +112,7 @@ package struct Fence: Sendable {
     self.durableBytes = durableBytes
     holdsWebhooksUntil = now + Self.checkWait
     self.inherited = inherited
+    // A shared database rules out a twin, so a restored term there means that the database has lost commits.
     hasLostCommits = term.isRestored && !term.mayHaveTwin
     barrier = ClaimBarrier(isNeeded: term.mayHaveTwin && !durableBytes.isEmpty)
     nextTerm.isUnsaved = false
@@ -145,6 +146,7 @@ package struct Fence: Sendable {
       storing = nextTerm
       effects.append(.store(nextTerm))
     }
+    // During the initial check, webhooks are sent unless this copy of the data may be outdated.
     sendsWebhooks = standing == .active || standing == .checking && !doubtsData(at: now)
     if before != (standing, sendsWebhooks, dataDoubt) { effects.append(.changed) }
     if let due = timers.takeWakeupRequest() { effects.append(.wake(at: due)) }
@@ -220,6 +222,8 @@ package struct Fence: Sendable {
     guard !term.isTransient, let holder = record.holder, let token = holder.token, token != term.token,
       holder.epoch >= nextTerm.horizon
     else { return false }
+    // `durableBytes` has only this process's unfinished batches. For any other batch, `.max` makes the comparison
+    // false.
     return !term.descends(from: token) || record.durableBytes.contains { $1 > durableBytes[$0] ?? .max }
   }
 
@@ -227,7 +231,8 @@ package struct Fence: Sendable {
 
   private var nodeReportingTwin: String? { nodes.lazy.filter(\.value.reportsTwin).map(\.key).min() }
 
-  /// Whether this copy of the data may be outdated, as far as is known during the initial check.
+  /// Whether this copy of the data may be outdated, as far as is known during the initial check. That is so if a rival
+  /// was found, if the batches were put in doubt, or if there are nodes and they have not had time to respond.
   private func doubtsData(at now: Instant) -> Bool {
     hasRival || doubt.isRequested || now < holdsWebhooksUntil && (expectedNodes?.isEmpty == false || !nodes.isEmpty)
   }
@@ -243,6 +248,8 @@ package struct Fence: Sendable {
     // A journal that has never been used has nothing to compare.
     let isNew = term.previousTerms.isEmpty && durableBytes.isEmpty
     let isComplete = nodes.values.allSatisfy(\.isInspected) && expectedNodes?.allSatisfy { nodes[$0] != nil } ?? true
+    // Decide once all nodes are inspected, there is nothing to compare, or the deadline has passed. In each case, at
+    // least one node must have responded.
     guard isComplete || isNew || now >= checkDeadline ?? now, case let records = nodes.compactMapValues(\.record),
       !records.isEmpty
     else { return }
@@ -305,6 +312,8 @@ package struct Fence: Sendable {
       guard let holder = record.holder, holder.token != term.token else { continue }
       if isNewer(record) {
         guard holder.epoch < nextTerm.epoch else {
+          // The holder has newer data and an epoch at least as high. It is a successor if this process is still making
+          // its first claims, or if the node obeyed this process before.
           if barrier.isClosed || hasObeyed(name) { return standing = .deposed(node: name) }
           skip(name, at: now, into: &effects)
           continue

@@ -1,14 +1,14 @@
 import Clockwork
 
-/// Maps each shard that an earlier coordinator recorded as sent (an intent) to the ID of the receiving node process's
-/// `ShardHistory`, which lists the shards that the process accepted. Only that history can prove that the shard never
-/// arrived.
+/// Remembers which node process each shard of an earlier coordinator was sent to.
 ///
-/// Such a proof covers only one shard. It implies that the tasks never ran only if the journal also has every later
-/// intent to send them. That is not guaranteed for a batch that another coordinator may have run from a copy of the
-/// data, so such a batch is removed from this map.
+/// Before sending tasks that must not run twice, a coordinator writes an intent (a record of the shard) to its journal.
+/// After a restart, it therefore knows which shards it meant to send, but not whether they arrived. The tasks can be
+/// sent again only if the node confirms that it never accepted the shard. A node that has restarted in the meantime may
+/// not know, so the confirmation must come from the process that the intent names. That process is identified by the ID
+/// of its `ShardHistory` (its record of accepted shards).
 struct InheritedIntents: Sendable {
-  /// History IDs by batch ID, then by the ID under which the node knows the shard.
+  /// The `ShardHistory` IDs, by batch ID and then by wire ID (the ID under which the node knows the shard).
   private var byBatch: [UUIDv7: [UUIDv7: UInt64]] = [:]
 
   mutating func add(_ batch: RestoredBatch) {
@@ -17,6 +17,9 @@ struct InheritedIntents: Sendable {
     }
   }
 
+  /// Forgets a batch that has ended, or that another coordinator may have run from a copy of the data. That coordinator
+  /// may have sent the same tasks in other shards, so a shard that never arrived would not prove that its tasks never
+  /// ran.
   mutating func remove(_ batch: UUIDv7) { byBatch[batch] = nil }
 
   func history(of wireID: UUIDv7, in batch: UUIDv7) -> UInt64? { byBatch[batch]?[wireID] }

@@ -33,8 +33,8 @@ package struct JournalTerm: Sendable, Equatable {
   package var isRestored = false
   /// The data was copied into a database and has not been active there yet. Its original may still run elsewhere.
   package var isImported = false
-  /// The database may be a copy of one that other live coordinators still use. Cleared once the nodes have shown that
-  /// it is not.
+  /// The database may be a copy of one that other live coordinators still use. Cleared once the nodes have reported no
+  /// such coordinator.
   package var mayBeCopy = false
   /// The data that another coordinator may have acted on. Cleared when an operator takes over.
   package var doubt = DataDoubt()
@@ -70,7 +70,8 @@ package struct JournalTerm: Sendable, Equatable {
     return term
   }
 
-  /// Whether an earlier coordinator process that is currently frozen could later resume and commit to its own files.
+  /// Whether another process of this coordinator could be running on its own copy of the data. Election through a
+  /// shared database rules that out, unless the data was just imported and its original may still be in use.
   var mayHaveTwin: Bool { !isElected || isImported }
 
   /// Whether the token belongs to this term or to one of its predecessors.

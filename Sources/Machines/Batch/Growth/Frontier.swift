@@ -95,6 +95,8 @@ struct Frontier: Sendable {
     let slots = siteQuota.map(SiteSlots.init)
     // If the child is the target of a redirect, the redirected task stops counting toward its site's quota.
     for freed in slots?.keysToFree(given: contains) ?? [] { stage(freed, in: &update) }
+    // Skip the child if the batch is full, or if the children have used up their `max_pages` quota. A nil `quota` is
+    // unlimited.
     guard fits, update.growth?.quotaUsed ?? 0 < quota ?? .max else {
       skip(key, for: fits ? "max_pages" : "batch_full", staging: &update)
       return false

@@ -18,9 +18,12 @@ struct GrowthRecovery: Sendable {
   /// result's children, so `accept` removes entries again.
   private var queues = [FIFO<PendingAdditions>(), FIFO<PendingAdditions>()]
 
-  /// The task log's counts, if they mark results as expanded that the result log has lost. New results will reuse those
-  /// `seq`s, and would wrongly look expanded after another crash. To prevent that, the coordinator revokes these counts
-  /// by writing them to the result log, as a `growth` record, before any new result.
+  /// The progress that the task log has recorded, if it is ahead of the result log; otherwise nil.
+  ///
+  /// For example, the task log says that results up to `seq` 100 are expanded, but the result log has lost those after
+  /// 90. New results will reuse 91 to 100, and would wrongly look expanded after another crash. To prevent that, the
+  /// coordinator revokes the recorded progress by copying it to the result log, as a `growth` record, before any new
+  /// result.
   private(set) var outdated: BatchGrowth?
 
   var pending: [PendingAdditions] { Array(queues.joined()) }

@@ -14,9 +14,9 @@ import Messages
 struct Outbox {
   private struct Queue {
     var entries = FIFO<PendingAdditions>()
-    /// The deduplication keys of the queued children, and the keys of the sites whose quota those children free up, at
-    /// most `maxKeys` across both queues. The keys are only an optimization that keeps redundant children out of the
-    /// result log.
+    /// The deduplication keys of the queued children, and the keys of the sites whose quota (per-site page limit) those
+    /// children free up. Both queues together hold at most `maxKeys`. The keys are only an optimization that keeps
+    /// redundant children out of the result log.
     var keys: Set<OnceKey> = []
 
     /// The leading entries up to and including `seq`, limited to about `limit` bytes.
@@ -71,11 +71,13 @@ struct Outbox {
     var overQuota: [OnceKey] = []
     for child in additions.children {
       if let quota = child.siteQuota, quota.replaced != nil {
-        // The target of a redirect frees one unit of its site's quota even if it is a duplicate, and later children of
-        // the site may use that unit.
+        // `replaced` is set for the target of a redirect. The redirected task then stops counting toward its site's
+        // quota, even if the target is a duplicate. Record the site, because its later children may fit again.
         if reserve(quota.site, for: additions) { reserved.append(quota.site) }
       } else if let key = child.once {
+        // `once` is the child's deduplication key. Drop the child if the batch or an earlier queued child has that key.
         if frontier.hasAccepted(key) || isQueued(key, before: additions) { continue }
+        // Also drop the child if its site is at its quota, unless a queued redirect will free some of that quota.
         if let quota = child.siteQuota, frontier.hasExhausted(quota), !isQueued(quota.site, before: additions) {
           overQuota.append(key)
           continue

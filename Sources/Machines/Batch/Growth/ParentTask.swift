@@ -16,6 +16,7 @@ struct ParentTask {
   /// Changes are merged three levels deep: a task's fields, its arguments, and the members of an argument such as
   /// `vars`.
   private static let mergeDepth = 3
+  /// The fields that a child never inherits: the deduplication key and the start time.
   private static let uninherited = ["once", "delay_s", "start_at"]
 
   /// The parent's inheritable fields, or nil if its journal record is corrupt.

@@ -2,10 +2,11 @@ import Messages
 
 /// Enforces a crawl's per-site page limit (`SiteQuota`), under which each child task of a site takes one slot.
 ///
-/// The counts are encoded in the batch's set of deduplication keys (`OnceKey`). The site's k-th child inserts an extra
-/// key that is derived from the site and k. A second series of keys counts the slots that redirects have freed. Both
-/// counts are thus committed, recovered and inherited by retries along with the other keys, and need no journal record
-/// of their own. In each method, `has` tests whether the set contains a key.
+/// The counts need no journal record of their own, because they are encoded in the batch's set of deduplication keys
+/// (`OnceKey`), which is already durable. The site's k-th child inserts an extra key that is derived from the site and
+/// k. For example, a site with a limit of 100 is full once the set has its 100th key. A task that is redirected gives
+/// its slot back, and a second series of keys counts those freed slots. In each method, `has` tests whether the set
+/// contains a key.
 ///
 /// Journals store these keys, so their derivation must not change.
 struct SiteSlots {
@@ -27,6 +28,7 @@ struct SiteSlots {
     return [mark, key(.freed, count(.freed, has) + 1)]
   }
 
+  /// Whether the number of taken slots has reached the limit plus the number of freed slots.
   func isFull(given has: (OnceKey) -> Bool) -> Bool { has(key(.taken, UInt64(quota.limit) + count(.freed, has))) }
 
   /// The key to insert when the site's next child is accepted.

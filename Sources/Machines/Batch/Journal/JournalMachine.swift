@@ -29,7 +29,8 @@ package struct JournalMachine {
   private var submissions: [UUIDv7: PendingBatch] = [:]
   private var batches: [UUIDv7: JournaledBatch] = [:]
   private var pools: [UUIDv7: Intake<ItemLog>] = [:]
-  /// The last `seq` that an earlier coordinator delivered to a pool, by pool and then by batch.
+  /// A batch can deliver its results to a pool as new items. This is the last `seq` that an earlier coordinator
+  /// delivered, by pool and then by batch.
   private var delivered: [UUIDv7: [UUIDv7: Int]] = [:]
   private var output = JournalOutput()
 
@@ -197,9 +198,12 @@ package struct JournalMachine {
 
   private mutating func restore(_ batch: RestoredBatch) {
     guard let manifest = batch.recovery.manifest else { return }
+    // The `seq` of the last result that was delivered to the batch's results pool, or nil if it has no such pool.
     let through = resultsPool(of: manifest).map { delivered[$0]?.removeValue(forKey: batch.id) ?? 0 }
     batches[batch.id] = JournaledBatch(manifest, batch.recovery, delivered: through, limits)
-    // These counts refer to results that the result log has lost. Writing them to that log revokes them.
+    // The task log may say that the children of some results were added, although the result log has lost those
+    // results. New results will reuse their `seq`s, so write a record that marks the task log's claim as void for later
+    // recoveries.
     if let counts = batch.recovery.growth.outdated {
       batches[batch.id]?.append(.growth(counts.json.bytes), into: &output)
     }

@@ -7,8 +7,8 @@ extension JournalRecord {
     self = .attempt(index: failed.index, attempts: UInt16(clamping: failed.attemptsCounted), detail: note.bytes[...])
   }
 
-  /// A pause with an `interval` is the spacing between tasks under a slow rate limit (`paced`). Any other pause comes
-  /// from a `Retry-After` response (`paused`).
+  /// Records that the tasks with a rate limit key must wait until `until`. A pause with an `interval` is the spacing
+  /// between tasks under a slow rate limit (`paced`). Any other pause comes from a `Retry-After` response (`paused`).
   package init(_ pause: KeyPause, until: Timestamp) {
     let index = UInt32(pause.index)
     let until = until.milliseconds

@@ -256,6 +256,7 @@ struct JournaledBatch {
   mutating func prerequisiteCommitted(into output: inout JournalOutput) {
     guard case .ending(let outcome, let remaining) = stage else { return }
     stage = .ending(outcome, prerequisites: remaining - 1)
+    // Write the end only when the last of the prerequisite logs has become durable.
     guard remaining == 1 else { return }
     let log = LogID(id, .ended)
     output.emit(.create(log))

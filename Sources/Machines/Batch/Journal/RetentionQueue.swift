@@ -1,11 +1,14 @@
 package import Clockwork
 
-/// Decides which finished batch to delete next under the retention limits. That is the batch that finished first,
-/// unless a client still needs it.
+/// Decides which finished batch to delete next when the journal exceeds its retention limits. Normally that is the
+/// batch that finished first. There are two exceptions:
+/// - A batch is *spared* (kept for a while) if a client probably still wants to read it. The largest spared batch does
+///   not count toward the size limit, up to `headroom` bytes. A batch that fills the limit by itself can thus be read
+///   without blocking all other batches.
+/// - A batch is *deferred* if it is due for deletion, but its webhook or a result stream is still in progress. It is
+///   deleted once they finish, or as a last resort.
 ///
-/// A batch that a client still needs is *spared* (exempt from deletion) for a while. The largest spared batch may
-/// exceed the size limit, so that a batch that fills the limit by itself can be read without blocking all other
-/// batches. Times are in milliseconds.
+/// Times are in milliseconds.
 package struct RetentionQueue: Sendable {
   /// How clients have read a batch's results.
   package struct Reads: Sendable {
@@ -32,6 +35,7 @@ package struct RetentionQueue: Sendable {
       self.awaitsCallback = awaitsCallback
     }
 
+    /// Whether a client is still reading the results, or none has read them to the end.
     var isUnread: Bool { reads.streams > 0 || !reads.reachedEnd }
   }
 
@@ -66,7 +70,7 @@ package struct RetentionQueue: Sendable {
   /// The finished batches that are neither spared nor deferred, earliest end first.
   private var queue = MinHeap<Entry>()
   private var spared: [Entry] = []
-  /// Batches that are due for deletion, but had a webhook or a response in progress when their turn came.
+  /// The batches that are due for deletion, but had a webhook or a result stream in progress when they were examined.
   private var deferred: [Entry] = []
   /// The time of the latest batch submission.
   private var submittedAt = Int64.min
@@ -143,6 +147,7 @@ package struct RetentionQueue: Sendable {
       }
       spared.append(entry)
       largest = max(largest, usage.bytes)
+      // A spared batch is expendable once it has been read to the end, or has been idle for `blocksFor`.
       if !usage.isUnread || idleTime >= Self.blocksFor { expendable = expendable ?? entry.id }
     }
     return (largest, expendable)
@@ -152,8 +157,9 @@ package struct RetentionQueue: Sendable {
   private mutating func advance(at now: Int64, _ lookup: Lookup) -> UUIDv7? {
     while let entry = queue.first {
       if let usage = lookup(entry.id) {
-        // Spare a batch that is being read. Also spare a large batch, and an unread one that ended after the latest
-        // submission, because these can reach the front of the queue as soon as they finish.
+        // Spare a batch that is being read. Also spare a batch that takes more than half the limit, and an unread one
+        // that ended after the latest submission. These two can reach the front of the queue as soon as they finish,
+        // before their client has had time to read them.
         let isNeeded =
           usage.reads.streams > 0 || usage.bytes > limit / 2 || usage.isUnread && entry.endedAt > submittedAt
         if isNeeded, entry.idleTime(usage, at: now) < Self.sparedFor {

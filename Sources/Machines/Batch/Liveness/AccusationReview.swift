@@ -33,7 +33,8 @@ package struct AccusationReview: Sendable {
     var applied = State.alive
     var accusation: OpenAccusation?
     var process: UInt64?
-    /// Gossip announces each start, so only the first response after an announcement may name a new process.
+    /// Whether gossip has announced the node since its last response. Each start is announced, so only then may a
+    /// response come from a new process.
     var mayHaveRestarted = true
     var respondedAt: Instant?
     var history = FalseAccusations()
@@ -89,6 +90,7 @@ package struct AccusationReview: Sendable {
       let wasFalse = node.accusation.take()?.hasAlwaysResponded == true
       if wasFalse { node.history.recordRefuted(at: now, lifetime: symptomLifetime) }
       return
+    // Keep the open accusation if there is one, so that repeated reports do not restart its timers.
     }
     node.accusation = node.accusation ?? OpenAccusation(at: now)
     if state == .dead { node.accusation?.recordDeath(at: now) }

@@ -37,8 +37,8 @@ package struct Pool: Sendable {
   var loans: [UInt16] = []
   /// Reusable items that are below their loan limit, least recently lent first.
   var lendable = FIFO<UInt32>()
-  /// Entries of `lendable` to skip, because loans restored after a restart have brought them to their limit. Removing
-  /// each entry from the queue would take linear time.
+  /// Items in `lendable` that must be skipped, because loans restored after a restart have brought them to their loan
+  /// limit. Removing each item from the queue would take linear time.
   var staleLendable: Set<UInt32> = []
   /// The batches that currently take items from this pool, by their numbers in `PoolMachine`.
   var takers: Set<Int> = []
@@ -140,7 +140,8 @@ package struct Pool: Sendable {
     leased -= 1
     guard case .lent(let maxLoans) = use else { return }
     loans[Int(item)] -= 1
-    // An item that was below its loan limit is already in `lendable`.
+    // An item that was below its loan limit is already in `lendable`. Queue the item only if it has just dropped below
+    // the limit, and has no skipped entry in `lendable` that can be used again.
     if Int(loans[Int(item)]) == maxLoans - 1, staleLendable.remove(item) == nil { lendable.append(item) }
   }
 

@@ -1,10 +1,13 @@
 package import Clockwork
 
-/// Rebuilds a pool (a collection of input values, called items, from which tasks are built) after a restart. It reads
-/// the pool's item log, then the pool's log of item uses, and finally the uses that running batches have recorded.
+/// Rebuilds a pool (a collection of input values, called items, from which tasks are built) after a restart.
 ///
-/// Items that no `itemsAccepted` record follows were never acknowledged, and are dropped. Only the latest use of an
-/// item counts, so it does not matter which log recorded a use, or whether two logs did.
+/// A task takes (leases) an item, and either uses it up or returns it when the task ends. Each such lease is called a
+/// use, and the uses of an item are numbered. Recovery reads the pool's item log, then the pool's log of uses, and
+/// finally the uses that running batches have recorded. Only the latest use of an item counts, so it does not matter
+/// which log recorded a use, or whether two logs did.
+///
+/// Items after the last `itemsAccepted` record were never acknowledged to the client, and are dropped.
 package struct PoolRecovery: Sendable {
   private enum State: UInt8 { case fresh, leased, used, returned }
 
@@ -159,7 +162,8 @@ package struct PoolRecovery: Sendable {
       return pool
     }
     pool.count = count
-    // Items are taken in order, so `taken` covers those up to the last known use, plus any whose uses may be lost.
+    // Items are taken in order, and `items` ends at the last one with a known use. So `taken` covers those items, plus
+    // any whose uses may be lost. The inner `min` prevents an overflow, because `maxLostUses` can be `Int.max`.
     let taken = min(count, items.count + min(count, mayHaveLostUses ? maxLostUses : 0))
     pool.nextUnused = UInt32(taken)
     // A fresh item in this range has no recorded use, so it is free again unless uses were lost. A returned item is

@@ -61,6 +61,7 @@ extension BatchRecovery {
     guard !corruptionReports.isEmpty, let sources = manifest?.poolJoin?.sources,
       let sourceIndex = sources.firstIndex(where: { $0.pool == pool })
     else { return nil }
+    // A use number of 0 means that no use of a single-use item is recorded for the task.
     let withoutItem = seqs.indices.count { takenItems[$0 * sources.count + sourceIndex].use == 0 }
     // Child tasks, which results added, never had an item.
     return maxLostTailTasks + max(0, withoutItem - growth.frontier.growth.added)

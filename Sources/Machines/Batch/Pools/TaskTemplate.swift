@@ -28,11 +28,13 @@ package struct TaskTemplate: Sendable {
   private let template: Template
   private let poolNames: [String]
   private let isFlow: Bool
-  /// The number of secret placeholders in the template. Items must not add any.
+  /// The number of secret placeholders (`{{$secret.NAME}}`, which the node fills in) in the template. Items must not
+  /// add any, because input data could otherwise read secrets.
   private let secretCount: Int
   /// Default values for the fields that the template omits.
   private let defaults: TaskFields?
-  /// The placeholders that the user wrote for a row's cells, by cell index. Used in error messages.
+  /// When tasks are built from a table, each item is an array of the cells of one table row, and placeholders refer to
+  /// cells by index. These are the placeholders as the user wrote them, by that index, for error messages.
   private let labels: [String]
 
   /// - Parameters:
@@ -135,7 +137,7 @@ package struct TaskTemplate: Sendable {
     case .constant(let value): writer.value(value)
     case .singlePlaceholder(let reference):
       let value = try value(of: reference, items)
-      // JSON rows often have numeric IDs, but a task's `id` and `key` must be strings.
+      // Items often have numeric IDs, but a task's `id` and `key` must be strings.
       if location == .name, value.kind == .number { return writer.string(value.text) }
       writer.value(isFlow ? FlowText.escaped(value) : value)
     case .text(let pieces): writer.string(try text(pieces, items))
@@ -197,7 +199,8 @@ package struct TaskTemplate: Sendable {
     }
   }
 
-  /// The name of a placeholder in error messages.
+  /// The name of a placeholder in error messages: its entry in `labels` if it refers to a cell by index, or else its
+  /// own text.
   private func label(of reference: Reference) -> String {
     reference.tokens.first.flatMap { Int($0) }.flatMap { labels.indices.contains($0) ? labels[$0] : nil }
       ?? reference.text
@@ -233,8 +236,8 @@ package struct TaskTemplate: Sendable {
     guard let source = poolNames.firstIndex(of: reference.name) else {
       throw Refusal(message: "{{\(reference.text)}} names no pool", source: nil)
     }
-    // A column can have a name such as `link|url`, so try the whole text as a member name before treating `|url` as a
-    // function.
+    // An item's member can have a name such as `link|url`, so try the whole text as a member name before treating
+    // `|url` as a function.
     if let column = reference.asMemberName, let value = items[source].at(JSONPointer(tokens: column.tokens)) {
       return value
     }

@@ -1,10 +1,11 @@
 package import Clockwork
 
-/// The segments of a queue. A queue is a chain of ordinary batches (segments), of which the newest accept tasks. The
-/// chain decides which results a consumer's cursor reads next, and which finished segments are released (no longer
-/// protected from deletion).
+/// The segments of a queue. A queue is a chain of ordinary batches (segments), of which the newest accept tasks. A
+/// consumer reads their results with a cursor, which records how far it has read in each segment. The chain decides
+/// which results a cursor reads next, and which finished segments are released (no longer protected from deletion).
 ///
-/// A `seq` is a result's sequence number within its segment. Times are in milliseconds.
+/// A `seq` is a result's sequence number within its segment. A fingerprint is a short hash that a cursor stores to
+/// recognize a queue, a segment or a result. Times are in milliseconds.
 package struct QueueChain: Sendable {
   package struct Limits: Sendable {
     package var maxSegmentTasks = 100_000
@@ -174,8 +175,9 @@ package struct QueueChain: Sendable {
   /// A cursor that starts at the oldest retained result.
   package var oldestCursor: QueueCursor { skippingDeleted(QueueCursor(queue: id, generation: generation)) }
 
-  /// Checks whether a cursor still refers to the same results. A restored backup can reuse a `seq` for another result.
-  /// That can happen only between generations, so a cursor is verified once per generation.
+  /// Prepares a check that a cursor still refers to the same results. After a backup is restored, a `seq` can be reused
+  /// for another result. That requires a restart, which changes `generation`, so only a cursor from another generation
+  /// is checked.
   ///
   /// - Returns: the results to compare, and the cursor to continue with if they all match.
   package func verification(of cursor: QueueCursor) -> (marks: [Mark], verified: QueueCursor) {
@@ -279,6 +281,8 @@ package struct QueueChain: Sendable {
 
   /// The finished, unreleased segments that the queue no longer needs, except possibly to copy their failed tasks.
   package func releasable(at now: Int64) -> [Segment] {
+    // For a while after a new segment starts, keep it and its predecessor, whose idempotency keys a restarted
+    // coordinator needs.
     let needed = SegmentKind.allCases.flatMap { kind in
       now - rotatedAt[kind] < limits.predecessorRetention ? latest(2, of: kind).map(\.number) : []
     }
