@@ -1,8 +1,9 @@
-/// Estimates the journal space needed for the results that a batch has yet to write.
+/// Estimates the journal space needed for the results that a batch has yet to write. The coordinator reserves this
+/// space, and refuses submissions that would not fit.
 ///
 /// The initial estimate is based on the sizes of the tasks. Once there are enough results, their mean size is used
-/// instead. The estimate is capped at a ceiling, so that a few large results do not make the coordinator refuse all
-/// submissions.
+/// instead. A few large results could then inflate the estimate until all submissions are refused. So each result is
+/// assumed to be at most slightly larger than its task. That bound is called the ceiling.
 package struct ExpectedResults: Sendable {
   /// The ceiling for one task's result. Tasks finish in any order, so a ceiling is stored for each task. It is encoded
   /// in one byte, as a floating-point number with a four-bit mantissa and an error of at most 3%.
@@ -22,6 +23,8 @@ package struct ExpectedResults: Sendable {
       code = UInt8(clamping: (exponent - 5) << 4 + mantissa)
     }
 
+    /// The decoded size. The low four bits of `code` are the mantissa without its leading 1, and the high four bits are
+    /// the exponent.
     var bytes: Int { code == 0 ? 0 : Int(code & 15 | 16) << (Int(code >> 4) + 4) }
   }
 

@@ -32,6 +32,8 @@ package struct NodeBlame: Sendable {
       return nil
     }
     let isBroken = ejected.contains(node) || suspended[node]?.contains(group.code) == true
+    // `spread` is set if the group spans many hosts. An error with an HTTP status shows that the host responded, so an
+    // ejection or suspension does not explain it.
     return group.spread != nil || group.httpStatus == nil && isBroken ? node : nil
   }
 }

@@ -11,6 +11,8 @@ package enum ResendSafety {
     if result["status"]?.isString("cancelled") == true { return result["attempts"]?.int == 0 }
     guard result["status"]?.isString("error") == true, let error = result["error"] else { return false }
     if let mayHaveExecuted = error["may_have_executed"]?.bool { return !mayHaveExecuted }
+    // The error has no `may_have_executed`. If `isRepeatable` is nil, that implies a repeatable task, except for a
+    // `rejected` task, which may have run and crashed its nodes.
     return isRepeatable == nil && error["code"]?.isString("rejected") != true
   }
 

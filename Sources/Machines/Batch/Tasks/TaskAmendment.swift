@@ -6,7 +6,8 @@ import Messages
 /// credentials), but not what they do. A JSON null removes a setting.
 package struct TaskAmendment: Sendable {
   private static let maxMembers = 64
-  /// The arguments of an `http` task that `args` may set, such as those that error messages suggest as a fix.
+  /// The arguments of an `http` task that `args` may set. These have the role `remedy`, which marks settings that can
+  /// fix a failure, such as those that error messages suggest.
   package static let argumentNames = FetchArgument.allCases.filter { $0.role == .remedy }.map(\.text) + [totalName]
   /// The argument name that refers to the nested member `total` of the `next` argument.
   package static let totalName = "next.total"

@@ -42,6 +42,8 @@ enum TaskDefaults {
     var present: [String] = []
     own.forEachMember { key, value in if !isAbsent(key, value) { present.append(key.string) } }
     let missing = (defaults.members ?? []).filter { !present.contains($0.key.string) }
+    // `bothHaveArgs` forces a non-nil result even if no field is missing, because the caller must still merge the two
+    // `args`.
     let bothHaveArgs = nullIsAbsent && present.contains("args") && defaults["args"] != nil
     guard !missing.isEmpty || bothHaveArgs else { return nil }
     return JSONValue.object { writer in

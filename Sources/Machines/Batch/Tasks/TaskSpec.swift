@@ -101,6 +101,7 @@ package struct TaskSpec: Sendable {
         "a limit needs a key, which groups the tasks that share it; \"@host\" uses the URL's host")
     }
     let host = outline?.url.flatMap(HostAddress.init)
+    // `@host` resolves to the hash of the URL's host name. Any other key is hashed as it is.
     let key =
       declaredKey == Self.hostKey
       ? host?.key ?? FetchKind.host(type: type, args: args).map { TaskKey($0.utf8) }
@@ -159,6 +160,7 @@ package struct TaskSpec: Sendable {
   /// reject them.
   package static func forNodes(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     JSONValue.object(capacity: bytes.count) { writer in
+      // Drop coordinator-only members and null members, but keep a null `args`, which is a real value.
       var (meta, args): (JSONValue?, JSONValue?)
       JSONValue(trusted: bytes).forEachMember { key, value in
         let field = TaskField(key)

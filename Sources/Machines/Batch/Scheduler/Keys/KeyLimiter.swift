@@ -24,7 +24,10 @@ enum Lookahead {
 /// limited). Tasks with the same key may declare different limits. Each limit applies to the tasks that declare it, and
 /// all tasks together stay within the highest limit.
 ///
-/// Rates use the generic cell rate algorithm (ITU-T I.371).
+/// Rates use the generic cell rate algorithm (ITU-T I.371). The limiter keeps a schedule in which starts are `1 / rate`
+/// seconds apart. Sending tasks charges them to the limit, which moves the schedule forward. Credit is the number of
+/// tasks that may be sent now. In `Occupancy`, tasks are `outstanding` while they are on a node, and `gated` while they
+/// wait at its gate.
 struct KeyLimiter: Sendable {
   /// The state of the tasks that declare the same limit.
   private struct LimitState: Sendable {
@@ -72,8 +75,8 @@ struct KeyLimiter: Sendable {
   /// - Returns: the number of tasks. If it is 0 only because of the rate, `retryAt` is when to try again.
   func credit(_ limit: TaskLimit, waiting: Int, _ lookahead: Lookahead, at now: Instant) -> (Int, retryAt: Instant?) {
     let state = limitStates.first { $0.limit == limit } ?? LimitState(limit: limit, lastStart: lastStart)
-    // How many seconds ahead of the rate schedule tasks may be sent.
     var credit = Int.max
+    // How many seconds ahead of the rate schedule tasks may be sent.
     var horizon = 0.0
     // The smallest number of tasks that is worth sending.
     var minGroupSize = 1
@@ -130,11 +133,14 @@ struct KeyLimiter: Sendable {
   /// task (a flow).
   private static func queueCredit(of state: LimitState, seconds: Double, waiting: Int, at now: Instant) -> Int {
     let limit = state.limit
+    // The queue's size while few starts have been reported. `isAuto` means that the limit adapts to the host's
+    // responses, so its rate and concurrency are only upper bounds.
     let minSize =
       if limit.isAuto {
         max(2, SchedulerLimits.adaptiveQueuePerSecond * seconds)
       } else if let slots = limit.concurrency {
-        // With a low rate, a queue of one task per slot would be refilled task by task.
+        // Queue one task per concurrency slot. With few slots, that queue would be refilled task by task, so also cover
+        // `seconds` at the full rate, up to 8 tasks. A lookahead of less than a second gets no minimum.
         seconds >= 1 ? max(Double(slots), min((limit.ratePerSecond ?? 0) * seconds + 2, 8)) : 0
       } else {
         (limit.ratePerSecond ?? 0) * seconds + 2
@@ -152,6 +158,7 @@ struct KeyLimiter: Sendable {
   /// Registering the limit pins that time, which starts under other limits could otherwise postpone forever.
   mutating func track(_ limit: TaskLimit, at now: Instant) { _ = index(of: limit, at: now) }
 
+  /// Updates the limit's counts for tasks that enter a node, change their stage on it, or leave it.
   mutating func apply(_ transition: Transition, _ limit: TaskLimit, at now: Instant) {
     let index = index(of: limit, at: now)
     limitStates[index].occupancy.apply(transition)

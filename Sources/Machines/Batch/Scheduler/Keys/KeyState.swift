@@ -11,6 +11,7 @@ struct KeyState: Sendable {
   private struct Connections: Sendable {
     /// The node's slot in the upper bits, and the port in the lower 16 bits.
     let address: UInt64
+    /// The counts of those tasks, which determine how many more the node may be sent.
     var backlog = Backlog()
   }
 
@@ -36,8 +37,9 @@ struct KeyState: Sendable {
   private var wakeupAt = Instant.distantFuture
   /// Whether the key is in `KeyTable`'s list of changed keys.
   private var isChanged = false
-  /// The number of the `SchedulerLimits.refillInterval` period in which a refill of the gate's queue was postponed. It
-  /// is truncated to 16 bits to fit into the struct's padding.
+  /// Time is divided into periods of `SchedulerLimits.refillInterval`. This is the number of the period in which
+  /// sending more tasks to the gate was postponed, or nil if nothing is postponed. It is truncated to 16 bits to fit
+  /// into the struct's padding.
   private var refillPeriod: UInt16?
 
   func isUnused(at now: Instant) -> Bool { hostTaskCount == 0 && waiters.isEmpty && pausedUntil <= now }

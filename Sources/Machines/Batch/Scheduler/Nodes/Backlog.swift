@@ -32,7 +32,8 @@ struct Backlog: Sendable {
   ///
   /// - Parameters:
   ///   - initialQueue: how many tasks may queue before any has ended.
-  ///   - trustsReports: also allow a queue if the slots should be full but the node reports that nothing waits.
+  ///   - trustsReports: whether to also measure the queue by the tasks that the node has not started. If the node
+  ///     starts more tasks than it has `slots`, its queue is then still refilled.
   func credit(slots: Int, initialQueue: Int, trustsReports: Bool = false) -> Int {
     guard acceptsQueue else { return max(0, slots - active) }
     let queue = Self.targetQueueLength(slots: slots, seconds: averageSeconds, initial: initialQueue)

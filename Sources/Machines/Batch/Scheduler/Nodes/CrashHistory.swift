@@ -1,9 +1,13 @@
 import Clockwork
 
-/// Per-node state for the `Quarantine`, which finds tasks that crash their nodes.
+/// Records one node's crashes and restarts for the `Quarantine`, which finds tasks that crash their nodes.
 ///
-/// A task that was repeatedly on nodes that went down is a suspect. Suspects run in a trial, which is a shard that
-/// contains only suspects.
+/// When a node goes down, any of its tasks may be the cause. A task that was repeatedly on nodes that went down becomes
+/// a suspect. The quarantine tests suspects in a trial, which is a shard that contains only suspects, and watches
+/// whether the node survives.
+///
+/// A crashed node may restart under the same name. This type distinguishes the node's successive processes
+/// (incarnations), so that several shards that are lost in one crash are not mistaken for several crashes.
 struct CrashHistory: Sendable {
   /// The node's incarnation number. It changes when the scheduler detects that a new process has taken over the node's
   /// name.
@@ -12,7 +16,7 @@ struct CrashHistory: Sendable {
   private var diedAt: Instant?
   /// The most recent trial that was sent to the node.
   private(set) var trial: ShardID?
-  /// How long the node must stay alive after those suspects have started for the trial to be over.
+  /// How long the node must stay alive after the suspects in `trial` have started. The trial is then over.
   private(set) var trialLength = Duration.zero
   /// The latest report from the node's current process.
   private var lastReport: (process: ProcessTag, at: Instant)?

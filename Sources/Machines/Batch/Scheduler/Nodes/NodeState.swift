@@ -70,12 +70,13 @@ struct NodeState: Sendable {
   var windowSize: Int { min(window.size, report.capacity) }
   /// How many tasks the node may be sent now.
   var credit: Int { min(freeCapacity, windowSize - window.unacknowledged) }
-  /// The part of the credit that is reserved for small batches.
+  /// The part of the credit that is reserved for small batches, so that a large batch cannot crowd them out.
   var reserve: Int { windowSize / SchedulerLimits.reserveDivisor }
 
   /// How many more tasks the node can take. Each coordinator may use its equal share of the capacity even if the others
   /// have filled the node, because the node serves coordinators in turn.
   var freeCapacity: Int {
+    // `.min` disables the guaranteed share if no other coordinator uses the node.
     let share = otherCoordinators > 0 ? max(1, report.capacity / (otherCoordinators + 1)) - outstanding : .min
     return max(report.capacity - load, share)
   }
@@ -111,6 +112,8 @@ struct NodeState: Sendable {
   /// which frees credit for a larger shard.
   var minShardSize: Int {
     let size = shardSize
+    // `credit < freeCapacity` means that the send window is the limit. In that case, wait for three quarters of a full
+    // shard, but for no more than `efficientShardTasks`.
     let minForWindow = credit < freeCapacity ? min(size - size / 4, SchedulerLimits.efficientShardTasks) : 1
     return min(size, max(minForWindow, windowSize / 16))
   }

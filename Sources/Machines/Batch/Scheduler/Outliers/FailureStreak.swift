@@ -1,8 +1,11 @@
 import Clockwork
 import Messages
 
-/// A node's connection failures since it last got a response from any host, along with the outcomes of its peers (the
-/// other nodes) on the same hosts. The streak decides whether the node is ejected (taken out of service).
+/// A node's connection failures since it last got a response from any host.
+///
+/// Failures alone do not show that the node is broken, because the hosts may be down. So the streak also records
+/// whether peers (the other nodes) reached the same hosts. From both, it decides whether the node should be ejected
+/// (taken out of service).
 struct FailureStreak: Sendable {
   /// The latest outcome of other nodes on a host.
   enum PeerOutcome { case unknown, failed, succeeded }

@@ -1,7 +1,10 @@
 import Clockwork
 
-/// The recent connection failures on one host, across all nodes. The scheduler uses them to decide whether the host is
-/// down or the nodes are broken.
+/// The recent connection failures on one host, across all nodes.
+///
+/// When a node cannot connect to a host, either the host is down or the node is broken. To find out which, the
+/// scheduler reroutes the host's tasks to another node (a `HostMove`). If a peer (a node that has not failed) soon
+/// reaches the host, the failed nodes are the cause. If one of the failed nodes reaches it, the host was down.
 struct HostIncident: Sendable {
   /// What a response from the host shows about the nodes that failed to reach it.
   enum Conclusion {
@@ -31,9 +34,11 @@ struct HostIncident: Sendable {
   /// Whether the attempt belongs to an outage of the host that is over.
   func isStale(_ attempt: RequestAttempt) -> Bool { attempt.beganAt < recoveredAt }
 
-  /// Whether a failed attempt is exempt from the task's attempt limit, because the host's tasks were rerouted during an
-  /// outage. A node exempts failures only for a host that it has seen working, so the node that took over the tasks
-  /// would count them.
+  /// Whether a failed attempt is exempt from the task's attempt limit.
+  ///
+  /// A node does not count failures during an outage of a host, but it recognizes an outage only if it has seen the
+  /// host working. A node that takes over the host's tasks in the middle of an outage would therefore count them. This
+  /// method exempts that node's failures until the host has recovered.
   func excuses(_ attempt: RequestAttempt) -> Bool {
     guard let move, move.isOutage, attempt.node != move.origin else { return false }
     return !move.hasSucceeded || isStale(attempt)

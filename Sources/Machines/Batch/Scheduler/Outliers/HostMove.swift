@@ -1,11 +1,12 @@
 import Clockwork
 
-/// The rerouting of a host's tasks from one node (the origin) to another (the next node). A move begins when the origin
-/// cannot connect to the host, or when its request hangs (gets no response). The move tests whether the node or the
-/// host is the cause. So if the host also fails on the next node, its tasks do not move to a third node.
+/// When a node cannot connect to a host, or its request hangs (gets no response), either the node or the host may be
+/// the cause. To find out which, the scheduler moves the host's tasks from that node (the origin) to another (the next
+/// node). This type is the state of one such move. If the host fails on the next node too, the host is the likely
+/// cause, so its tasks do not move to a third node.
 ///
-/// A gate is a node's rate and concurrency limiter. When a gate detects an outage of a host, it excuses the failures,
-/// which means that they do not count as attempts.
+/// Each node has a gate, which is its rate and concurrency limiter. When a gate detects an outage of a host, it excuses
+/// the failures, which means that they do not count against a task's attempt limit.
 struct HostMove: Sendable {
   /// The outcome on the next node.
   private enum Phase: Equatable {
@@ -71,6 +72,8 @@ struct HostMove: Sendable {
     return switch phase {
     case .untried: false
     case .failedAgain(let time):
+      // The attempt must have been sent after the second failure, be its task's first, and not be excused. During an
+      // outage it must also come from the origin, because only the origin's gate knows about the outage.
       attempt.dispatchedAt >= time && !attempt.isRetry && !attempt.isExcused && (attempt.node == origin || !isOutage)
     case .succeeded: true
     }

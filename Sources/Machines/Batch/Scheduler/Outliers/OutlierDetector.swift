@@ -96,6 +96,7 @@ struct OutlierDetector: Sendable {
   private func incident(of host: HostAddress, at now: Instant) -> HostIncident? {
     guard let incident = incidents.incident(of: host, at: now) else { return nil }
     guard let move = incident.move else { return incident }
+    // A move is obsolete if its origin has been restored since the move began, and the move is no longer recent.
     let isObsolete =
       self[move.origin].restoredAt > move.since && now - move.since > OutlierLimits.moveDurationAfterRestore
     return isObsolete || !contains(move.origin) ? nil : incident
@@ -152,6 +153,7 @@ struct OutlierDetector: Sendable {
       }
       if incident.excuses(attempt) { return .hostOutage }
     }
+    // `isUnsent` means that the attempt failed before it sent any request.
     return isEjected(attempt.node) && attempt.isUnsent ? .ejectedNode : nil
   }
 
@@ -188,6 +190,7 @@ struct OutlierDetector: Sendable {
     guard avoided == nil || !isEjected(node) else { return }
     if let move = incident.move, !move.isSuperseded(by: attempt), !isEjected(move.origin) {
       incident.move?.recordFailure(attempt, respondedAt: self[node].respondedAt, at: now)
+    // Start a new move if the node has had no response from any host, or if a retry failed to connect.
     } else if hasNoResponse(since: attempt) || attempt.isRetry && !attempt.isHang {
       incident.move = HostMove(after: attempt, respondedAt: self[node].respondedAt, at: now)
     }
@@ -202,6 +205,7 @@ struct OutlierDetector: Sendable {
     let peers = incident.wasReachedByPeer ? [] : incident.failedNodes.filter { $0 != node && contains($0) }
     for peer in peers { update(peer, at: now) { $0.record(.failed, on: host) } }
     guard hasNoResponse(since: attempt) else { return }
+    // What other nodes found on this host: one reached it, none has an outcome yet, or they failed too.
     let outcome: FailureStreak.PeerOutcome = incident.wasReachedByPeer ? .succeeded : peers.isEmpty ? .unknown : .failed
     // If the cluster's latest response is not this node's own, a peer received it.
     let peerResponse = respondedAt == self[node].respondedAt ? nil : respondedAt

@@ -45,6 +45,7 @@ struct RequestAttempt: Sendable {
     isHostDown = isHang && host.flatMap { ledger.keys.id(of: $0.key) }.map { ledger.keys[$0].hostProblem } == .hostDown
     // A gate excuses the first failure of any URL. Treating that as an outage would give a hanging URL a free attempt
     // on the next node too, so ignore this hang and wait for the outcome of the retry.
+    // `!task.hasFailed` means that this is the task's first failure.
     if isHang, failure?.isExcused == true, task.isRepeatable, !task.hasFailed, !isHostDown { return nil }
     let sentAt = ledger.shards[shard].timeOrigin
     let now = ledger.now

@@ -133,8 +133,8 @@ struct Admission {
     let byHost = connectionCredit(backlog, slots: slots, hasGate: ledger.nodes[node].report.enforcesLimits)
     guard byHost <= 0 else { return .send(min(byLimit, byHost)) }
     let hostHoldReason = holdReason(of: hostID, ledger)
-    // Using a second node makes the lease of a limited key rotate between nodes, so require proof that this node's
-    // connections are really in use.
+    // Spilling to a second node would make a limited key's lease alternate between the nodes. So tasks with a limit may
+    // spill only if started tasks occupy at least half of this node's connections to the host.
     let isBusy = profile.limit == nil || (backlog.occupancy.outstanding - backlog.occupancy.unstarted) * 2 >= slots
     return .wait(Obstacle(key: host, reason: hostHoldReason ?? .connection, isLocal: hostHoldReason == nil && isBusy))
   }
@@ -152,6 +152,8 @@ struct Admission {
       ledger.nodes[node].report.enforcesLimits && effectiveKeyID.map { ledger.keys[$0].ungatedTaskCount == 0 } ?? true
     var lookahead = Lookahead.none
     if isGated, sendsAhead {
+      // The lookahead is how far ahead of their start time tasks may be sent. It is short for tasks that must not run
+      // twice, and on a crowded node (one that is more than half full).
       lookahead = !isRepeatable ? .unrepeatable : ledger.nodes[node].isCrowded ? .crowded : .repeatable
     } else if let effectiveKeyID, ledger.keys.activity(of: effectiveKeyID).occupancy.gated > 0 {
       // Tasks that already wait at a gate are about to use up the limit.
@@ -161,10 +163,13 @@ struct Admission {
       limit, waiting: waitingCount, lookahead, at: ledger.now)
   }
 
+  /// Returns how many more tasks the node may be sent, given that it has `slots` connections to the host. `backlog`
+  /// counts the node's current tasks for that host.
   private func connectionCredit(_ backlog: Backlog, slots: Int, hasGate: Bool) -> Int {
     guard isFlow else { return backlog.credit(slots: slots, initialQueue: 0, trustsReports: hasGate) }
     guard !isRepeatable else { return .max }
-    // A flow that has started holds no connection between its requests.
+    // A flow that has started holds no connection between its requests. So limit only the flows that have not started,
+    // excluding those that wait at the gate.
     let queue = max(1, slots / 2)
     let credit = queue - (backlog.occupancy.unstarted - backlog.occupancy.gated)
     // Refill only once a quarter of the queue is free, to avoid tiny shards.

@@ -1,7 +1,11 @@
 import Clockwork
 import Messages
 
-/// Keeps tasks off nodes with a known problem, unless no better node can run them. `Rank` lists the problems.
+/// Keeps tasks off nodes with a known problem, unless no better node can run them. Each node gets a `Rank` by its worst
+/// problem, and only nodes with the best available rank are permitted.
+///
+/// One such problem is a failed request to the tasks' host. The scheduler then "moves" the host, which means that it
+/// routes the host's tasks to another node for a while.
 struct NodePreference {
   /// How suitable a node is for the tasks, from best to worst.
   private enum Rank: Comparable {

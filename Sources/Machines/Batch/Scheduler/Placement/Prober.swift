@@ -54,8 +54,8 @@ enum Prober {
       ledger.suspension(of: node, for: admission.profile.type, admission.profile.target, in: batch) == scope
     }
     // A batch-scoped suspension means that the node could not load the batch's program. Do not probe while a task that
-    // was requeued for that reason is still queued. The probe might use another function of the batch and restore the
-    // node, which would then fail on the requeued task again.
+    // was requeued for that reason is still queued (`hasQueuedRefund`). The probe might call another function of the
+    // batch and lift the suspension, and the node would then fail the requeued task again.
     return candidate.flatMap { scope.batch != nil && ledger.batches[$0.batch].hasQueuedRefund ? nil : $0 }
   }
 

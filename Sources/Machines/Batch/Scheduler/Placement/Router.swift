@@ -24,6 +24,8 @@ struct Router: Sendable {
   private var homes = HomeCache()
   private var unroutable: [BatchID: [LaneID]] = [:]
 
+  /// Updates the queues after a change to the nodes or to a batch. The ledger is the scheduler's shared state, and its
+  /// agenda lists the pending events and the lanes that await routing.
   mutating func handle(_ event: Agenda.Event, _ ledger: inout Ledger) {
     switch event {
     case .nodesChanged(let opened):
@@ -91,6 +93,7 @@ struct Router: Sendable {
     func best(where isWanted: (NodeID) -> Bool) -> NodeID? {
       ledger.nodes[type].ranking.highest(for: subject) { isEligible($0) && isWanted($0) }
     }
+    // Prefer the node that currently holds the key's lease, then the key's home, then the best other eligible node.
     let holder = admission.leaseHolder(ledger).flatMap {
       isEligible($0) && ledger.nodes.node($0, runs: type) ? $0 : nil
     }
@@ -106,9 +109,11 @@ struct Router: Sendable {
     }
   }
 
-  /// Handles a lane for which no permitted node accepts tasks. If a node that the lane avoids (such as an ejected node)
-  /// could run it, the lane waits in the queue of an unavailable node, where `Prober` can find it to test the avoided
-  /// node.
+  /// Handles a lane for which no permitted node currently accepts tasks. Usually the lane is then unroutable.
+  ///
+  /// The exception is a lane that avoids an available node because of that node's failures. Such a lane is queued for a
+  /// permitted node, although that node is unavailable. `Prober` takes tasks only from run queues, and can then use one
+  /// to test whether the avoided node has recovered.
   private func routeWithoutOpenNode(_ admission: Admission, _ ledger: borrowing Ledger) -> Route {
     let type = admission.profile.type
     let nodes = ledger.nodes[type].nodes.filter {
@@ -209,6 +214,8 @@ struct Router: Sendable {
       let hasAlternative = ledger.nodes[queue.type].nodes.contains {
         $0 != queue.home && ledger.nodes[$0].report.availability == .open
       }
+      // The queue must move if its home has left or no longer runs the type. It must also move if its home is
+      // unavailable or ejected (cannot reach hosts), provided that another node is available.
       let mustMove =
         isOrphaned
         || hasAlternative

@@ -10,6 +10,7 @@ import Messages
 /// - A node's credit is the number of tasks that it can accept now. To serve a node is to send it shards.
 /// - A node lingers (waits briefly) if it has too little credit for a worthwhile shard.
 /// - Relief is work stealing from overloaded homes.
+/// - A node's reserve is the part of its credit that large batches must leave to small ones.
 struct ShardPlanner: Sendable {
   /// Orders nodes by descending credit, and then by their position in the input.
   private struct Candidate: Comparable {
@@ -124,7 +125,7 @@ struct ShardPlanner: Sendable {
     let credit = credit(of: node, for: turn.batch, ledger)
     let share = share(of: turn, for: node, ledger)
     guard credit >= min(minShardSize, share) || hasLingered(node, ledger) else {
-      // `total - credit` is the reserve, which this batch may not use.
+      // `nodeCredit - credit` is the node's reserve, which this batch may not use.
       linger(node, for: min(minShardSize, share) + nodeCredit - credit, &ledger)
       return false
     }
@@ -137,6 +138,9 @@ struct ShardPlanner: Sendable {
       node, from: permitted, of: turn.batch, size: min(credit, (share + shardCount - 1) / shardCount), &ledger)
   }
 
+  /// Whether the node supports the queue's task type, has worker capacity for it, and need not be avoided. If any node
+  /// has failed to load a batch's program (`declineCount > 0`), the last check is left to `mayServe`, which knows the
+  /// batch.
   private func canRun(_ queue: QueueID, _ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     ledger.nodes.node(node, runs: queue.type) && ledger.nodes[node].workerCredit(for: ledger.nodes[queue.type].name) > 0
       && (ledger.suspensions.declineCount > 0 || permits(queue, .none, node, ledger))
@@ -149,6 +153,9 @@ struct ShardPlanner: Sendable {
     queue.home != .none || NodePreference(queue.type, of: batch, ledger).permits(node, ledger)
   }
 
+  /// Whether the turn's batch may use the node now. The batch must not be suspended (for example, paused), and must
+  /// have credit on the node. For a shared queue, the node must not have used up its share of the batch's tasks in this
+  /// round.
   private func mayServe(_ turn: Turn, _ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     !ledger.batches[turn.batch].isSuspended && credit(of: node, for: turn.batch, ledger) > 0
       && !(turn.queue.home == .none && shares[turn.batch]?.isExhausted(by: node) == true)
@@ -245,6 +252,7 @@ struct ShardPlanner: Sendable {
   /// rate-limited tasks) should not change nodes needlessly.
   private mutating func mayLeave(_ home: NodeID, _ admission: Admission, _ ledger: borrowing Ledger) -> Bool {
     guard ledger.nodes[home].isOpen(at: ledger.now), admission.permits(home, ledger) else { return true }
+    // The lease stays on the home as long as the home has capacity beyond its reserve.
     if admission.leaseHolder(ledger) == home, ledger.nodes[home].freeCapacity > ledger.nodes[home].reserve {
       return false
     }

@@ -73,6 +73,7 @@ extension Scheduler {
       if counts.waiting == 0, batch.pendingParents > 0 { return false }
       // No task is waiting, except for its start delay.
       if counts.queued == 0, batch.schedule[.delay].count >= counts.backoff { return true }
+      // Paused batches and batches without suitable nodes are idle, unless a task's deadline will still expire.
       return allNodesReported && batch.schedule[.deadline].firstDue == nil
         && (batch.isPaused || !batch.types.contains { $0.waiting > 0 && !ledger.nodes[$0.type].nodes.isEmpty })
     }

@@ -3,9 +3,11 @@ import Messages
 
 /// Keeps a batch's tasks off the nodes that cannot load the Python program that was uploaded with the batch.
 ///
-/// A node that fails to load the program declines the task, and is then suspended (avoided by the scheduler). All
-/// programs share one task type, so the suspension covers only that batch. A decline is unanimous if no node is left
-/// that might load the program.
+/// The program may need a package that only some nodes have. A node that fails to load the program "declines" the task.
+/// The task is then retried on another node, and the first node is suspended, which means that the scheduler avoids it.
+/// All programs share one task type, so the suspension covers only that batch.
+///
+/// If no node is left that might load the program, the decline is "unanimous", and the task is not retried elsewhere.
 enum Declines {
   /// Whether the attempt was declined and another node might be able to load the program.
   static func shouldRetryElsewhere(_ attempt: TypedAttempt, _ ledger: borrowing Ledger) -> Bool {
@@ -41,10 +43,12 @@ enum Declines {
     ledger.suspensions.setUnanimous(!shouldRetryElsewhere(attempt, ledger), for: program)
   }
 
-  /// Handles an attempt whose program did load, and lifts the node's suspension. An attempt that was dispatched before
-  /// the decline lifts nothing, because it may use another function of the batch, and the declined task would then
-  /// return to the same node immediately. After a unanimous decline all suspensions are lifted, because the declined
-  /// tasks were the cause.
+  /// Handles an attempt whose program did load, and lifts the node's suspension.
+  ///
+  /// A batch may call several functions, of which only some fail to load. So an attempt that was dispatched before the
+  /// decline lifts nothing, or else the declined task would return to the same node immediately. After a unanimous
+  /// decline all of the batch's suspensions are lifted, because the declined tasks were the cause rather than the
+  /// nodes.
   static func recordLoad(_ attempt: TypedAttempt, _ ledger: inout Ledger) {
     guard let program = program(of: attempt, ledger) else { return }
     if ledger.suspensions.isUnanimous(program) {

@@ -58,6 +58,7 @@ struct FailureRates: Sendable {
   func isOutlier(_ node: NodeID, busyPeers: Int) -> Bool {
     let length = streak(of: node).length
     guard length >= SuspensionLimits.failuresToSuspend else { return false }
+    // The probability of `length` consecutive failures on a node that fails as often as its peers.
     return Self.power(rate(ofPeersOf: node, busyPeers: busyPeers), length) < SuspensionLimits.streakProbabilityThreshold
   }
 

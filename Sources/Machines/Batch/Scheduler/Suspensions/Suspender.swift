@@ -71,6 +71,8 @@ struct Suspender: Sendable {
   private mutating func recordPeerSuccess(_ success: TypedAttempt, _ ledger: inout Ledger) {
     let sentAt = ledger.shards[success.shard].sentAt
     for node in awaitingPeerSuccess.removeValue(forKey: success.constraint)?.sorted(by: { $0.slot < $1.slot }) ?? [] {
+      // `isProof` is true if this success completes the proof that the node is broken: a probe failed on the node while
+      // a peer succeeded.
       let isProof = ledger.suspensions.update(node, for: success.scope) { $0.peerSucceeded(dispatchedAt: sentAt) }
       if isProof == true { SuspensionControl.report(node, &ledger) }
     }
@@ -158,6 +160,8 @@ struct Suspender: Sendable {
   /// Discards the failure rates for `constraint`, so that failures from a job with bad input do not hide a broken node
   /// in the next job. A streak is kept if the batch had few errors, so that the failures of small batches add up.
   mutating func lastBatchEnded(with constraint: NodeConstraint, errors: Int, _ ledger: borrowing Ledger) {
+    // Discard the rates if no node has a streak of failures, if the batch had many errors, or if too many entries are
+    // stored. Never discard them while a node is suspended on their basis.
     guard let hasStreak = rates[constraint]?.hasStreak,
       !hasStreak || errors >= SuspensionLimits.failuresToSuspend
         || rates.count > SuspensionLimits.maxRetainedFailureRates,

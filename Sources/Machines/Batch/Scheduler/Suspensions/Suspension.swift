@@ -3,22 +3,31 @@ import Messages
 
 /// The state of a node that is suspended for one kind of task (the scope), because it fails those tasks while other
 /// nodes (its peers) do not. The scheduler avoids the node for these tasks, apart from an occasional probe (a single
-/// task sent as a test). This type tracks the probes and the evidence that the node itself is broken.
+/// task sent as a test).
+///
+/// A suspension starts as a suspicion, because the tasks themselves may be bad. The node is proven broken only once a
+/// probe fails on it while a peer succeeds. The suspension ends if a task succeeds on the node, or runs much longer
+/// than the failed tasks did.
 struct Suspension: Sendable {
   let node: NodeID
   let scope: SuspensionScope
   /// The type and tags of the tasks that failed. Only nodes that meet this constraint count as peers.
   let constraint: NodeConstraint
-  /// Tasks that started before this time are ignored, because the node may still have been working then.
+  /// When the node began to fail. A long-running task counts as a sign of recovery only if it started at or after this
+  /// time, because the node may still have been working before. For hangs, this is when the first probe is due.
   let watchedSince: Instant
   private(set) var failure: FailureSummary
   private(set) var nextProbe: Instant
   /// The shard of the latest probe, which may have ended.
   private(set) var probe: ShardID?
+  /// The delay between a failed probe and the next one. It doubles with each failure.
   private var probeDelay = SuspensionLimits.firstProbeDelay
+  /// When a probe last failed conclusively (see `probeFailed`).
   private var probeFailedAt: Instant?
+  /// Whether a peer has succeeded at such a task since the suspension began.
   private var hasPeerSuccess = false
-  /// Whether a probe has failed while a peer succeeded. Only then is the node reported to operators as impaired.
+  /// Whether the node is proven broken, because a probe has failed on it while a peer succeeded. Only then are
+  /// operators warned about the node.
   private(set) var isProven = false
   /// When to check next whether one of the node's running tasks has lasted long enough to count as a success.
   var reviewAt: Instant?
@@ -49,7 +58,8 @@ struct Suspension: Sendable {
     var earliest: Instant?
     for shard in ledger.shards.ids where ledger.shards[shard].node == node {
       let batch = ledger.shards[shard].batch
-      // A shard is stranded if its node was declared dead while the shard was open.
+      // Skip shards that have no unfinished tasks or no recent start, and stranded shards (those whose node was
+      // declared dead while they were open).
       guard ledger.shards[shard].remaining > 0, ledger.shards[shard].latestStart >= watchedSince,
         !ledger.shards[shard].isStranded
       else { continue }
@@ -58,6 +68,7 @@ struct Suspension: Sendable {
         let start = ledger.shards[shard].start(of: index)
         let taskScope = SuspensionScope(
           of: ledger.batches[batch].type(of: task.lane), ledger.target(of: index, in: batch), ledger.nodes)
+        // The task must be in this scope. A `program` scope is a task type narrowed to one batch.
         guard task.stage == .started, start >= watchedSince,
           taskScope == scope || taskScope?.program(of: batch) == scope
         else { continue }
@@ -100,6 +111,7 @@ struct Suspension: Sendable {
     failure = FailureSummary(error, longest: max(failure.longest, duration))
   }
 
+  /// Sets `isProven`, and returns true if it was not set before.
   private mutating func markProven() -> Bool { !exchange(&isProven, with: true) }
 }
 

@@ -1,12 +1,16 @@
 import Clockwork
 import Messages
 
-/// Operations that all kinds of suspension share. A suspension keeps one kind of task (its scope) off a node that keeps
-/// failing such tasks. Occasional test tasks (probes) show whether the node has recovered.
+/// Begins, updates and ends suspensions in the ledger (the scheduler's state).
+///
+/// When a node keeps failing one kind of task, the scheduler suspends it, which keeps that kind of task (the scope) off
+/// the node. Occasional test tasks (probes) show whether the node has recovered. A healthy task may run for hours, so a
+/// timer also checks whether a task has outlasted the failed ones. That check is called a review.
 enum SuspensionControl {
   static func begin(_ suspension: Suspension, _ ledger: inout Ledger) {
     ledger.suspensions.insert(suspension)
-    // This event announces that tasks now avoid the node.
+    // `demoted` announces that some kinds of task should prefer other nodes. A failed download store causes the same
+    // event.
     ledger.agenda.add(.demoted(suspension.node))
     scheduleReview(suspension.node, for: suspension.scope, startedAt: ledger.now, &ledger)
   }
@@ -29,15 +33,19 @@ enum SuspensionControl {
       ledger.suspensions.update(attempt.node, for: scope) { $0.recordFailure(error, lasting: attempt.duration) }
     }
     guard suspension.probe == attempt.shard else { return }
+    // A failed probe is evidence against the node only if no other task of the scope is still running there
+    // (`earliestStart` is nil), because such a task may yet succeed.
     let isConclusive = isSameKind && suspension.earliestStart(ledger) == nil
     let now = ledger.now
+    // True if the failure proves for the first time that the node is broken, because another node has succeeded.
     let isProof = ledger.suspensions.update(attempt.node, for: scope) {
       $0.probeFailed(isConclusive: isConclusive, at: now)
     }
     if isProof == true { report(attempt.node, &ledger) }
   }
 
-  /// Sets a timer to check whether a task that started at `start` runs long enough to count as a success.
+  /// Sets a timer to check whether a task that started at `start` runs long enough to count as a success. Does nothing
+  /// if a review is already scheduled.
   static func scheduleReview(
     _ node: NodeID, for scope: SuspensionScope, startedAt start: Instant, _ ledger: inout Ledger
   ) {
@@ -47,7 +55,8 @@ enum SuspensionControl {
     ledger.timers.add(due, .suspendedNode(node))
   }
 
-  /// Reports the node as impaired. Call this once a probe has failed on the node while another node succeeded.
+  /// Warns operators that the node is impaired (proven broken for one kind of task). Call this once a probe has failed
+  /// on the node while another node succeeded.
   static func report(_ node: NodeID, _ ledger: inout Ledger) {
     ledger.effects.append(.nodeImpaired(ImpairedNode(node, ledger)))
   }

@@ -41,7 +41,8 @@ struct TypedAttempt: Sendable {
 
   /// Estimates how many other nodes are running tasks of the attempt's batch.
   func busyPeers(_ ledger: borrowing Ledger) -> Int {
-    // Assume that each of the batch's tasks on other nodes is on a different node.
+    // Assume that each of the batch's tasks on other nodes is on a different node. The `- 1` excludes the attempt's own
+    // task.
     let elsewhere = ledger.batches[ledger.shards[shard].batch].counts.running - ledger.nodes[node].outstanding - 1
     return min(ledger.nodes[type].nodes.count - 1, elsewhere)
   }
