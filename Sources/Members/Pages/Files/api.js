@@ -80,6 +80,7 @@ export async function request(address, options) {
   const code = /^urn:ignareo:problem:(.*)/.exec(value?.type)?.[1];
   // Reloading shows the login page, which a secured cluster serves at the current URL.
   if (response.status === 401 || code === "unauthorized") location.reload();
+  // Without one of the coordinator's error codes, these statuses are taken to come from a reverse proxy.
   if (!code && [502, 503, 504].includes(response.status)) throw unreachable();
   const error = new Error(value?.detail ?? value?.title ?? `${response.status} ${response.statusText}`);
   throw Object.assign(error, { status: response.status, isTransient: transient.includes(code) });
@@ -113,6 +114,7 @@ export function poll(view, seconds, load) {
     } catch (error) {
       if (signal.aborted) return null;
       view.failed?.(error);
+      // Stop if the resource does not exist. After other errors, wait at least 3 seconds.
       return error.status === 404 ? null : Math.max(seconds, 3);
     } finally {
       clearTimeout(slowTimer);
@@ -121,6 +123,7 @@ export function poll(view, seconds, load) {
 
   async function tick() {
     clearTimeout(timer);
+    // A call during a load only requests another poll, which starts as soon as that load ends.
     isPollRequested = isLoading;
     if (isLoading) return;
     isLoading = true;
@@ -168,6 +171,8 @@ export function curl(task) {
 
 /** Returns whether the coordinator redacted nothing from the task, so that the dashboard can resubmit it. */
 export function isUnredacted(task) {
+  // The coordinator replaces credentials with "…". A field named in `hidden` always counts as redacted. To find such a
+  // field at any depth, the replacer turns its value into NUL, which `JSON.stringify` writes as `\u0000`.
   const hidden = ["auth", "client_cert", "ca"];
   const text = JSON.stringify(task ?? {}, (key, value) => (hidden.includes(key) ? "\u0000" : value));
   return !text.includes("\\u0000") && !text.includes("…");

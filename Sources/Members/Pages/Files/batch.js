@@ -76,6 +76,7 @@ export function batch(context, id) {
       notice(t("runs_again", { tasks: tasks(created.total ?? amount) }));
       context.go(path("batches", created.id));
     } catch (error) {
+      // A 409 may mean that these tasks were already rerun. If so, `retried_as` lists the batches that rerun them.
       if (error.status !== 409) throw error;
       fill(await fetchJSON(address));
       if (!current.retried_as) throw error;

@@ -25,6 +25,7 @@ function grid(width) {
   const isNamed = amount <= maxNamedNodes;
   const gap = isNamed ? 6 : 3;
   const fitting = () => Math.min(Math.max(216, widestName() + reserved), 300, Math.floor((width - gap) / 2));
+  // Sizes are in pixels. A named tile aims for 216 to 300; a square is 20, or 13 if there are more than 300 nodes.
   const minWidth = isNamed ? fitting() : amount <= 300 ? 20 : 13;
   const columns = Math.max(1, Math.floor((width + gap) / (minWidth + gap)));
   const wide = isNamed ? Math.min(Math.max(240, minWidth), (width + gap) / columns - gap) : minWidth;
@@ -84,6 +85,7 @@ export function nodeCells(context) {
   };
 }
 
+/** A node's key in `symbols`: its state or, if it is alive (state 0), the severity of its problem, if any. */
 const conditionOf = ([slot, state]) => (state === 0 ? severities[live.usage[slot]?.severity ?? 0] : nodeStates[state]);
 
 /** Formats the node's task rate, CPU and memory usage, omitting values that the node does not report. */
@@ -98,13 +100,19 @@ function describe(node) {
   if (!node) return "";
   const [slot, state, load, lag] = node;
   const words = [live.names[slot], title(conditionOf(node)), ...usageTexts(slot)];
+  // States 4 and 5 are "dead" and "left". Such nodes have no current load or lag.
   if (state < 4) words.push(t("load_of", { n: load }), t("lag_of", { time: milliseconds(lag) }));
   return words.join(" · ");
 }
 
+/**
+ * Draws one tile. `label` is the node's name, or undefined for a small square. `fastest` is the highest task rate of
+ * any node.
+ */
 function cell(ctx, node, [x, y, wide, tall], label, fastest) {
   const [slot, , load] = node;
   const condition = conditionOf(node);
+  // A condition that has a symbol needs attention, so its tile is opaque whatever the load.
   const isStrong = symbols[condition] !== "";
   // A node can run thousands of tasks at once, so `load` understates the activity of a node whose tasks are short.
   const activity = Math.min(1, Math.max(load / 100, (live.usage[slot]?.rate ?? 0) / fastest));

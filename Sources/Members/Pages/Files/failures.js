@@ -29,7 +29,9 @@ export function failures(id, retry, tasks = {}) {
       h("div.actions"));
     const actions = item.lastChild;
     const rerunButton = retry && !group.isRetried && button("", rerun, ".quiet");
-    // Groups have no status, so use the example's. By default the coordinator reruns only the status `error`.
+    // By default the coordinator reruns only tasks with the status `error`. A group does not report its tasks' status,
+    // so this fetches the group's example task, and also requests its status if that is `unknown` or `cancelled`. For
+    // dead letters (`id` is null), the example may have been deleted, so `unknown` is always requested.
     async function rerun() {
       const { state } = !id ? { state: "unknown" } : address ? await fetchJSON(address) : {};
       const status = ["unknown", "cancelled"].includes(state) && `error,${state}`;
@@ -80,14 +82,16 @@ export function failures(id, retry, tasks = {}) {
   }
 
   function update(response, mayRetry = false) {
-    // A rerun covers every group with the same code and host, whatever its message, so only the largest of those groups
-    // gets the button.
+    // A rerun selects tasks by error code and host, not by message, so it can cover several groups. `alike` counts the
+    // tasks in all of them, and only the largest group with that code and host gets the button. A group without a
+    // `host` covers its code on every host.
     const isAlike = (group, other) => group.code === other.code && (!group.host || group.host === other.host);
     const shown = response.groups.slice(0, shownGroups).map((group, index, all) => ({
       ...group,
       alike: response.groups.filter(other => isAlike(group, other)).reduce((sum, other) => sum + other.count, 0),
       hasButton: mayRetry && all.findIndex(other => other.code === group.code && other.host === group.host) === index,
     }));
+    // `failing` groups recent failed attempts whose tasks are still being retried, so they get no rerun button.
     const failing = (response.failing ?? []).slice(0, shownGroups).map(group => ({ ...group, isRetried: true }));
     const key = group => [group.isRetried, group.code, group.host, group.http_status, group.message].join("\n");
     list(groups, [...failing, ...shown], key, make, fill);

@@ -19,13 +19,18 @@ const nameOf = host => host?.host ?? t("no_host_named");
 const depth = value => Math.min(1, Math.max(0, Math.log10(Math.max(value, 1)) / 5));
 
 function heatColor(value) {
+  // The style sheet defines five colors, `--heat-0` to `--heat-4`. Blend the two that are nearest to the latency.
   const position = depth(value) * 4;
   const step = Math.min(3, Math.floor(position));
   return `color-mix(in oklab, ${color("heat-" + (step + 1))} ${(position - step) * 100}%, ${color("heat-" + step)})`;
 }
 
 export function activity(context) {
+  // The response to `GET /batches/{id}/activity`. It covers `columns` intervals of `column_s` seconds, ending at
+  // `until`. An entry of `outcomes` is `[column, ok, error, cancelled, unknown]`, with a task count for each status. An
+  // entry of a host's `cells` is `[column, p50, p90, count, failures]`, with latencies in milliseconds.
   let data = { column_s: 10, columns: 90, until: null, hosts: [], outcomes: [], marks: [] };
+  // The first visible column, and the number of tasks in a bar of full height.
   let first = 0;
   let top = 1;
   const columns = () => data.columns - first;
@@ -108,7 +113,7 @@ export function activity(context) {
   function update(next) {
     data = next;
     const all = [data.outcomes, ...data.hosts.map(host => host.cells)].flatMap(cells => cells.map(cell => cell[0]));
-    // Skip leading empty columns, so that a short batch also fills the chart's width.
+    // Skip leading empty columns, so that a short batch also fills the chart's width, but show at least 12 columns.
     first = Math.max(0, Math.min(data.columns - 12, Math.min(...all) - 1));
     const make = host => h("li", { title: nameOf(host) }, nameOf(host));
     list(names, data.hosts, (host, index) => `${nameOf(host)} ${index}`, make);
@@ -171,6 +176,7 @@ function drawHosts(ctx, width, data, x, columns) {
       ctx.fillRect(x(column), y, wide - gap, rowHeight - 3);
     }
     ctx.fillStyle = color("error");
+    // A thin line marks failures. The larger the share that failed, the higher the line is in its cell.
     for (const [column, , , amount, failures] of host.cells) {
       if (!failures) continue;
       const tall = Math.max(2, (failures / amount) * (rowHeight - 3));

@@ -11,6 +11,7 @@ export function textWidth(words, font) {
 /** Truncates `name` until `fits` accepts it, keeping the part where it differs from the most similar of `others`. */
 export function shortened(name, others, fits) {
   if (fits(name)) return name;
+  /** The length of the prefix that `name` shares with `other`, at most the index of the last character of `name`. */
   const agreement = other => {
     let length = 0;
     while (length < name.length - 1 && name[length] === other[length]) length += 1;
@@ -20,9 +21,11 @@ export function shortened(name, others, fits) {
   // Without others to compare with, the end of a name is more likely to identify it than its start.
   const distinct = agreements.length ? Math.max(...agreements) : name.length - 1;
   const label = (start, end) => (start > 0 ? "…" : "") + name.slice(start, end) + (end < name.length ? "…" : "");
+  // Start with only the distinguishing character, at index `distinct`. While the label fits, extend it to the end of
+  // that word (6 characters at most), then to the left, then further to the right.
   let [start, end] = [distinct, distinct + 1];
   while (/\w/.test(name[end] ?? "") && fits(label(start, end + 1)) && end < distinct + 6) end += 1;
-  // An ellipsis is as wide as the last few characters.
+  // Keep the last one or two characters if possible, because an ellipsis in their place would be about as wide.
   if (name.length - end <= 2 && fits(label(start, name.length))) end = name.length;
   while (start > 0 && fits(label(start - 1, end))) start -= 1;
   while (end < name.length && fits(label(start, end + 1))) end += 1;

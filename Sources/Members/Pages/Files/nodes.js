@@ -179,8 +179,11 @@ export function nodes(context, name) {
 /** The headline, which counts all nodes. The event stream supplies the unhealthy nodes that are not on this page. */
 function healthSummary({ cluster: { alive, suspect, dead }, nodes }) {
   const hasExpired = ({ certificate_expires_at: at }) => at && expiry({ kind: "member", expires_at: at }).hasExpired;
+  // Nodes on this page that have a problem or an expired certificate. Slow, suspect and dead nodes are counted below.
   const faulty = nodes.filter(member => member.role === "node" && ["alive", "ejected"].includes(condition(member)))
     .filter(member => member.problem || hasExpired(member)).map(member => member.name);
+  // Nodes with a problem that are not on this page. An entry of `live.nodes` starts with the node's slot (its index in
+  // `live.usage` and `live.names`) and its state, where 0 is "alive" and 1 is "slow".
   const unlisted = live.nodes.filter(node => node?.[1] === 0 && live.usage[node[0]]?.severity)
     .map(([slot]) => live.names[slot]).filter(name => !nodes.some(member => member.name === name));
   const slow = live.nodes.length ? nodeCounts()[1] : 0;
@@ -205,8 +208,9 @@ function evidence(member, isOwnPage) {
   if (member.dead_in_s !== undefined) {
     lines.push(["against", t("dead_in", { time: span(Math.round(member.dead_in_s)) })]);
   }
-  // Show only a response from after the member became suspect. Use the coordinator's clock, because the browser's may
-  // be wrong.
+  // A suspect member is probably alive if it has responded since it became suspect (`member.since`). `last_answer_s` is
+  // the age of its last HTTP response, in seconds; if that is absent, the comparison is false. `live.at` is the
+  // coordinator's time, which is used because the browser's clock may be wrong.
   if (member.last_answer_s * 1000 < Date.parse(live.at) - Date.parse(member.since)) {
     const nodes = (member.suspected_by ?? []).slice(0, 5).join(", ");
     lines.push(["for", t("responded", { time: span(member.last_answer_s), nodes })]);

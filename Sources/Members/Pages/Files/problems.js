@@ -61,6 +61,7 @@ function write(paragraph, words) {
 }
 
 function healthyHeadline(isEmpty) {
+  // `isEmpty` means that the cluster has no batches or tasks. `node[1]` is the node's state, and 0 is "alive".
   if (isEmpty) return t(live.nodes.some(node => node?.[1] === 0) ? "ready" : "ready_no_nodes");
   const isLimited = live.problems.some(({ kind }) => kind === "limit");
   return t(isLimited ? "well_limited" : live.tasks.running + live.tasks.queued ? "well" : "well_done");
@@ -75,8 +76,9 @@ function topic({ kind, state, cause, in_doubt: isInDoubt }) {
 function headlineOf(problem) {
   if (problem.kind === "certificate") return expiryOf(problem).words;
   const isStuck = ({ kind }) => kind === "task_type" || kind === "where";
-  // The "cannot run" headline sums all problems of tasks without a suitable node. A node state's headline counts all
-  // nodes in that state.
+  // Tasks are stuck if no live node supports their type (`task_type`) or has the tags that they require (`where`). Both
+  // kinds have the headline "… cannot run", so it counts the tasks of all such problems. Likewise, a headline about a
+  // node's state, such as "dead", counts all nodes in that state (`total`).
   const alike = isStuck(problem) ? live.problems.filter(isStuck) : [problem];
   const total = Math.max(1, nodeCounts()[nodeStates.indexOf(problem.state)] ?? 0);
   const summary = { ...problem, total, tasks: alike.reduce((sum, { tasks }) => sum + tasks, 0) };

@@ -29,6 +29,8 @@ export function results(context, id) {
   const links = Object.entries(formats).map(([format, name]) => h("a", { download: `${id}.${format}` }, name));
   const download = h("p.download", amount, links);
   let batch = null;
+  // The number of results that matched the status filter when `update` last reloaded the page, and the time of that
+  // reload. `count` is null before the first load.
   let loaded = { count: null, at: -Infinity };
 
   const total = (status = "") => (status ? batch[status] : statuses.reduce((sum, name) => sum + batch[name], 0));
@@ -63,12 +65,15 @@ export function results(context, id) {
     const http = filters.http.value;
     const isSearch = Boolean(term || http);
     const rows = [];
+    // The sequence number (`seq`) of the last result that was examined. The next page starts after it.
     let last = cursor ?? 0;
     const searched = () => t("searched_results", { n: count(last), all: count(total()) });
     offerDownloads();
     const query = new URLSearchParams({ after: last, ...(status && { status }) });
     const isComplete = total(status) === 0 || await readLines(`${address}?${query}`, signal, (lines, size) => {
       for (const line of lines) {
+        // Reject lines by substring first, to avoid parsing them. `"status":404` could also occur elsewhere in a line,
+        // so the HTTP status is checked again after parsing.
         if ((term && !line.toLowerCase().includes(term)) || (http && !line.includes(`"status":${http}`))) continue;
         const row = rowOf(line);
         if (row.isSetup || (http && String(row.http) !== http)) continue;
@@ -77,6 +82,7 @@ export function results(context, id) {
         rows.push(row);
         last = rows.at(-1).seq;
       }
+      // Advance past lines that did not match, too. Each line starts with `{"seq":N`, so its first number is `seq`.
       last = Number(/\d+/.exec(lines.at(-1)));
       if (isSearch) report(searched());
       if (isSearch && rows.length) draw(rows);
@@ -107,6 +113,7 @@ export function results(context, id) {
     // The update that reports the batch's end is the last one, so it must not be skipped.
     const isDue = batch.state !== "running" || (!pages.isLoading() && performance.now() - loaded.at > refreshInterval);
     const isSearch = filters.find.value || filters.http.value;
+    // The page is stale if the result count has changed and new results would appear on it.
     const isStale = current !== loaded.count && isDue && !isSearch && pages.isLastPage();
     if (total() === 0 || (loaded.count !== null && !isStale)) return;
     pages.reload();

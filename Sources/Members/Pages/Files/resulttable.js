@@ -8,6 +8,7 @@ import { t } from "./texts.js";
 const previewLength = 200;
 /** The most extracted fields that get their own column. Further fields share the value column. */
 const fieldLimit = 5;
+/** The values of `value.crawl` that mark a crawl's results that are not pages. The results list omits those. */
 const setupKinds = ["robots", "sitemap", "moved", "skipped"];
 const bodies = ["json", "body", "body_base64"];
 /**

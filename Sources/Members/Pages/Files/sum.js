@@ -14,6 +14,8 @@ export const reasons = [
 export function batchState(node, batch) {
   const word = batch.paused ? "paused" : batch.state;
   const flaws = word === "done" ? ["unknown", "error", "cancelled"].filter(name => batch[name] > 0) : [];
+  // The CSS class. A batch that is done but has tasks that are not `ok` gets "unknown" if any outcome is unknown,
+  // "error" if every task failed, and otherwise "partial". Warnings alone also give "partial".
   const level = !flaws.length ? word : batch.unknown ? "unknown" : batch.error === batch.total ? "error" : "partial";
   const warned = batch.warning_count ?? Object.values(batch.warnings ?? {}).reduce((all, one) => all + one.count, 0);
   node.className = "state " + (level === "done" && warned ? "partial" : level);

@@ -27,6 +27,8 @@ export function task(context, id, index) {
   const tries = h("section", h("h2", t("attempts")), attempts);
   const rerunButton = button(t("run_again"), async () => {
     const copy = () => rerun(path("batches"), { name: t("task_n", { n: index }), tasks: [current.task] });
+    // A task can run again in two ways: as a copy, submitted as an unrelated batch, or as a retry of its own batch. A
+    // retry covers only tasks that did not succeed, and `new: true` skips those that were already retried.
     if (current.state === "ok") return copy();
     const [batch, query] = [path("batches", id), new URLSearchParams({ index, status: current.state, new: true })];
     const counts = await fetchJSON(`${batch}/retryable?${query}`);
