@@ -71,6 +71,7 @@ package final class FlowOverrides: Sendable {
     inherited = written.setting("origins", to: .writing { $0.array { for text in texts { $0.string(text) } } })
     let saves = save != nil && !FlowOutline(flow).requests.contains { $0["save"] != nil }
     lastRequests = saves ? FlowOutline.lastRequests(in: flow["steps"]) : []
+    // A flow that adds child tasks and saves into a directory may leave all downloads to those tasks.
     expectsFile = !lastRequests.isEmpty && !(plan.addsTasks && save?.isDirectory == true)
   }
 
@@ -82,6 +83,7 @@ package final class FlowOverrides: Sendable {
   package func arguments(of request: FlowRequest, masks: [SecretMask], withheld: inout Withheld) -> JSONValue {
     let isLast = lastRequests.contains(request.pointer) && request.verb != "head"
     let isDownload = !lastRequests.isEmpty && request.verb == "get" && !request.isPoll
+    // The last request gets the whole `save` argument, and any other download gets only its directory.
     let save = isLast ? literal["save"] : isDownload ? directory : nil
     return applied(to: request.arguments, save: save, masks, &withheld)
   }

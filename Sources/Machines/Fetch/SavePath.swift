@@ -38,8 +38,10 @@ package struct SavePath: Sendable {
   /// The fallback name that an earlier run would have used. A file that exists under this name keeps it.
   package private(set) var formerName: String?
 
+  /// Whether the name was derived from the URL, instead of given by the user.
   package var isDerived: Bool { names.count > 1 }
-  /// The name without a hash, which other downloads may want too; nil if the name always gets a hash.
+  /// The name without a hash, which other downloads may want too; nil if the name always gets a hash, in which case
+  /// `names` has only the two hashed names.
   package var plainName: String? { names.count == 2 ? nil : names[0] }
   package var knownNames: [String] { formerName.map { names + [$0] } ?? names }
   package var candidates: [String] { names.map(path(of:)) }

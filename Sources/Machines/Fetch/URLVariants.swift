@@ -20,6 +20,7 @@ package struct URLVariants: Sendable {
   private static let lineLimit = 64 << 10
 
   /// `head`, `middle` and `tail` are the model's text before, between and after its URL and id. Without a model, `head`
+  /// Nil if the model has no id.
   /// is empty.
   private var head: [UInt8] = []
   private var middle: [UInt8]?

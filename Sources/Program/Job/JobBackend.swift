@@ -8,7 +8,7 @@ package import JSON
 package protocol JobBackend {
   /// Whether this backend is the one that an earlier run used. `coordinator` is nil for an embedded run.
   func isAt(_ coordinator: String?) -> Bool
-  /// Opens the backend. Idempotent. An embedded backend sends nothing before `follow`, `drain` or `cancel`.
+  /// Opens the backend. Idempotent. An embedded backend starts no task until `follow`, `drain` or `cancel` is called.
   ///
   /// - Parameter journal: the directory of the embedded coordinator's journal; nil for a job that is not remembered.
   func open(journal: String?) async throws
@@ -25,7 +25,7 @@ package protocol JobBackend {
   func state(of batch: String) async throws -> BatchState
   /// The batches that have retried tasks of `batch`, oldest first. `batch` itself may have been deleted.
   func retries(of batch: String) async throws -> [RetryBatch]
-  /// Waits for the end of another client's batch, and does not change it.
+  /// Waits until a batch that another client submitted has ended, without pausing or canceling it.
   func awaitEnd(of batch: String) async throws
   /// Unpauses the batch, and gives it this run's secrets.
   ///

@@ -47,7 +47,10 @@ package final class JobRunner {
     JobLedger(record: JobRecord(id: JobRounds.uniqueID(), startedAt: WallClock.now.rfc3339))
   }
 
-  /// Loads the job's state. Returns nil if this run starts from scratch.
+  /// Loads the job's state. Returns nil if this run starts from scratch, as with `--fresh`.
+  ///
+  /// A finished job of repeatable tasks normally starts over too. It keeps its state if the command only re-evaluates
+  /// failed writes (`--ignore-check` or `--ok-if`), because starting over would resend them.
   private func storedLedger() throws(JobError) -> JobLedger? {
     guard !job.isFresh, var ledger = try store.load(for: input),
       !RerunPlan.startsOver(ledger, input) || RerunPlan.onlyWaivesWrites(ledger, input)
@@ -126,6 +129,7 @@ package final class JobRunner {
         guard let partial = try rounds.salvage(ledger) else { throw JobError(lost.description) }
         return try await suspend(partial, committed: &ledger, output, cause: lost)
       }
+    // The job has no stored rows. Begin a new job, unless the command asks to resend rows of an earlier run.
     } else if !job.resend.needsEarlierRun {
       if job.continuesFinishedJob, !job.isFresh, !output.isEmpty, store.readableRecord() == nil {
         emit(.outputWithoutState)
@@ -260,6 +264,8 @@ package final class JobRunner {
     case .ended: break
     }
     let state = try await backend.state(of: batch)
+    // The ledger can be skipped if every task succeeded, the state need not be kept, and this one batch has all rows in
+    // input order (it was not copied from an earlier batch).
     if state.ok == state.submitted + state.added, isDisposable(ledger), ledger.rows.allSatisfy({ $0.flags[.inRound] }),
       ledger.record.round?.isCopied == false
     {

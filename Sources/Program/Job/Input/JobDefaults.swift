@@ -57,6 +57,7 @@ struct JobDefaults {
   /// - Returns: the parts of the response that the output shows, and those that the task fetches. Both are empty if the
   ///   task decides that itself.
   func apply(to task: TaskOutline, hasSideEffects: Bool, into line: inout [UInt8]) -> (shown: Wants, fetched: Wants) {
+    // Whether `--rows` splits this task's response, which shows in the `want` that the flag has set.
     let isSplit = job.splitsResponses && Self.splitWants.contains(task.args?["want"]) && task.args?["save"] == nil
     // Keep the whole response of a write (a task with side effects). Even a repeatable POST may have cost money.
     let keepsAll = (hasSideEffects || job.isRepeatable && task.isWrite) && job.stateDirectory != nil
@@ -83,6 +84,7 @@ struct JobDefaults {
     }
     // The parts that a task returns if it has no `want`.
     let implicitWants: Wants = task.parsesBody ? .status : .status.union(.body)
+    // The output shows what `--rows` needs, or else what the user's columns need, or else a default.
     let shown =
       isSplit
       ? [.status, .json, .headers] : columnWants?.union(summaryWants) ?? defaultWants(for: task) ?? implicitWants
@@ -104,6 +106,8 @@ struct JobDefaults {
     guard job.showsResponses else { return job.isTable && task.isRead ? summaryWants.union(.bytes) : nil }
     let hasFields =
       task.args.map { ($0["extract"] ?? $0["each"]) != nil || MarkdownArgument.isRequested(in: $0) } == true
+    // A task that does not parse its body shows that body. One that parses it shows only its extracted fields or
+    // Markdown. Without those it is a plain crawl, which shows each page's HTML.
     let body: Wants = !task.parsesBody ? .body : hasFields ? [] : .html
     return summaryWants.union(body).union(.headers)
   }

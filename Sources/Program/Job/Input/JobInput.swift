@@ -11,8 +11,9 @@ package import Tables
 ///
 /// For a job with state on disk, this type also computes the digests with which a rerun recognizes rows.
 ///
-/// A role is a category of a task's parts, such as request, credentials or timeout. A write is a task with side
-/// effects. A flow is a task with several steps.
+/// `TaskParts` splits each task into parts, and sorts those into categories called roles: request, credentials, timeout
+/// and so on. A write is a task with side effects. A flow is a task with several steps. A row is described if the text
+/// of its request is stored in addition to its digest.
 package struct JobInput: Sendable {
   typealias Role = TaskParts.Role
 

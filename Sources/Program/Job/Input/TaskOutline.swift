@@ -20,6 +20,7 @@ struct TaskOutline {
   private(set) var timeout: JSONValue?
   /// The digest of `id` and `meta`, which are copied into the task's result.
   private(set) var idAndMeta = Digest()
+  /// The digest of `meta` alone, from which `adopt` recomputes `idAndMeta` for another id.
   private var metaDigest = Digest()
   /// The digest of the fields that decide where and how the task runs.
   private(set) var scheduling = Digest()

@@ -33,7 +33,7 @@ package final class TaskSource: @unchecked Sendable {
   private let onEnd: (RowWarnings) -> Void
   private var options: Options
   private var buffer: InputBuffer
-  /// Converts rows to tasks; nil if the file's own text can be sent.
+  /// A task maker converts the rows of a table or list to tasks. Nil if the file is JSON that can be sent unchanged.
   private var maker: TaskMaker?
   private var hasReadAll = false
   private var hasEnded = false
@@ -85,7 +85,7 @@ package final class TaskSource: @unchecked Sendable {
   package var normalizedRows: [NormalizedRow] { maker?.normalizedRows ?? [] }
   /// The digests that those rows had if an earlier run mistook the first row for headings.
   package var formerRows: [(content: OnceKey, normalized: NormalizedRow)] { maker?.formerRows ?? [] }
-  /// Whether an earlier run may have made that mistake.
+  /// Whether an earlier run may have mistaken the first row for headings.
   package var hasFormerHeading: Bool { maker?.hasFormerHeading ?? false }
   package var dateOrder: DateOrder { maker?.dateOrder ?? DateOrder() }
 
@@ -100,6 +100,8 @@ package final class TaskSource: @unchecked Sendable {
   package func document(batchName: String? = nil) async throws(JobError) -> (body: [UInt8], gzip: [UInt8]?)? {
     // A pool item can be any JSON value, so a document of items would look like one item.
     guard !options.makerOptions.makesItems,
+      // Rows that are converted to tasks never form a document, and neither does a blank file that is allowed to be
+      // empty.
       maker?.returnsRawJSON ?? !(options.allowsEmpty && InputForm.isEmpty(buffer.text)),
       try InputForm(of: buffer.name, head: maker?.head ?? buffer.text) == .document
     else { return nil }
@@ -130,6 +132,7 @@ package final class TaskSource: @unchecked Sendable {
     }
     guard let maker else { return nil }
     if !exchange(&hasEnded, with: true) { onEnd(maker.warnings) }
+    // A table that produced no task is an error. Raw JSON, pool items and an open batch may be empty.
     guard maker.count == 0, !maker.returnsRawJSON, !options.makerOptions.makesItems, !options.allowsEmpty else {
       return nil
     }
@@ -189,6 +192,7 @@ package final class TaskSource: @unchecked Sendable {
       maker?.append(Array(head) + (isWhole ? [0x0a] : []))
       return maker
     }
+    // If the rows name files to upload, those paths show whether the first line is a heading or data.
     switch heading {
     case .data:
       options.makerOptions.hasNoHeadings = true

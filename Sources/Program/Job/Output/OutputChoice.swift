@@ -33,8 +33,9 @@ package struct OutputChoice: Equatable, Sendable {
     return split != nil || paths.contains { $0.count == 1 || ["body", "body_base64", "json"].contains($0[1]) }
   }
 
-  /// Whether rows must keep the order of the input, so that repeating a job gives the same file.
-  // `path ?? "-" != "-"` tests whether the output is a file.
+  /// Whether rows must keep the order of the input, so that repeating a job gives the same file. That applies if the
+  /// input's columns are kept, except in `crawl FILE`, and if split results go to a file (a `path` other than nil or
+  /// `-`).
   package var needsInputOrder: Bool { keepsColumns && !hasSites || split != nil && path ?? "-" != "-" }
 
   /// A spreadsheet needs a byte order mark in a file. A program that reads a pipe would treat the mark as part of the

@@ -4,8 +4,10 @@ import Messages
 
 /// Gathers the facts that planning a job's rerun needs from stored results and the file system.
 ///
-/// The ledger is the job's stored state, with one numbered row for each input row and each added (child) task. The open
-/// round is the batch whose results are not stored yet. An orphan is a crawled page whose input row was removed.
+/// The ledger is the job's stored state, with one numbered row for each input row and each added (child) task. A
+/// negative offset in a row means that its result or request is not stored. The open round is the batch whose results
+/// are not stored yet. An orphan is a crawled page whose input row was removed. A check is a built-in test that fails a
+/// suspicious response, such as a login page.
 extension RerunPlan.Findings {
   /// Reads the stored results only if the flags or the ids need them.
   init(_ ledger: JobLedger, _ input: JobInput, results: () throws(JobError) -> LineFile) throws(JobError) {

@@ -33,6 +33,7 @@ enum Reassessment {
         continue
       }
       guard isOK != (row.outcome == .ok) else { continue }
+      // A rejected response to a write means that the request may have taken effect. For a read, it is a plain failure.
       row.outcome = isOK ? .ok : task.isWrite || row.flags[.sideEffects] ? .failedAfterSending : .failed
       let current = input.rows[position]
       // A write that now counts as a success is not resent, unless its request has changed or `--resend` lists it.
@@ -42,7 +43,9 @@ enum Reassessment {
     }
   }
 
-  /// Whether the row has a stored result that the input's condition, or the lack of one, may change.
+  /// Whether a change of condition may alter the row's outcome. The row needs a stored result (a nonnegative offset)
+  /// with a known outcome. Without a current condition, only a failure that an earlier condition may have caused is
+  /// affected.
   static func isAffected(_ row: StoredRow, by input: JobInput) -> Bool {
     row.resultOffset >= 0 && row.outcome != .unknown && (input.hasConditions || row.outcome == .failedAfterSending)
   }
@@ -77,7 +80,8 @@ enum Reassessment {
   /// Whether the response meets the task's condition; nil if the stored result is not enough to decide.
   private static func verdict(on response: JSONValue, in result: JSONValue, of task: TaskOutline) -> Bool? {
     let wasOK = result["value"] != nil
-    // A forgotten flag must not turn the failures that a node reported into successes.
+    // Without a condition, an original success is a success again. An original failure stays undecided, because the
+    // user may merely have forgotten the flag.
     guard task.hasCondition, let argument = task.args?[SuccessCondition.argument] else { return wasOK ? true : nil }
     guard !task.mayAddTasks, !Secrets.areUsed(in: argument.bytes), let content = response["json"] ?? response["body"],
       let condition = try? SuccessCondition(Argument(argument))
@@ -85,7 +89,8 @@ enum Reassessment {
     let document = response["json"] ?? content.string.flatMap { try? JSONValue.parse($0) }
     // A stored response has its secrets masked, so a condition on such a value cannot be evaluated.
     guard !condition.readsMask(in: document ?? .null) else { return nil }
-    // A failed task has neither saved its file nor extracted its fields, and its body may be truncated.
+    // An original failure can become a success only for a write that had nothing left to do and has complete JSON. A
+    // failed task has neither saved its file nor extracted its fields, and its body may be truncated.
     guard wasOK || task.isWrite && !task.parsesBody && task.args?["save"] == nil && document != nil else { return nil }
     return condition.failure(of: document) == nil
   }

@@ -4,7 +4,7 @@ import Tables
 /// compares each row's `normalized` form, a digest of its cells that ignores their formatting.
 ///
 /// A `number` is the index of a stored row, and a `position` is the index of an input row. A stored row has vanished if
-/// no input row matches it exactly.
+/// no input row matches it exactly. Its stored `position` is negative if an earlier run's input already lacked it.
 struct ReformatMatcher {
   typealias Pair = (number: Int, position: Int)
 
@@ -68,7 +68,8 @@ struct ReformatMatcher {
     return positions.first { input.rows[$0].normalized.longNumbers == .rounded }.map { (number, $0) }
   }
 
-  /// Whether the cells of two matched rows differ, and only in formatting.
+  /// Whether the cells of two matched rows differ, and only in formatting. A `normalized.key` of 0 means that the
+  /// stored row has no normalized form.
   func isReformatted(_ number: Int, _ position: Int) -> Bool {
     stored[number].content != input.rows[position].content && stored[number].normalized.key != 0
       && forms(at: position).contains(stored[number].normalized.ignoringTrailingZeros)

@@ -52,8 +52,9 @@ struct ReformattedIDs {
     dateOrder = input.dateOrder
   }
 
-  /// Whether the row was in the last input with an id, and sending it again may repeat its effect. A `normalized.key`
-  /// of 0 means that the row's formatting is not tracked.
+  /// Whether the row must be protected from being sent again under a respelled id. It must have been in the last input
+  /// (`position >= 0`) with an id (`idColumn != 0`). It must also either possibly have taken effect, or have succeeded
+  /// with its formatting tracked (`normalized.key != 0`).
   private static func isProtected(_ row: StoredRow) -> Bool {
     row.position >= 0 && row.idColumn != 0
       && (row.flags[.mayHaveActed] || row.outcome == .ok && row.normalized.key != 0)

@@ -51,11 +51,13 @@ struct RerunPlan {
   /// The user's choice of rows to resend. If this run continues an interrupted run with the same choice, those rows are
   /// already queued, so only `safeFailures` is kept.
   private let resend: JobDescription.Resend
+  /// Whether this run repeats the `--resend` selection of an interrupted run.
   private let continuesResend: Bool
   private let hasNewCredentials: Bool
   /// Whether a setting that may fix a failure, such as `verify_tls`, has changed.
   private let hasNewRemedies: Bool
-  /// The traits shared by all rows that may add tasks, because an added task does not know its row.
+  /// The traits shared by all input rows that may add tasks: whether they are all reads, and which checks they all
+  /// ignore. These apply to every added task, because an added task does not know its own row.
   private let parents: (areReads: Bool, waived: CheckSet)
   /// Whether this run uses the same idempotency header as the last one, so that the rows' keys stay valid.
   private let keepsIdempotencyKeys: Bool
@@ -65,7 +67,8 @@ struct RerunPlan {
   private let idColumn: UInt8
   private let matching: RowMatching
 
-  /// Whether the job's stored state is discarded before this run.
+  /// Whether the job's stored state is discarded before this run. A finished job without side effects starts over,
+  /// unless a flag such as `--only-new` asks to continue it.
   static func startsOver(_ ledger: JobLedger, _ input: JobInput) -> Bool {
     // If the user has merely forgotten `--repeatable`, starting over would repeat side effects.
     let lacksFlag = ledger.record.isRepeatable && input.hasSideEffects
@@ -122,13 +125,16 @@ struct RerunPlan {
   private func check(_ ledger: JobLedger) throws(Refusal) {
     let rows = ledger.rows
     let hasAddedTasks = rows.contains { $0.flags[.added] }
+    // If no row matches, the output may belong to another job. Refuse if the input also has a different target (task
+    // type, method and origin), and the stored job may have had side effects.
     if !matching.hasAnyMatch {
       // A cluster may be sending rows that have no result yet.
       let isRunning = old.round?.isDrained == false && old.coordinator != nil && ledger.hasSideEffects
       if input.target != old.target, isRunning || rows.contains(where: { $0.flags[.mayHaveActed] }) {
         throw .anotherJob
       }
-      // The added tasks of the old rows would end up in the new output.
+      // The added tasks of the old rows would end up in the new output. That is acceptable only with `--only-new`, and
+      // only if the target is unchanged or the pages of removed rows can be dropped.
       let isContinued = input.job.sendsOnlyNew && (input.target == old.target || findings.orphans != nil)
       if hasAddedTasks, !isContinued { throw .anotherJob }
     }
@@ -147,6 +153,7 @@ struct RerunPlan {
     if let changed, !input.job.sendsOnlyNew {
       throw .changed(number: changed.number, position: changed.position, count: changed.count)
     }
+    // Refuse if a successful row was removed while its later pages, which are added tasks, would stay in the output.
     if hasAddedTasks, input.hasPages, findings.orphans == nil {
       let count = rows.indices.count { !matching.isMatched($0) && rows[$0].position >= 0 && rows[$0].outcome == .ok }
       guard count == 0 else { throw .lostFirstPage(count: count) }
@@ -188,7 +195,9 @@ struct RerunPlan {
     }
   }
 
-  /// Whether the row is resent without an explicit request, because doing so cannot repeat a side effect.
+  /// Whether the row is resent without an explicit request, because doing so cannot repeat a side effect. That covers a
+  /// download whose file is missing, and a failure without effect that new settings may fix or that the command asks to
+  /// retry. A request that may have taken effect is resent only while its idempotency key is valid.
   private func isSafelyResent(_ stored: StoredRow, _ number: Int, isRead: Bool) -> Bool {
     switch stored.outcome {
     case .pending: false
@@ -355,6 +364,8 @@ struct RerunPlan {
       !stored.hasRequest(of: row) || isExplicit || isSafelyResent(stored, number, isRead: row.isRead)
         || lacksColumns(stored, row)
     {
+      // A row with a result, within the limit of `--first`, is sent again. Its request has changed, the user or a safe
+      // retry rule has selected it, or the output needs more of its response.
       stored.flags[.queued] = true
       if isExplicit, !continuesResend { stored.replaceSpentKey() }
     }

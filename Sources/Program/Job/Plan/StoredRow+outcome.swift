@@ -1,8 +1,9 @@
 import Batch
 import JSON
 
-/// Derives the outcome of a job's row from its task's result. A harmless failure is one that cannot have taken effect.
-/// A `keyed` row was sent with an idempotency key.
+/// Derives the outcome of a job's row from its task's result. A job is a resumable command that sends one task for each
+/// row of an input file. A harmless failure is one that cannot have taken effect. A `keyed` row was sent with an
+/// idempotency key.
 extension StoredRow {
   /// Records a result.
   ///

@@ -1,9 +1,11 @@
 import Batch
 
-/// Retries a job's rows that get 409 (their idempotency key is still being processed) after a request in an earlier run
-/// ended with an unknown outcome.
+/// Retries a job's rows whose idempotency key the remote API is still processing. A job is a resumable command that
+/// sends one task for each row of an input file.
 ///
-/// The coordinator retries such a 409 within a batch, but a new batch does not know about the earlier request.
+/// If a request's response was lost in an earlier run, this run resends the request with the same key. The API responds
+/// with 409 while it is still working on the first request. The coordinator retries such a 409 only if it saw the first
+/// request in the same batch, so the job must retry across batches itself.
 struct ConflictRetries {
   /// The indexes of the candidate rows in the ledger, which is the job's stored state.
   private var numbers: [Int]

@@ -54,6 +54,8 @@ struct JobRounds {
       if input.mayGrow { throw Restart.isHarmless(ledger, input) ? Restart.batchMissing : LostTasks(batch: batch) }
       return try foldMissing(round, into: &ledger, isDryRun: isDryRun)
     }
+    // The earlier run did not record a batch id, so look up the submission. If its batch was deleted, or a cluster may
+    // have forgotten the key, the tasks may have run. Any other unknown key means that nothing was submitted.
     switch try await backend.lookUp(key: round.key) {
     case .unused where job.coordinator != nil && Self.mayBeForgotten(round), .gone:
       try foldMissing(round, into: &ledger, isDryRun: isDryRun)
@@ -111,8 +113,9 @@ struct JobRounds {
         rerun: members.count { ledger.rows[$0].isUnfinished }))
   }
 
-  /// Returns the ledger with the results that were received from a missing batch; nil if the existing output may have
-  /// more results.
+  /// After the coordinator has lost the open round's batch, returns the ledger with the results that the job had copied
+  /// from that batch. Returns nil if there is no local copy or the input has changed, because the existing output may
+  /// then have more results.
   func salvage(_ ledger: JobLedger) throws(JobError) -> JobLedger? {
     guard let round = ledger.record.round, round.fingerprint == input.fingerprint,
       let received = try ReceivedResults(at: store.received(of: ledger.record), creates: false)
@@ -147,15 +150,19 @@ struct JobRounds {
     !ledger.rows.contains { $0.flags[.inRound] && $0.outcome == .pending }
   }
 
-  /// Whether the open round's batch can continue unchanged.
+  /// Whether the open round's batch can continue unchanged. Normally that requires an equal fingerprint, a digest of
+  /// all tasks and of the flags that select them.
   func canResume(_ ledger: JobLedger) async throws -> Bool {
     guard let round = ledger.record.round, let batch = round.batch, !round.isSuperseded else { return false }
-    // After an embedded run crashes, its results need correcting. Idempotency keys may also have expired since.
+    // An embedded batch with side effects is not resumed after a crash (it was not drained), because its results need
+    // correcting. Nor is it resumed with idempotency keys, which may have expired since.
     let needsReview = ledger.hasSideEffects && (!round.isDrained || job.idempotencyHeader != nil)
     if round.fingerprint == input.fingerprint { return job.coordinator != nil || !needsReview }
     let isSameWork = input.requests == ledger.record.requests && job.first == nil
     // A job stored by an older release records neither when its `--at` was, nor which settings its running batch has.
     if round.fingerprint == nil, isSameWork, job.coordinator != nil || job.start != nil { return true }
+    // The input has changed, so a new batch should replace this one. The exception is a running batch that may have
+    // added tasks, on a coordinator that is too old to retry them with new settings.
     guard input.mayGrow, try await !backend.state(of: batch).hasEnded, try await !canAmend() else { return false }
     guard isSameWork else {
       throw JobError.refusal("the coordinator's release can resume this job only with the same input and credentials")
@@ -167,7 +174,8 @@ struct JobRounds {
   /// Unpauses the open round's batch, with this run's rate or concurrency limit.
   func resume(_ ledger: inout JobLedger) async throws {
     guard var round = ledger.record.round, let batch = round.batch else { return }
-    // The embedded node's attempt log is not synced, so it is valid only until the next reboot.
+    // The embedded node logs which tasks it has sent. That log is not synced, so it is valid only until the next
+    // reboot, and `boot` records the kernel's boot id.
     if round.boot != nil { round.boot = AttemptHistory.currentBoot }
     round.isDrained = false
     ledger.record.round = round
@@ -229,6 +237,8 @@ struct JobRounds {
   /// accepted, in which case the round stays open for the next run.
   private func isCertain(_ rejection: BatchRejection, of request: BatchRequest) async -> Bool {
     guard job.coordinator != nil, rejection.mayHaveArrived else { return true }
+    // An error that may come from a proxy proves nothing. For the coordinator's own rejection, check that no batch has
+    // the key. The user's own key is not checked, because it may belong to another batch.
     guard rejection.isExplicit, let key = request.key, key != job.batchKey else { return rejection.isExplicit }
     let lookup = try? await backend.lookUp(key: key)
     return lookup == .unused || lookup == .unsupported

@@ -2,8 +2,11 @@ import Batch
 import JSON
 
 /// Updates a job's ledger (its stored state, with a numbered row for each task) with what has happened on the cluster
-/// since its rounds (batches) were closed. Another client may have retried failed tasks, or a missing batch may have
-/// been restored.
+/// since the job stored the results of its rounds (batches).
+///
+/// For example, a row failed in batch A, and an operator then retried A as batch B, where the row succeeded. A rerun
+/// must adopt that result, or it would send the row a second time. Likewise, a batch that the coordinator had lost may
+/// have been restored, and then shows which of its rows were sent.
 struct Reconciliation {
   let backend: any JobBackend
   /// The job's results file; nil for a dry run, which changes nothing on the cluster.
@@ -25,8 +28,9 @@ struct Reconciliation {
     try await adoptSecondRetries(into: &ledger)
   }
 
-  /// Handles tasks that were retried twice. `retry --again` can rerun an old task although its row already tracks a
-  /// newer retry, which matters if that rerun takes effect.
+  /// Handles tasks that were retried twice. Suppose that a task of batch A was retried in batch B, which its row
+  /// tracks. `retry --again` can still rerun A's task in a batch C. If that rerun takes effect, the row must adopt its
+  /// result.
   private func adoptSecondRetries(into ledger: inout JobLedger) async throws {
     // Maps batch and task index to a row number, for the rows' current tasks and the tasks that those retried.
     var lineage = ledger.trackedTasks
@@ -47,7 +51,8 @@ struct Reconciliation {
   ///
   /// - Parameters:
   ///   - tasks: maps a task's index in the batch to its row number.
-  ///   - lineage: if set, the tasks in it are skipped, and other retries count only if they may have taken effect.
+  ///   - lineage: the tasks that are already accounted for, by batch id and task index. If set, those tasks are
+  ///     skipped, and other retries count only if they may have taken effect.
   private func adoptRetries(
     of batch: String, _ tasks: [Int: Int], outside lineage: [String: [Int: Int]]? = nil, into ledger: inout JobLedger
   ) async throws {

@@ -71,6 +71,8 @@ struct ResultExport {
     }
     count(outcome)
     if outcome != .ok, result["status"]?.isString("cancelled") == true { totals.cancelled += 1 }
+    // A 401 or 403 may succeed with other credentials. Any other harmless failure may succeed later, unless its error
+    // says otherwise.
     if outcome == .denied || outcome == .failed && result["error"]?["retryable"]?.bool != false {
       totals.worthRetrying += 1
     }

@@ -30,6 +30,8 @@ struct RoundBuilder {
     var due = ledger.rows.indices.filter { ledger.rows[$0].isDue(first: job.first) }
     var round = JobRecord.Round(
       key: key, fingerprint: input.fingerprint, limit: job.limit.text, settings: input.settings)
+    // An added task is selected by its index in its batch. That index is negative (unknown) in some jobs that an older
+    // release stored.
     let lacksIndexes = due.contains { ledger.rows[$0].flags[.added] && ledger.rows[$0].index < 0 }
     var request: BatchRequest
     if let last = sourceRounds.last, !canAmend || lacksIndexes {
@@ -40,6 +42,7 @@ struct RoundBuilder {
       round.settings = last.settings
       request = BatchRequest(tasks: .resendable(from: last.batch ?? ""), key: key)
     } else if due.allSatisfy({ ledger.rows[$0].flags[.added] }) {
+      // Only added tasks are due. Copy those that are in the same source round as the first one.
       let number = ledger.rows[due[0]].sourceRound
       guard let sourceRound = sourceRounds.dropFirst(Int(number)).first else {
         throw .refusal("the tasks that results added to this job are no longer stored; \(JobError.freshAdvice)")
@@ -51,6 +54,7 @@ struct RoundBuilder {
       request = BatchRequest(
         tasks: .copies(from: sourceRound.batch ?? "", body), key: key, inherits: sourceRounds.last?.batch)
     } else {
+      // Input rows are due. Submit them as new tasks, and leave any added tasks for a later round.
       due = ledger.inputOrder.filter { ledger.rows[$0].isDue(first: job.first) }
       let links = link(&due, in: ledger)
       for number in due { prepare(&ledger.rows[number], number, for: &round) }
@@ -89,6 +93,7 @@ struct RoundBuilder {
     for number in due where ledger.rows[number].outcome == .invalid { ledger.rows[number].flags[.queued] = false }
     due.removeAll { ledger.rows[$0].outcome == .invalid }
     let resendable = ledger.rows.indices.filter { [.failed, .denied].contains(ledger.rows[$0].outcome) }
+    // A row with a negative position is not in the input, so it has no current request to compare.
     let isUnchanged = due.allSatisfy {
       ledger.rows[$0].position < 0 || ledger.rows[$0].request == input.rows[Int(ledger.rows[$0].position)].request
     }
@@ -103,8 +108,9 @@ struct RoundBuilder {
   /// input.
   private func retryBody(_ indexes: [Int], from sourceRound: JobRecord.Round, of record: JobRecord) -> JSONValue {
     var amendment = sourceRound.settings.amendment(to: input.sharedParts)
-    // The context holds a crawl's filters. The last batch may have inherited an older one, if it began with new rows of
-    // the crawl and all of those failed, so compare with every earlier batch.
+    // The batch's context holds a crawl's filters. Send the current filters if any source round had different ones.
+    // Checking only one round is not enough, because a round may have inherited outdated filters from an earlier one,
+    // if it began with new rows of the crawl and all of those failed.
     amendment.context =
       record.sourceRounds.lazy.compactMap { $0.settings.amendment(to: input.sharedParts).context }.first
     if let cache = amendment.args?[CacheArgument.name], !cache.isNull {
@@ -137,6 +143,7 @@ struct RoundBuilder {
       stored.files = row.files
     }
     if stored.request != row.request, stored.flags[.mayHaveActed] { return round.changedRequests[number] = row.request }
+    // Discard the stored text of the request if it may be outdated, so that `storeRequestTexts` stores it again.
     if stored.request != row.request || stored.outcome == .pending { stored.requestOffset = StoredRow.absent }
     stored.request = row.request
   }
@@ -163,6 +170,8 @@ struct RoundBuilder {
     let record = ledger.record
     var names = input.downloadNames
     if input.marksSharedNames, let reader = results.map({ LineFile.Reader($0) }) {
+      // Rows that have left the input (a negative position) still have their downloaded files, whose names may
+      // conflict.
       for row in ledger.rows where row.position < 0 && row.outcome == .ok && row.resultOffset >= 0 {
         if let result = try? JSONValue.parse(reader.line(at: row.resultOffset)) { names.add(earlier: result) }
       }
@@ -185,6 +194,7 @@ struct RoundBuilder {
   func lines(since: String, startTime: String?, names: DownloadNames, includes: (Int) -> Bool, keySeed: (Int) -> String)
     throws(JobError) -> LineFile
   {
+    // The tasks already have the time to which `--at` resolves in this run, so override it only if it differs.
     let startTime = startTime == job.start?.time.rfc3339 ? nil : startTime
     let marks = input.marksSharedNames && names.sharedPath != nil
     let isUnchanged = startTime == nil && job.idempotencyHeader == nil && !marks && job.cacheMode == nil
@@ -212,6 +222,7 @@ struct RoundBuilder {
       return task
     }
     let dated = args.setting(CacheArgument.name, to: CacheArgument.setting(since: since, in: cache))
+    // Offline tasks read only the cache, so they need no rate or concurrency limit.
     return (job.cacheMode == .offline ? task.setting("limit", to: nil) : task).setting("args", to: dated)
   }
 }

@@ -167,7 +167,9 @@ final class RoundFold {
     }
     // The task was withdrawn, and may have been sent. It becomes `unknown` if an attempt may have reached a node.
     let hasAttempts = result["attempts"]?.int != 0
-    // A task with an idempotency key goes back into the queue when its node is lost, and that attempt is not counted.
+    // With an idempotency key, a task goes back into the queue when its node is lost, and that attempt is not counted.
+    // So in an in-process run (no `coordinator`), where a crash also loses the node, even a task without attempts may
+    // have been sent.
     if flags[.keyed] { return hasAttempts || ledger.record.coordinator == nil ? Self.unknown(result) : nil }
     return hasAttempts && result["node"] != nil ? Self.unknown(result) : nil
   }

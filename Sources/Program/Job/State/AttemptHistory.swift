@@ -11,6 +11,7 @@ struct AttemptHistory {
     case ended(JSONValue)
   }
 
+  /// The kernel's boot id, which changes with each reboot.
   static let currentBoot = File.text(at: "/proc/sys/kernel/random/boot_id").split(separator: "\n").first
     .map(String.init)
 

@@ -63,12 +63,14 @@ struct JobLedger: Equatable, Sendable {
     // Rows refer to a batch by a small number, where 0 means none. Reuse this batch's number, or take the next one.
     let batchNumber = record.batches.first { $0.value == id }?.key ?? (record.batches.keys.max() ?? 0) &+ 1
     record.batches[batchNumber] = id
+    // `former` collects the batches in which rows failed before they failed again in this one.
     var former: Set<UInt32> = []
     for number in numbers {
       let old = exchange(&rows[number].batch, with: id == nil || rows[number].outcome == .ok ? 0 : batchNumber)
       if rows[number].batch != 0, old != batchNumber { former.insert(old) }
     }
     let formerIDs = Set(record.formerBatches + former.compactMap { record.batches[$0] })
+    // Keep only the newest batches that a row still refers to.
     let needed = Set(Set(rows.lazy.map(\.batch).filter { $0 != 0 }).sorted().suffix(Self.maxTrackedBatches))
     for number in rows.indices where rows[number].batch != 0 && !needed.contains(rows[number].batch) {
       rows[number].batch = 0

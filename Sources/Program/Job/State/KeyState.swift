@@ -20,6 +20,7 @@ enum KeyState: UInt8 {
     let followsUnsettledRequest = isUnsettled || !outcome.isHarmlessFailure && result["attempts"]?.int ?? 0 > 1
     switch result["error"]?["http"]?["status"]?.int ?? 0 {
     case 409: if followsUnsettledRequest { self = .inProgress }
+    // Any other 4xx that is not retryable is a definite response, unless it follows a request with an unknown outcome.
     case 400..<500 where !followsUnsettledRequest && result["error"]?["retryable"]?.bool != true: self = .spent
     default: if !outcome.isHarmlessFailure { self = .inDoubt }
     }

@@ -28,7 +28,8 @@ struct LegacyJobState {
     succeeded = json["succeeded"]?.string
     isRepeatable = json["repeatable"]?.bool == true
     hasAddedTasks = grownIn != nil
-    // An unfinished round has no results file yet, so use that of the previous round.
+    // Results files are numbered by round, starting at 0. An unfinished round has no results file yet, so use that of
+    // the previous round, if there is one.
     resultsNumber = failed != nil ? number : number > 0 ? number - 1 : nil
     record = JobRecord(
       id: key, startedAt: startedAt, coordinator: json["coordinator"]?.string, journal: "journal-\(grownIn ?? number)",
@@ -39,7 +40,8 @@ struct LegacyJobState {
       record.round = round
       round.batch = json["retry_of"]?.string
     }
-    // That release deleted the journal of a job without errors.
+    // Child tasks exist only in their batch, so record its round as the source for retries. If the job finished without
+    // failures (`failed == 0`), the older release deleted the batch's journal.
     if hasAddedTasks, failed != 0 { record.sourceRounds = [round] }
   }
 
@@ -84,7 +86,8 @@ struct LegacyJobState {
       }
       var row = ledger.rows[number]
       row.record(result, at: offset)
-      // Later rounds renumbered their results.
+      // Only the first round's results (file 0) have their tasks' indexes in the batch. Later rounds renumbered their
+      // results.
       if resultsNumber == 0 { row.index = Int32(number) }
       // The open round was retrying the failures that had no effect, so queue those rows.
       if record.round != nil, row.outcome.isHarmlessFailure, !hasAddedTasks || row.outcome != .invalid {

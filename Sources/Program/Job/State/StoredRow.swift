@@ -163,6 +163,8 @@ extension StoredRow {
   /// outcome.
   init?(legacy head: SIMD8<UInt64>) {
     self.init((head, .zero))
+    // A row that was sent with a key is in doubt if it may have taken effect without succeeding. Otherwise the API has
+    // sent a definite response.
     if flags[.keyed], outcome != .pending { keyState = outcome != .ok && flags[.mayHaveActed] ? .inDoubt : .spent }
   }
 }

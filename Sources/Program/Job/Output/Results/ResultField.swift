@@ -23,6 +23,8 @@ package struct ResultField: Equatable {
     self.name = name
     let steps = name.split(separator: ".", omittingEmptySubsequences: false).map(String.init)
     path = JSONPointer(tokens: steps)
+    // A path with three or more components falls back to a member whose name contains the dots. `value.X` falls back to
+    // `error.http.X`.
     fallback =
       steps.count > 2
       ? JSONPointer(tokens: [steps[0], steps.dropFirst().joined(separator: ".")])

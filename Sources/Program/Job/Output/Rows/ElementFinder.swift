@@ -25,10 +25,12 @@ struct ElementFinder: RowFinder {
       if isResponse, hasBody {
         fields["json"] ?? fields["body"]?.string.flatMap { try? JSONValue.parse($0) }
       } else {
+        // An empty pointer would select the whole value, which is not a row if the value is a response without a body.
         isResponse && pointer.tokens.isEmpty ? nil : value
       }
     guard let found = document.flatMap(pointer.value) else {
-      // The last page of a paginated request may lack rows if it has no body and is not also the first page.
+      // Count the response as lacking rows. The exception is a later page that ends a paginated request (`page_end`)
+      // and has no body.
       if hasBody || fields["page_end"] == nil || fields["page"]?.int == 1 {
         lacking += 1
         hint = hint ?? "\(name) \(Self.removal(fields) ?? Self.hint(document, hasContent: hasBody || !isResponse))"

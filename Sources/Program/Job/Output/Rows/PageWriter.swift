@@ -34,6 +34,8 @@ final class PageWriter {
     }
     columns = RowColumns(named: named, keepsInput: choice.keepsColumns)
     let knowsColumns = choice.format == .lines || named != nil && !choice.keepsColumns
+    // Stream only if the columns are known in advance and the output is standard output (a `path` of nil or `-`).
+    // Otherwise buffer the pages in the spool, a temporary file.
     spool = knowsColumns && choice.path ?? "-" == "-" ? nil : PageSpool()
   }
 
