@@ -57,6 +57,7 @@ private struct BatchChaos {
       }
     }
     if Int.random(in: 0..<6, using: &generator) == 0 { add("poison 2%", at: .zero) }
+    // `renamed` is the chance that a restarted coordinator has a new name.
     if Int.random(in: 0..<3, using: &generator) == 0 { add("renamed 60%", at: .zero) }
     if Int.random(in: 0..<5, using: &generator) == 0 { add("released 50%", at: .zero) }
     if Bool.random(using: &generator) { add("latency 1ms 50ms", at: .zero) }

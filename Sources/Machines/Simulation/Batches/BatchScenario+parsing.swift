@@ -65,6 +65,7 @@ extension BatchScenario {
     switch (words[0], words.count) {
     case ("submit", 2):
       return Int(words[1]).flatMap { 1...BatchSimulation.maxTasksPerBatch ~= $0 ? .submit(tasks: $0) : nil }
+    // `join` submits a batch that creates its tasks from pools (named lists of inputs).
     case ("join", 2):
       return Int(words[1]).flatMap { 1...BatchSimulation.maxTasksPerBatch ~= $0 ? .join(items: $0) : nil }
     case ("crawl", 2):
@@ -72,6 +73,7 @@ extension BatchScenario {
     case ("fetch", 3), ("post", 3):
       guard let tasks = Int(words[1]), 1...BatchSimulation.maxTasksPerBatch ~= tasks else { return nil }
       return limit(words[2]).map { words[0] == "fetch" ? .fetch(tasks: tasks, $0) : .post(tasks: tasks, $0) }
+    // `sweep` submits GETs and POSTs that are spread over new hosts.
     case ("sweep", 3), ("download", 3):
       let sizes = 1...BatchSimulation.maxTasksPerBatch
       guard let tasks = Int(words[1]), let hosts = Int(words[2]), sizes ~= tasks, sizes ~= hosts else { return nil }
@@ -90,6 +92,7 @@ extension BatchScenario {
     case ("kill", 2): return coordinator(words[1]).map { .kill(coordinator: $0) }
     case ("power", 2): return coordinator(words[1]).map { .power(coordinator: $0) }
     case ("start", 2): return coordinator(words[1]).map { .start(coordinator: $0) }
+    // `star` cuts all links between nodes. `full` fills the coordinators' disks, and `room` frees them again.
     case ("star", 1): return .star
     case ("full", 1): return .full(true)
     case ("room", 1): return .full(false)

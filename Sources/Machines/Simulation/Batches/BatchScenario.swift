@@ -76,7 +76,14 @@ package struct BatchScenario: Sendable {
   package enum Defect: Sendable { case noRoute, hangs, fullStore, failsWork }
 
   /// A fault that occurs at random, with a probability that the scenario sets. Each case is a keyword of the scenario
-  /// language, and `BatchScenario.language` explains it.
+  /// language.
+  ///
+  /// - A request to a node breaks (`breaks`), is rejected (`refuses`), cannot connect (`unreached`), gets a corrupt
+  ///   response (`garbles`), or carries only part of its shard (`partial`).
+  /// - A result arrives twice (`doubles`), or after its request has ended (`late`).
+  /// - An attempt is very slow (`straggles`), has a slow DNS lookup (`lookups`), or crashes its node (`poison`).
+  /// - The response to a submission (`unanswered`) or a gossip datagram (`lost`) is lost.
+  /// - A coordinator restarts under a new name (`renamed`), or a node runs an older release (`released`).
   package enum Chance: String, CaseIterable, Sendable {
     case breaks, refuses, unreached, garbles, doubles, late, partial, straggles, unanswered, poison, lost, renamed
     case lookups, released

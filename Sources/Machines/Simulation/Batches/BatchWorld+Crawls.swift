@@ -5,7 +5,7 @@ import Messages
 
 /// Simulates crawls: batches whose results add child tasks. The pages come from a `VirtualSite`.
 ///
-/// `fault` is a bug planted on purpose, to test that an invariant checker detects it. A run is one attempt of a task.
+/// A run is one attempt of a task. `fault` is a bug planted on purpose, to test that an invariant checker detects it.
 extension BatchWorld {
   /// Creates a crawl of a random site. The batch starts with a single task, for the start page.
   mutating func crawl(upTo pages: Int) -> VirtualBatch {

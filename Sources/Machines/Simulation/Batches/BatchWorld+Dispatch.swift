@@ -30,7 +30,8 @@ extension BatchWorld {
 
   private mutating func process(_ input: DispatchMachine.Input) {
     guard let time = coordinator?.clock.reading(at: now) else { return }
-    // After a restart, the machine holds restored batches back until it has asked every live node for its shards.
+    // After a restart, nodes may still have shards from the previous process, so the machine holds restored batches
+    // back until it has asked every live node. `takeover.count` is positive while batches are held back.
     if let coordinator, coordinator.machine.takeover.count > 0 {
       let nodeNames = coordinator.liveNodes.sorted().map { nodes[$0].name }
       coordinator.machine.expectedNodes = nodeNames.isEmpty ? nil : nodeNames
@@ -53,10 +54,12 @@ extension BatchWorld {
     switch effect {
     case .ended(let results): if let first = results.first { storeResults(results, of: first.batch) }
     case .attemptFailed(let attempt, let shard):
+      // Recording the shard lets a restarted coordinator recognize an attempt that the node reports a second time.
       let note = AttemptNote(attempt, reportedBy: fault == .countsAttemptTwice ? nil : shard) { _ in wallClock }
       feedJournal(.record(attempt.batch, JournalRecord(attempt, note), commits: false))
     case .stopped(let id, _): if let number = batchNumbers[id] { batchStopped(number, id) }
     case .nodeLost(let loss): feedJournal(.record(loss.batch, JournalRecord(loss, at: wallClock), commits: true))
+    // The scheduler has delayed the tasks of a key. The end of the delay is journaled so that it survives a restart.
     case .paused(let pause):
       let remaining = coordinator.map { pause.until - $0.clock.reading(at: now) } ?? .zero
       let until = Timestamp(milliseconds: wallClock.milliseconds + Int64(remaining.inMilliseconds))
@@ -75,6 +78,7 @@ extension BatchWorld {
     case .recordIntent(let shard, let wireID, let indexes):
       feedJournal(.recordIntent(shard, wireID: wireID, indexes))
       if fault == .sendsAtOnce { feedDispatcher(.intentRecorded(shard.id)) }
+    // The tasks did not start, so the journal must no longer list them as sent.
     case .retractIntent(let batch, let indexes): feedJournal(.record(batch, .returned(indexes: indexes), commits: true))
     // Nothing to do, because the simulated request is built from the shard's entries when it is sent.
     case .omitTasks: break
@@ -83,6 +87,7 @@ extension BatchWorld {
       guard let beginWithin, let node = nodes.firstIndex(where: { $0.name == shard.node }) else { return }
       // The node returns the tasks that it has not started by then.
       eventQueue.plan(.returnUnstartedTasks(node, wireID), at: now + latency.upperBound + beginWithin)
+    // The coordinator reconnects to a shard that the node already has, skipping the first `count` results.
     case .attach(let shard, let wireID, let count):
       if let batch = batchNumbers[shard.batch], let coordinator {
         // A node does not let a coordinator attach to a shard that another coordinator owns.
@@ -118,6 +123,8 @@ extension BatchWorld {
   }
 
   private mutating func handleLogEvent(_ event: DispatchMachine.LogEvent) {
+    // These three events mean that the scheduler has taken a failing node out of service (`ejected`), has found that
+    // the node keeps failing some kind of task (`impaired`), or uses the node normally again (`restored`).
     if case .ejected(let node) = event { trace.line(now, "\(node.name) is ejected") }
     if case .impaired(let node) = event {
       trace.line(now, "\(node.name) is impaired")
@@ -157,6 +164,7 @@ extension BatchWorld {
     checkers.grace.forget(shard, of: number)
     let wireID = UUIDv7(at: wallClock, using: &generator)
     if let coordinator {
+      // A legacy node runs an older release and enforces no limits, so the coordinator must enforce them when it sends.
       if coordinator.legacyNodes.contains(shard.node) {
         checkers.limits.sent(shard, batches[number].tasks, at: coordinator.clock.reading(at: now))
       }
@@ -232,6 +240,7 @@ extension BatchWorld {
       at: now + (isReachable ? delay() : Self.controlRequestTimeout))
     guard isAccepted else { return }
     func isAffected(_ run: VirtualRun) -> Bool {
+      // A cancellation without `indexes` applies to the entire shard.
       run.shard == shard && cancelRequest.indexes?.contains(run.index) ?? true
     }
     if cancelRequest.returnsUnstarted {

@@ -185,6 +185,7 @@ extension BatchWorld {
   private mutating func partition(_ node: Int) {
     guard !nodes[node].isPartitioned else { return }
     nodes[node].isPartitioned = true
+    // Changing `cutRound` invalidates the idle timeouts that were scheduled before this partition began or healed.
     nodes[node].cutRound += 1
     stall(requestsTo: node)
     cut(node, fromAll: Bool.random(using: &generator))

@@ -74,6 +74,7 @@ extension BatchWorld {
   private mutating func assignIdentity(isFirst: Bool) {
     if isFirst || happens(.renamed) { seats[currentSeat].name = 1 + (seats.map(\.name).max() ?? 0) }
     let name = seats[currentSeat].name
+    // The first name becomes the identity. With the planted bug, the identity follows the current name instead.
     let identity = fault == .identifiesByName ? name : seats[currentSeat].disk.identity ?? name
     seats[currentSeat].disk.identity = identity
     identityOfLife.append(identity)
@@ -114,12 +115,14 @@ extension BatchWorld {
     batch.finalProgress?.counts = recovery.table.counts
     coordinator?.adopt(batch)
     checkers.losses.inherited(batch.number)
-    // The grace checker requires that a task journaled as sent, but never delivered, does not end as `unknown`. A
-    // corrupt batch is exempt. The exemption must come first, because the loop then renews the requirement for each
-    // send record that recovery still trusts.
+    // The coordinator may have crashed after journaling a task as sent, but before the node received it. The `grace`
+    // checker requires that such a task does not end as `unknown`, unless the batch's journal is corrupt. `corrupted`
+    // drops the earlier requirements, so it must precede the loop, which adds one for each send that recovery still
+    // trusts.
     if !recovery.corruptionReports.isEmpty { checkers.grace.corrupted(batch.number) }
     for (index, sent) in recovery.sent {
-      // Find the node process that the task was sent to. Its history ID changes at each restart.
+      // Find the node process that the task was sent to. Each process has its own history (list of accepted shards), so
+      // the history's ID identifies the process.
       let node = nodes.first { $0.name == sent.node && $0.history.id == sent.history }
       guard let node, !node.acceptedShards.contains(sent.shard) else { continue }
       checkers.grace.undelivered(Int(index), of: batch.number, to: node.number)

@@ -63,6 +63,7 @@ extension BatchWorld {
     }
   }
 
+  /// Updates whether the node may get work, and notifies the scheduler. `.open` means that the node is fully available.
   private mutating func setAvailability(_ availability: NodeReport.Availability, of node: Int) {
     guard var report = coordinator?.knownNodes[node]?.report, report.availability != availability else { return }
     report.availability = availability
@@ -103,7 +104,8 @@ extension BatchWorld {
     report.enforcesLimits = enforcesLimits
     if state == .suspect { report.availability = .suspect }
     coordinator?.knownNodes[node] = VirtualCoordinator.KnownNode(report: report)
-    // A process ID proves that the process is alive, so the stored copy, which is sent again later, must not have one.
+    // The scheduler takes a report with a process ID as proof that the process is alive. `setAvailability` resends the
+    // stored report without contacting the node, so the stored report must have no process ID.
     coordinator?.knownNodes[node]?.report.process = nil
     feedDispatcher(.node(report))
     checkStarvation()

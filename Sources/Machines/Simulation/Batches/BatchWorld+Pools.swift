@@ -91,6 +91,7 @@ extension BatchWorld {
     case .createTasks(let id, let tasks):
       coordinator?.batches[id]?.reservedItems += tasks
       makeTasks(of: id)
+    // Tasks have finished with these items, and the journal records what became of each item.
     case .settled(let pool, let settlements): feedJournal(.itemsSettled(pool, settlements))
     case .exhausted(let id, _):
       coordinator?.batches[id]?.isExhausted = true
@@ -105,6 +106,7 @@ extension BatchWorld {
     for id in order {
       guard let coordinator, let batch = coordinator.batches[id], batch.manifest.poolJoin != nil, batch.outcome == nil
       else { continue }
+      // `isTaking` means that the batch still takes items. A credit is the number of further tasks that it may create.
       if coordinator.poolMachine.isTaking(id), let waiting = coordinator.machine.scheduler.waitingTasks(of: id) {
         // Allow as many new tasks as keep the queued, reserved and not yet durable ones within the limit.
         feedPools(
@@ -118,6 +120,7 @@ extension BatchWorld {
 
   /// Creates tasks from some of the items reserved for the batch. Closes the batch when its pools are exhausted.
   mutating func makeTasks(of id: UUIDv7) {
+    // Do nothing unless the journal accepts more tasks for the batch, and the tasks created earlier are durable.
     guard let coordinator, !coordinator.store.isFailing, coordinator.journal.intakeState(of: id) == .open,
       let batch = coordinator.batches[id], batch.pendingTaskCount == 0
     else { return }

@@ -21,6 +21,8 @@ extension BatchWorld {
     coordinator?.requests[shard.id] = number
     requests[number] = VirtualRequest(
       kind, life: life, shard: shard.id, wireID: wireID, node: node, nodeLife: nodes[node].life)
+    // A partitioned or powered-off machine does not respond, so connecting times out. If only the process is down, the
+    // connection is refused. `.unreached` is a random connection failure.
     let isSilent = nodes[node].isPartitioned || nodes[node].isHostGone
     let isDown = !nodes[node].isUp
     guard isSilent || isDown || happens(.unreached) else {
@@ -64,7 +66,9 @@ extension BatchWorld {
   ///
   /// - Parameters:
   ///   - historySpan: for a 404, how far back the node's records of accepted shards reach.
-  ///   - proof: for a 404, the ID of those records (the shard history), if they prove that the shard never arrived.
+  ///   - proof: for a 404, the ID of the node's history (its list of the shards that this process has accepted). Set
+  ///     only if the history proves that the shard never arrived, so that the coordinator can safely send the tasks
+  ///     again.
   private mutating func refuse(
     _ number: Int, _ status: Int, retryAfter: Duration? = nil, historySpan: Duration? = nil, proof: UInt64? = nil
   ) {
@@ -83,8 +87,8 @@ extension BatchWorld {
     // The node has already reported this shard as unknown, so the shard must not start.
     guard !nodes[node].denied.contains(request.wireID) else { return refuse(number, 409) }
     if let history = shard.history {
-      // A node of an older release ignores the history ID, which names the process that the shard was planned for. It
-      // still rejects the shard, because it cannot parse the first line.
+      // The shard is meant for one node process, which `history` identifies, so a restarted node rejects it. A node of
+      // an older release (`enforcesLimits` is false) rejects it too, because it cannot parse the request's first line.
       guard nodes[node].enforcesLimits else { return refuse(number, 400) }
       guard history == nodes[node].history.id else { return refuse(number, 409) }
     }
@@ -100,9 +104,10 @@ extension BatchWorld {
     startTasks(shard, request.wireID, on: node)
     // The start reporter notifies the coordinator of which tasks have not started yet.
     withStartReporter(of: request.wireID, on: node) { $0.begin(at: $1) }
-    // Without a reader, the node runs the tasks only for the grace period.
+    // Without a reader, the node keeps running the tasks only for a limited time, the grace period.
     if !request.isOpen { startGracePeriod(of: request.wireID, on: node) }
     let faultTime = now + generator.jitter(upTo: .milliseconds(500))
+    // Random faults: the connection breaks, or the response is corrupted.
     if happens(.breaks) { eventQueue.plan(.fails(number, .broken(reason: "reset", isRefused: false)), at: faultTime) }
     if happens(.garbles) { eventQueue.plan(.garbles(number), at: faultTime) }
   }
@@ -136,6 +141,7 @@ extension BatchWorld {
   /// Stores an attempt's result and streams it to the coordinator. Ends the response after the shard's last result.
   mutating func sendResult(_ result: AttemptResult, of shard: UUIDv7, on node: Int) {
     guard var retained = nodes[node].shards[shard] else { return }
+    // The random fault `.doubles` delivers a result twice.
     let times = happens(.doubles) ? 2 : 1
     retained.unfinished.remove(result.index)
     retained.startReporter.taskEnded(result.index)

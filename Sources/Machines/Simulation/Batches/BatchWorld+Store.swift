@@ -37,6 +37,8 @@ extension BatchWorld {
       learnChildren(in: chunk)
       coordinator.store.append(chunk)
     case .commit(let commit): if coordinator.store.commit(commit) { feedJournal(.committed(commit)) }
+    // The disk failed, so requests that were not durable have been rejected. Their records are now erased, either by
+    // truncating a log or (`.drop`) by removing all logs of a batch or pool.
     case .truncate(let log, let bytes, _, let erasure):
       trace.line(now, "refused offers are cut off a log of \(log.kind)")
       disk.truncate(log, at: coordinator.store.truncate(log, bytes: bytes))
@@ -58,7 +60,9 @@ extension BatchWorld {
       } else {
         feedJournal(.encoded(encoded))
       }
+    // `.deliver` would add a batch's results to a pool (a named list of task inputs).
     case .deliver: preconditionFailure("no simulated batch has a pool for its results")
+    // `.expand` adds the child tasks that results have reported, and `.conclude` builds a batch's final outcome.
     case .expand(let expansion): expand(expansion)
     case .conclude(let id, let progress): conclude(id, progress)
     case .intakeStopped(let id): stopTaking(for: id)

@@ -79,21 +79,26 @@ extension BatchWorld {
       sendAcceptance(number, id)
       beginTaking(for: id)
       refillPoolBatches()
+    // The journal has durably closed the batch, so that it accepts no more tasks.
     case .closer(let id): if refusal == nil { coordinator.batches[id]?.isClosed = true }
     case .canceller(let number): eventQueue.plan(.cancelResponded(number, life: coordinator.life), at: now + delay())
     case .pauser(let number, let isPaused): batches[number].isPauseConfirmed = isPaused
+    // The coordinator itself has added tasks that it created from the pool items `taken`.
     case .feeder(let id, let taken): tasksOffered(taken, for: id, isAccepted: refusal == nil)
     case .poolCloser(let number):
       guard refusal == nil else { return }
       pools[number].isDone = true
       finishIfDone()
+    // The shard's results are durable, so the node may discard the shard.
     case .node(let node, let shard): sendForget(shard, node)
+    // A client that adds tasks or items ignores the response, and later continues from the coordinator's count.
     case .source: break
     }
   }
 
   /// Sends the response to a submission. The response may get lost.
   private mutating func sendAcceptance(_ number: Int, _ id: UUIDv7) {
+    // `.unanswered` is the random fault that loses this response.
     guard !happens(.unanswered) else { return }
     eventQueue.plan(.responded(number, id), at: now + delay())
   }

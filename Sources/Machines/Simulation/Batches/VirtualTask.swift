@@ -105,6 +105,7 @@ struct VirtualBatch {
 
   var idempotencyKey: String { "k\(number)" }
   /// Whether the batch is submitted open, so that tasks can be added to it later.
+  // A crawl (`site` is set) is not open, because its tasks come from its own results.
   var isOpen: Bool { site == nil && initialTaskCount < tasks.count || !sources.isEmpty }
 }
 
@@ -137,6 +138,7 @@ struct Workload {
       let hasKey = Int.random(in: 0..<3, using: &generator) < keyedThirds
       let route = hosts == 0 ? [] : route(among: hosts, redirects: 0.25, using: &generator)
       let custom = "key\(Int.random(in: 0..<customKeyCount, using: &generator))"
+      // A task with a key uses its first host if `keysByHost` is set and it makes requests, and a custom key if not.
       let key = !hasKey ? nil : keysByHost ? route.first.map(VirtualTask.name) ?? custom : custom
       return VirtualTask(
         // The three types occur in the ratio 3:3:2.

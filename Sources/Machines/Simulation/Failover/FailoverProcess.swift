@@ -5,8 +5,9 @@ import Messages
 /// One coordinator process in the failover simulation: the production state machines, and the data directory that it
 /// has opened.
 ///
-/// The `Fence` machine keeps two processes from using the same nodes. It claims (takes control of) each node with an
-/// epoch (generation number), and pauses batches if another process may have run their tasks.
+/// After a failover, the old process may still be alive, or the new one may have outdated data. Either could run a task
+/// twice, which the `Fence` machine prevents. It claims (takes control of) each node with an epoch (generation number),
+/// after which the node rejects older processes. It also pauses batches if another process may have run their tasks.
 final class FailoverProcess {
   enum Event {
     case fence(Fence.Input)
@@ -61,7 +62,8 @@ final class FailoverProcess {
   var isDrainingInbox = false
   /// Whether another process has won the database election, so that this process's writes never complete.
   var hasLostDatabase = false
-  /// Whether no other process has worked on a copy of this process's data. If so, putting batches in doubt is a bug.
+  /// Whether no other process has worked on a copy of this process's data. If so, it is a bug if the fence pauses
+  /// batches.
   var hasIntactData = false
   /// Whether the process is testing a backup while a healthy coordinator runs. If so, it must not change any node's
   /// state.

@@ -49,6 +49,7 @@ extension FailoverWorld {
       heap.plan(
         .step(isRestored ? .restore(data) : .tryBackup(data)), at: time(upTo: generator.happens(0.3) ? 1 : 4_000))
     case .tryBackup(let data):
+      // The backup is either a data directory or a copy of a database, in which the trial process wins the election.
       let isDatabase = generator.happens(0.5)
       let trial = start(on: data, isElected: isDatabase, mayBeCopy: isDatabase)
       trial.isTrial = true
@@ -78,6 +79,7 @@ extension FailoverWorld {
     }
     let token = process.sender.token
     // "c" is the identity that all coordinator processes share.
+    // The primary is in charge if it dispatches to all nodes, and each node's claim has its token (unique per process).
     let isInCharge = process.admitted.count == nodes.count && nodes.allSatisfy { $0.claims["c"]?.token == token }
     if isInCharge, episodesLeft > 0 { return beginEpisode() }
     if isInCharge, process.batches.isEmpty { return isOver = true }
@@ -123,6 +125,7 @@ extension FailoverWorld {
       trace.line(now, "-- \(id.text) is resumed on \(process.name)")
       var change = BatchChange()
       change.doubt = batch.doubt
+      // The operator does not resend tasks that may already have run, except with the injected bug.
       change.doubt?.decision = fault == .resends ? .resend : .abandon
       process.batches[id]?.doubt = change.doubt
       deliver(.fence(.takeOver(reusesItems: false)), to: process)

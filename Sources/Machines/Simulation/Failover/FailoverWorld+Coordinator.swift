@@ -4,11 +4,12 @@ import Messages
 
 /// Runs a simulated coordinator process: passes events to its production state machines and performs their effects.
 ///
-/// The `Fence` machine keeps two processes from using the same nodes. It claims (takes control of) each node with the
-/// process's term, which is an epoch and a fencing token. A process is deposed when a successor replaces it.
+/// After a failover, the old process may still be alive, or the new one may have outdated data. Either could run a task
+/// twice, which the `Fence` machine prevents. It claims (takes control of) each node with the process's term, which is
+/// an epoch (generation number) and a random token. A process is deposed when a successor replaces it.
 ///
-/// The fence raises a doubt if the process's data is stale, or if a twin (another live process on a copy of the data)
-/// exists. The batches recovered from that data are then paused.
+/// The fence raises a "doubt" if the process's data is stale, or if a twin (another live process on a copy of the data)
+/// exists. The batches recovered from that data are then paused. `fault` is a bug that a test has injected.
 extension FailoverWorld {
   /// Tags the journal requests that pause a batch, whose acknowledgments the fence waits for.
   private static let pauseRequest = JournalMachine.Request(1)
@@ -26,6 +27,7 @@ extension FailoverWorld {
     var data = directory
     data.sync()
     let skew = generator.happens(0.3) ? Int64.random(in: -3_600_000...3_600_000, using: &generator) : 0
+    // "c" is the identity that all coordinator processes share.
     var term = JournalTerm(
       identity: "c", after: data.term, now: Timestamp(milliseconds: wallClock.milliseconds + skew),
       token: generator.next())
@@ -165,6 +167,7 @@ extension FailoverWorld {
     case .read(let shard):
       let readResult = ShardReadResult(wireID: UUIDv7(at: wallClock, using: &generator), count: shard.entries.count)
       deliver(.dispatch(.read(shard.id, readResult)), to: process)
+    // An intent is the journal record that tasks are about to be sent. It is retracted if they did not start.
     case .recordIntent(let shard, let id, let indexes):
       deliver(.journal(.recordIntent(shard, wireID: id, indexes)), to: process)
     case .retractIntent(let batch, let indexes):

@@ -105,6 +105,7 @@ extension FailoverWorld {
     case .attach(let id, let exchange, let count):
       if admits(exchange, node, life) { attach(id, exchange, after: count, on: node) }
     case .forget(let id, let sender):
+      // Ignore the request if a newer process has replaced its sender.
       if nodes[node].claims.successor(of: sender) == nil { nodes[node].shards[id] = nil }
     }
   }
@@ -122,6 +123,7 @@ extension FailoverWorld {
     var record = nodes[node].claims.record(of: process.sender.name)
     var due = now + process.latencies[node]
     let holder = processes.first { $0.sender.token == record.holder?.token }
+    // Only a holder that is running and has not been replaced can still respond to the probe.
     if probes, fault != .missesTwin, let holder, holder.isAlive, !holder.fence.standing.isDeposed {
       record.isHolderAlive = holder.backlog == nil && !holder.hasLostDatabase
       due =
@@ -155,7 +157,8 @@ extension FailoverWorld {
   // MARK: Shards
 
   private mutating func run(_ shard: Shard, _ id: UUIDv7, _ exchange: FailoverNode.Exchange, on node: Int) {
-    // A shard names the node process that it is meant for by its history ID. A restarted node refuses it.
+    // Each node process has its own history (list of accepted shards). A shard carries the ID of that history to name
+    // the process that it is meant for, so a restarted node refuses the shard.
     if let history = shard.history, history != nodes[node].history.id {
       let refusal = ShardRequestOutcome.refused(
         status: 409, reason: "another process", retryAfter: nil, historySpan: nil)

@@ -1,8 +1,9 @@
 import Clockwork
 import Swim
 
-/// Decides which running members are excused, meaning that others may declare them dead without failing the accuracy
-/// check. Excuses cover as few members and as little time as possible, because they disable checking.
+/// The accuracy check fails a run if a running member is declared dead. After some faults, such as a long pause, that
+/// is the correct outcome, so the member is "excused" from the check. This extension decides who is excused. Excuses
+/// cover as few members and as little time as possible, because they disable checking.
 ///
 /// A member is "helpless" while the network keeps it from reliably refuting a suspicion, and "afflicted" once any fault
 /// has affected it.
@@ -36,6 +37,7 @@ extension MembershipWorld {
     for index in nodes.indices where nodes[index].isHelpless != helpless.contains(index) {
       nodes[index].isHelpless = helpless.contains(index)
       nodes[index].isAfflicted = true
+      // A member that is no longer helpless stays excused until the suspicions against it have run their course.
       if !nodes[index].isHelpless { excuse(index, for: max(grace, nodes[index].excusedUntil - now)) }
     }
   }
@@ -45,6 +47,7 @@ extension MembershipWorld {
   /// situation.)
   func receivesGossip(_ observer: Int, of subject: Int) -> Bool {
     guard network.sameSide(observer, subject) else { return false }
+    // `moves` counts the observer's restarts at a new address.
     guard nodes[observer].moves > 0 else { return true }
     return nodes[subject].machine.member(named: nodes[observer].name)?.address == nodes[observer].address
   }

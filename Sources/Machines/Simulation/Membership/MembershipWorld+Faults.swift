@@ -4,7 +4,8 @@ import Swim
 /// Injects faults into the simulated members' processes and into the network between them.
 ///
 /// A member is identified by `number`, and `life` counts its starts. To excuse a member is to let others declare it
-/// dead without failing a check. `grace` is the maximum duration of a suspicion, plus a margin.
+/// dead without failing a check. `grace` is the maximum duration of a suspicion, plus a margin. A member is "afflicted"
+/// once any fault has affected it. Its backlog holds the inputs that arrived while it was paused.
 extension MembershipWorld {
   // MARK: - Processes
 
@@ -13,7 +14,8 @@ extension MembershipWorld {
     nodes[number].life += 1
     nodes[number].wakeAt = nil
     nodes[number].backlog = []
-    // In a warm scenario, the first process keeps the machine that was preloaded with all members.
+    // In a warm scenario, all members know each other from the start, so a member's first process keeps the machine
+    // that was preloaded with them.
     if !scenario.isWarm || nodes[number].life > 1 {
       nodes[number].machine = makeMachine(number, at: nodes[number].address, meta: nodes[number].meta)
       nodes[number].clock = VirtualClock(startedAt: now, keeping: nodes[number].clock)
@@ -185,8 +187,8 @@ extension MembershipWorld {
   mutating func mute(_ from: Int, _ to: Int, _ isMuted: Bool) { network.setMuted(from: from, to: to, isMuted) }
 
   mutating func partition(_ side: Scenario.PartitionSide) {
-    // Heal first, so that members are excused: a member that changes sides meets members that consider it, or others,
-    // dead.
+    // End any earlier partition first, because that excuses all members. They need the excuse, because a member that
+    // changes sides meets members that have declared it or others dead.
     heal()
     switch side {
     case .half: network.partition(Set(nodes.indices.shuffled(using: &generator).prefix(nodes.count / 2)))

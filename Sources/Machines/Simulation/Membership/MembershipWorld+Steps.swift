@@ -86,6 +86,7 @@ extension MembershipWorld {
   ) {
     let observerNumber = observer.map { number($0) }
     for node in nodes
+    // All running members except the subject are checked, or only the observer if there is one.
     where node.condition == .running && node.number != subject && (observerNumber ?? node.number) == node.number {
       let listed = node.machine.members(at: node.clock.reading(at: now))
       let seen = listed.first { $0.name == VirtualNode.name(subject) }

@@ -7,14 +7,18 @@ import Messages
 /// The checker only counts open requests and arrivals in sliding windows. To stay independent, it must not import
 /// `Gate` (the production limiter) or copy its rules.
 ///
-/// A coordinator leases limits to nodes. After a restart, it adopts a node's leases when the node reports them. A
-/// `seat` is the index of a coordinator, and a run is one attempt of a task.
+/// Nodes share a limit through leases: a coordinator grants one node at a time the right to use it. A restarted
+/// coordinator does not know which leases exist until each node has reported its own, which is called adoption. A node
+/// that cannot report may keep using a limit that another node gets too, so the checker counts that node separately.
+///
+/// A `seat` is the index of a coordinator, and a run is one attempt of a task.
 struct ArrivalChecker {
   /// The subject of a limit: the tasks with one rate-limit key, or the requests to one host. Each coordinator's traffic
   /// is counted separately.
   private struct Target: Hashable, CustomStringConvertible {
     let seat: Int
     let name: String
+    /// True if the target is a host, whose requests are counted. False if it is a key, whose tasks are counted.
     let countsRequests: Bool
 
     var description: String { countsRequests ? "requests at \(name)" : "tasks of \(name)" }
@@ -162,6 +166,7 @@ struct ArrivalChecker {
     func senders(since time: Instant) -> [Sender] {
       [own] + traffic.senders.values.filter { $0.tasks > 0 || $0.lastEndedAt >= time }
     }
+    // Whether the coordinator cannot know about this node's requests yet, so that they are counted separately.
     let isUnknown = startsUnknownUntil[Link(seat: run.seat, node: run.node)] ?? .zero > now
     for batch in [run.batch, nil] {
       let series = Series(batch: batch, node: isUnknown ? run.node : nil)

@@ -37,7 +37,8 @@ struct DefectChecker {
     }
     guard worker.defect == .fullStore, run.task.saves else { return }
     if !triedDownloads.insert(task).inserted { reportViolation("\(name(task)) tries \(worker.name) twice", at: now) }
-    // The first failure, or one after the exclusion has expired, starts a new exclusion.
+    // The first failure starts an exclusion, and so does a failure after the last exclusion has expired.
+    // The exclusion is the period in which the node must get no downloads.
     guard let since = storeFailedAt, run.arrivedAt - since < Self.exclusion else { return storeFailedAt = now }
     if run.arrivedAt - since > Self.detectionDelay {
       reportViolation("\(worker.name) gets \(name(task)) for its full store", at: now)

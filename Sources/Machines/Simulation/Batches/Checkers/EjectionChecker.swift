@@ -61,6 +61,7 @@ struct EjectionChecker {
     failedAttempts = failedAttempts + 1
     // A request that started before the defect still reaches its host, which resets the scheduler's failure count for
     // the node.
+    // `acts` is true for a running attempt whose request reaches the host.
     if worker.runs.values.contains(where: { $0.ending?.acts == true }) { failedAttempts = 0 }
     workDue = now + Self.probeInterval.upperBound
     if failedAttempts == Self.evidence.failures { probesOnlyFrom = now + Self.evidence.delay }

@@ -5,8 +5,9 @@ import Messages
 /// Checks that short outages cause only delays. The grace period is how long a node and its coordinator wait for each
 /// other after losing contact. A `seat` is the index of a coordinator.
 ///
-/// - After an outage shorter than the grace period, a task must not end as `unknown` if a live node had received it, or
-///   if the coordinator had journaled it as sent to a live node before crashing.
+/// - After an outage shorter than the grace period, a task must not end as `unknown` if a live node had received it.
+///   The same holds if the coordinator journaled the task as sent and crashed before sending it, because the node can
+///   prove that the task never arrived.
 /// - However long a coordinator is down, a task that has finished on a live node gets its result.
 /// - No task ends with the error `rejected` unless a node's process has ended.
 struct GraceChecker {
@@ -33,7 +34,7 @@ struct GraceChecker {
     private var lastLongEnd: Instant?
 
     mutating func observe(isDown: Bool, at now: Instant) {
-      // Only a change between up and down matters.
+      // Only a change between up and down matters. The link was down until now if the latest outage has no end.
       guard isDown != (latest != nil && latest?.until == nil) else { return }
       if isDown {
         let continuesLastOutage = latest?.until.map { now - $0 < GraceChecker.minGapBetweenOutages } ?? false
@@ -67,6 +68,7 @@ struct GraceChecker {
   private var outages: [Link: Downtime] = [:]
   private var hasProcessEnded = false
 
+  /// Records whether the coordinator is running (`isUp`), and whether the node is partitioned from it (`isCut`).
   mutating func observe(seat: Int, isUp: Bool, node: Int, isCut: Bool, at now: Instant) {
     partitions[Link(seat: seat, node: node), default: Downtime()].observe(isDown: isCut, at: now)
     outages[Link(seat: seat, node: node), default: Downtime()].observe(isDown: isCut || !isUp, at: now)

@@ -38,6 +38,7 @@ struct GrowthChecker {
     if addedPages > quota ?? .max { reportViolation("has added \(addedPages) pages, beyond its quota", batch) }
     // A page may be missing only if the quota is used up.
     for name in missing where addedPages != quota || !name.hasPrefix("p") { reportViolation("lacks \(name)", batch) }
+    // The coordinator counts skipped links by reason: disallowed by robots.txt, or beyond the quota of pages.
     let counts = ["robots": skipped.count, "max_pages": missing.count].filter { $0.value > 0 }
     if growth?.added ?? 0 != names.count - 1 || growth?.skipped ?? [:] != counts {
       reportViolation(

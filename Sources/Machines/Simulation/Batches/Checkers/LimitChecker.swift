@@ -36,6 +36,8 @@ struct LimitChecker {
       let task = tasks[Int(entry.index)]
       guard let key = task.key, let rate = task.limit?.ratePerSecond else { continue }
       var bucket = buckets[BucketKey(key: key, rate: rate)] ?? Bucket()
+      // The bucket drains at `rate` per second, and each task adds 1. It may hold a burst, and always at least one
+      // task.
       bucket.level = max(0, bucket.level - (now - bucket.at).inSeconds * rate) + 1
       bucket.at = now
       buckets[BucketKey(key: key, rate: rate)] = bucket

@@ -40,6 +40,7 @@ struct PoolChecker {
     if state.count != pool.total {
       reportViolation("pool \(pool.number) got \(pool.total) items and has \(state.count)")
     }
+    // `leased` counts the items that tasks are using. All tasks have ended, so it must be 0.
     if state.leased != 0 { reportViolation("\(state.leased) items of pool \(pool.number) are held by nobody's task") }
     let sum = state.free + state.leased + state.used + state.failed
     if pool.use == .once, sum != state.count {

@@ -11,14 +11,15 @@ struct QuarantineChecker {
     let life: Int
   }
 
-  /// The maximum consecutive immediate crashes: the three that the scheduler allows, plus one if other suspected tasks
-  /// run on the same node, plus one for a speculative copy of the task.
+  /// The maximum consecutive immediate crashes. The scheduler gives a task up after three. One more may occur if other
+  /// suspected tasks run on the same node, and another if a speculative copy of the task runs.
   private static let maxConsecutiveCrashes = 5
   /// A crash within this time of the task's start counts as immediate. A later one looks more like a node being
   /// replaced.
   private static let immediateCrashWindow = Duration.seconds(2)
-  /// The maximum total crashes: the six that the scheduler allows for later crashes, plus the same two extra ones, plus
-  /// seven to bisect the 100 tasks that may share a node.
+  /// The maximum total crashes. The scheduler gives a task up after six crashes that are not immediate, and the same
+  /// two extra ones may occur. Finding the task among the 100 that may share a node takes seven more, by halving the
+  /// suspects each time.
   private static let maxCrashes = 15
 
   private(set) var failures: [Finding] = []

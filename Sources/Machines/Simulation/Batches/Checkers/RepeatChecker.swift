@@ -20,6 +20,7 @@ struct RepeatChecker {
 
   mutating func begins(_ index: Int, of batch: Int, isRepeatable: Bool, on node: String, at now: Instant) {
     let attempts = tasks[BatchTask(batch: batch, index: index)] ?? Attempts()
+    // A non-repeatable task may start again only if no attempt is running and none has had side effects.
     if !isRepeatable && attempts.running + attempts.acted > 0 || forbidsAll && attempts.hasBegun {
       let before = attempts.acted > 0 ? "has acted" : "is under way"
       failures.append(

@@ -40,6 +40,7 @@ struct RetryAfterChecker {
   mutating func begins(_ run: VirtualRun, life: Int, at now: Instant) {
     guard let key = run.task.key, failures.count < 3 else { return }
     var end = pauseEndsByShard[run.shard]?[TaskKey(key.utf8)] ?? .zero
+    // A node receives `Retry-After` only in responses, so its own pauses apply only to tasks that make requests.
     if !run.task.route.isEmpty {
       end = max(end, pauseEndsByReceiver[Receiver(node: run.node, life: life, owner: run.owner, key: key)] ?? .zero)
     }

@@ -1,9 +1,12 @@
 import Clockwork
 
-/// Checks that the scheduler suspends a node for the kind of task that it keeps failing: tasks without requests
-/// ("work"), or POSTs that hang although their host responds to other nodes. The node must soon get only probes
-/// (occasional single tasks that test for recovery) of that kind, and no healthy node may be reported as impaired. The
-/// checker observes only attempts and those reports.
+/// Checks that the scheduler stops sending a node the kind of task that the node keeps failing, which is called
+/// suspending it. There are two kinds: tasks without requests ("work"), and POSTs that hang although their host
+/// responds to other nodes.
+///
+/// The node must soon get only probes (occasional single tasks that test for recovery) of that kind. The scheduler also
+/// logs such a node as "impaired", which must never happen to a healthy node. The checker observes only attempts and
+/// those log events.
 struct SuspensionChecker {
   /// The failed attempts of one kind on the defective node since its last successful one.
   private struct Streak {
@@ -29,6 +32,7 @@ struct SuspensionChecker {
   /// When the coordinator must have learned of enough hung requests to suspect the node.
   private var evidenceCompleteAt = Instant.distantFuture
 
+  /// Enables the checker if the defects of one node are the scenario's only faults, and there are other nodes.
   mutating func watch(_ scenario: BatchScenario, nodes: Int) {
     isWatching = scenario.defectsOfOneNode != nil && nodes > 1
   }
@@ -61,8 +65,8 @@ struct SuspensionChecker {
     if workStreak.failures == Self.failureThreshold { workStreak.probesOnlyFrom = now + Self.detectionDelay }
   }
 
-  /// Counts only non-repeatable requests (POSTs). The node's rate limiter may excuse the first hang of a GET, which
-  /// then does not count against the node.
+  /// Counts only non-repeatable requests (POSTs). The node's rate limiter may attribute the first hang of a GET to an
+  /// outage of the host, in which case the hang does not count against the node.
   private mutating func beganRequest(_ run: VirtualRun, on worker: VirtualWorker, at now: Instant) {
     guard worker.defect == .hangs, !Self.hasGoodRun(worker, withRequests: true) else {
       hangStreak = Streak()
@@ -79,6 +83,7 @@ struct SuspensionChecker {
   /// Whether an attempt that started before the defect will still succeed, which resets the scheduler's failure count
   /// for the node.
   private static func hasGoodRun(_ worker: VirtualWorker, withRequests: Bool) -> Bool {
+    // A task with an empty `route` makes no requests. Only attempts of the kind that `withRequests` selects count.
     worker.runs.values.contains { if case .ok = $0.ending { $0.task.route.isEmpty != withRequests } else { false } }
   }
 
@@ -86,6 +91,7 @@ struct SuspensionChecker {
   private mutating func extended(_ streak: Streak, by run: VirtualRun, on worker: VirtualWorker, at now: Instant)
     -> Streak
   {
+    // If the previous attempt was already a probe, this one must come at least a probe interval later.
     if streak.lastArrival >= streak.probesOnlyFrom, run.arrivedAt - streak.lastArrival < Self.probeInterval {
       reportViolation("\(worker.name) gets more than probes after \(streak.failures) failures", at: now)
     }

@@ -2,13 +2,14 @@ import Clockwork
 import Gate
 import Messages
 
-/// Simulates the lease protocol over the faulty network. A lease lets one node use the rate and concurrency limits of a
-/// key (such as a host). A coordinator's broker grants leases by long-polling each node, whose gate enforces the
-/// limits.
+/// Simulates the lease protocol over the faulty network. Several nodes may have tasks for one key (such as a host), but
+/// must share its rate and concurrency limits. A lease lets one node at a time use those limits. A coordinator's broker
+/// grants leases by long-polling each node, whose gate (limiter) enforces the limits.
+///
+/// A new coordinator process first collects the leases that nodes already hold, which is called adoption.
 ///
 /// A life is a number that identifies one process of a coordinator or node, from its start to its exit. A seat is a
-/// coordinator's index in the simulation. Adoption is a new coordinator process's collection of the leases that nodes
-/// already hold.
+/// coordinator's index in the simulation. `fault` is a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
   enum LeaseEvent {
     case timer(life: Int, VirtualBroker.Timer)
@@ -69,6 +70,7 @@ extension BatchWorld {
       case .expired(let node):
         trace.line(now, "the leases of \(nodes[node].name) expire")
         checkers.arrivals.expired(node, at: currentSeat)
+      // Adoption has ended. Nodes that have not reported may still use old leases, so the checker must allow for that.
       case .granting(let adopted):
         let owner = identity(ofLife: coordinator.life)
         for worker in nodes where !adopted.contains(worker.number) && worker.gates[owner] != nil {
@@ -108,6 +110,7 @@ extension BatchWorld {
   /// Passes a poll to the node's gate, unless a newer process of the same coordinator has already contacted the node.
   mutating func handlePoll(_ poll: LeasePoll) {
     let owner = identity(ofLife: poll.life)
+    // `epochs` holds the newest life that the node has seen for each coordinator.
     guard poll.life >= nodes[poll.node].epochs[owner] ?? 0 else { return end(poll, .failure(isRefused: false)) }
     nodes[poll.node].epochs[owner] = poll.life
     var poll = poll
@@ -127,6 +130,7 @@ extension BatchWorld {
       switch output {
       case .granted(let run): plan(.granted(run: run, at: now), on: node, at: now + lag(of: node))
       case .wake(let due): plan(.gateWakes(owner: owner), on: node, at: max(now, due) + lag(of: node))
+      // The gate has nothing to report yet, so it delays its response until the poll timeout at the latest.
       case .holds(let poll): plan(.pollIsDue(poll), on: node, at: now + GateLimits.pollTimeout)
       case .respond(let poll, let message):
         // `.breaks` is the random fault of a connection that breaks during the response.

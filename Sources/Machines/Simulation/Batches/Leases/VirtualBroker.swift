@@ -51,6 +51,7 @@ struct VirtualBroker {
     var hasTimer = false
   }
 
+  /// How long adoption waits for the nodes to report their leases.
   private static let adoptionWait = Duration.seconds(5)
   /// After this many consecutive refused connections, the node's process is assumed to have exited.
   private static let maxRefusals = 3
@@ -161,6 +162,7 @@ struct VirtualBroker {
       let reports = link.stream.accept(response.reports, from: response.offset, acknowledging: response.received)
       links[node] = link
       update(at: now) { [link] in $0.receive(reports, from: link.session, at: now, into: &$1) }
+      // `.synced` marks the end of the node's list of existing leases.
       guard reports.contains(.synced) else { return }
       adopted.insert(node)
       outputs.append(.synced(node: node))

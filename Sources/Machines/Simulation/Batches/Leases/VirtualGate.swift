@@ -89,8 +89,9 @@ struct VirtualGate {
   /// Applies the orders in a poll. Responds at once if there are reports to deliver, and delays the response if not.
   mutating func handlePoll(_ poll: LeasePoll, at now: Instant) {
     let message = poll.message
-    // A new session has no node timestamp to echo yet, so an unknown session with a timestamp is one that this node has
-    // lost. Session 0 in the response makes the coordinator open a new one.
+    // The first poll of a new session has the timestamp 0, because there is no node timestamp to echo yet. A poll with
+    // an unknown session and another timestamp therefore belongs to a session that this node has lost. Session 0 in the
+    // response makes the coordinator open a new one.
     guard message.session == sessionID || message.nodeTimestamp == 0 else {
       return outputs.append(.respond(poll, LeaseMessage(session: 0)))
     }
@@ -147,6 +148,7 @@ struct VirtualGate {
       case .resume(let claim):
         if let run = waitingRuns.removeValue(forKey: claim.id) { outputs.append(.granted(run: run)) }
       case .wake(let due): outputs.append(.wake(due))
+      // Reports are dropped while there is no session with the coordinator.
       case .report(let report): if sessionID != 0 { stream.append(report) }
       }
     }

@@ -42,7 +42,8 @@ extension BatchWorld {
   /// - Parameter isDone: whether the coordinator has confirmed that it no longer needs the shard.
   mutating func discardShard(_ shard: UUIDv7, on node: Int, isDone: Bool) {
     guard let stored = nodes[node].shards.removeValue(forKey: shard) else { return }
-    // The node can no longer claim to remember every shard from before this one's acceptance.
+    // If the node does not have a shard that was sent after `remembersSince`, the coordinator may conclude that the
+    // shard never arrived. That must not be concluded about this shard, so the time moves up to its acceptance.
     if !isDone { nodes[node].remembersSince = max(nodes[node].remembersSince, stored.acceptedAt) }
     cancelRuns(on: node) { $0.shard == shard }
   }

@@ -6,11 +6,12 @@ import Messages
 /// Advances a run (a simulated attempt) step by step, as `TaskPass`, `HopPermit` and the HTTP client do on a real node.
 ///
 /// The node's gate enforces rate and concurrency limits per key (such as a host). A task or request passes the gate in
-/// two steps: admission, then permission to start. A ticket tracks this progress.
+/// two steps: admission, which gives it a concurrency slot, and then permission to start under the rate limit. A ticket
+/// tracks this progress, and its claim is the gate's entry for the task or request.
 ///
 /// A run "acts" when it has an external side effect. A task's `route` lists the host of each of its requests.
-/// `run.hold` is the reason that the node reports for the run's current wait. `fault` is a bug that a test has injected
-/// on purpose.
+/// `run.holdReason` is the reason that the node reports for the run's current wait. `fault` is a bug that a test has
+/// injected on purpose.
 extension BatchWorld {
   /// Priority increase that puts the follow-up requests of running tasks ahead of all tasks that have sent nothing yet.
   private static let runningBoost = 1_000
@@ -87,14 +88,18 @@ extension BatchWorld {
     return isGranted
   }
 
-  /// Returns whether the run may act immediately. If its permission to start has expired, the run requests a new one.
+  /// Returns whether the run may act immediately.
+  ///
+  /// A lagging event loop could collect several permissions to start and then send the requests in a burst. So a
+  /// permission is valid only briefly, and a run whose permission has expired requests a new one.
   private mutating func start(_ run: VirtualRun, _ path: ReferenceWritableKeyPath<VirtualRun, VirtualRun.Ticket?>)
     -> Bool
   {
     guard var ticket = run[keyPath: path], !ticket.hasStarted, let limit = run.task.limit else { return true }
     defer { run[keyPath: path] = ticket }
     let validity = HostGate.startValidity(limit)
-    // Only a rate limit (which makes `validity` non-nil), or an adaptive limit on a request, can delay a start.
+    // No permission is needed unless there is a rate limit (which makes `validity` non-nil), or the ticket is for a
+    // request with an adaptive limit (`isAuto`). The planted bug `startsUnchecked` skips the permission too.
     ticket.hasStarted =
       fault == .startsUnchecked || validity == nil && !(limit.isAuto && ticket.claim.scope == .request)
     // Use an earlier permission unless it has expired. The validity doubles each time, so that a loop that always lags

@@ -77,12 +77,14 @@ extension BatchWorld {
   /// (`haveFaultsEnded`), there are no internal errors and no `Retry-After` headers.
   private mutating func chooseEnding(of task: VirtualTask, on node: Int) -> VirtualRun.Ending {
     if !haveFaultsEnded, generator.happens(0.005) {
+      // Occasionally the node fails to begin a task at all.
       return .unbegun(.virtual(.internal, retryable: true, acts: false, hasBegun: false))
     }
     if let ending = nodes[node].defectEnding(of: task, fault) { return ending }
     switch task.behavior {
     case .good: return .ok
     case .shaky:
+      // `acts` marks an error that comes after a side effect.
       var refusal = AttemptError.virtual(.httpStatus, retryable: true, acts: true)
       if !haveFaultsEnded, generator.happens(0.2) {
         refusal.retryAfter = .seconds(Int.random(in: 1...5, using: &generator))

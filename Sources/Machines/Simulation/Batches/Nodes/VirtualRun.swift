@@ -77,7 +77,8 @@ final class VirtualRun {
   var hasActed = false
   /// The duration of the task's work or, if the task makes requests, of each response.
   var serviceTime = Duration.zero
-  /// The number of responses received so far, not counting the final one.
+  /// The number of responses received so far, not counting the final one. This is also the current request's index in
+  /// `task.route`, which lists the host of each request.
   var responseCount = 0
   var taskTicket: Ticket?
   var requestTicket: Ticket?

@@ -29,6 +29,7 @@ struct VirtualStartReporter {
   ///
   /// - Returns: the time at which to call `report`, or nil if that time is unchanged.
   mutating func taskBegan(at now: Instant) -> Instant? {
+    // If the coordinator already takes all tasks as started (`reported` is empty), there is nothing to report.
     isUrgent && reported?.isEmpty == false ? schedule(now + Self.urgentDelay) : nil
   }
 

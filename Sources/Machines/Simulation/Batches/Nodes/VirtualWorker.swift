@@ -48,8 +48,8 @@ struct VirtualWorker {
 
   /// The shards that the node currently stores, by ID.
   var shards: [UUIDv7: VirtualShard] = [:]
-  /// Every shard accepted after this time is still in `shards`, unless its coordinator has confirmed that it no longer
-  /// needs the shard.
+  /// The node remembers all shards since this time: every shard accepted later is still in `shards`, unless its
+  /// coordinator has confirmed that it no longer needs the shard.
   var remembersSince = Instant.zero
   /// Shards that the node has reported as unknown to a coordinator. They must not start if they arrive later.
   var denied: Set<UUIDv7> = []
@@ -116,6 +116,7 @@ struct VirtualWorker {
   mutating func pickUp(_ fault: PlantedBatchFault?, at now: Instant) -> VirtualRun? {
     guard activeRunCount < capacity else { return nil }
     let waiting = queues.filter { !$0.value.isEmpty }.keys.sorted()
+    // Serve the first waiting seat from `nextSeat` on, wrapping around. The injected bug always serves the lowest seat.
     let nextInTurn = fault == .favorsFirstCoordinator ? nil : waiting.first { $0 >= nextSeat }
     guard let seat = nextInTurn ?? waiting.first, let number = queues[seat]?.removeFirst() else { return nil }
     nextSeat = seat + 1
@@ -179,6 +180,7 @@ struct VirtualWorker {
 
   /// The status report that the node sends to the coordinator in `seat`. `fault` is a bug that a test has injected.
   func report(_ availability: NodeReport.Availability, to seat: Int, _ fault: PlantedBatchFault?) -> NodeReport {
+    // With this bug, the node shows the first coordinator double capacity and only that coordinator's own load.
     let prefers = fault == .favorsFirstCoordinator && seat == 0
     var report = NodeReport(
       name: name, availability: isDraining ? .draining : availability, capacity: prefers ? capacity * 2 : capacity,

@@ -33,6 +33,8 @@ struct IncarnationChecker {
     let elapsed = member.since - last.since
     switch last.state {
     case .alive, .suspect: return false
+    // The name of a member that left is free at once for another address. That of a dead member is free only after
+    // `deadNodeReclaimTime`.
     case .left: return member.address != last.address || elapsed >= profile.gossipToTheDeadTime
     case .dead:
       return elapsed >= profile.gossipToTheDeadTime

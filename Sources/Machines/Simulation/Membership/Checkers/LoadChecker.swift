@@ -87,6 +87,7 @@ struct LoadChecker {
     let intervalLimit = rounds * profile.gossipNodes
     // The member has restarted, so the broadcast count of its earlier process is lost.
     guard window.life == node.life else { return intervalLimit }
+    // The broadcasts that were queued at the start of the window, plus those added during it.
     let broadcasts = window.queued + node.machine.totalBroadcasts - window.totalBroadcasts
     return min(intervalLimit, broadcasts * max(window.transmitLimit, node.machine.transmitLimit))
   }
