@@ -2,11 +2,14 @@ import HTTP
 import JSON
 import Messages
 
-/// Detects the crawler trap of an endless calendar. This is the state of a chain: a path of links through pages whose
-/// URLs differ only in their dates. A calendar generates such pages without end, and they lead to nothing else, whereas
-/// each page of an archive has links of its own.
+/// Detects the crawler trap of an endless calendar, in which every month links to the next.
 ///
-/// A URL's `subject` is a hash of the URL without its dates. "Other links" are links that leave the chain.
+/// A chain is a path of links through pages whose URLs differ only in their dates, such as `/events/2031/5` and
+/// `/events/2031/6`. An archive forms such a chain too, but each of its pages links to content of its own, whereas the
+/// empty pages of a calendar all have the same links. This type therefore tracks when the links that leave the chain
+/// ("other links") last changed.
+///
+/// A URL's `subject` is a hash of the URL without its dates.
 struct CalendarChain: Equatable, Sendable {
   /// The number of pages in the chain so far, capped at `CrawlLimits.calendarPages`.
   var length = 0

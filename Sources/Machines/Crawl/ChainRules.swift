@@ -17,7 +17,8 @@ struct ChainRules {
   private let shape: UInt64?
   private let date: URLDate?
   private let hasItems: Bool
-  /// A 32-bit hash of the page's items, or else of its links to URLs of another shape. It repeats on empty pages.
+  /// A 32-bit hash of the page's items, or else of its links to URLs of another shape. Consecutive empty pages have the
+  /// same hash.
   private var cachedDigest: Int?
   /// The result of `calendar(at:_:)`.
   private var cachedCalendar: (chain: CalendarChain, end: CrawlURL?)?
@@ -43,6 +44,7 @@ struct ChainRules {
     guard plan.options.depth == nil else { return nil }
     guard next.depth <= CrawlLimits.defaultDepth || hasItems else { return .depth }
     if hasItems || shape != nil && link.shape == shape {
+      // `run` counts the consecutive pages that have the same digest.
       // Pagination lists other items on each page, whereas an empty page has only the site's navigation.
       let digest = cachedDigest ?? Int(links().reduce(0) { $1.url.shape != shape ? $0 ^ $1.key.hash : $0 } >> 32)
       next.run = digest == step.digest ? step.run + 1 : 1
@@ -58,8 +60,9 @@ struct ChainRules {
     guard Self.continues(date, with: target) else { return nil }
     let (chain, end) = calendar(at: date, links)
     next.calendar = chain
-    // A link to a shorter period, such as a day, carries the link at which the chain ended. If that day has content,
-    // its task follows the withheld link after all.
+    // The chain may end too early, because the pages of an archive's months can look empty although their days have
+    // content. A link to a shorter period, such as a day, therefore carries the link at which the chain ended
+    // (`withheldLink`). If that day has content, its task follows the withheld link after all.
     if target.precision > date.precision { next.withheldLink = end ?? step.withheldLink }
     return chain.ends(before: target, from: date, in: plan.year) ? .calendar : nil
   }
@@ -70,6 +73,7 @@ struct ChainRules {
     guard let link = step.withheldLink, let date else { return nil }
     var next = CrawlStep(.page, crawl: plan.id, depth: step.depth)
     next.calendar = calendar(at: date, links).chain
+    // This page has content if adding it to the chain changes the year in which new links were last seen.
     return next.calendar.lastChangeYear == step.calendar.lastChangeYear ? nil : (link, next)
   }
 

@@ -1,13 +1,18 @@
 package import JSON
 
-/// The start URLs of a crawl that have set cookies. A node requests these again to fill its cookie jar, so a site
-/// without cookies gets no extra request, and no cookie is stored in the batch.
+/// Records which start URLs of a crawl have set cookies.
 ///
-/// Each URL is a member of the batch's context (a JSON object that all its tasks share), in the form
-/// `"cookies REDIRECTS ORIGIN": URL`. An origin thus has at most one URL for each position in a chain of redirects.
+/// A site may set a cookie on its first page and expect it on all others, but those pages run on other nodes, and
+/// cookies are not stored in the batch. Each node therefore requests the recorded URLs again to fill its own cookie
+/// jar. A site without cookies gets no extra request.
+///
+/// The URLs are stored in the batch's context (a JSON object that all its tasks share), as
+/// `"cookies REDIRECTS ORIGIN": URL`. REDIRECTS is the URL's position in the redirect chain of a start URL, so an
+/// origin has at most one URL for each position.
 package struct CookieSources: Sendable {
-  /// How many redirects led from the start URL to `url`, or one of the negative markers `pending` and `revalidated`.
+  /// One recorded URL.
   private struct Source {
+    /// How many redirects led from the start URL to `url`, or one of the negative markers `pending` and `revalidated`.
     let redirects: Int
     let origin: [UInt8]
     let url: JSONValue

@@ -20,7 +20,7 @@ package struct CrawlChildren: Sendable {
   package private(set) var mustWait = false
   /// These children alone exhaust the quota of a site.
   package private(set) var exhaustsQuota = false
-  /// The sites that have links that `isOmitted` kept out of their quota. Nil if there are none.
+  /// The sites that have links that `isOmitted` selected. Nil if there are none.
   package private(set) var omissions: OmittedLinks?
   /// Selects the links that must not count toward one of the user's page quotas. They are reported as skipped because
   /// of that quota.
@@ -38,8 +38,9 @@ package struct CrawlChildren: Sendable {
   private let isInheritedRateKnown: Bool
   /// Whether the parent has the limit and the rate-limit key of an external site, which no child may inherit.
   private let isParentAtOtherSite: Bool
-  /// The parent's slot in its site's page quota, which the target of a redirect takes over. `holder` is the hash of the
-  /// parent's URL. Nil unless the parent is a start URL in a crawl with a quota for each site.
+  /// The slot that the parent occupies in its site's page quota. If the parent redirects, the target takes over this
+  /// slot instead of counting as a second page. `holder` is the hash of the parent's URL. Nil unless the parent is a
+  /// start URL in a crawl with a quota for each site.
   private let parentSlot: (site: OnceKey, holder: OnceKey)?
   private var offers = SiteOffers()
   private var byteCount = 0
@@ -57,7 +58,8 @@ package struct CrawlChildren: Sendable {
       parentSlot = nil
     }
     isParentAtOtherSite = parent.map { plan.isAtOtherSite($0.url) } == true
-    // The task that requests a new alias is added before the alias's robots.txt, with its `Crawl-delay`, has been read.
+    // The task that requests a new alias is added before the alias's robots.txt has been read. So unless the parent is
+    // an ordinary page, it may lack the rate limit of an alias that has a `Crawl-delay`.
     isInheritedRateKnown =
       parent?.kind == .page || index.map { plan.sites[$0].aliasOf == nil || plan.sites[$0].delay == nil } != false
   }
@@ -122,6 +124,7 @@ package struct CrawlChildren: Sendable {
     let siteQuota = siteQuota(for: link.url, step)
     // Sitemaps and deferred redirect targets (`moved`) are not pages, so `max_pages` does not count them.
     let isInOutput = step.kind != .sitemap && step.kind != .moved
+    // `isOmitted` applies only to links that would count toward a quota that the user has set, and never to start URLs.
     if siteQuota != nil || isInOutput && plan.options.hasMaxPages, step.kind != .start,
       isOmitted?(link.url, step.kind) == true
     {
@@ -146,6 +149,7 @@ package struct CrawlChildren: Sendable {
     guard step.kind != .sitemap else {
       // Sitemaps have their own quota. Without it, a crawl of a few pages could fetch the thousands of sitemaps of an
       // index.
+      // With a separate site for each input row, sitemaps at any origin count toward the row's site.
       let site = plan.row == nil ? url.siteKey : plan.sites.first?.key ?? url.siteKey
       return SiteQuota(site: OnceKey(hash: TaskKey.mix(site.hash)), limit: limit + CrawlLimits.sitemapsPerOrigin)
     }
@@ -183,6 +187,7 @@ package struct CrawlChildren: Sendable {
         step.write(plan.revision, into: &args)
       }
       let leavesSite = step.kind == .external && plan.isAtOtherSite(url)
+      // The child cannot inherit the parent's limit if either of them is at an external site.
       if leavesSite || isParentAtOtherSite, !plan.requestLimit.hasCustomKey {
         return replaceLimit(in: &task, rate: rate, otherOrigin: leavesSite ? url.origin : nil)
       }

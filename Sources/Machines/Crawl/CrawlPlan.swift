@@ -167,6 +167,7 @@ package final class CrawlPlan: Sendable {
   }
 
   /// Whether a page's links can neither become tasks nor be reported, because the crawl's only site has no quota left.
+  /// `step.exhaustedQuota` is the value of `max_pages_per_site` that was used up, which a rerun may have raised since.
   package func ignoresLinks(of step: CrawlStep) -> Bool {
     guard let quota = options.maxPagesPerSite, quota <= step.exhaustedQuota else { return false }
     // With several sites, a link may still lead to a site that has quota left.
@@ -237,6 +238,7 @@ package final class CrawlPlan: Sendable {
     guard options.isAmended, [.page, .external, .check, .probe].contains(step.kind) else { return step.kind }
     var steps = CrawlLimits.stepsPerURL
     guard step.depth <= options.depth ?? .max, !excludes(url, decoder: nil, steps: &steps) else { return nil }
+    // A `probe` checks whether a page was removed, and a `check` requests a URL in the scope without reading it.
     if step.kind == .probe { return isInScope(url) ? .probe : nil }
     guard isInScope(url) else { return checks(external: url) ? .external : nil }
     return step.kind == .check ? .check : .page

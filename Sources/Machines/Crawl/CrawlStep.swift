@@ -42,7 +42,8 @@ package struct CrawlStep: Equatable, Sendable {
   /// links were identical. `digest` is a hash of those links.
   var run = 0
   var digest = 0
-  /// After a redirect, 32-bit hashes of the first URL in the redirect chain: one of its key, and one of the exact URL.
+  /// Used to detect redirect loops and duplicates. After a redirect, these are 32-bit hashes of the first URL in the
+  /// redirect chain: one of its key, and one of the exact URL.
   var firstKey = 0
   var firstURL = 0
   /// The 32-bit hash of the exact URL that redirected here.
@@ -118,6 +119,8 @@ package struct CrawlStep: Equatable, Sendable {
   /// Returns nil for sitemaps, probes, checks and redirect targets, whose tasks may have been added under a different
   /// key than a link's.
   package func onceKey(at url: CrawlURL) -> OnceKey? {
+    // With a separate site for each input row, an external URL has a separate key too, because it may be a page of
+    // another row.
     let isCheck = kind == .check || kind == .external && site != nil
     return kind == .sitemap || kind == .probe || isCheck || redirects > 0 ? nil : url.exactKey
   }

@@ -164,6 +164,7 @@ package struct LinkFilter: Sendable {
   private func untakenLinks(among links: [PageLinks.Link], base: ParsedURL?, _ isTaken: (OnceKey) -> Bool)
     -> [PageLinks.Link]
   {
+    // `PlainLinks` computes the key of a simple link from its text, and returns nil for any other link.
     let plain = (base.map { CrawlURL($0) } ?? url).map(PlainLinks.init)
     return links.filter { plain?.key(of: $0.href).map(isTaken) != true }
   }
@@ -187,6 +188,7 @@ package struct LinkFilter: Sendable {
       next.firstKey = shortHash(ownLink.key)
       next.firstURL = shortHash(ownLink.exactKey)
     }
+    // Only the first and the previous URL of the chain are known, so the redirect limit ends any other loop.
     let isLoop = target == url || [next.firstURL, step.previousURL].contains(shortHash(link.exactKey))
     let isTrap = next.redirects > CrawlLimits.redirects && !link.isIncluded
     let objection: SkipReason? = isLoop || isTrap ? .redirects : nil
@@ -277,7 +279,8 @@ package struct LinkFilter: Sendable {
         link.key = link.exactKey
         link.isDoubtfulDuplicate = false
       }
-      // Its origin may yet join the scope or be another row's, and then the page needs a task that reads it.
+      // An external URL gets a separate key if its origin may yet join the scope as an alias, or may be the site of
+      // another input row. The page then still needs a task that reads it.
       if plan.options.checksExternal, plan.row != nil || plan.unknownAlias(at: link.url) != nil {
         link.key = link.key.forCheck
       }
@@ -287,7 +290,8 @@ package struct LinkFilter: Sendable {
     if plan.guardsAddresses { step.isOfPublicSite = step.kind == .external && comesFromPublicSite(link.url) }
     let isUnwanted = step.kind == .external && !plan.checks(external: link.url)
     var reason = isUnwanted ? .scope : objection ?? skipReason(on: link, isPage: true, obeysRobots: true)
-    // An excluded link is not reported, whatever else keeps it from being checked.
+    // A link check reports skipped links as unchecked, but ignores excluded ones. So `excluded` takes precedence over
+    // any other reason.
     if plan.options.checksLinks, reason != nil, !isUnwanted, reason != .excluded, isExcluded(link) {
       reason = .excluded
     }

@@ -82,6 +82,7 @@ struct LinkResolver: Sendable {
         position = earlier
       } else {
         if let earlier, let session = resolved[earlier].url.guessedSessionID {
+          // A link without a session id is not doubtful. Only one with a different session id is.
           found.isDoubtfulDuplicate = url.guessedSessionID ?? session != session
         }
         indexes[found.key.hash] = resolved.count

@@ -16,8 +16,9 @@ struct SiteOffers: Sendable {
   private var keys: [OnceKey: Set<OnceKey>] = [:]
 
   mutating func offer(_ key: OnceKey, under quota: SiteQuota) -> Verdict {
-    // An offer that the batch drops as a duplicate already counts toward the quota, so `limit` offers fill it. The
-    // exception is the URLs that a start URL has redirected through, so the bound allows for those.
+    // If the batch drops an offered URL as a duplicate, that URL is normally in the quota already. So `limit` distinct
+    // URLs fill the quota, whether they are new or not. The exception is a URL that a start URL has redirected through,
+    // which is a duplicate but has no slot, so the bound adds the longest redirect chain.
     let needed = quota.limit + CrawlLimits.redirects
     guard keys[quota.site]?.count ?? 0 < needed else { return .surplus }
     keys[quota.site, default: []].insert(key)

@@ -80,7 +80,12 @@ package struct LinkJudge {
     return LinkProblem(verdict: problem.verdict, reason: reason)
   }
 
-  /// - Parameter chain: receives the redirects that lead to the problem.
+  /// Follows the recorded redirects from `url`, and returns the problem at their end, or nil if there is none to
+  /// report.
+  ///
+  /// - Parameters:
+  ///   - firstReason: why the linking page's task has skipped `url`, if it has.
+  ///   - chain: receives the redirects that lead to the problem.
   private func follow(
     _ url: CrawlURL, skippedFor firstReason: SkipReason?, fragment: String?,
     _ chain: inout [LinkTargets.Redirect]
@@ -92,8 +97,9 @@ package struct LinkJudge {
       if skipReason == .excluded, isExcluded(chain.isEmpty ? url : chain.last?.location.flatMap { CrawlURL($0) }) {
         return nil
       }
-      // `/a?utm_source=x` may redirect to `/a`. That is not a loop, although the duplicate rules treat both as one
-      // page.
+      // The lookup may return the outcome of another URL that counts as the same page. That must not look like a loop,
+      // as it would if `/a?utm_source=x` redirects to `/a`. Such an outcome is therefore ignored if it was already
+      // visited.
       guard let (key, outcome) = targets[address], key == address.exact || !visited.contains(key) else {
         if skipReason == .redirects { break }
         return problem(ofLinkSkippedFor: skipReason)

@@ -14,7 +14,7 @@ struct LinkTargets {
     case problem(Int32)
     /// An index into `redirects`.
     case redirect(Int32)
-    /// The task has requested nothing.
+    /// The crawl has not requested the URL.
     case skipped(SkipReason)
 
     /// Several tasks may report on one URL, by skipping, checking or reading it. The outcome with the highest rank

@@ -55,7 +55,8 @@ package enum ActionLink {
     if isLogout(stem) { return true }
     if ending.isEmpty { return isCommand(stem) }
     if scriptExtensions.contains(ending) { return isCommand(stem) || stem.contains(where: verbs.contains) }
-    // `sql-delete.html` is a page about deleting.
+    // An HTML file counts only if its name is short and begins with the verb, because `sql-delete.html` is a page about
+    // deleting.
     return (ending == "html" || ending == "htm") && stem.count <= 3 && stem.prefix(1).contains(where: verbs.contains)
   }
 

@@ -53,6 +53,7 @@ package enum ParameterRole {
     let characters = words.joined()
     let isHexadecimal = characters.allSatisfy { $0.isDigit || ($0 | 0x20) &- 0x61 < 6 }
     if isHexadecimal { return words.count == 1 || characters.contains(where: \.isLetter) }
+    // Otherwise a random value switches often between digits, upper case and lower case.
     return words.reduce(0) { $0 + changesOfKind(in: $1) } >= max(2, characters.count / 4)
   }
 

@@ -2,10 +2,12 @@ package import Clockwork
 
 /// The response cache's entry for one request: the latest version of its response, and the one before.
 ///
-/// A job (a resumable command) reports changes against a baseline, which is the newest version from before the job
-/// began. The previous version is kept so that a retry or a resumed job has the same baseline.
+/// A job (a resumable command) reports whether a page has changed since an earlier job. It compares the response with a
+/// baseline, which is the newest version from before the job began. The entry keeps the previous version too, so that a
+/// retry still finds that baseline after the first attempt has stored a new version.
 ///
-/// A source identifies the secrets and proxy of a request, because a server may send each source a different body.
+/// A server may send different bodies to different accounts or proxies. Each version therefore records its sources. A
+/// source is an id for the secrets and the proxy that a request used.
 package struct CacheEntry: Equatable, Sendable {
   package struct Version: Equatable, Sendable {
     package private(set) var response: CachedResponse
@@ -51,10 +53,13 @@ package struct CacheEntry: Equatable, Sendable {
   /// source, and the server may send this source a different one.
   package func replay(for source: String) -> (version: Version, isDoubtful: Bool) {
     if let own = versions.first(where: { $0.sources.ids.contains(source) }) { return (own, false) }
+    // This source has received neither version. The server may distinguish sources if two of them got different
+    // versions, either within one job (`isContested`) or as the previous and the current version.
     return (current, current.sources.isContested || previous?.sources.isDisjoint(with: current.sources) == true)
   }
 
-  /// The entry after a 304 for one of its versions; nil if it stays as it is.
+  /// Returns the entry after the server has confirmed one of its versions to `source` with a 304. Returns nil if the
+  /// entry does not change.
   package func confirming(_ response: CachedResponse, by source: String) -> CacheEntry? {
     var versions = versions
     guard let index = versions.firstIndex(where: { $0.response == response }),
@@ -64,10 +69,11 @@ package struct CacheEntry: Equatable, Sendable {
     return CacheEntry(current: versions[0], previous: versions.dropFirst().first)
   }
 
-  /// The entry after a response; nil if it stays as it is.
+  /// Returns the entry after a full response was received, or nil if the entry does not change.
   package func adding(_ received: Version) -> CacheEntry? {
     let new = received.response
     let old = current.response
+    // An equal `Last-Modified` date proves nothing if the two responses went to different sources.
     if new.isSameVersion(as: old, trustsDates: !received.sources.isDisjoint(with: current.sources)) {
       return refreshed(by: received).map { CacheEntry(current: $0, previous: previous) }
     }
@@ -91,6 +97,7 @@ package struct CacheEntry: Equatable, Sendable {
     // Keep the stored locale cookies if the new response has none, because only a crawl records them.
     if new.setsCookies { new.localeCookies = new.localeCookies ?? old.localeCookies }
     if body.count < current.body.count { body = current.body }
+    // A response without a hash was received only in part, so keep what is known about the complete body.
     if new.sha256 == nil {
       new.sha256 = old.sha256
       new.bodyBytes = old.sha256 == nil ? max(old.bodyBytes, new.bodyBytes) : old.bodyBytes

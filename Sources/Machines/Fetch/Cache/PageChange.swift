@@ -23,6 +23,7 @@ package enum PageChange: String, CaseIterable, Sendable {
     case .missing: self = .removed
     case _ where response.isSameVersion(as: baseline): self = .same
     case .content where baseline.kind == .content:
+      // If the bodies could not be compared, hashes or headers can show only a change, not that the page is the same.
       guard let isSame = hasSameContent ?? (Self.differ(response, baseline) ? false : nil) else { return nil }
       self = isSame ? .same : .changed
     case .content, .redirect: self = .changed

@@ -62,7 +62,8 @@ package struct LoginDenial: Equatable, Sendable {
     } else {
       return nil
     }
-    // After a second redirect, it may be the page with the write's result that was refused.
+    // A write had no effect if its only redirect led to a login page that would return to the write's URL. After a
+    // second redirect, the write may have succeeded, and only the page with its result was refused.
     hadNoEffect = redirect?.leadsBack == true && redirects + (location == nil ? 0 : 1) == 1
   }
 

@@ -14,18 +14,20 @@ package struct LoginRedirect: Sendable {
   private static let destinations = [
     "next", "return", "redir", "continue", "goto", "dest", "callback", "service", "rd",
   ]
+  /// How much of each URL is examined.
   private static let examinedBytes = 2_048
 
   /// Whether the server has clearly refused the request: the login page would return to the request's URL, or the
   /// request had a JSON body. If false, the request may have succeeded, because a sign-up form ends on a login page
   /// too.
   package let isRefusal: Bool
-  /// The login page would return to the request's URL.
+  /// Whether the login page would return to the request's URL, as in `/login?next=/orders`.
   let leadsBack: Bool
   /// Whether the method is GET or HEAD.
   package let isRead: Bool
   package let url: String
   package let status: Int
+  /// Describes the redirect, for a warning or an error message.
   package let cause: String
   private let hasCredentials: Bool
   /// Whether the user has disabled this check with `ignore_checks`.
@@ -44,7 +46,8 @@ package struct LoginRedirect: Sendable {
     let parent = source.path.split(separator: "/")
     let segments = target.path.split(separator: "/")
     let isChild = !parent.isEmpty && segments.starts(with: parent) && target.hasSameOrigin(as: source)
-    // A parameter that holds the request's URL is not enough. The path or the parameter's name must also suggest a
+    // A parameter that holds the request's URL is not enough. The target must also be a login page. Failing that, it
+    // must not be below the request's path, and must have a parameter name such as `next` or a path that mentions a
     // login.
     leadsBack =
       !returnParameters.isEmpty
@@ -73,6 +76,7 @@ package struct LoginRedirect: Sendable {
   /// - Parameter needsContent: whether the task uses the response body. If not, an anonymous read may only be checking
   ///   the URL.
   package func failure(needsContent: Bool) -> CheckFailure? {
+    // A refused write always fails. A refused read fails only if it had credentials or the task needs the page.
     guard isRefusal, !isIgnored, !isRead || hasCredentials || needsContent else { return nil }
     return CheckFailure([.loginPage], "\(cause); check or renew the credentials")
   }

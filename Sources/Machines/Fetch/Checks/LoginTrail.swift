@@ -96,12 +96,15 @@ package struct LoginTrail: Sendable {
   private func isRejection(_ step: Step) -> Bool {
     let hasLoginPath = LoginRedirect.isLoginPage(step.finalURL)
     guard step.hasPasswordField else {
+      // A script may build the form, so a page without a password field can be a rejection too. The step must then have
+      // been redirected back to one of the flow's login pages, without any change of cookies.
       return hasLoginPath && step.wasRedirected && !step.changedCookies && isFormPage(step)
     }
     // Any other page with a password field may be the account's settings, so it counts only if no cookie has changed.
     return hasLoginPath || isFormPage(step) || !step.changedCookies && submission?.changedCookies != true
   }
 
+  /// Whether the step has ended on one of the pages that led to the last write, or on the URL of that write.
   private func isFormPage(_ step: Step) -> Bool {
     (forms + [submission?.url].compactMap(\.self)).contains {
       $0.host == step.finalURL.host && $0.path == step.finalURL.path

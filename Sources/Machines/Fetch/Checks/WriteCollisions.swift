@@ -12,6 +12,7 @@ package struct WriteCollisions {
     package let isWarning: Bool
   }
 
+  /// The meaning of a request header: an idempotency key, a credential, or neither.
   private enum Role { case key, credential, other }
 
   private static let maxCachedHeaders = 256
@@ -63,7 +64,8 @@ package struct WriteCollisions {
     guard Self.collides([.string(path)], at: destination, in: &files) else { return nil }
     let fix =
       appendsName && !urlNamesFile ? "end the URL with / to append each file's name" : "give each row its own URL"
-    // Only curl's `-T` option implies that the URL names a file. Any other body may be a chunk that the server appends.
+    // A collision is an error if the URL names the file. It is also an error for curl's `-T` option (`appendsName`),
+    // which implies that, unless the user wants the responses. Any other body may be a chunk that the server appends.
     let isWarning = !urlNamesFile && (!appendsName || showsResponses)
     let cause = "\(path) \(isWarning ? "may" : "would") replace another file that is PUT to the same URL; \(fix)"
     return Collision(failure: CheckFailure([.sharedUploadURL], cause), isWarning: isWarning)

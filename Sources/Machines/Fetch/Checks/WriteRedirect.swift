@@ -4,10 +4,14 @@ package import Messages
 /// A 301 or 302 that turns a POST into a GET. It leads either to the result of the write, or to the address at which
 /// the write should have been made.
 package enum WriteRedirect: Equatable, Sendable {
+  /// The redirect leads to the result of the write.
   case performed
+  /// The write may or may not have been performed.
   case doubtful(warning: String)
+  /// The endpoint has moved, so the write was lost.
   case notPerformed(CheckFailure)
 
+  /// The size of the largest multipart body that is searched for files.
   private static let examinedBytes = 64 << 10
 
   /// - Parameter source: the URL that responded, which a 307 or 308 may have led to.
@@ -20,12 +24,14 @@ package enum WriteRedirect: Equatable, Sendable {
     }
     let hasSamePath = old.path.split(separator: "/") == new.path.split(separator: "/")
     let isUpgrade = (old.scheme, new.scheme) == ("http", "https")
-    // Decide whether the endpoint has moved, in which case the POST was not performed. A form handler may redirect
-    // after it has performed the write, so a form needs more evidence, and so does a 302.
+    // Decide whether the endpoint has moved, in which case the POST was not performed. A 301 means that, except that a
+    // form handler may use it to lead to a result page at another path. A 302 means it only if the path stays the same,
+    // and the redirect either upgrades to HTTPS or sends a request that is not a form to another origin.
     let hasMoved =
       status == 301
       ? hasSamePath || !Self.isForm(request)
       : hasSamePath && (isUpgrade || !new.hasSameOrigin(as: old) && !Self.isForm(request))
+    // Any other 301 is doubtful, and so is a 302 that only appends a slash.
     guard hasMoved || status == 301 || new.path == old.path + "/" else { return }
     let address = (new.origin + new.path).prefix(500) + (new.query == nil ? "" : "?…")
     if hasMoved, !request.ignoredChecks.has(.redirectedWrite) {

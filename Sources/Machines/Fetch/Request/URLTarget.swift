@@ -16,6 +16,7 @@ package struct URLTarget: Sendable {
     guard !query.isEmpty else { return url }
     let end = url.firstIndex(of: "#") ?? url.endIndex
     let added = Query(items: query.map { Query.Item(name: $0.name, value: $0.value) }).encoded
+    // Begin a query with `?`, or continue one with `&`, unless the URL already ends in a separator.
     let separator = !url[..<end].contains("?") ? "?" : url[..<end].last == "?" || url[..<end].last == "&" ? "" : "&"
     return url[..<end] + separator + added + url[end...]
   }

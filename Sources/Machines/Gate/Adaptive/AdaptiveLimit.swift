@@ -9,6 +9,7 @@ package struct AdaptiveLimit: Sendable {
   /// Records the conditions under which a request was sent. `didSend` returns it, and the caller passes it to
   /// `observe`.
   package struct Ticket: Sendable {
+    /// The request's number among those that this node has sent to the host, counting from 1.
     let sequence: Int
     /// The requests in flight on all nodes, including this request.
     let inFlight: Int
@@ -30,7 +31,9 @@ package struct AdaptiveLimit: Sendable {
   private var ramp = SlowHostRamp()
   /// Keeps requests apart for a host that allows no bursts.
   private var spacing = SpacingLimit()
+  /// Delays requests while a quota from the host's rate-limit headers is used up.
   private var quotas = QuotaBudget()
+  /// Detects outages, during which only single requests test whether the host is back.
   private var breaker = CircuitBreaker()
   private var traffic = Traffic()
   /// The latest request that succeeded and is safe to repeat, to test whether the host is up.
@@ -40,6 +43,8 @@ package struct AdaptiveLimit: Sendable {
 
   package init(ceiling: TaskLimit) { self.ceiling = ceiling }
 
+  /// How many requests may be in flight. A trial at a slow host may exceed the learned bounds, but not the user's limit
+  /// or the bound of `spacing`.
   @inline(__always)
   package var concurrency: Int {
     let learned = breaker.concurrency ?? min(window.size, overload.concurrency ?? .max)
@@ -110,20 +115,23 @@ package struct AdaptiveLimit: Sendable {
       return recordFailure(url, ticket, isSilent: true, at: now)
     case .response(let status, let latency, let announced, let check):
       quotas.update(announced, sequence: ticket.sequence, traffic, at: now)
+      // Whether the host has refused the request only because it came too soon after another one.
       let isTooSoon = (status == 429 || status == 503) && quotas.isEmpty && spacingExplains(ticket, at: now)
       if (502...504).contains(status) {
         if !isTooSoon, breaker.blamesHost(for: url) { slowDown(.tooMany, ticket, admittedAt: admittedAt, at: now) }
         return recordFailure(url, ticket, isSilent: false, at: now)
       }
+      // After an outage, or at the host's first response, the bounds are learned from scratch.
       if breaker.recordResponse(sentAt: ticket.sentAt, isHealthCheck: url == HealthCheck.identity) {
         window = LatencyWindow()
         overload = OverloadLimit()
       }
       switch status {
-      case 429 where isTooSoon || quotas.notBefore(traffic) > now: break  // The wait is the remedy.
+      // `spacing` or `quotas` already delays the next request.
+      case 429 where isTooSoon || quotas.notBefore(traffic) > now: break
       case 429: slowDown(.tooFast, ticket, admittedAt: admittedAt, at: now)
       case 500, 508, 520...524, 529: slowDown(.tooMany, ticket, admittedAt: admittedAt, at: now)
-      case _ where url == HealthCheck.identity: break  // Another URL helped, not a lower load.
+      case _ where url == HealthCheck.identity: break  // A health check's success does not show that the load is right.
       default:
         if let check { self.lastHealthCheck = check }
         overload.recordSuccess(inFlight: ticket.localInFlight, admittedAt: admittedAt, at: now)
@@ -137,7 +145,7 @@ package struct AdaptiveLimit: Sendable {
   /// Records a 429 or 503, and returns whether too short a gap between requests explains it.
   private mutating func spacingExplains(_ refused: Ticket, at now: Instant) -> Bool {
     let wasPacing = spacing.isPacing
-    // When the spacing ends, the window restarts, because it has grown without being tested.
+    // While requests were spaced, the latency window grew without being tested, so it restarts when the spacing ends.
     defer { if wasPacing, !spacing.isPacing { window.restart() } }
     return spacing.recordRefusal(refused, at: now)
   }

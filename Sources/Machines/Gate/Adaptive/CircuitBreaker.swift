@@ -1,12 +1,18 @@
 import Clockwork
 
-/// Detects that a host is down, paces the probes (requests that test whether it is back), and decides which failures
-/// are excused, which means that they do not count as attempts. URLs are identified by their hashes.
+/// Detects that a host is down, so that its tasks wait for the end of the outage instead of using up their attempts.
+///
+/// While the breaker is open, only occasional probes (requests that test whether the host is back) are sent. Failures
+/// during an outage are excused, which means that they do not count as attempts. A URL that fails while others work is
+/// not excused. URLs are identified by their hashes.
 struct CircuitBreaker: Sendable {
   private enum State {
-    /// The host never responded, or its outage timed out. Tasks fail without waiting.
+    /// The host has never responded, or its outage has timed out. Tasks fail without waiting. `silentFailures` counts
+    /// the consecutive failures without any response.
     case unreachable(silentFailures: Int)
+    /// The host is up.
     case closed
+    /// The host is down.
     case open(since: Instant, nextProbe: Instant)
   }
 
@@ -105,6 +111,7 @@ struct CircuitBreaker: Sendable {
       // An outage is recognized only after several failures, so each URL's first failure is excused in case one has
       // begun. An error status is dated to when the request arrived, and a missing response to the present.
       let isFirst = remember(url, at: isSilent ? now : min(now, sentAt + Self.reordering))
+      // A request does not join the streak if one that was sent later has got a response.
       if sentAt >= healthyAt, streak.count(where: { $0 == url }) < 2 { streak.append(url) }
       let urls = Set(streak).count
       guard urls >= Self.urlsToOpen, streak.count >= Self.failuresToOpen || streak.count > urls else {

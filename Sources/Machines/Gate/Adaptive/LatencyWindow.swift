@@ -67,7 +67,8 @@ struct LatencyWindow: Sendable {
     let milliseconds = max(0, latency.inMilliseconds) + Self.toleranceMilliseconds
     // Approximates the binary logarithm to within 0.09.
     let sample = Double(milliseconds.exponent) + milliseconds.significand - 1
-    // The fastest responses arrive first. Without those that they overtook, the baseline would be too low.
+    // The fastest responses arrive first, so at a slow host the baseline would be too low. Late responses to requests
+    // from the baseline's period are therefore added to it.
     if latency >= SlowHostRamp.slowLatency, let base = baseline, sequence < base.lastSequence {
       baseline?.add(sample, load: load, sequence: sequence)
     }
@@ -82,7 +83,9 @@ struct LatencyWindow: Sendable {
   private mutating func adjust() {
     let variance = 0.8 * (self.variance ?? round.variance) + 0.2 * round.variance
     self.variance = variance
+    // The margin of error is 1.5 standard errors of a round's mean.
     func margin(_ round: Round) -> Double { 1.5 * (variance / round.count).squareRoot() }
+    // The baseline stays unless this round is at least as fast, with the margins added.
     let base = baseline.flatMap { $0.mean + margin($0) < round.mean + margin(round) ? $0 : nil } ?? round
     baseline = base
     // How many times the latency has doubled since the baseline, beyond the margins of error.
@@ -95,6 +98,7 @@ struct LatencyWindow: Sendable {
     }
     // Rounds within 0.4 doublings (about 30%) of each other count as equally slow.
     let worst = congested.flatMap { $0.mean + 0.4 > round.mean ? $0 : nil } ?? round
+    // Checks whether the window is at its minimum, or the load has fallen to a third without lowering the latency.
     if window <= Self.initialSize || round.load < worst.load / 3 && round.mean > worst.mean - 0.4 {
       // Less load did not help, so the host or its pages have become slower.
       baseline = round

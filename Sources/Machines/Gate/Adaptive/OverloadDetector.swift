@@ -1,4 +1,8 @@
-/// Distinguishes overload from the errors that a host returns at any load, with a cumulative sum (CUSUM) test.
+/// Distinguishes overload from background errors, which a host returns at any load, such as those of broken pages.
+///
+/// It uses a cumulative sum (CUSUM) test: errors raise a score, successes lower it, and a high score means overload.
+/// The caller then decreases its limit. If several decreases do not stop the errors, their share of the requests is
+/// accepted as the background error rate.
 struct OverloadDetector: Sendable {
   /// After this many consecutive decreases of the limit that did not stop the errors, load is not their cause.
   private static let futileDecreases = 4
@@ -10,9 +14,9 @@ struct OverloadDetector: Sendable {
   private var score = 0.0
   /// The share of requests that fail at any load.
   private var backgroundErrorRate = 0.0
-  /// A moving average over about 500 requests.
+  /// The share of requests that fail, as a moving average over about 500 requests.
   private var recentErrorRate = 0.0
-  /// Counted since the last decrease that helped.
+  /// The decreases of the limit, the errors and the successes since the last decrease that helped.
   private var futile = (decreases: 0, errors: 0.0, successes: 0.0)
 
   mutating func recordSuccess() {

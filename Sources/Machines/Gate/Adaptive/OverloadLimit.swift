@@ -1,8 +1,11 @@
 import Clockwork
 
-/// The concurrency and rate bounds that a host's overload errors impose. A bound drops to the load that the host was
-/// seen to accept, stays near that for a while, and then rises ever faster, like the window of CUBIC (RFC 9438). A
-/// probe is such a rise above the accepted load.
+/// Lowers the concurrency or the request rate when a host responds with overload errors, such as 429 or 503, and raises
+/// it again later.
+///
+/// A bound drops to the load that the host was seen to accept, stays near that for a while, and then rises ever faster,
+/// like the window of CUBIC (RFC 9438). A rise above the accepted load is called a probe, because it tests whether the
+/// host can take more. A refusal is a request that gets an overload error.
 struct OverloadLimit: Sendable {
   enum Signal {
     /// The host asks for fewer requests, usually because it limits their rate.
@@ -15,6 +18,7 @@ struct OverloadLimit: Sendable {
   private static let probeInterval = 300.0
   /// The maximum time between two probes. At low rates, `probeInterval` successes would take too long.
   private static let probeSeconds = 180.0
+  /// In requests per second, like all rates in this file.
   private static let minimumRate = 0.2
   /// A host that refuses everything must not make its tasks last for days.
   private static let minimumRateWithoutSuccess = 1.0
@@ -25,7 +29,7 @@ struct OverloadLimit: Sendable {
   /// The concurrency that the host accepted before the last errors. It is 0 if the host refused every request.
   private var acceptedConcurrency: Int?
   private var acceptedRate: Double?
-  /// Halves with each refusal, until a request succeeds.
+  /// A temporary rate while refusals continue. It halves with each refusal, and is removed when a request succeeds.
   private var backoffRate: Double?
   /// 0 at a decrease, and 1 when the bounds reach the load that the host accepted. Above 3, the bounds are removed.
   private var progress = 0.0
@@ -37,8 +41,8 @@ struct OverloadLimit: Sendable {
   private var refusals = RefusalClassifier()
   /// Whether the host's 429 responses come from a rate limiter.
   private var limitsRate = false
-  /// Counted since errors last began. The host's rate limiter is exhausted at both ends of a cycle, so successes
-  /// divided by seconds is its rate.
+  /// The successes and the time since errors last began. A cycle runs from one run of errors to the next. The host's
+  /// rate limiter is exhausted at both ends, so successes divided by seconds is the limiter's rate.
   private var cycle = (successes: 0.0, seconds: 0.0)
   /// Successes per second in the last cycle.
   private var goodput = 0.0
@@ -46,6 +50,7 @@ struct OverloadLimit: Sendable {
   private var goodputSamples = 0.0
   private var lastOutcomeAt: Instant?
 
+  /// The cubic curve that the bounds follow.
   private var rise: Double { progress * progress * progress }
 
   /// The accepted concurrency, plus a tenth of it (at least 1) for each unit of `rise`.
@@ -68,6 +73,7 @@ struct OverloadLimit: Sendable {
     // A rate that was measured from a few responses may be far too low, so it is probed sooner. That applies only to a
     // host that responds with 429, because other probes cost too many errors.
     let successesPerProbe = limitsRate ? min(Self.probeInterval, 20 + 4 * goodputSamples) : Self.probeInterval
+    // The successes until the next probe: at least four times the concurrency, and two seconds' worth of the rate.
     let interval = max(successesPerProbe, 4 * Double(acceptedConcurrency ?? 0), 2 * (acceptedRate ?? 0))
     progress += max(1 / interval, acceptedRate == nil ? 0 : elapsed / Self.probeSeconds)
     if progress > 3 { removeBounds() }
@@ -101,8 +107,9 @@ struct OverloadLimit: Sendable {
       hasRecovered = false
       decreasedAt = now
     }
-    // A collapse (errors down to a concurrency of one) may be a restart or a run of broken URLs. Further errors soon
-    // after it suggest a rate limiter that responds with 503.
+    // Lower the rate instead of the concurrency if the 429s come from a rate limiter, or after a collapse (errors down
+    // to a concurrency of one). One collapse may be a restart or a run of broken URLs, but further errors soon after it
+    // suggest a rate limiter that responds with 503.
     if signal == .tooFast && limitsRate || hasCollapsed {
       if isCurrent || ratePerSecond == nil { decreaseRate(isOnset: isOnset, isExplicit: signal == .tooFast, at: now) }
       return false

@@ -1,7 +1,10 @@
 import Clockwork
 
 /// Tracks the quotas that a host announces in its rate-limit headers, and delays requests until the reset of a quota
-/// that is used up. Requests are identified by their sequence numbers.
+/// that is used up.
+///
+/// A quota's balance is what remains of it. A token quota charges each request a varying amount instead of 1. Requests
+/// are identified by their sequence numbers, in the order of sending.
 struct QuotaBudget: Sendable {
   /// The state of one quota.
   private struct Account {
@@ -83,13 +86,15 @@ struct QuotaBudget: Sendable {
     if !accounts.isEmpty { accounts.removeAll { $0.probe.map { $0 <= sequence } ?? false } }
   }
 
-  /// Requests overtake each other, so among concurrent ones the lowest balance of a period is the latest.
+  /// Merges the balance from a response into the account. Concurrent requests may reach the host in any order, so among
+  /// their responses the lowest balance counts as the latest.
   private static func update(_ account: inout Account, with report: Account) {
     let isConcurrent = report.sequence <= account.concurrentThrough
     // Ignores a late response from the quota's previous period.
     if report.sequence <= account.sequence, report.resetAt + probeDelay < account.resetAt { return }
     let spent = account.remaining - report.remaining
     let requests = max(0, report.sequence - account.sequence)
+    // Learns the cost of a request, unless the quota was refilled in between.
     if spent > 0 || isConcurrent {
       let decay = requests > 0 ? 0.95 : 1
       account.spent = decay * account.spent + max(0, spent)

@@ -1,13 +1,19 @@
-/// Groups the rate-limit fields of one response by the quota that they describe.
+/// Collects the rate-limit headers of one response into quotas. A quota is an allowance, such as requests or tokens per
+/// minute. Servers often describe one quota in two headers: `x-ratelimit-remaining-tokens` and
+/// `x-ratelimit-reset-tokens` both belong to the quota named `tokens`.
 struct QuotaFields {
+  /// What the headers have said so far about one quota.
   private struct Group {
     let name: String
     var remaining: Double?
+    /// When the quota is refilled, as the server wrote it. `ResetTime` parses it.
     var reset: Substring?
+    /// Whether the header's name gives milliseconds as the unit of `reset`.
     var isInMilliseconds = false
   }
 
   private static let maximumFieldBytes = 512
+  /// The text that the name of every rate-limit header contains.
   private static let marker = Array("limit".utf8)
   private static let milliseconds: Set<Substring> = ["ms", "msec", "millis", "milliseconds"]
 
@@ -15,6 +21,7 @@ struct QuotaFields {
 
   var isEmpty: Bool { groups.isEmpty }
 
+  /// Reads one response header, and ignores it unless it describes a quota.
   mutating func read(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) {
     guard name.count + value.count <= Self.maximumFieldBytes, Self.mentionsLimit(name) else { return }
     let name = String(decoding: name, as: UTF8.self).lowercased()
@@ -22,6 +29,7 @@ struct QuotaFields {
     switch name {
     case "ratelimit": readList(value)
     case "x-shopify-shop-api-call-limit":
+      // The value is `USED/SIZE`, such as `32/40`.
       let numbers = value.split(separator: "/").map(Self.number)
       guard numbers.count == 2, let used = numbers[0], let size = numbers[1] else { return }
       update(name) { $0.remaining = max(0, size - used) }
@@ -29,6 +37,11 @@ struct QuotaFields {
     }
   }
 
+  /// Returns the quotas whose remaining amount is known.
+  ///
+  /// - Parameters:
+  ///   - now: the current time, to convert an absolute reset time into a delay.
+  ///   - defaultRemaining: the remaining amount for a quota whose headers state none.
   func quotas(unixSeconds now: Double?, defaultRemaining: Double?) -> [Quota] {
     groups.compactMap { group in
       guard let remaining = group.remaining ?? defaultRemaining else { return nil }
@@ -44,7 +57,7 @@ struct QuotaFields {
     return Double(text)
   }
 
-  /// Rejects nearly every field without allocating.
+  /// Whether the header's name contains `limit` in any case. This rejects nearly every other header without allocating.
   private static func mentionsLimit(_ name: ArraySlice<UInt8>) -> Bool {
     // `| 0x20` converts to lower case, and 0x6c is `l`.
     name.indices.contains { name[$0] | 0x20 == 0x6c && name[$0...].starts(with: marker) { $0 | 0x20 == $1 } }
@@ -56,7 +69,8 @@ struct QuotaFields {
     let words = name.split(separator: "-")
     let start = words.indices.first { words[$0] == "ratelimit" || words[...$0].suffix(2) == ["rate", "limit"] }
     guard let start else { return }
-    // A unit is not part of the quota's name, which pairs a reset with its balance.
+    // The words after `ratelimit` contain a role (`remaining` or `reset`), and the others form the quota's name. Words
+    // such as `after` and `ms` are dropped, so that `reset-after-ms` and `remaining` belong to the same quota.
     var suffix = words[(start + 1)...].filter { $0 != "after" && $0 != "in" }
     let isInMilliseconds = suffix.last.map(Self.milliseconds.contains) == true && suffix.contains("reset")
     if isInMilliseconds { suffix.removeLast() }
@@ -76,6 +90,8 @@ struct QuotaFields {
     }
   }
 
+  /// Stores a value in the quota `name`. `role` says which value it is: the remaining amount (`remaining` or `r`), or
+  /// the reset time (`reset` or `t`). Any other role is ignored.
   private mutating func set(_ role: Substring, to value: Substring, in name: String, isInMilliseconds: Bool = false) {
     // Some servers append the policy: `100, 100;w=60`.
     let number = Self.number(value.prefix { $0 != "," && $0 != ";" })

@@ -1,10 +1,12 @@
 import Clockwork
 
-/// Raises concurrency at a host whose responses take so long that doubling once per round trip would take minutes.
+/// Raises concurrency at a host whose responses take so long that doubling it once per round trip would take minutes.
 ///
-/// A response that overtakes earlier requests shows that they are being served in parallel, and are not in a queue.
-/// The requests' timeout bounds the risk: the host must be able to finish them all even if it is already saturated.
+/// Before the first responses, it adds a few requests on trial. Afterward it looks for responses that overtake earlier
+/// requests, which show that the host serves requests in parallel instead of queuing them. In both phases, it allows
+/// only as many requests as the host should be able to finish within their timeout.
 struct SlowHostRamp: Sendable {
+  /// A host counts as slow from this latency on.
   static let slowLatency = Duration.seconds(2)
   /// How long after the last request `trialConcurrency` rises, while the first responses are still outstanding.
   private static let silenceStep = Duration.seconds(1)
@@ -41,6 +43,7 @@ struct SlowHostRamp: Sendable {
     if responses < Self.responsesPerEstimate { silentSince = now }
   }
 
+  /// Raises `trialConcurrency` to two more than the requests in flight, if an increase is due.
   mutating func advance(inFlight: Int, to now: Instant) {
     guard let due = nextIncrease, due <= now else { return }
     trialConcurrency = min(trialLimit, max(trialConcurrency, inFlight + 2))

@@ -2,8 +2,9 @@ import Clockwork
 
 /// Recognizes a rate limiter that allows no burst, such as nginx's `limit_req`, and keeps requests far enough apart.
 ///
-/// Such a limiter refuses every second request at a rate slightly above its own, so throughput does not reveal its
-/// rate. The gap before each request does.
+/// Such a limiter refuses (with 429 or 503) any request that comes too soon after the previous one. At a rate slightly
+/// above its own, it refuses every second request, so throughput does not reveal its rate. This type therefore compares
+/// the gaps before accepted and refused requests.
 struct SpacingLimit: Sendable {
   private enum State {
     /// No refusal has pointed to such a limiter yet.
@@ -29,7 +30,9 @@ struct SpacingLimit: Sendable {
   /// The latest requests that are in flight or were accepted, oldest first.
   private var recent: [Request] = []
   private var lastSentAt = Instant.zero
-  /// Counts refusals that a host with a single worker would also explain. Nil once the host is known to have several.
+  /// Counts refusals of requests that overlapped another. A host with a single worker would refuse those too, and needs
+  /// a concurrency limit instead of spacing. Nil once the host has accepted overlapping requests, or refused a lone
+  /// one.
   private var singleWorkerRefusals: Int? = 0
 
   var isPacing: Bool { if case .pacing = state { true } else { false } }
@@ -95,6 +98,7 @@ struct SpacingLimit: Sendable {
       singleWorkerRefusals = ticket.localInFlight > 1 ? singleWorkerRefusals.map { $0 + 1 } : nil
       search.recordRefusal(gap: gap, sentAt: ticket.sentAt, at: now)
       state = .pacing(search)
+      // Stop spacing if the host seems to have a single worker, or if longer intervals have not stopped the refusals.
       if singleWorkerRefusals ?? 0 >= 5 || search.hasFailed { ruleOut() }
     }
     return isPacing

@@ -6,8 +6,9 @@ import Messages
 ///
 /// A session is a node's channel to the coordinator. A recall asks the holder to give the lease back.
 ///
-/// Debt records when the rate limit last let a task or request start, so that the next holder keeps the required
-/// interval. It is settled when that interval has passed.
+/// When the lease moves, the next holder must not start a request too soon after the last one of the previous holder.
+/// The lease therefore carries debt: a list of `PaceMark`s, each of which says how long ago a task or request last
+/// started at a rate. The debt is settled when the interval of that rate has passed.
 struct Lease: Sendable {
   typealias Session = LeaseTable.Session
 
@@ -110,6 +111,7 @@ struct Lease: Sendable {
     queue.removeAll { $0 == session }
     setUsage(SlotUsage(), of: session)
     guard holder == session else { return }
+    // A mark without a rate counts against every rate.
     release(by: session, debt: PaceMark.Point.allCases.map { PaceMark(point: $0, rate: nil, age: .zero) }, at: now)
     settledAt = now + interval
   }

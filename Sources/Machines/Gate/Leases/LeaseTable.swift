@@ -76,6 +76,7 @@ package struct LeaseTable: Sendable {
   package func silentHolder(of key: TaskKey, at now: Instant) -> SilentHolder? {
     let holders = leases[key]?.blockingSessions.compactMap { session, recalledAt -> SilentHolder? in
       guard let lastContactAt = peers[session]?.lastContactAt else { return nil }
+      // A response is due when the node's poll times out, or at once after a recall.
       let due = min(lastContactAt + GateLimits.pollTimeout, recalledAt.map { max($0, lastContactAt) } ?? .distantFuture)
       return now - due >= GateLimits.silenceThreshold
         ? SilentHolder(node: session.node, lastContactAt: lastContactAt) : nil

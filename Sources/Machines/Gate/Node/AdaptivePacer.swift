@@ -22,6 +22,8 @@ struct AdaptivePacer: Sendable {
 
   func healthCheck(after url: UInt64) -> HealthCheck? { limit.isEmpty ? nil : limit[0].healthCheck(after: url) }
 
+  /// Sets the ceiling to the most permissive of the limits. If any of them has no rate, or no concurrency, neither has
+  /// the ceiling.
   mutating func setCeiling(highestOf limits: [TaskLimit]) {
     let rates = limits.compactMap(\.ratePerSecond)
     let slots = limits.compactMap(\.concurrency)

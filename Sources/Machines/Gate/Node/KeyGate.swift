@@ -16,8 +16,9 @@ struct KeyGate: Sendable {
   private var remoteUsage = SlotUsage()
   /// The slot usage that the coordinator counts for this node while the node does not hold the lease.
   private var reportedUsage = SlotUsage()
-  /// Whether the node may know of debt that the coordinator does not. Known debt is not reported again: it does not
-  /// age in transit, so it would never be settled while the lease circles among nodes that cannot use it.
+  /// Whether this node may have debt that the coordinator does not know of. Debt that came with the grant is not
+  /// reported back. Debt does not age while it is in a message, so it might never be settled if nodes kept passing it
+  /// on.
   private var hasNewDebt = false
   /// The end of the latest `Retry-After`.
   private(set) var pausedUntil = Instant.zero
@@ -98,8 +99,8 @@ struct KeyGate: Sendable {
       reportedUsage = usage
       effects.append(.report(.usage(key, usage)))
     }
-    // A request that waits only for a slot on another node keeps the lease in demand. A task does not, because the
-    // tasks on that node may need the lease to finish.
+    // If a request waits only for a slot that another node uses, this node still needs the lease now. If a task waits
+    // for such a slot, it does not, because the tasks on the other node may need the lease to finish and free the slot.
     let demand = Tenure.Demand(
       neededAt: requestOutlook.waitsForRemoteSlot ? now : min(taskOutlook.needsLeaseAt, requestOutlook.needsLeaseAt),
       waitsForRemoteTask: taskOutlook.waitsForRemoteSlot, isConnecting: tasks.connecting + requests.connecting > 0)

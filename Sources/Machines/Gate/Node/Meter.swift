@@ -250,8 +250,9 @@ struct Meter: Sendable {
       if isAdaptive(limit) { adaptive.start(&state.ticket, timeoutSeconds: state.terms.timeoutSeconds, at: now) }
       state.stage = .started
     } else {
-      // Only a task's admission sets the schedule. The later steps may be backdated by the full `Pace` tolerance, so
-      // they rarely wait again.
+      // A late step is recorded as if it had been on time, within a tolerance (see `Pace`). A task's admission is never
+      // backdated to before the task arrived, so idle time earns no burst. All later steps may use the full tolerance,
+      // so they rarely wait again.
       let earliest = scope == .task ? state.since : .zero
       if let rate = limit.ratePerSecond { admissionPacer.charge(rate, earliest: earliest, at: now) }
       if isAdaptive(limit) { adaptive.admit(waitingSince: state.since, at: now) }

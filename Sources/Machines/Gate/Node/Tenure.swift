@@ -62,6 +62,8 @@ struct Tenure: Sendable {
       phase = .asked
       return .ask
     case .recalled:
+      // A recalled holder that needs the lease keeps it until its time slice ends, or slightly longer while a task or
+      // request is connecting.
       if let sliceEnd, isNeeded || demand.isConnecting {
         let end = demand.isConnecting ? sliceEnd + GateLimits.connectGrace : sliceEnd
         guard now >= end else {
