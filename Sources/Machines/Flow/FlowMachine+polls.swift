@@ -53,7 +53,8 @@ extension FlowMachine {
     guard failure.isTransient(afterResponse: poll.hasServerResponded) else { throw failure }
     var poll = poll
     if failure.code == .httpStatus { poll.hasServerResponded = true }
-    // If the poll's own deadline interrupted the request, the previous round's outcome is more informative.
+    // `isCutOff` means that the request timed out at about the poll's own deadline. That says nothing about the server,
+    // so the previous round's outcome is kept for the error message, if there was a previous round.
     let isCutOff = failure.code == .timeout && poll.deadline.map { now + FlowLimits.minPollInterval >= $0.at } ?? false
     if !isCutOff || poll.rounds == 1 { poll.lastError = failure.message }
     poll.pausedUntil = failure.retryAfter.map { now + $0 }
@@ -88,7 +89,7 @@ extension FlowMachine {
 
 extension FlowFailure {
   /// Whether the same request may succeed soon. DNS and TLS errors are transient only if the server has responded
-  /// before.
+  /// before, because they otherwise suggest a wrong host name or certificate.
   fileprivate func isTransient(afterResponse hasServerResponded: Bool) -> Bool {
     switch code {
     case .connect, .lost, .timeout: true

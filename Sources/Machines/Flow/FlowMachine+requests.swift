@@ -41,7 +41,8 @@ extension FlowMachine {
     var stored = StoredResponse(
       summary: response.summary, members: response.members, hasSeparateJSON: response.jsonText != nil)
     if needed.contains(.json) || request.mustBeJSON {
-      // Charge the parsing to the work budget, which limits how much the flow computes without yielding.
+      // Charge the parsing to the work budget, which limits how much the flow computes without yielding. Parsing costs
+      // one unit per 16 bytes.
       try variables.spend(response.body.count / 16)
       do throws(JSONError) { stored.json = try response.json } catch {
         let message = stored.summary.notJSONMessage(response.body, error)

@@ -73,7 +73,7 @@ extension FlowMachine {
   /// never yield.
   private mutating func renderAssignment(_ template: Template) throws(FlowFailure) -> JSONValue {
     let value = try variables.render(template)
-    // `render` charges nothing for a constant, so charge for its size here, in addition to a fixed cost.
+    // Each assignment costs 20 units. `render` charges nothing for a constant, so add one unit per 16 bytes of it.
     try variables.spend(20 + (template.isConstant ? value.bytes.count / 16 : 0))
     guard !value.isNested(deeperThan: FlowLimits.maxValueDepth) else {
       throw FlowFailure(.tooLarge, "the value is nested deeper than \(FlowLimits.maxValueDepth)")

@@ -41,11 +41,13 @@ struct Loops: Sendable {
       // The lists of all active loops together must stay within the size limit for variables.
       try variables.checkRenderedSize(stack.reduce(0) { $0 + $1.bytes })
     case .nextElement(let name, let exit):
+      // After the last element, the loop stays popped and execution jumps to the step after the loop.
       guard var loop = stack.popLast(), loop.rounds < loop.elements.count else { return exit }
       try variables.set(name, to: try variables.copy(of: .value(loop.elements[loop.rounds])), from: loop.source)
       loop.rounds += 1
       stack.append(loop)
     case .repeatUnless(let condition, let maxRounds, let start):
+      // Once the `until` condition holds, the loop stays popped and execution continues with the following step.
       guard var loop = stack.popLast(), try !condition.holds(&variables) else { return nil }
       loop.rounds += 1
       guard loop.rounds < maxRounds else {

@@ -69,11 +69,13 @@ package enum PageText {
       ...]
     var excerpt = ""
     while !remaining.isEmpty, excerpt.count < length {
-      // Neither compact JSON nor Chinese has spaces between its words.
+      // A word is a run of ASCII characters up to a space or JSON punctuation. Splitting at spaces alone would turn
+      // compact JSON or Chinese text into one long word, which would then be hidden.
       let word = remaining.prefix { $0.isASCII && !" \"{}[],".contains($0) }
       // A code such as `rate_limit_exceeded_for_user` is shown even if it is long.
       let isErrorCode = word.count <= length && word.contains("_") && word.allSatisfy { $0 == "_" || $0.isLowercase }
-      // An empty `word` means that the next character is a separator or not ASCII, and it is copied unchanged.
+      // An empty `word` means that the next character is a separator or not ASCII, and it is copied unchanged. A word
+      // that is too long becomes an ellipsis, unless it is an error code. Any other word is copied.
       excerpt += word.isEmpty ? remaining.prefix(1) : word.count > maxWordLength && !isErrorCode ? "…" : word
       remaining = remaining.dropFirst(max(1, word.count))
     }

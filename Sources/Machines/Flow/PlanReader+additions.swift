@@ -12,6 +12,7 @@ extension PlanReader {
       throw refused(member, "is not one of the flow's vars; \(known)")
     }
     let arguments = [("vars", AddStep.Argument.variables(try template(changes)))]
+    // The `once` field is the deduplication key of the added task.
     return .add(AddStep(isAgain: true, arguments: arguments, deduplicationKey: try once(fields)))
   }
 
@@ -19,8 +20,8 @@ extension PlanReader {
     let fields = try fields(of: field, known: ["add", "once"])
     guard let task = fields["add"] else { throw refused(field, "needs a task for add") }
     let members = try members(of: task)
-    // A response must not be able to choose the task type, because data is escaped only if the type is known to be
-    // `flow`.
+    // The task type must be a literal. Data that is inserted into an added flow has to be escaped, so that it is not
+    // read as placeholders. That happens only if the type is known here to be `flow`.
     guard let type = task.value["task"]?.string, !type.utf8.contains(UInt8(ascii: "{")) else {
       throw refused(task, "needs task: the name of a task type, such as \"http\", without placeholders")
     }

@@ -142,6 +142,7 @@ struct PlanReader {
         message: "\(stepPointer) uses '\(name)' for both a response and a value; give one another name")
     }
     names[name] = kind
+    // The enclosing scopes no longer know the variable's value, because this block may or may not run.
     for level in outerConstants.indices { outerConstants[level].forget(name) }
     do throws(FlowFailure) { try constants.define(name, value) } catch {
       throw FlowRefusal(pointer: stepPointer, message: "\(stepPointer) \(error.message)")

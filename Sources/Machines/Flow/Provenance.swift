@@ -1,8 +1,11 @@
 internal import HTTP
 
 /// The origin (scheme, host and port) of the response that a variable's value came from, in a flow (a task that runs a
-/// scripted sequence of HTTP requests). When a value is inserted into a URL of the same origin, its slashes are
-/// accepted as path separators, because a server may name its own resources like `projects/p/docs/1`.
+/// scripted sequence of HTTP requests).
+///
+/// A slash in a value that is inserted into a URL could change which resource the URL names. However, a server may name
+/// its own resources like `projects/p/docs/1`. A value's slashes are therefore accepted as path separators if the value
+/// came from the URL's own origin.
 enum Provenance: Equatable, Sendable {
   case origin(String)
   /// The value came from the flow's arguments, or from several sources.

@@ -1,6 +1,7 @@
 import HTTP
 
-/// A `Content-Range` header that counts rows, as PostgREST's `0-99/250` or `items 0-99/250` does.
+/// A `Content-Range` header that counts the rows (records) of a paginated API instead of bytes. Examples are
+/// PostgREST's `0-99/250` and `items 0-99/250`, both of which mean the first 100 of 250 rows.
 struct ContentRange: Equatable {
   /// The offset of the page's first row, which servers count from 0 or from 1. Nil for `*/250`.
   let start: Int?

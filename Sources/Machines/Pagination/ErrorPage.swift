@@ -1,6 +1,8 @@
 package import JSON
 
-/// A response from a paginated API that has a successful status, but contains an error instead of rows.
+/// A response from a paginated API that has a successful status, but contains an error instead of rows (the records
+/// that the API lists). An example is status 200 with `{"error":"rate limit exceeded"}`. Without this check, such a
+/// response would look like the empty page after the last row, and the remaining rows would be silently lost.
 package struct ErrorPage {
   private static let maxQuotedLength = 200
   /// A first page that has no array and more members than this is probably a record with an `error` field, not an
@@ -23,6 +25,7 @@ package struct ErrorPage {
   /// Returns nil for a normal page, even an empty one. `argument` holds the pagination options and the state that
   /// earlier pages passed on.
   init?(_ response: PageResponse, _ content: PageContent, _ argument: NextArgument) {
+    // Whether an earlier page had an array of rows. `lacksRows`, below, means that this page has no array at all.
     let hadRows = argument.state.rowCount != nil
     guard let document = response.document else {
       guard hadRows, !content.isEmpty else { return nil }
@@ -30,20 +33,23 @@ package struct ErrorPage {
       return
     }
     let lacksRows = content.rowCount == nil
-    // Only an empty page can be an error, or a first page that is a small object without any array.
+    // Only two kinds of page can be an error. One is an empty page. The other is a first page that is a small object
+    // without any array, provided that the user did not specify where the rows are (`argument.rows`).
     guard
       content.isEmpty
         || lacksRows && argument.rows == nil && argument.pageNumber == 1
           && document.fields.count <= Self.maxEnvelopeMembers
     else { return nil }
-    // A page or offset counter may run past the last page and get a harmless message. A page that the server itself
-    // linked to must exist, so a message there is an error.
+    // Decide whether a plain `message` in place of the rows is an error. If pages are requested by counting up a page
+    // number or offset, the count may run past the last page and get a harmless message, so only a rejection is an
+    // error. If the server itself linked to this page, the page must exist, so any message is an error.
     let message = Self.text(at: ["message", "detail"], in: document)
     let isRejection = Self.rejectionPhrases.contains { message?.lowercased().contains($0) == true }
     let isMessageError = hadRows && lacksRows && (isRejection || !argument.rule.isCounter)
     if let text = Self.text(at: Self.errorNames, in: document) ?? (isMessageError ? message : nil) {
       self.init(message: text)
     } else if Self.failureFlag(in: document) != nil {
+      // A failure flag may merely mark the end if it has no message, or one such as "no more results".
       let isEnding =
         message.map { text in Self.endOfRowsPrefixes.contains { (text.lowercased() + " ").hasPrefix($0) } } ?? true
       self.init(message: String(document.text.prefix(Self.maxQuotedLength)), isOnlyFlagged: isEnding && !isRejection)

@@ -2,11 +2,12 @@ import JSON
 import Messages
 
 /// Decides whether a listing (the sequence of pages fetched from a paginated API) is complete once pagination has
-/// stopped.
+/// stopped. A wrong option or a cap on the server's side can stop it early, which would silently lose rows (the records
+/// that the API lists). This type therefore looks for evidence that more rows exist: an announced total that was not
+/// reached, a flag (a Boolean such as `has_more`), or a next page that was not followed.
 ///
-/// The user configures pagination with a rule that leads to the next page (a URL, a cursor, or a page or offset
-/// counter), and optionally with a condition for continuing (`--next-while`). A flag is a Boolean in a response, such
-/// as `has_more`.
+/// The user configures pagination with a rule (`--next`) that leads to the next page by a URL, a cursor, or a counter
+/// (a page number or offset). An optional condition (`--next-while`) states when to continue.
 struct ListingEnd {
   /// Evidence that rows are missing. `check` names the check that found it, which the user can choose to ignore. `text`
   /// includes a suggested fix.
@@ -58,8 +59,10 @@ struct ListingEnd {
     // `shortfall` describes an announced total that was not reached, and `announcement` a sign that more pages follow.
     let shortfall = argument.total == .ignored ? nil : tally.shortfall
     let announcement = morePagesFlag ?? nextPageEvidence
+    // The user chose to stop here, so evidence of further pages is not an error.
     if isStoppedByUser { return (shortfall ?? announcement ?? claims.next) == nil ? .complete : .bounded }
     var findings = shortfall.map { [finding(shortfall: $0, isOnlyEvidence: announcement == nil)] } ?? []
+    // The total was met, but only by counting rows that repeat an ID. That is worth a warning, but not a failure.
     if shortfall == nil, argument.total != .ignored, let missingIDs = tally.missingIDs {
       let text = "\(missingIDs); if each row should have its own, sort by the id"
       findings.append(Finding(check: .unmetTotal, text: text, isOverruled: true))
@@ -98,8 +101,9 @@ struct ListingEnd {
       check: .unmetTotal, text: "\(text); --next-total none ignores an inexact total", isOverruled: endOverrulesTotal)
   }
 
-  /// Whether an explicit end outweighs an unmet total. The kinds of evidence rank as follows, strongest first: a total
-  /// that the user points to, the user's condition, a total in a header, the server's flag, and a total in the body.
+  /// Whether an explicit sign that the listing has ended outweighs a total that was not reached. The kinds of evidence
+  /// rank as follows, strongest first: a total whose location the user specified, the user's condition, a total in a
+  /// header, the server's flag, and a total that was detected in the body.
   private var endOverrulesTotal: Bool {
     guard argument.total == .detected else { return false }
     if argument.condition?.isExplicitlyFalse(in: response) == true { return true }
@@ -118,7 +122,8 @@ struct ListingEnd {
     argument.state.rowCount != nil || !content.isEmpty || content.rowCount != nil || !tally.hasNoRows
   }
 
-  /// Whether the listing was stopped by a limit of the user's own choosing, as opposed to a standard end flag.
+  /// Whether the listing was stopped by a limit of the user's own choosing. A condition on a standard field such as
+  /// `has_more` is not such a limit, because it only detects the server's last page.
   private var isStoppedByUser: Bool {
     guard end == .last, missingValueNote == nil, let condition = argument.condition else { return false }
     return condition.holds(in: response) == false && !PageClaims.isFlag(condition.pointer)
@@ -126,8 +131,10 @@ struct ListingEnd {
 
   /// Describes the flag that announces more pages, if there is one.
   private var morePagesFlag: String? {
-    // Beyond the last page, a flag that the server computes as `page != last` becomes true again.
+    // Ignore flags once a page was marked as the last. Beyond that page, a flag that the server computes as
+    // `page != last` becomes true again.
     guard tally.expectsMore != false, !isErrorPage else { return nil }
+    // The user's condition counts as a flag if it reads a Boolean outside any array, and so not from a row.
     if let condition = argument.condition, condition.holds(in: response) == true,
       response.value(at: .body(condition.pointer))?.kind == .bool, !condition.pointer.isInsideArray
     {

@@ -1,11 +1,13 @@
 import HTTP
 import JSON
 
-/// Counts the rows and pages of a listing (the sequence of pages fetched from a paginated API), and compares them with
-/// the totals that the server announced. Each page's task passes the tally to the next page's task as JSON.
+/// Counts the rows (records) and pages of a listing (the sequence of pages fetched from a paginated API), and compares
+/// them with the totals that the server announced. This detects a listing that ends early, for example after 900 of
+/// 1,000 rows. Each page is a separate task, which passes the tally to the next page's task as JSON.
 ///
-/// `PageClaims` holds a response's totals and flags (Booleans such as `has_more`). A counter is a page number or offset
-/// that is incremented to request the next page.
+/// `PageClaims` holds what one response announces: totals, a next page, and flags (Booleans such as `has_more`). The
+/// rule (`NextRule`) is the user's way to request the next page: by a URL, a cursor, or a counter (a page number or
+/// offset that is incremented).
 struct ListingTally: Sendable {
   // The names of query parameters that select a page. They show whether a listing starts in the middle.
   private static let offsetNames: Set = ["offset", "skip", "start", "startat", "startindex", "from", "pageoffset"]
@@ -46,12 +48,14 @@ struct ListingTally: Sendable {
 
   init() {}
 
-  /// Creates the tally for a first page. Rows and pages are counted only if the listing starts at its beginning.
+  /// Creates the tally for a first page. If the user's request starts in the middle, as with `?page=5`, the server's
+  /// totals cannot be reached, so rows and pages are not counted.
   ///
   /// - Parameters:
   ///   - position: the first request's cursor or counter value.
   ///   - hasPrevious: whether the response indicates that a page precedes it.
   init(startingAt position: String?, of url: String, rule: NextRule, hasPrevious: Bool) {
+    // These values conventionally request the first page. So does a `position` of 1, because page numbers start there.
     func isStart(_ text: String) -> Bool { ["", "0", "*", "-1"].contains(text) }
     var startsInMiddle = hasPrevious || position.map { !isStart($0) && $0 != "1" } == true
     for item in Query((ParsedURL(url)?.query ?? "").utf8).items where !isStart(item.value) {
@@ -79,7 +83,7 @@ struct ListingTally: Sendable {
   ///
   /// - Parameter pageNumber: the value of a counter that counts pages.
   mutating func add(_ content: PageContent, _ claims: PageClaims, pageNumber: Int?) {
-    // Beyond the end, some servers report a total of 0.
+    // Ignore an empty page that follows other pages, because some servers report a total of 0 beyond the end.
     guard !content.isEmpty || pages == 0 else { return }
     total = lowest(total, claims.total)
     hasTotalHeader = hasTotalHeader || claims.hasTotalHeader
@@ -88,10 +92,12 @@ struct ListingTally: Sendable {
     rows = content.rows == nil ? nil : rows.map { $0 + (content.rowCount ?? 0) }
     if let page = content.rows, rows != nil, total != nil { countRepeats(in: page) }
     pages = pages.map { $0 + 1 }
-    // Whether the counts have reached the totals that this page announces.
+    // Whether the counts have reached the totals that this page announces. A vague total, such as a field called
+    // `count`, may be only the size of the page, so it proves nothing on the first page.
     let meetsRows = rows != nil && rows == claims.total && !(claims.isTotalVague && pages == 1)
     let meetsPages = claims.pageCount != nil && claims.pageCount == pages ?? pageNumber
-    // On the first page, a total may count only that page. Later pages need not repeat it.
+    // Later pages need not repeat the total, so fall back to the earlier one. `missingRows` also requires that the
+    // total is met without counting duplicates.
     meetsTotal = (pages == 1 ? meetsRows : rows != nil && rows == claims.total ?? total) && missingRows == nil
     hasExplicitEnd = claims.more?.value == false
     if meetsTotal { hasGap = false }
@@ -135,6 +141,8 @@ struct ListingTally: Sendable {
   /// Whether it is known that no page had rows.
   var hasNoRows: Bool { pages == 0 }
 
+  /// Describes by how much the rows, without duplicates, fall short of the total. Nil if they do not, or if either
+  /// number is unknown.
   private var missingRows: String? {
     guard let rows, let total, rows - repeats.rows < total else { return nil }
     return "it has \(rows - repeats.rows) of the \(total) rows that the server announced"

@@ -1,11 +1,11 @@
 import HTTP
 import JSON
 
-/// The pagination metadata that a response announces: totals, whether more pages follow, and the next URL or cursor. It
-/// is detected under the names that APIs commonly use.
+/// The pagination metadata that a response of a paginated API announces: totals, whether more pages follow, and the
+/// next URL or cursor. APIs have no standard for this metadata, so it is detected under commonly used names.
 ///
-/// Only the objects that enclose the rows, and their metadata objects, are searched. For example, `/user/total` does
-/// not describe the rows in `/orders`.
+/// The search covers only the objects that enclose the array of rows (the listed records), and metadata objects such as
+/// `meta` within them. For example, `/user/total` does not describe the rows in `/orders`.
 struct PageClaims {
   private typealias Field = (name: String, path: [String], value: JSONValue)
 
@@ -85,6 +85,7 @@ struct PageClaims {
         // Datasette has `"truncated":false` on every page of a table, so only true is meaningful.
         let meansMore = Self.moreNames.contains(name) || name == "truncated" && flag
         guard more == nil, meansMore || Self.endNames.contains(name) else { continue }
+        // More pages follow if a flag such as `has_more` is true, or a flag such as `is_last` is false.
         more = (value: flag == meansMore, source: "\(JSONPointer(tokens: path)) is \(flag)")
       } else if Self.nextNames.contains(name), Self.isPosition(value), next == nil {
         next = "\(JSONPointer(tokens: path))"

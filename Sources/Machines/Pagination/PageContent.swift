@@ -1,7 +1,8 @@
 import JSON
 import Messages
 
-/// A summary of the rows in one page of a paginated API, used to decide where pagination ends.
+/// A summary of the rows (the listed records) in one page of a paginated API, used to decide where pagination ends. The
+/// user may configure where the rows are in the page's JSON. If not, any array near the top may hold them.
 struct PageContent {
   /// Arrays under these names hold metadata, not rows, and differ even between empty pages.
   private static let metadata: Set = ["links", "_links", "meta", "metadata", "paging", "pagination"]

@@ -6,8 +6,12 @@ package import Messages
 /// the response whether another page follows.
 ///
 /// Each page is a separate task, which adds the next page's task to the batch. All these tasks have the first page's
-/// arguments, including placeholders; only `next.state` differs. A page's position is the URL, cursor or counter value
-/// (page number or offset) that requests it.
+/// arguments, including placeholders; only `next.state` differs.
+///
+/// Rows are the records that the API lists. The rule is the user's way to request the next page: by a URL or a cursor
+/// from the response, or by a counter (a page number or offset that is incremented). A page's position is the URL,
+/// cursor or counter value that requests it. The optional `while` condition reads from each response whether to
+/// continue.
 package struct Paginator: Sendable {
   /// The statuses by which a server indicates that a counter (a page number or offset) has passed the last page.
   private static let endStatuses = [404, 410, 416]
@@ -64,9 +68,9 @@ package struct Paginator: Sendable {
     argument.state.referrer.flatMap { try? FirstPageURL(firstRequest.url).resolved($0).url }
   }
 
-  /// The URL that a node requests to obtain the cookies that the first page set, or nil if no URL should be requested.
-  /// It is never this page's own URL, because a server that returns new rows for each request of one URL would skip a
-  /// page.
+  /// The URL to request first if this page runs on a node that lacks the cookies that the first page set. It is the
+  /// first page's URL, or nil if no request should be made. It is never this page's own URL, because some servers
+  /// return new rows for each request of one URL, and the extra request would then consume a page.
   package var cookieSource: String? {
     argument.state.hasCookies && !request.isForeign && request.url != firstRequest.url ? firstRequest.url : nil
   }
@@ -91,7 +95,8 @@ package struct Paginator: Sendable {
     argument.total != .ignored && argument.state.tally.meetsTotal && argument.state.tally.expectsMore != true
   }
 
-  /// Whether a response with this status marks the end. Any status that is not 2xx does, on a counter's later pages.
+  /// Whether a response with this status marks the end. A counter finds the end only by running past it, so any status
+  /// of 300 or above counts, except on the first page.
   package func isPastEnd(status: Int) -> Bool { argument.rule.isCounter && argument.pageNumber > 1 && status >= 300 }
 
   /// Evaluates the page's response, and returns the next page's task or the reason why the listing ends.
@@ -166,8 +171,8 @@ package struct Paginator: Sendable {
     return outcome
   }
 
-  /// Returns the response's `Content-Range` if its total is exact. A later page whose range starts at 0 was selected by
-  /// a filter, so its total counts only the remaining rows.
+  /// Returns the response's `Content-Range` if its total is exact and covers the entire listing. If a later page's
+  /// range starts at 0, the request filtered out the earlier rows, so the total counts only the remaining ones.
   private func range(of response: PageResponse) -> ContentRange? {
     guard !firstRequest.asksForEstimate, let range = response.headers["content-range"].flatMap(ContentRange.init) else {
       return nil
@@ -254,6 +259,7 @@ package struct Paginator: Sendable {
       guard let first = findings.first(where: fails) else { return }
       let message = CheckFailure(findings.filter(fails).map(\.check), "the listing is incomplete: \(first.text)")
         .message
+      // The listing is incomplete, so a task must fail. This page's task fails only if it has no result worth keeping.
       let hasNothingToReport = ending.content.isEmpty && outcome.missingValueNote == nil && outcome.skipReasons.isEmpty
       if hasNothingToReport || ending.end.isBeyondLastPage {
         outcome.failure = (message, isRetryable: ending.end != .repeated && !ending.tally.hasGap)
@@ -280,6 +286,7 @@ package struct Paginator: Sendable {
       }
     }
     if state.number >= argument.maxPages ?? NextArgument.defaultMaxPages { return .maxPages }
+    // Many empty pages end the listing only if neither a page limit nor the `while` condition would end it.
     let isBounded = argument.maxPages != nil || hasMore(response) != nil
     return !isBounded && state.emptyPages >= Self.emptyPageLimit ? .emptyPages : nil
   }
@@ -290,16 +297,17 @@ package struct Paginator: Sendable {
     guard hash == currentPosition.map(Self.hash), content.rowCount ?? 0 > 0, state.tally.expectsMore != false else {
       return false
     }
-    // A cursor may always repeat. A URL may repeat only if every page after the first had that URL; otherwise this is a
-    // last page that links to itself. The first two hashes are skipped because they belong to the first page.
+    // The next position equals the current one. With a cursor rule, that is always a scroll. With a URL rule, it is a
+    // scroll only if every page after the first had this URL, and otherwise a last page that links to itself. The first
+    // two hashes are skipped because they belong to the first page.
     return argument.rule.parameter != nil || state.positionHashes.dropFirst(2).allSatisfy { $0 == hash }
   }
 
   /// Evaluates the `while` condition. Nil if there is no condition, or if the response does not determine it.
   private func hasMore(_ response: PageResponse) -> Bool? { argument.condition?.holds(in: response) }
 
-  /// Whether rows were skipped before this page. A server that caps its page size below the offset's step never sends
-  /// the rows in between.
+  /// Whether rows were skipped between the previous page and this one. For example, if the offset grows by 100 but the
+  /// server caps its pages at 50 rows, the other 50 rows of each step are never fetched.
   private func skipsRows(before content: PageContent) -> Bool {
     guard case .counter(_, let step?) = argument.rule, let previous = argument.state.rowCount else { return false }
     return (1..<step).contains(previous) && !content.isEmpty

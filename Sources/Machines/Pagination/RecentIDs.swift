@@ -1,11 +1,11 @@
 import JSON
 import Messages
 
-/// Detects duplicate rows in a paginated API by remembering the latest rows that have an `id`. An unstable sort order
-/// repeats rows from nearby pages.
+/// Detects duplicate rows (records) in a paginated API. If the API's sort order is unstable, nearby pages repeat some
+/// rows and omit others, although the number of rows still matches the announced total.
 ///
-/// Each page's task stores the hashes of these rows, so the window is small: proportional to the page size, within
-/// fixed bounds.
+/// This type remembers hashes of the latest rows that have an `id`. Each page is a separate task, which passes these
+/// hashes to the next page's task, so the window is small: proportional to the page size, within fixed bounds.
 struct RecentIDs: Sendable {
   struct Repeats {
     /// Rows that equal an earlier one.

@@ -48,6 +48,7 @@ struct Columns: Sendable {
       let base = heading.isEmpty ? "\(index + 1)" : heading
       var name = base
       var suffix = 1
+      // A name is taken if an earlier column has it. A generated name must also avoid the headings of later columns.
       while used.contains(name) || name != heading && allHeadings.contains(name) {
         suffix += 1
         name = "\(base)_\(suffix)"

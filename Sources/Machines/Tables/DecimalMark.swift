@@ -26,7 +26,8 @@ struct DecimalMark: Sendable {
     guard let last = marks.last, let first = marks.first,
       (try? TextFunction.number.applied(to: Array(text))) != nil
     else { return }
-    // The number parsed, so it is unambiguous. Its last mark is the decimal separator, unless that mark is repeated.
+    // The number parsed, so it is unambiguous. Its last mark is the decimal separator, unless that mark is repeated, as
+    // in `1.234.567`. A repeated mark separates thousands, which makes the other character the decimal separator.
     let isThousands = marks.count > 1 && text[first] == text[last]
     if (text[last] == Self.point) != isThousands { hasPoint = true } else { hasComma = true }
   }
@@ -44,7 +45,9 @@ struct DecimalMark: Sendable {
     }
   }
 
-  /// Makes a number such as `1.234` unambiguous: removes a thousands separator, or adds a fourth decimal, a zero.
+  /// Rewrites an ambiguous number using the file's decimal separator. `1.234` becomes `1.2340` if the file uses a
+  /// decimal point, and `1234` if it uses a decimal comma. Returns nil if the separator is unknown or the text has
+  /// another form.
   private func disambiguated(_ text: [UInt8]) -> [UInt8]? {
     let marks = text.indices.filter { text[$0] == Self.point || text[$0] == Self.comma }
     guard let mark, marks.count == 1, marks[0] + 3 < text.count else { return nil }

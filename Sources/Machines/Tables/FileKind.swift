@@ -77,6 +77,7 @@ enum FileKind: Equatable {
     guard !isTable, !options.makesItems, let shape = try? TableShape(of: text, isWholeFile: isWholeFile) else {
       return table
     }
+    // Lines that do not split into cells and that include URLs are a list, unless the template has placeholders.
     return shape.separator == nil && shape.hasURLs && template?.needsRows != true ? .list(separator: nil) : table
   }
 
@@ -89,7 +90,8 @@ enum FileKind: Equatable {
     return .list(separator: comma)
   }
 
-  /// Whether a URL list, whose only column is `{{url}}` or `{{1}}`, has all the columns that the template needs.
+  /// Whether a URL list, whose only column is `{{url}}` or `{{1}}`, has all the columns that the template needs. For a
+  /// flow, it is enough that the template uses that column, because its other placeholders may be variables.
   private static func listSatisfies(_ template: RowTemplate?) -> Bool {
     let columns = Set(template?.placeholders.map(\.column) ?? [])
     return columns.isSubset(of: ["url", "1"]) || template?.isFlow == true && !columns.isDisjoint(with: ["url", "1"])

@@ -1,4 +1,8 @@
-/// Compares a cell of a table's first row with the cells below it, to decide whether the cell is a heading or an id.
+/// Helps to decide whether a table's first row holds headings or data, when nothing else shows which. Skipping a data
+/// row would lose a task, and treating headings as data would send a bogus one.
+///
+/// The type compares one cell of the first row with the cells below it. For example, `cus_9f3a` above `cus_77b1` is an
+/// id, but `s3Key` above a column of hashes is a heading.
 struct IDColumn {
   /// Ids of one kind differ in length by at most this much.
   private static let maxLengthDifference = 2
@@ -31,10 +35,12 @@ struct IDColumn {
     }
   }
 
-  /// Whether the first cell is an id like the others, such as a UUID or a hash.
+  /// Whether the first cell is an id like the others, such as a UUID or a hash. A cell that could also be a column name
+  /// counts only if it shares the prefix of the cells below it.
   var beginsWithID: Bool { isLikeIDsBelow && (!mayBeHeading || sharesPrefix) }
 
-  /// The first cell, if it resembles the cells below it enough that it may be data.
+  /// The first cell, if it resembles the cells below it enough that it may be data. This test is looser than
+  /// `beginsWithID`, and is used only to warn the user.
   var possibleDataCell: ArraySlice<UInt8>? {
     !first.contains(0x20) && (isLikeIDsBelow || sharesSlash || sharesPrefix || mayBeRandomID) ? first : nil
   }
@@ -61,7 +67,9 @@ struct IDColumn {
     return holdsForMost { $0.starts(with: prefix) && hasSimilarLength($0) }
   }
 
-  /// Covers random ids that `isID` misses because no letter follows a digit, which happens to one short hash in ten.
+  /// Whether the first cell is not name-like and has the same length as most cells below it, while either it or those
+  /// cells look like ids. This covers random ids that `isID` misses because no letter follows a digit, which happens to
+  /// one short hash in ten.
   private var mayBeRandomID: Bool {
     !Self.isName(first) && holdsForMost { $0.count == first.count } && (Self.isID(first) || hasIDsOfSimilarLength)
   }

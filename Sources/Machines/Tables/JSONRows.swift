@@ -36,8 +36,10 @@ struct JSONRows: Sendable {
       form = .lines
       return
     }
-    // An array on the first line is a row if other lines follow it. If it is the only line, it is the array of all
-    // rows, unless the template uses all of its elements as cells.
+    // A file that starts with `[` is either one array of all rows, or NDJSON whose rows are arrays of cells. It is
+    // NDJSON if the first line is a complete array that does not start with an object, and other lines follow. If no
+    // line follows, the array is a single row only if the template uses exactly that many columns, as `{{1}}` and
+    // `{{2}}` do for `["a","b"]`.
     let cells = (try? JSONValue.parse(line))?.elements
     let isAlone = text[line.endIndex...].allSatisfy(Whitespace.isSpaceOrControl)
     let first = cells?.first?.kind

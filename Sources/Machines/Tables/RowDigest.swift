@@ -1,8 +1,9 @@
 import JSON
 import Messages
 
-/// Hashes the content of an input row, so that a rerun of a job can recognize the rows that it has already sent. The
-/// hash is the sum over the non-empty cells, each mixed with a seed derived from its column's name.
+/// Hashes the content of an input row, so that a rerun of a job (a resumable run of the command-line client) can
+/// recognize the rows that it has already sent. The hash is the sum over the non-empty cells, each mixed with a seed
+/// derived from its column's name. Reordering named columns or adding an empty one therefore changes nothing.
 ///
 /// Jobs store these digests, so changing the algorithm would make them send their rows again.
 struct RowDigest: Equatable, Sendable {

@@ -119,6 +119,7 @@ final class RowFiller: Sendable {
       do throws(TextFunction.Failure) {
         if function != .number {
           let changed = try function.applied(to: text)
+          // A number stays a number only if the function left its text unchanged.
           (text, isNumber) = (changed, isNumber && changed == text)
         } else if !isNumber {
           text = try decimals.number(of: text)

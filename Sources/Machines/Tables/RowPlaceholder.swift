@@ -173,6 +173,7 @@ struct RowPlaceholder: Hashable, Sendable {
       result += text[next..<(start - 2)]
       literal += text[next..<(start - 2)]
       var placeholder = RowPlaceholder(String(decoding: text[start..<(end - 2)], as: UTF8.self))
+      // `start == 2` means that the placeholder begins the string, and `end == text.count` that it ends the string.
       placeholder.startsURL = isURL && start == 2 && placeholder.functions.allSatisfy { $0 == .trim || $0 == .raw }
       placeholder.hasMisplacedNull = placeholder.isNullable && (start > 2 || end < text.count)
       placeholder.isInQuery =

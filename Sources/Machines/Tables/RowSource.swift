@@ -90,7 +90,8 @@ struct RowSource: Sendable {
   /// Whether the file is converted from another encoding to UTF-8.
   var isTranscoded: Bool { encoding.name != nil }
   var hasHeading: Bool { shape?.columns.hasHeaderRow ?? (listHeading != nil) }
-  /// The headings that an earlier run may have read from the first row, which this run treats as data.
+  /// The first row's cells as headings, if this run treats that row as data but an earlier run on the same file may
+  /// have treated it as headings. A rerun needs them to recognize the rows that the earlier run sent.
   var formerColumns: Columns? { shape?.formerColumns }
   /// A heading that resembles the cells below it, and so may be data.
   var doubtfulHeading: ArraySlice<UInt8>? { shape?.doubtfulHeading }

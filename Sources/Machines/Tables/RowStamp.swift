@@ -3,13 +3,15 @@ import JSON
 import Messages
 import Substitution
 
-/// The fast path for building tasks from table rows. One task is built with marker values in its placeholders and split
-/// at the markers. Each row's task is then those fragments joined with the row's cells.
+/// The fast path for building tasks from table rows. Filling and validating the task template for every row is slow, so
+/// it is done once, with a unique marker value in each placeholder. The resulting JSON is split at the markers. Each
+/// row's task is then those fragments joined with the row's cells.
 ///
-/// This works only for plain cells, which no function, encoding or check would change or reject. `RowFiller`, the
-/// general path, builds the tasks of all other rows.
+/// This works only for plain cells, which no template function (such as `|trim`), encoding or check would change or
+/// reject. `RowFiller`, the general path, builds the tasks of all other rows.
 struct RowStamp: Sendable {
-  /// The kind of cell that a placeholder can copy unchanged.
+  /// The kind of cell that a placeholder can copy unchanged. A `word` has only ASCII letters, digits, `-` and `_`.
+  /// `text` has only the ASCII characters from space to `z`, without double quotes, backslashes or surrounding spaces.
   private enum Syntax { case url, integer, word, text }
 
   /// The marker prefix. Followed by a placeholder's two-digit number, it forms an integer that no template contains.
@@ -53,6 +55,7 @@ struct RowStamp: Sendable {
       // Literal braces are not allowed, because a cell could combine with them to form a secret reference.
       task.text.ranges(of: "{{").count == SecretPlaceholder.occurrences(in: task)
     else { return nil }
+    // A cell that is in the URL, or that a function other than `|trim` processes, is unchanged only if it is a word.
     syntaxes = zip(placeholders, markers).map { placeholder, marker in
       if placeholder.startsURL { return .url }
       if placeholder.makesNumber || placeholder.parsesJSON { return .integer }

@@ -36,9 +36,9 @@ struct RowTasks: Sendable {
     if options.listsSites {
       let url = template.value["args"]?["url"]?.string
       if url == nil { urlColumn = try source.urlColumn(text, isWholeFile) }
-      // The warning says that this column's URLs are all on one site, while another column lists different sites.
-      // Crawling the wrong column would direct the load of all rows at one site, so the warning is fatal. The exception
-      // is URLs that contain those other sites, as web archive URLs do.
+      // `urlColumn` has a warning if the detected column's URLs are all on one site, while another column lists
+      // different sites. Crawling the wrong column would direct the load of all rows at one site, so the warning is
+      // fatal here. The exception is URLs that contain those other sites, as web archive URLs do (`refersToSites`).
       if let warning = urlColumn?.warning, urlColumn?.refersToSites == false { throw TableError(.usage, warning) }
       template = try template.crawling(url ?? "{{\(urlColumn?.placeholder ?? "1")}}")
     } else if template.lacksURL, options.template?.needsRows != true {
@@ -54,7 +54,8 @@ struct RowTasks: Sendable {
     }
     let columns = source.columns
     let isJSON = source.kind == .rows
-    // The match is case-sensitive, because a flow (a multi-step task) may have a variable that differs only in case.
+    // Whether a placeholder in a flow (a multi-step task) is filled from the row. The match is case-sensitive, because
+    // the flow may have its own variable whose name differs from a heading only in case.
     func isColumn(_ placeholder: RowPlaceholder) -> Bool {
       isJSON
         ? firstJSONRow?.cell(placeholder.column, number: placeholder.number, ignoresCase: false) != nil

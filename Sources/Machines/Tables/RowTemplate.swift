@@ -12,7 +12,8 @@ package struct RowTemplate: Sendable {
   let placeholders: [RowPlaceholder]
   /// Whether the task's `id` is the URL that it fetches, because the user specified no `id`.
   private(set) var isNamedByURL = false
-  /// Whether that `id` also gets a missing `http://` added, as the lines of a URL list do.
+  /// Whether that `id` is completed like the URL itself, so that the cell `example.com` gives the `id`
+  /// `http://example.com`.
   private(set) var idIsURL = false
 
   package init(_ value: JSONValue) throws(TableError) {
@@ -36,7 +37,8 @@ package struct RowTemplate: Sendable {
   /// Whether the template needs rows. A flow does not, because it can fill its own placeholders.
   package var needsRows: Bool { !requiredPlaceholders.isEmpty }
 
-  /// Whether each of its tasks is an HTTP GET that is safe to repeat.
+  /// Whether each of the template's tasks is an HTTP GET that is safe to repeat. That is the default, so `repeatable`
+  /// and `method` may be absent.
   var isReadOnly: Bool {
     FetchKind(task: value) == .http && value["repeatable"].map { $0.bool == true } != false
       && value["args"]?["method"]?.isString("GET") != false

@@ -85,6 +85,7 @@ package enum SheetCell {
     let inside = text.drop { " \t\r\n".utf8.contains($0) }
     guard !startsWithFullWidthSign(inside) else { return true }
     guard inside.count > 1, let sign = inside.first, "=+-@".utf8.contains(sign) else {
+      // No sign follows, so only a leading tab or carriage return makes the text a formula.
       return (first == 0x09 || first == 0x0d) && !isNumber(inside, hasDecimalCommas)
     }
     // A signed number is not a formula.

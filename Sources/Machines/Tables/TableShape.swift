@@ -13,8 +13,9 @@ struct TableShape: Sendable {
   let sample: [TableRow]
   /// Whether any of the first rows begins with a URL.
   let hasURLs: Bool
-  /// The first row's cells as headings, if this run treats that row as data but an earlier run of the same job may not
-  /// have. That happens if the earlier run used version 0.6.0, or ran without `--no-headings`.
+  /// The first row's cells as headings, if this run treats that row as data but an earlier run on the same file may not
+  /// have. That happens if the earlier run used version 0.6.0, or ran without `--no-headings`. A rerun recognizes the
+  /// rows that were already sent by hashes that include the headings, so it needs these too.
   private(set) var formerColumns: Columns?
   /// A heading that resembles the cells below it, and so may be data.
   private(set) var doubtfulHeading: ArraySlice<UInt8>?
@@ -93,8 +94,10 @@ struct TableShape: Sendable {
     guard sample.rows.indices.contains(start) else { throw TableError(.content, "it contains no rows") }
     // The candidate for the header row.
     let row = hasNoHeadings ? start : sample.headerRowIndex(requiredHeadings) ?? start
+    // If the template names no headings, the candidate may be data, and only its appearance can decide.
     let isData =
       requiredHeadings.isEmpty && (sample.isClearlyData(row) || sample.resemblesDataRows(row) || sample.hasHost(row))
+    // With only numbered placeholders, the row also counts as data if it has an id like the ids below it.
     let usesOnlyColumnNumbers =
       requiredHeadings.isEmpty && sample.isReadByNumber(row, with: template?.placeholders ?? [])
     func hasID(_ row: Int) -> Bool { usesOnlyColumnNumbers && sample.idColumns(row).contains(where: \.beginsWithID) }
@@ -153,8 +156,10 @@ private struct Sample {
       let first = counts.firstIndex(of: usual), first < TableLimits.maxRowsAboveHeadings
     else { return 0 }
     let share = Double(tally[usual] ?? 0) / Double(counts.count - first)
-    // The header row has the separator too, so a pattern that starts late or in only a few rows is probably cell
-    // content. Each row before the pattern costs 0.01, up to 0.1, so that the separator that starts earlier wins a tie.
+    // `usual` is the most common cell count, and `first` is the first row that has it. More than half of the rows from
+    // there on must have that count, and they must outnumber the rows before `first`. Otherwise the separator is
+    // probably cell content, because a real one is in the header row too. Each row before `first` costs 0.01, up to
+    // 0.1, so that the separator that starts earlier wins a tie.
     return share > 0.5 && (first == 0 || (tally[usual] ?? 0) > first) ? share - Double(min(first, 10)) / 100 : 0
   }
 

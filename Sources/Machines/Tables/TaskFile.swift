@@ -14,7 +14,9 @@ struct TaskFile: Sendable {
     if name.hasSuffix(".ndjson") || name.hasSuffix(".jsonl") { return true }
     let lines = Whitespace.trimmed(text).split(separator: 0x0a, maxSplits: 8).filter { !Whitespace.isBlank($0) }
     let isTask = lines.prefix(3).map { (try? JSONValue.parse($0))?["task"] != nil }
-    // In a JSON document, a line that holds a complete task would be followed by a comma or a bracket.
+    // In a JSON document, a line that holds a complete task would end in a comma or a bracket, and would not parse. So
+    // the text is NDJSON if its first line is a task, or if that line does not open an array and the next ones are
+    // tasks.
     return isTask.first == true
       || lines.first?.first != UInt8(ascii: "[") && isTask.count > 1 && isTask.dropFirst().allSatisfy { $0 }
   }

@@ -87,6 +87,7 @@ package struct TaskLayers: Sendable {
       level == .headers ? member.name.lowercased() == new.name.lowercased() : member.name == new.name
     }
     guard let index = members.firstIndex(where: matches) else { return members.append(new) }
+    // `args` in a task and `headers` in `args` are merged member by member. For any other member, `inner` is nil.
     let inner: Level? =
       level == .task && new.name == "args" ? .arguments : level == .arguments && new.name == "headers" ? .headers : nil
     if let inner, level != deepest, new.value.kind == .object, members[index].value.kind == .object {

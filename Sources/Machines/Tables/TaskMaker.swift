@@ -71,8 +71,8 @@ package struct TaskMaker: Sendable {
   /// A warning, with a fix, that the URLs may be in a different column than the detected one.
   package var urlColumnWarning: String? { rowTasks?.urlColumn?.warning }
 
-  /// Whether an earlier run of the same job may have read the first row as headings, although this run treats it as
-  /// data.
+  /// Whether an earlier run on the same file may have read the first row as headings, although this run treats it as
+  /// data. Row hashes include the headings, so that run would have stored different hashes for the same rows.
   package var hasFormerHeading: Bool { source.formerColumns != nil }
 
   /// The beginning of the file in UTF-8 if `returnsRawJSON`; otherwise empty.
@@ -89,7 +89,8 @@ package struct TaskMaker: Sendable {
   package private(set) var rowDigests: [OnceKey] = []
   /// Like `rowDigests`, but independent of number and date formatting. Empty if the template is a plain GET.
   package private(set) var normalizedRows: [NormalizedRow] = []
-  /// Both digests as an earlier run would have computed them (see `hasFormerHeading`); empty if they would not differ.
+  /// The digests of `rowDigests` and `normalizedRows`, as an earlier run would have computed them (see
+  /// `hasFormerHeading`). Empty if they would not differ.
   package private(set) var formerRows: [(content: OnceKey, normalized: NormalizedRow)] = []
   /// Whether the dates in the normalized rows so far put the day or the month first.
   package private(set) var dateOrder = DateOrder()

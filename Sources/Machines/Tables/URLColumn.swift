@@ -92,6 +92,7 @@ struct URLColumn: Sendable {
     guard !isNamed, Self.origins(in: index, of: rows).count == 1,
       let other = headings.indices.first(where: isSiteColumn)
     else { return }
+    // Count the rows whose URL contains the site from the other column. A majority sets `refersToSites`.
     let referring = rows.count { row in
       guard index < row.count, let site = Self.origins(in: other, of: [row]).first else { return false }
       return Heading.normalized(row[index]).lowercased().contains(site.authority.trimmingPrefix("www."))
@@ -106,8 +107,9 @@ struct URLColumn: Sendable {
     "--url '{{\(placeholder.replacing("'", with: #"'\''"#))}}'"
   }
 
-  /// The columns in which the first row has a URL, or else those in which the most rows have one. A bare host counts
-  /// only if no column has complete URLs, because `a.pdf` looks like one.
+  /// Returns the columns that may hold the URLs. If the first row has a URL, that row alone decides, and otherwise all
+  /// rows do. A column qualifies if it has more than half as many URLs as the column with the most. Columns with only
+  /// bare hosts count only if no column has complete URLs, because a file name such as `a.pdf` looks like a host.
   private static func candidates(in rows: [Row], where isURL: (ArraySlice<UInt8>) -> Bool) -> [Int] {
     let deciding = rows.first?.contains(where: isURL) == true ? rows.prefix(1) : rows[...]
     var counts: [Int: (all: Int, complete: Int)] = [:]

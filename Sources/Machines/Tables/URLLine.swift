@@ -73,7 +73,8 @@ enum URLLine: Equatable {
 
   /// Quotes the text for a message, with any credentials replaced by `***`.
   static func quoted(_ text: ArraySlice<UInt8>) -> String {
-    // An email address is not a credential.
+    // An email address is not a credential, so text before an `@` is hidden only if it follows a scheme or `//`, or has
+    // a password.
     guard let user = userInfo(of: text), user.lowerBound > text.startIndex || text[user].contains(UInt8(ascii: ":"))
     else { return TableError.quoted(text) }
     return TableError.quoted(text[..<user.lowerBound] + Array("***".utf8) + text[user.upperBound...])
@@ -105,6 +106,7 @@ enum URLLine: Equatable {
     let hasPort = parts.count == 2 && !parts[1].isEmpty && parts[1].count <= 5 && parts[1].allSatisfy(isDigit)
     guard parts.count == 1 || hasPort else { return false }
     let labels = name.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+    // A name without a dot must be `localhost` or have a port, but `12:30` is not a host.
     guard labels.count > 1 else { return hasPort && !name.allSatisfy(isDigit) || name.elementsEqual("localhost".utf8) }
     if labels.allSatisfy({ $0.allSatisfy(isDigit) }) { return labels.count == 4 && !labels.contains { $0.isEmpty } }
     // The top-level domain, ignoring a trailing dot. It must have two or more characters and no digit, or be Punycode.

@@ -77,6 +77,7 @@ enum WesternText {
 
     /// Whether the symbol is plausible at its position in a word. `before` and `next` are 0 at the word's edges.
     private func isPlausibleSymbol(_ byte: UInt8, _ index: Int, between before: UInt8, _ next: UInt8) -> Bool {
+      // Inside a word, any symbol is also accepted directly after another non-ASCII symbol.
       switch (before != 0, next != 0) {
       case (true, true): innerSymbols.contains(byte) || before >= 0x80 && !isLetter(before)
       // At the end of a word, ² (0xb2) and ³ (0xb3) are plausible only in short units such as m² and cm³.
@@ -91,6 +92,7 @@ enum WesternText {
     /// ones in other code pages, so they are accepted only in contexts where western languages use them.
     private func isPlausibleLetter(_ byte: UInt8, between before: UInt8, _ next: UInt8) -> Bool {
       let isUpper = (0xc0...0xde).contains(byte) || [0x8a, 0x8c, 0x8e, 0x9f].contains(byte)
+      // An accented capital between a letter and a lowercase letter suggests another code page.
       if isUpper, before != 0, (0x61...0x7a).contains(next) { return false }
       return switch lowercased(byte) {
       // ð and þ are the Turkish ğ and ş.

@@ -1,8 +1,10 @@
 package import JSON
 
-/// Finds the URLs that a flow (a task that runs a scripted sequence of HTTP requests) uses for its requests and added
-/// tasks, as far as the flow's definition determines their origins. Ignores URLs that are only data, as in a request
-/// body.
+/// Finds the URLs that a flow (a task that runs a scripted sequence of HTTP requests) may request, without running the
+/// flow. The URLs of tasks that the flow adds count too, but URLs that are only data, as in a request body, do not.
+///
+/// Only the origin (scheme, host and port) of each URL matters. A URL such as `{{base}}/login` is expanded with every
+/// value that the flow's definition assigns to `base`.
 package struct WrittenURLs {
   /// A value that the flow assigns to a variable.
   private struct Binding {
@@ -16,7 +18,9 @@ package struct WrittenURLs {
   /// The length of the URL prefix that is examined to find the origin.
   private static let originBytes = 512
 
+  /// The URLs as written in the flow, with their `{{name}}` placeholders.
   private var templates: [String] = []
+  /// By variable name, every value that the flow's definition assigns to the variable.
   private var bindings: [String: [Binding]] = [:]
   /// The templates that were already expanded, so that many steps with the same base URL are charged to `budget` once.
   private var expanded: Set<[String]> = []

@@ -1,10 +1,10 @@
 import Clockwork
 
-/// The number format of a workbook cell, which determines whether the stored number is a decimal, a date, a time or a
-/// duration.
+/// The number format of a cell in an .xlsx workbook. A workbook stores dates, times and durations as numbers of days,
+/// so only the format shows whether `45000` is an amount or the date 2023-03-15.
 ///
-/// Dates, leading zeros and percentages are kept. Rounding, currencies and thousands separators are not applied: they
-/// would lose digits or depend on the locale.
+/// When a cell is converted to text, dates, leading zeros and percentages are kept. Rounding, currencies and thousands
+/// separators are not applied, because they would lose digits or depend on the locale.
 enum NumberFormat: Equatable {
   /// A number, padded with zeros to at least these digit counts before and after the point.
   case decimal(integerDigits: Int, fractionDigits: Int, isPercent: Bool)
@@ -15,7 +15,8 @@ enum NumberFormat: Equatable {
 
   static let general = decimal(integerDigits: 1, fractionDigits: 0, isPercent: false)
 
-  /// A built-in format, as defined in ECMA-376, part 1, section 18.8.30.
+  /// Creates the format for a built-in format ID, as listed in ECMA-376, part 1, section 18.8.30. The IDs fall into
+  /// numbers with two decimals, percentages, dates, times and durations. All others are treated as plain numbers.
   init(builtIn id: Int) {
     switch id {
     case 2, 4, 7, 8, 39, 40, 43, 44: self.init(code: "0.00")
@@ -29,6 +30,9 @@ enum NumberFormat: Equatable {
     }
   }
 
+  /// Parses a format code, such as `0.00%`, `yyyy-mm-dd` or `[h]:mm`. In a code, `y`, `d`, `h` and `s` stand for year,
+  /// day, hour and second. `m` is the month, or the minute if the code also shows a time. Each `0` is a digit that is
+  /// always shown.
   init(code: String) {
     let symbols = Self.symbols(of: code.lowercased().replacing("general", with: ""))
     let showsTime = symbols.contains("h") || symbols.contains("s")
@@ -39,6 +43,7 @@ enum NumberFormat: Equatable {
     } else if showsTime {
       self = .time
     } else if symbols.contains("e") || symbols.contains("/") {
+      // Scientific notation (`0.00E+00`) and fractions (`# ?/?`) are shown as plain numbers.
       self = .general
     } else {
       let integer = symbols.prefix { $0 != "." }
@@ -48,7 +53,9 @@ enum NumberFormat: Equatable {
     }
   }
 
-  /// The first section of a format code without literals, colors and locales. `[` stands for elapsed time.
+  /// Returns the symbols of a format code that affect the value, without literal text, colors and locales. Only the
+  /// part before the first `;` is read, which is the format for positive numbers. An elapsed time unit, such as `[h]`,
+  /// becomes a single `[`.
   private static func symbols(of code: String) -> String {
     var symbols = ""
     var remaining = code[...]
@@ -78,14 +85,16 @@ enum NumberFormat: Equatable {
       if isPercent { number.point += 2 }
       return number.text(integerDigits, fractionDigits) + (isPercent ? "%" : "")
     }
-    // The last day that Excel shows is 9999-12-31.
+    // The number counts days, and its fraction is the time of day. Day 2,958,465 is 9999-12-31, the last that Excel
+    // shows.
     guard let days = Double(stored), days >= 0, days < 2_958_466 else { return stored }
     let milliseconds = Int((days * 86_400_000).rounded())
     let (day, time) = milliseconds.quotientAndRemainder(dividingBy: 86_400_000)
     if self == .duration { return Self.clock(milliseconds) }
     // A value below one day has no date. The exception is a date format in the 1904 system, where day 0 is January 1.
     if day == 0, self == .time || !uses1904 { return Self.clock(time) }
-    // Excel's calendar has a February 29, 1900, which did not exist. The constants are the day numbers of 1970-01-01.
+    // Convert to days since 1970-01-01, which is day 24,107 in the 1904 system and day 25,569 in the 1900 system. The
+    // 1900 system counts a February 29, 1900 (day 60), which did not exist, so the offset is one less before that day.
     let date = !uses1904 && day == 60 ? "1900-02-29" : Self.date(day - (uses1904 ? 24_107 : day < 60 ? 25_568 : 25_569))
     return time == 0 && self == .date(showsTime: false) ? date : "\(date)T\(Self.clock(time))"
   }
@@ -115,7 +124,8 @@ private struct DecimalDigits {
   private let isNegative: Bool
   /// The digit values, without leading and trailing zeros.
   private var digits: [UInt8]
-  /// How many of the digits precede the point.
+  /// The position of the decimal point, as an index into `digits`. It may be out of range: 0.05 has the digits `[5]`
+  /// and the point -1, and 500 has the same digits and the point 3.
   var point: Int
 
   init?(_ text: String) {
@@ -128,6 +138,7 @@ private struct DecimalDigits {
       let exponent = parts.count == 2 ? Int(Substring(parts[1])) : 0, (-40...40).contains(exponent)
     else { return nil }
     digits = Array(all.drop { $0 == 0 })
+    // Move the point by the exponent, and left by the number of leading zeros that were dropped.
     point = halves[0].count + exponent - (all.count - digits.count)
     // The digits of a long integer, such as an ID, are all kept.
     if digits.count > max(point, Self.precision) { round(to: max(point, Self.precision)) }

@@ -2,7 +2,8 @@ import XML
 
 /// Converts a worksheet of an .xlsx workbook to UTF-8 CSV while decompressing it. Record N is the sheet's row N.
 ///
-/// Cells in a totals row, and cells whose formula was never calculated, get a `CellMark` appended.
+/// Cells in a totals row, and cells whose formula was never calculated, get a `CellMark` appended. The mark lets the
+/// reader of the CSV skip a totals row, and reject only the rows that use an uncalculated cell.
 final class SheetReader {
   private struct Cell {
     var column: Int

@@ -1,7 +1,9 @@
-/// Finds the cells whose formulas were never calculated, in a workbook that is marked for recalculation. Libraries that
-/// write such workbooks store a placeholder result of 0 for each formula.
+/// Finds the cells whose formulas were never calculated. Libraries that write workbooks cannot evaluate formulas, so
+/// they store a placeholder result of 0 and mark the workbook for recalculation. Such a 0 must not be sent as data.
 ///
-/// An array formula is stored in one cell and fills a range of cells.
+/// In a marked workbook, a formula's 0 counts as a placeholder until some formula in the same column has another
+/// result. An array formula is stored in one cell and fills a range of cells, so the other cells of its range count as
+/// formulas too.
 struct UncomputedCells {
   /// The columns in which a formula had a real result, so that a 0 counts as computed.
   private var computedColumns: Set<Int> = []

@@ -1,9 +1,11 @@
 import Messages
 
 /// A digest of a table row that stays the same when a spreadsheet saves the file and reformats its numbers, dates and
-/// booleans. A rerun of a job uses the digest to recognize rows that it has already sent.
+/// booleans. A job (a resumable run of the command-line client) stores these digests, so that a rerun does not send a
+/// row again merely because `2026-04-03` became `4/3/2026`. Changing the algorithm would break that.
 ///
-/// Jobs store these digests, so changing the algorithm would keep them from recognizing reformatted rows.
+/// Some differences may or may not be formatting: the order of day and month, dropped seconds, and `1.10` versus `1.1`.
+/// `key` ignores them, and small checksums record them, so that the caller can choose how strictly to compare.
 package struct NormalizedRow: Hashable, Sendable {
   /// How a row writes numbers that are too long for a spreadsheet, such as barcodes.
   package enum LongNumbers: UInt8, Sendable {
@@ -89,6 +91,8 @@ package struct NormalizedRow: Hashable, Sendable {
       text = ArraySlice(
         "\0\(date.year) \(min(date.day, date.month)) \(max(date.day, date.month)) \(date.secondOfDay / 60)".utf8)
       seconds &+= weight &* UInt16(date.secondOfDay % 60)
+      // A checksum gains the column's weight if, in its reading, the day is the smaller of the two numbers. The parser
+      // puts the day first in an ambiguous date, so the month-first reading swaps the numbers of such a date.
       if date.day < date.month { dayFirst &+= weight }
       if date.isAmbiguous ? date.month < date.day : date.day < date.month { monthFirst &+= weight }
       order.formUnion(date.order)

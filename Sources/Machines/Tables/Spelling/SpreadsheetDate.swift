@@ -50,6 +50,7 @@ struct SpreadsheetDate {
       guard separator == "/" || year != 0 && (separator == "-" || separator == ".") else { return nil }
       // A date that begins with its year has the month next, and a date with dots has the day first.
       if !isYearFirst, separator != "." {
+        // A number above 12 can only be the day. If there is none, the order is unknown.
         order = first > 12 ? .dayFirst : second > 12 ? .monthFirst : []
         isAmbiguous = order.isEmpty
       }
