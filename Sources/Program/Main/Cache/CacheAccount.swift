@@ -2,12 +2,16 @@ import Digests
 import JSON
 import Loop
 
-/// Assigns an account ID to the credentials of an embedded job (one that runs in this process, without a cluster). The
-/// response cache uses the ID to keep the entries of different accounts separate.
+/// Assigns an account ID to the credentials of an embedded job (one that runs in this process, without a cluster).
 ///
-/// Identical credentials map to the same account. If a job is rerun with new credentials, they inherit the job's
-/// account. The cache's `accounts` directory stores three mappings, as one file per key: credentials hash to account
-/// ID, job hash to account ID, and account ID to the hash of its latest credentials.
+/// The response cache keeps each account's entries separate, so that one user never gets another's responses. But
+/// tokens expire, and a job that is rerun with a fresh token should not lose its cache. So credentials that the cache
+/// already knows keep their account, and new credentials inherit the account of the job's previous run.
+///
+/// The cache's `accounts` directory stores three mappings, with one file per key:
+/// - the hash of the credentials, to the account ID
+/// - the hash of the job ID, to the account ID
+/// - the account ID, to the hash of its latest credentials
 struct CacheAccount: Sendable {
   /// Whether the credentials are new and inherited the account from an earlier run of the job.
   let isRotated: Bool

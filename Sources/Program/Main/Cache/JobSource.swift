@@ -4,12 +4,17 @@ import JSON
 import Loop
 import Messages
 
-/// Assigns a source ID to the secrets and proxy of an embedded job (one that runs in this process, without a cluster).
-/// The response cache records which sources received each response, because a server may send them different bodies.
+/// Assigns an ID to the source of a job's requests, which means the secrets and the proxy with which they are sent.
+/// Only an embedded job (one that runs in this process, without a cluster) uses this type.
 ///
-/// Identical secrets and proxy map to the same ID. If a job is rerun with new values, they inherit the job's ID. The
-/// cache's `sources` directory stores two mappings, as one file per key: values hash to source ID, and job hash to the
-/// hash of the job's latest values.
+/// A server may send different bodies to different sources, so the response cache records which sources received each
+/// response. But a job that is rerun with a renewed secret should not have to download everything again. So values
+/// (secrets and proxy) that the cache already knows keep their ID, and new values inherit the ID of the job's previous
+/// run.
+///
+/// The cache's `sources` directory stores two mappings, with one file per key:
+/// - the hash of the values, to the source ID
+/// - the hash of the job ID, to the hash of that job's latest values
 struct JobSource: Sendable {
   let source: CacheSource
   private let id: String
@@ -27,7 +32,8 @@ struct JobSource: Sendable {
     jobHash = credentials.jobID.map { Digest.identifier("job", $0) }
     // A job with neither secrets nor a proxy has the empty ID, which is never stored.
     let existingID = secrets.isEmpty && credentials.proxy == nil ? "" : files[valuesHash]
-    // No ID is inherited if another job has since taken over that ID, which removes the previous values' mapping.
+    // Follow both mappings: from the job to its previous values, and from those to their ID. The second lookup fails if
+    // another job has meanwhile replaced the same values, and this job then gets a new ID.
     let previousValuesHash = jobHash.flatMap { files[$0] }
     let inheritedID = previousValuesHash.flatMap { files[$0] }
     replaced = existingID == nil && inheritedID != nil ? previousValuesHash : nil

@@ -79,6 +79,7 @@ final class Preflight: @unchecked Sendable {
   /// If the job has a logged-in crawl, checks once that the coordinator will not send the crawl to old nodes, which
   /// would follow destructive links.
   func checkCoordinator() async throws(Failure) {
+    // `exchange` sets the flag and returns its old value, so only the first call queries the coordinator.
     guard skipsActionLinks, let coordinator, !exchange(&hasCheckedCoordinator, with: true),
       try await !coordinator.routesLoggedInCrawls()
     else { return }
@@ -91,16 +92,20 @@ final class Preflight: @unchecked Sendable {
   /// Throws if the coordinator's message version is below `version`, because such a coordinator would send the tasks to
   /// nodes that do not support `flag`.
   func checkSupport(of flag: String, since version: Int) async throws(Failure) {
+    // If the protocol version cannot be read (nil), assume that the coordinator is recent enough.
     guard let coordinator, try await coordinator.messageVersion() ?? .max < version else { return }
     throw Failure(
       "nothing was sent: the coordinator \(coordinator.url) is too old for \(flag); upgrade it, or omit --coordinator",
       status: .usage)
   }
 
-  /// Warns about downloads that may be saved under the same path on different nodes.
+  /// Handles downloads that would be saved under the same path. Nodes with local stores cannot see each other's files,
+  /// so each node could save a different file under that path. The task field `save.shared_names` prevents that by
+  /// giving such downloads distinct paths, but older coordinators and nodes reject the field. This method warns if a
+  /// conflict cannot be prevented.
   ///
-  /// - Returns: whether tasks may carry `save.shared_names`, which gives such downloads distinct paths. Older
-  ///   coordinators and nodes reject that field, and jobs must keep working with them.
+  /// - Parameter hasEarlierRows: whether an earlier run of the job has already submitted input rows.
+  /// - Returns: whether the tasks need `save.shared_names` and the cluster supports it.
   func check(_ names: DownloadNames, hasEarlierRows: Bool = false) async throws(Failure) -> Bool {
     guard let coordinator else { return false }
     func warn(of path: String, _ fix: String) {

@@ -62,8 +62,10 @@ struct BatchStatus {
   var journalError: (isDiskFull: Bool, message: String)?
   /// Set while the coordinator's storage limit (`--keep`) keeps it from dispatching tasks.
   var fullStorage: FullStorage?
-  /// The priority and the limits, if they were changed after submission.
+  /// The priority, if it was changed after submission.
   var priority: Int?
+  /// The rate and concurrency limits that were changed after submission. `key` names the tasks that share a limit
+  /// (usually by host), and `words` is the limit formatted for display.
   var limits: [(key: String, words: String)] = []
   /// The task types that queued tasks need and that no node supports.
   var missingTypes: [String] = []

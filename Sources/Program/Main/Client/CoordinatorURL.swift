@@ -50,6 +50,7 @@ struct CoordinatorURL: Hashable, Sendable, CustomStringConvertible {
       let isLocal = address.hasPrefix("127.") || address.hasPrefix("localhost") || address.hasPrefix("[::1]")
       // A token or password must not cross a network in the clear.
       let hasSecret = access.token != nil || userInfo != nil
+      // Use HTTPS if a CA is configured, or if a secret would go to a host other than this machine.
       let scheme = access.caBundle != nil || hasSecret && !isLocal ? "https" : "http"
       guard let url = Self(hasScheme ? text : "\(scheme)://\(text)") else {
         guard !value.contains("@") else { throw flags.error("coordinator", invalidWithPassword) }
@@ -74,6 +75,8 @@ struct CoordinatorURL: Hashable, Sendable, CustomStringConvertible {
   func mayRedirect(to target: Self, _ access: ClusterAccess) -> Bool {
     // Follow a redirect to plain HTTP only if it is not a downgrade and would not expose a token.
     guard target.isHTTPS else { return !isHTTPS && access.token == nil }
+    // The target uses HTTPS. Follow the redirect if there is no token to expose, if the cluster's own CA verifies the
+    // target, or if the redirect only upgrades the same host from HTTP to HTTPS.
     let isUpgrade = !isHTTPS && authority.host == target.authority.host
     // The system's CAs sign certificates for unrelated hosts too, so only the cluster's own CA proves that the target
     // may receive the token.

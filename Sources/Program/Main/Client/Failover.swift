@@ -65,6 +65,8 @@ struct Failover {
           // `isRefused` means that the TCP connection was refused, so the request cannot have arrived.
           hasConnected = hasConnected || !error.isRefused
           if !error.isRefused { resendGuard.recordLostResponse(from: url, journal: client.group.journalIDs[url]) }
+          // After a timeout or a closed connection, the request may have arrived, unless the HTTP client knows that the
+          // server did not process it. A write that may have arrived is retried so that its outcome becomes known.
           if error.code == .timeout || error.code == .closed {
             mayHaveArrived = mayHaveArrived || !error.isKnownUnprocessed
             if mayHaveArrived, request.method != "GET" { isWorthWaiting = true }
@@ -139,11 +141,14 @@ struct Failover {
     // If the only URL is a coordinator that runs on a copy of live data, do not wait, because the command would take
     // effect on the copy as soon as the live coordinator stops.
     let isOnlyACopy = rejection.code == "twin_active" && client.group.listed.count == 1
+    // Retry after a proxy error, a conflict with this request's own earlier attempt, or a transient error. Any other
+    // rejection is final.
     guard isProxyError || isOwnKeyInUse || Self.transientCodes.contains(rejection.code ?? "") && !isOnlyACopy else {
       if rejection.status != .unreachable { client.group.recordActive(url) }
       throw rejection
     }
     isWorthWaiting = true
+    // A proxy may have forwarded the request before it failed, so its error counts as a lost response.
     mayHaveArrived = mayHaveArrived || isProxyError
     if isProxyError { resendGuard.recordLostResponse(from: url, journal: client.group.journalIDs[url]) }
     causes.append(isProxyError ? "the proxy at \(url) responds with \(response.status)" : "\(url): \(rejection)")

@@ -47,8 +47,8 @@ final class LivenessProbe: @unchecked Sendable {
   private func didEnd(_ result: Result<HTTPClientTiming, HTTPClientError>) {
     transfer = nil
     guard let onFailure else { return }
-    // A refused connection is not a failure. The coordinator may still be finishing its responses, and will close those
-    // connections itself.
+    // Only a timeout or an unreachable host counts as a failure. A refused connection does not, because a coordinator
+    // that is shutting down may still be finishing its responses, and will close those connections itself.
     guard case .failure(let error) = result, error.code == .timeout || error.code == .connect && !error.isRefused
     else { return schedule() }
     failure = error

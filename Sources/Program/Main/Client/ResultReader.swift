@@ -60,12 +60,14 @@ final class ResultReader: @unchecked Sendable {
         guard error.status == .unreachable, !Task.isCancelled else { throw error }
         failure = error
       }
-      // When following, stop only after a clean read of an ended batch has returned nothing new.
+      // Without `follow`, one read that succeeds is enough. With `follow`, stop only if the batch had already ended
+      // before this read, and the read succeeded but returned nothing new.
       if failure == nil, !follow || hadEnded && cursor == previousCursor { return }
+      // Restart the retry deadline after progress, and after an idle timeout, which may only mean a slow search.
       if cursor > previousCursor || failure?.code == ClusterClient.idleTimeoutCode { backoff = nil }
       if follow, failure == nil || cursor == previousCursor {
-        // A response also ends when the coordinator shuts down, so check the batch's status to see whether more results
-        // remain.
+        // The stream either ended normally or failed without progress. A stream also ends normally when the coordinator
+        // shuts down, so check the batch's status to see whether more results remain.
         guard let batch = BatchStatus(try await client.poll("/batches/\(id)")) else { return }
         hadEnded = batch.hasEnded
         if !hadEnded { backoff = nil }
@@ -96,6 +98,7 @@ final class ResultReader: @unchecked Sendable {
   private func cursorValue(of line: ArraySlice<UInt8>) -> Int? {
     if isInOrder { return Self.index(of: line).map { $0 + 1 } }
     var layout = FixedLayoutReader(line)
+    // Fast path: if validation is not needed, read `seq` from the usual start of the line, `{"seq":N,`.
     if !validates, line.last == UInt8(ascii: "}"), layout.skip("{\"seq\":"), let seq = layout.nonNegativeInteger(),
       layout.skip(",")
     {

@@ -29,6 +29,7 @@ enum DoctorCommand {
   static func text(_ diagnoses: [Diagnosis]) -> String {
     var table = Table([.left(""), .left(""), .left("")])
     for diagnosis in diagnoses {
+      // ✗ is an error, ✓ a passed check, and ! a passed check that has a suggested fix (`remedy`).
       let mark = !diagnosis.isOK ? "✗" : diagnosis.remedy == nil ? "✓" : "!"
       table.add([mark, diagnosis.subject, diagnosis.text])
       if let remedy = diagnosis.remedy { table.add(["", "", "→ \(remedy)"]) }

@@ -163,7 +163,8 @@ enum NodesCommand {
   private static func formatMilliseconds(_ milliseconds: Double) -> String { "\((milliseconds * 10).rounded() / 10)" }
 
   /// Formats the STATE cell, such as `alive, slow`: the member's state, any further conditions, and the members that
-  /// suspect it of having failed.
+  /// suspect it of having failed. `ejected` means that the coordinator has taken the node out of scheduling although it
+  /// is alive. `open` means that the member accepts unauthenticated requests.
   private static func state(_ node: JSONValue, isBrief: Bool) -> String {
     var words = [node["state"]?.string ?? "-"]
     if node["standby"]?.bool == true { words.append("standby") }

@@ -20,7 +20,8 @@ extension Command {
       let wantsJSON = flags.has("json")
       let resends = !isPaused && flags.has("resend")
       return try ClusterClient.run(flags) { client in
-        // Fetch the status first, to learn whether the batch is in doubt before it is resumed.
+        // Fetch the status first, because resuming an in-doubt batch without `--resend` gives up its unfinished
+        // non-repeatable tasks, and the user needs a notice of that.
         let before = isPaused || resends ? nil : try await client.fetchJSON("/batches/\(id)")
         let response = try await client.setPaused(isPaused, id, secrets: secrets, resends: resends)
         if before?["in_doubt"]?.string != nil {

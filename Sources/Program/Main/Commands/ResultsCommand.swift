@@ -70,6 +70,7 @@ struct ResultsPlan {
     // Some outputs need input order, but `--after` counts in completion order and takes precedence.
     isInOrder = flags.has("in-order") || outputChoice.needsInputOrder && !flags.has("after")
     conditions = try FailConditions(flags)
+    // `.lines` is the default format, NDJSON. `split` is set if each result is split into several rows.
     mayBeTable =
       !flags.has("json") && outputChoice.path == nil && outputChoice.format == .lines && outputChoice.split == nil
     if flags.has("json"), outputChoice.format != .lines {

@@ -45,10 +45,10 @@ extension RunPlan {
   /// is nil, and otherwise on a node and a coordinator inside this process.
   func perform(_ flags: ScannedFlags) throws -> ExitCode {
     let input = try submit.source.input()
-    // With `showsResponses`, the results go only to a calling program, so there is no output file.
+    // `showsResponses` means that the results go only to a calling program, so there is no output file.
     let hasOutput = writesResults && !submit.source.isDryRun && !job.showsResponses
     let output = hasOutput ? try OutputFile(submit.output.path ?? "-", distinctFrom: input) : nil
-    // Handle SIGHUP only if it is not already ignored, as it is under `nohup`.
+    // Handle SIGHUP only if it has the default action (a nil handler). Under `nohup` it is ignored, and must stay so.
     var hangup = sigaction()
     sigaction(SIGHUP, nil, &hangup)
     let signals = [SIGINT, SIGTERM] + (hangup.__sigaction_handler.sa_handler == nil ? [SIGHUP] : [])
@@ -67,8 +67,9 @@ extension RunPlan {
         let reader = try await JobReader(input, job, plan.submit, cache, preflight, on: client.loop)
         var warnings = preflight.warnings
         if let login, !submit.source.isDryRun {
-          // Pagination, crawls and the cache may count a 404 as a success, so they need a reference page that reveals
-          // an expired login.
+          // When a login session expires, a site may respond with 404, which pagination and crawls (`hasPages`) and the
+          // cache may count as a success. Such jobs therefore need a page that they can fetch to check whether the
+          // session is still valid. An offline job sends no requests, so it does not log in.
           let needsSessionCheckPage = reader.tasks.hasPages || cache != nil
           let cookies =
             cache?.isOffline == true

@@ -20,8 +20,8 @@ extension Command {
       if wantsJSON {
         Terminal.write(response.line)
       } else {
-        // A full journal (`fullStorage`) is the real reason why tasks wait for capacity, but only the batch's status
-        // reports it.
+        // If the coordinator's storage limit is reached (`fullStorage`), tasks appear to wait for capacity. Only the
+        // batch's status reports that real cause, so fetch it for such a task.
         let isQueuedTask = index != nil && response["waiting_for"]?.string == "capacity"
         let storage = BatchStatus(isQueuedTask ? try await client.fetchJSON("/batches/\(id)") : response)?.fullStorage
         var text = index == nil ? WhyCommand.batch(response) : WhyCommand.task(response, showsReason: storage == nil)
@@ -40,7 +40,7 @@ extension Command {
           text.insert(contentsOf: WhyCommand.failures(errors), at: 1)
           if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { text.append(advice) }
         }
-        // Report a full journal first, because no other fix has an effect until there is space.
+        // Report the storage limit first, because no other fix has an effect until there is space.
         text.insert(contentsOf: storage?.sentences ?? [], at: 0)
         // The explanation is still useful if the nodes cannot be listed, so ignore that error.
         if let nodes = try? await client.poll("/nodes?role=node") { text += WhyCommand.problems(nodes) }
@@ -83,7 +83,7 @@ enum WhyCommand {
       return ["It waits for nothing: \(ended) have ended\(failed)."]
     }
     var lines = ["\(Quantity.count(batch.running)) running, \(Quantity.count(batch.queued)) queued."]
-    // The caller explains a full journal itself.
+    // If the storage limit is reached, the caller explains that itself, so add nothing unless the batch is also paused.
     guard batch.fullStorage == nil || batch.isPaused else { return lines }
     if batch.isPaused {
       lines.append(batch.stopReason.map { "It is paused: \($0)." } ?? explainWait("paused", response))

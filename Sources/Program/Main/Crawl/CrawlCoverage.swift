@@ -108,9 +108,11 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
     }
     if isComplete, let warning = sites?.missingRows { notices.append(warning) }
     if isComplete, let warning = replay?.warning(skipped: counts) { notices.append(warning) }
+    // If the crawl has `--follow` selectors, their warnings replace the one-page warnings below.
     if follow.searchedPages > 0 {
       return notices + follow.warnings(isComplete: isComplete, skipped: counts, listing: listingAdvice)
     }
+    // Warn if a finished crawl found only one page, unless a limit or a failed request explains that.
     guard isComplete, !isLimitedToStartURLs, !hasReachedLimit else { return notices }
     if let sites { return notices + [sites.sitesWithOnePage(listing: listingAdvice)].compactMap(\.self) }
     guard pageCount == 1, !hasFailure else { return notices }

@@ -69,6 +69,7 @@ enum CrawlFlags {
       // Never stop early by default, because some sites denying access does not mean that the others will.
       if !run.has("stop-after") { run.set("stop-after", ["0"]) }
       // With automatic limits, cap the wait for a site that is down.
+      // An unset `--limit` also counts, because the default is `auto`.
       if !run.has("outage-timeout"), run.text("limit")?.contains("auto") != false {
         run.set("outage-timeout", ["\(CrawlLimits.longestWaitForSite.components.seconds)"])
       }
@@ -86,6 +87,7 @@ enum CrawlFlags {
 
   /// Returns the warning to show before a crawl with credentials starts; nil if the crawl has none.
   static func caution(for plan: RunPlan, _ flags: ScannedFlags) -> String? {
+    // Credentials can come from the task template, or from request flags that override it.
     let layers = [plan.submit.source.conversionOptions.template?.task, plan.submit.request.overrides]
     guard layers.contains(where: { $0?["args"].map(CrawlCredentials.arePresent) == true }) else { return nil }
     let sites =
@@ -104,6 +106,7 @@ enum CrawlFlags {
     let (urls, credentials): ([String], [String]?) =
       if case .urls(let urls, let credentials) = start { (urls, credentials) } else { ([], nil) }
     let userArguments = try flags.pairs("arg")
+    // `--arg` must not set an argument that the start URLs or other flags already determine.
     let reservedNames =
       ["crawl"] + (start.isFile ? [] : ["url"]) + ["follow"].filter(flags.has) + (credentials == nil ? [] : ["auth"])
     if let name = userArguments.map(\.key).first(where: reservedNames.contains) {
@@ -160,6 +163,8 @@ enum CrawlFlags {
     }
     let task = task(arguments, url: url, extract: try ExtractFlag.arguments(flags))
     guard let problem = TaskCheck.validationError(of: task.bytes).map(Table.printable) else { return }
+    // `problem` starts with a JSON pointer to the invalid argument, such as `/args/crawl/exclude/0`. Map that pointer
+    // back to a flag.
     for name in ["within", "exclude", "include", "follow"] where flags.has(name) {
       guard case let pointer = name == "follow" ? "/args/follow/" : "/args/crawl/\(name)/", problem.hasPrefix(pointer)
       else { continue }

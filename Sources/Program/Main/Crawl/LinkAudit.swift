@@ -53,8 +53,9 @@ final class LinkAudit: ResultObserver, @unchecked Sendable {
     if value?["crawl"]?.isString("robots") == true, evidence == nil { lacksEvidence = true }
     // This first pass reads only what is needed to judge links that point to this URL, such as its element IDs.
     judge.add(result, LinkEvidence(json: evidence ?? .null, reading: .target))
-    // Prefer the final URL to the task's ID (the requested URL). They differ if the site redirected the request to test
-    // for cookie support.
+    // Only a document that was searched for links has a `base` (the URL that its links are relative to). Name the page
+    // by its final URL rather than by the task's ID (the requested URL). The two differ if the site redirected the
+    // request to test for cookie support.
     guard let evidence, evidence["base"] != nil, let page = value?["url"] ?? result["id"] else { return }
     pageCount += 1
     guard evidence["links"] != nil else { return }

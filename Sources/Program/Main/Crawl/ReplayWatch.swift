@@ -3,10 +3,10 @@ import Flags
 import JSON
 import Messages
 
-/// Detects that an `--offline` crawl, which replays cached responses, ended below its page limit because some linked
-/// pages are not in the cache.
+/// Warns when an `--offline` crawl is smaller than the user expects. Such a crawl replays cached responses, and omits
+/// links to pages that are not in the cache, so it can end before it reaches `--max-pages` or `--max-pages-per-site`.
 ///
-/// An `OnceKey` is a 64-bit hash; here it identifies a site.
+/// Sites are identified by an `OnceKey`, a 64-bit hash.
 struct ReplayWatch {
   private let maxPages: Int?
   private let maxPagesPerSite: Int?
@@ -42,8 +42,8 @@ struct ReplayWatch {
 
   /// Returns a warning if missing cache entries cut the crawl short. Call this only after the crawl has completed.
   ///
-  /// - Parameter counts: the number of skipped URLs by reason. If the crawl stayed below `--max-pages`, URLs with the
-  ///   reason `SkipReason.maxPages` can only be links that were missing from the cache.
+  /// - Parameter counts: the number of skipped URLs by reason. Links that are missing from the cache are counted under
+  ///   the reason of a page limit. If the crawl never reached that limit, the count can only come from such links.
   func warning(skipped counts: [(reason: String, count: Int)]) -> Notice? {
     guard pageCount < maxPages ?? .max else { return nil }
     let reasons = Set(counts.filter { $0.count > 0 }.map(\.reason))

@@ -5,8 +5,8 @@ import Messages
 /// For a crawl whose sites come from a file, counts the rows that got no result and the sites on which only one page
 /// was found.
 ///
-/// An `OnceKey` is a 64-bit hash of a URL or a site. `key(.second)` hashes a URL after normalizing it by revision 2 of
-/// the crawler's deduplication rules.
+/// The sets store 64-bit hashes (`OnceKey`) instead of URLs. `url.key(.second)` normalizes a URL before hashing it, so
+/// that duplicates get the same hash; `.second` selects version 2 of the crawler's normalization rules.
 struct SiteWatch {
   /// The keys of the start URLs of the file's rows.
   private var startURLKeys: Set<OnceKey> = []
@@ -25,6 +25,7 @@ struct SiteWatch {
     guard let url = result["id"]?.string.flatMap({ CrawlURL($0) }) else { return }
     requested.insert(url.key(.second))
     guard !isRedirect, let site = CrawlURL(siteOf: result["meta"])?.siteKey else { return }
+    // The value is true after the site's first page, if that page succeeded. Any further page sets it to false.
     hasOnePage[site] = hasOnePage[site] == nil && result["status"]?.isString("ok") == true
   }
 

@@ -6,13 +6,14 @@ import Messages
 
 /// Implements `--skipped`: lists each URL that a crawl found but did not fetch, with the reason and a referring page.
 ///
-/// A task skips some of the links that it finds, and offers the others to the batch as new tasks. Its node cannot know
-/// whether another page leads to a skipped URL, or whether the batch accepts an offered one. So each result reports all
-/// its URLs in groups (offered, or by skip reason), and the list consists of the reported URLs that still have no
-/// result at the end.
+/// No single task knows which URLs end up skipped. A task skips some of the links on its page, and offers the others to
+/// the batch as new tasks. But another page may still lead to a skipped URL, and the batch may reject an offered URL as
+/// a duplicate or because of a page limit. So each result reports all of its links, in groups: one for the offered
+/// URLs, and one for each skip reason. This type collects the reported URLs in a temporary file (`spool`), and at the
+/// end lists those that never got a result.
 ///
-/// URLs are compared by `OnceKey`, a 64-bit hash. `key(.second)` hashes a URL after normalizing it by revision 2 of the
-/// crawler's deduplication rules.
+/// The sets store 64-bit hashes (`OnceKey`) instead of URLs. `url.key(.second)` normalizes a URL before hashing it, so
+/// that duplicates get the same hash; `.second` selects version 2 of the crawler's normalization rules.
 struct SkippedList {
   /// The maximum size of `reported`. Further URLs are not deduplicated, so they are listed each time that they are
   /// found.
@@ -27,6 +28,7 @@ struct SkippedList {
   private var failure: JobError?
   /// One JSON line `[URL,GROUP,REFERRER]` for each reported URL.
   private var spool = LineFile()
+  /// The URLs that results have reported so far, so that each is written to `spool` only once.
   private var reported: Set<OnceKey> = []
   /// The URLs that have a result, exactly as requested. The crawl's `max_pages` bounds this set and `requestedKeys`.
   private var requested: Set<OnceKey> = []
@@ -53,17 +55,19 @@ struct SkippedList {
   mutating func add(_ result: JSONValue) {
     guard let id = result["id"], let url = id.string else { return }
     let value = result["value"]
+    // `role` is nil for a fetched page, and `skipped` for a task that sent no request. For a helper task it says what
+    // the task read, such as `robots` or `sitemap`.
     let role = value?["crawl"]?.string
     guard role != "skipped" else {
       unsent.insert(OnceKey(url.utf8))
       // A missing reason means that the URL filters changed before the task started.
       return append(id, value?["reason"]?.string ?? SkipReason.excluded.rawValue, result["meta"]?["referrer"])
     }
-    // `role` is nil for a page. For a helper task it says what the task did, such as `robots` or `sitemap`.
     if role == nil {
       requested.insert(OnceKey(url.utf8))
       if let key = CrawlURL(url)?.key(.second) { requestedKeys.insert(key) }
     }
+    // A crawl starts by reading robots.txt. That result has a link report whenever the crawl began with `--skipped`.
     if role == "robots", value?[LinkReport.field] == nil { lacksReports = true }
     // A page or sitemap is the referrer of the URLs that it reports. Other tasks pass on their own referrer.
     let referrer = role == nil || role == "sitemap" ? id : result["meta"]?["referrer"]
@@ -79,7 +83,8 @@ struct SkippedList {
   ///   - hasReachedLimit: whether the batch skipped URLs because of `max_pages`.
   /// - Returns: the number of URLs listed.
   func write(isComplete: Bool, hasReachedLimit: Bool) throws(Failure) -> Int {
-    // An offered URL that is no duplicate and has no result was rejected by a page limit, overall or per site.
+    // An offered URL that has no result and is not a duplicate was rejected by a page limit. Blame the per-site limit
+    // if there is one, unless the overall limit was reached.
     let limitReason = hasSiteQuota && !hasReachedLimit ? SiteQuota.skipReason : SkipReason.maxPages.rawValue
     if let failure { throw Failure(failure) }
     return try file.write { add throws(Failure) in
