@@ -35,7 +35,8 @@ struct BatchStatistics {
   mutating func record(_ ends: [TaskEnd], _ counts: TaskCounts, at now: Instant) {
     hosts.advance(to: HostTimes.column(at: now))
     outcomes.update(at: now) { $0.add(counts) }
-    // Consecutive results usually come from the same node, so sum each run before updating the dictionaries.
+    // Consecutive results usually come from the same node, so `run` sums them before the dictionaries are updated.
+    // `results` counts all of them, whereas `work` counts only the tasks that were attempted at least once.
     var run: (node: String, results: Int, work: NodeTotals)?
     for end in ends {
       guard let node = end.node else { continue }

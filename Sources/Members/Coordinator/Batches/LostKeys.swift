@@ -2,13 +2,17 @@ import Batch
 import Clockwork
 import Net
 
-/// The idempotency keys of acknowledged requests that the database has lost. Their tasks may have run, so a repeated
-/// request is refused.
+/// The idempotency keys of requests that were lost in a database failover.
+///
+/// A failover can lose a request that the client already saw accepted, and whose tasks may have run. If the client
+/// repeats the request, its key looks unused, and the tasks would run again. This type remembers such keys, so that the
+/// repeated request is rejected. Each key is also stored in the journal, as a record with its own ID.
 struct LostKeys {
-  /// The marker that distinguishes the stored record of a lost key from that of a deleted batch, which has the same
-  /// format.
+  /// A lost key is stored in the same format as a deleted batch. This text, in the record's `corruptionReport` field,
+  /// distinguishes the two.
   static let corruptionMarker = "lost in a database failover"
 
+  /// The number of entries in `records` for each key.
   private var recordCounts: [ScopedKey: Int] = [:]
   /// The stored records of the keys, roughly in the order in which they were lost.
   private var records = FIFO<(id: UUIDv7, key: ScopedKey, lostAt: Int64)>()
@@ -29,6 +33,7 @@ struct LostKeys {
 
   /// Throws if the key belongs to a lost request.
   func check(_ key: ScopedKey) throws(Problem) {
+    // A key that was stored without an owner (`unowned`) matches every client.
     guard recordCounts[key] ?? recordCounts[key.unowned] != nil else { return }
     throw Problem(
       status: 410, code: "batch_gone", title: "The request with this key was lost in a database failover",

@@ -2,13 +2,18 @@ import Batch
 import Clockwork
 import JSON
 
-/// Describes which tasks of earlier batches (the sources) a batch retries.
+/// Describes which tasks a retry batch runs again.
+///
+/// A client retries failed tasks by creating a new batch (the retry) with copies of them. The batches that the tasks
+/// came from are its sources. Either the retry endpoint selects and copies the tasks, or the client submits the copies
+/// itself.
 struct RetryRecord: Sendable {
-  /// The filter (statuses, codes and hosts) that selected the tasks. Nil if the client submitted the tasks itself, with
-  /// `?retries=true`.
+  /// The filter (statuses, error codes and hosts) by which the retry endpoint selected the tasks. Nil if the client
+  /// submitted the tasks itself, with `?retries=true`.
   let selection: BatchManifest.Retry?
   /// The mappings from task indexes in the sources to task indexes in the retry.
   var links: [RetryLink]
+  /// The client that created the retry.
   let owner: String?
 
   var sources: Set<UUIDv7> { Set(links.map(\.source) + (selection.map { [$0.of] } ?? [])) }
@@ -20,7 +25,8 @@ extension RetryRecord {
   }
 }
 
-/// An index of which batches have retried tasks of which other batches.
+/// An index from each source batch to the batches that retry its tasks. It is used to list a batch's retries, and to
+/// avoid retrying a task twice.
 struct RetryRegistry {
   /// A retry batch's ID and its record, reduced to the links to one source.
   typealias Entry = (id: UUIDv7, record: RetryRecord)
@@ -50,9 +56,11 @@ struct RetryRegistry {
     }
   }
 
-  /// Returns the retries of a batch. Any client can name any source in a submission, so a retry without a `selection`
-  /// counts only for the client that submitted it. Other retries count for everyone, because the retry endpoint has
-  /// checked the caller's permission.
+  /// Returns the retries of `source` that apply to the client `owner`.
+  ///
+  /// A retry made by the retry endpoint applies to every client, because the endpoint checked the caller's permission.
+  /// A retry that a client submitted itself (with no `selection`) can name any batch as its source, so it applies only
+  /// to that client.
   func retries(of source: UUIDv7, for owner: String?) -> [Entry] {
     (entries[source] ?? []).filter { $0.record.selection != nil || $0.record.owner == owner }
   }
@@ -78,8 +86,10 @@ struct RetryRegistry {
   }
 }
 
-/// The failures of a batch that have been retried, either as a whole kind (status, code and host) or as single tasks.
+/// Determines whether a failed task of a batch has already been retried. A task counts as retried if a `RetryLink`
+/// lists its index, or if its failure matches the filter of a retry.
 struct RetriedFailures: Sendable {
+  /// A kind of failure that a filter matches: a task status, an error code and a host.
   private struct Kind: Hashable {
     let status: String
     /// Nil matches any code. The same applies to `host`.
@@ -87,14 +97,16 @@ struct RetriedFailures: Sendable {
     let host: String?
   }
 
-  /// For each retried kind, the batch's result count at the time of the retry. Later results were not retried.
+  /// For each kind, how many results the batch had when that kind was last retried. For example, 100 means that
+  /// matching failures among results 1 to 100 were retried, and later ones were not.
   private var results: [Kind: Int] = [:]
   private let links: [RetryLink]
   /// If the batch belongs to a queue, the indexes of the tasks that the queue itself has retried.
   var byQueue: Set<Int> = []
 
-  /// Includes everything that the retries' filters matched. A retry without a filter, or whose filter has
-  /// `results == 0` because it named specific indexes, contributes its links instead.
+  /// Includes every failure that the filters of the retries match. Links are used only for retries without a usable
+  /// filter: those that a client submitted itself, and those that named specific task indexes. The latter have a
+  /// `selection` whose `results` is 0, which matches no result.
   init(_ records: [RetryRecord]) {
     self.init(records.filter { $0.selection?.results ?? 0 == 0 }.flatMap(\.links), records.compactMap(\.selection))
   }

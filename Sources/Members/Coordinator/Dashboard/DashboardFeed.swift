@@ -72,6 +72,8 @@ final class DashboardFeed: @unchecked Sendable {
 
   /// Refreshes the problems, sends a frame if there are viewers, and schedules the next tick.
   private func tick() {
+    // Sample the members when it is time, or when no viewer is receiving incremental changes. The second condition is
+    // also true when there are no viewers.
     let isReportDue = frameNumber >= nextReport || viewers.values.allSatisfy(\.needsFullFrame)
     let report = watch.refresh(at: loop.now, members: isReportDue ? self.makeNodesReport : nil)
     if let report { nextReport = frameNumber + 1 + report.members.count / Self.nodesPerFrame }

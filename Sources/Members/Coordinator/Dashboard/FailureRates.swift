@@ -20,6 +20,7 @@ struct FailureRates {
     /// The candidate's votes minus the votes against it.
     var lead = 0
 
+    /// Merges in votes that were cast later. Votes for different candidates cancel each other out.
     mutating func add(_ later: Vote) {
       let agrees = later.key == key
       lead += agrees ? later.lead : -later.lead
@@ -53,6 +54,8 @@ struct FailureRates {
   mutating func record(_ source: ErrorSource, of batch: BatchLabel?, at now: Instant) {
     let cause = source.withoutHost
     if causes[cause] == nil {
+      // When the table is full, remove the causes that had no failure in the last minute, at most once per
+      // `sweepInterval`. If it is still full, this failure is not counted.
       if causes.count >= Self.maxCauses, now - sweptAt >= Self.sweepInterval {
         causes = causes.filter { Self.sum($0.value, at: now).count > 0 }
         sweptAt = now

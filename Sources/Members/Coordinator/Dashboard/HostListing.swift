@@ -100,6 +100,7 @@ private struct HostRow {
   init?(_ key: TaskKey, _ scheduler: Scheduler, _ tally: KeyTally, at now: Instant) {
     let row = tally[key]
     let latestExample = row.map { KeyNames.Example(key: key, batch: $0.batch, index: $0.sampleIndex) }
+    // If the scheduler cannot find the key directly, look it up through the task that the tally saw most recently.
     status = scheduler.status(of: key) ?? latestExample.flatMap { scheduler.status(ofTask: $0.index, in: $0.batch) }
     guard let example = status.map({ KeyNames.Example(key: key, batch: $0.batch, index: $0.example) }) ?? latestExample
     else {

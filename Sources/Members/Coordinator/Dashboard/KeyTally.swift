@@ -30,7 +30,7 @@ struct KeyTally {
 
   // MARK: Recording
 
-  /// Records the last attempt of each task that has ended. `target.subject` is the task's rate limit key.
+  /// Records the last attempt of each task that has ended. Tasks that have no key or were never attempted are skipped.
   mutating func record(_ ends: [TaskEnd], at now: Instant) {
     for end in ends {
       guard let key = end.target.effectiveKey, end.node != nil, end.attempts > 0 else { continue }
@@ -147,7 +147,8 @@ extension KeyTally.Row {
     var statistics = RecentHostStatistics()
     statistics.times = row.currentTimes
     statistics.times.add(row.previousTimes)
-    // The period starts at the beginning of the previous half minute.
+    // `times` covers the period since the start of the previous half minute, or since the row was created if that is
+    // later. The previous half minute begins with column `(row.column / 3 - 1) * 3`.
     statistics.span = now - max(createdAt, HostTimes.end(ofColumn: (row.column / 3 - 1) * 3 - 1))
     guard !row.failures.isEmpty else { return statistics }
     // Six columns make one minute.

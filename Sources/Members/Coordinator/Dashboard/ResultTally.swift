@@ -52,6 +52,7 @@ struct ResultTally {
   /// Records how long each of these tasks waited for its last attempt.
   mutating func recordWaits(of ends: [TaskEnd]) {
     for end in ends where end.attempts > 0 {
+      // Convert to nanoseconds, and clamp the value so that it fits in an `Int64`.
       waits.record(.nanoseconds(Int64(max(0, min(end.queuedMilliseconds * 1e6, 1e18)))))
     }
   }

@@ -9,8 +9,10 @@ import Messages
 /// about its state.
 ///
 /// A node is used only after `Fencing` has admitted it, which ensures that no other coordinator process controls it. A
-/// non-repeatable task is one that must not run twice. The machine's `takeover` holds the batches restored from the
-/// journal until the nodes have reported which of their shards they still have.
+/// non-repeatable task is one that must not run twice.
+///
+/// After a restart, nodes may still be running shards that the previous coordinator sent. Batches restored from the
+/// journal therefore wait in `machine.takeover` until the nodes have listed their shards.
 ///
 /// Guarded by: the loop's thread; each entry point asserts this.
 final class Dispatcher: FencingDelegate, @unchecked Sendable {
@@ -364,6 +366,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
         "the coordinator cannot read the batch's tasks from its journal and is retrying"
     case .listingFailed(let node, let reason):
       log.warning("node_not_asked", ["node": node, "cause": reason, "effect": "it is asked again"])
+    // An ejected node gets no tasks at all. An impaired node fails some kinds of tasks, and still gets the others.
     case .ejected(let node):
       log.warning("node_ejected", ["node": node.name, "cause": node.cause, "effect": "its tasks run on other nodes"])
     case .impaired(let node): log.warning("node_impaired", ["node": node.name, "problem": node.problem])
@@ -406,6 +409,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   private func checkCapacity() {
     let engine = registry.journal.engine
     let lags = pendingBytes > JournalLimits.maxPendingResultBytes
+    // `freeSpace` deletes finished batches as needed, and returns whether more results fit.
     let isFull = !registry.freeSpace() || engine.failure != nil || lags
     if isFull != self.isFull {
       self.isFull = isFull

@@ -7,8 +7,10 @@ import Messages
 
 /// Reports each node's load (from HTTP polls) and liveness (from gossip) to the dispatcher.
 ///
-/// An accusation is a gossip message that a node is suspect or dead. `AccusationReview` defers an accusation while the
-/// node still responds to polls, and challenges the node (sends it the accusation) so that the node can refute it.
+/// The two sources can disagree: gossip may call a node suspect or dead (an accusation) while the node still responds
+/// to polls, for example because a firewall blocks UDP. Acting on that at once would abandon a working node.
+/// `AccusationReview` therefore defers the accusation, and challenges the node: it sends the accusation to the node, so
+/// that the node can refute it.
 ///
 /// Guarded by: the loop's thread.
 final class NodeWatch: @unchecked Sendable {
@@ -99,7 +101,8 @@ final class NodeWatch: @unchecked Sendable {
 
   private func handleLoad(_ load: MemberLoad, of member: ClusterMember) {
     guard let authority = member.meta.http else { return }
-    // Older releases identify their process only through gossip, which lags briefly after a restart.
+    // `process` identifies the node's current process. Older releases omit it from the poll response, so fall back to
+    // the start time from gossip, which lags briefly after a restart.
     let process = (load.process ?? member.meta.started.map { Int($0) }).map { UInt64(truncatingIfNeeded: $0) }
     // To detect a restart, prefer `shardHistory` (the ID of the node's record of accepted shards), because `process`
     // also changes after the node's event loop was blocked.
@@ -127,6 +130,7 @@ final class NodeWatch: @unchecked Sendable {
   private func availability(of member: ClusterMember, _ load: MemberLoad?) -> NodeReport.Availability {
     if review.state(of: member.name) != .alive { return .suspect }
     if member.meta.isDraining || load?.isDraining == true { return .draining }
+    // Prefer the poll's `isSlow` to the value from gossip. `.open` means that the node accepts tasks normally.
     return load?.isSlow ?? member.meta.isSlow ? .slow : .open
   }
 

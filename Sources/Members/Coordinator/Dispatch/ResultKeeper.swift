@@ -103,6 +103,8 @@ final class ResultKeeper {
 
   /// Flushes the batch's results, after a short delay if more results may share the commit.
   func coalesce(_ batch: BatchRecord) {
+    // `workSince` is when the newest task among these results was added. The coalescer derives the allowed delay from
+    // it.
     let isPostponed = coalescer.postpone(for: batch, workSince: batch.createdInstant + batch.latestArrival) {
       [weak self, id = batch.id] in self?.writer.feed(.flush(id))
     }
@@ -110,7 +112,7 @@ final class ResultKeeper {
   }
 
   func encode(_ records: ResultRecords, of batch: BatchRecord) {
-    // `take` returns nil if the echoes are not cached.
+    // `remove` returns nil unless all echoes are cached. A batch without IDs has no echoes.
     guard let echoes = batch.hasIDs ? ids.remove(records.group.ends, of: batch.id) : [] else {
       return readEchoes(for: records, of: batch)
     }

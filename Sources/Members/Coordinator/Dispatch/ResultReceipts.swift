@@ -3,8 +3,11 @@ import Clockwork
 import Loop
 import Messages
 
-/// Sends receipts: requests that notify a node which large results of its still-running shards are durable. The node
-/// can then free those results and download more.
+/// Lets nodes free large results before their shard has finished.
+///
+/// A node keeps each result in memory until the coordinator confirms that it is durable, which normally happens once
+/// for the whole shard. Large results would fill the node's memory before then, and block further downloads. This class
+/// therefore sends receipts: requests that state how many results of each running shard are durable.
 ///
 /// A receipt is never retried. If it is lost, or an older node rejects it, the results are freed when their whole shard
 /// is acknowledged.

@@ -39,6 +39,8 @@ struct ShardBody: Sendable {
         corruptIndexes.append(Int(entry.index))
         continue
       }
+      // Once a task does not fit, all later tasks are left out too, but are still checked for corruption. The first
+      // task is always included, however large it is.
       isFull = isFull || count > 0 && taskBytes + task.bytes.count > CoordinatorLimits.maxShardBodyBytes
       guard !isFull else { continue }
       guard addCode(of: task.bytes, from: stored) else {

@@ -95,6 +95,7 @@ final class ShardExchange: @unchecked Sendable {
       // Avoid the shared `reader` thread, where this long line would delay the results of other shards.
       parseOffLoop { [lines, loop] in BackgroundThread.offloadIfLarge(.max, on: loop, { lines.parse(bytes) }, then: $0)
       }
+    // A chunk goes to `reader` if it is not tiny and this event loop iteration has too little parsing budget left.
     } else if let reader, bytes.count > CoordinatorLimits.smallResultChunkBytes, !budget.trySpend(lines.cost(of: bytes))
     {
       parseOffLoop { [lines, loop] in reader.run(on: loop, { lines.parse(bytes) }, then: $0) }
@@ -158,6 +159,8 @@ final class ShardExchange: @unchecked Sendable {
   /// means that the TCP connection was refused. `status` is zero if no response arrived.
   private func outcome(_ result: Result<HTTPClientTiming, HTTPClientError>) -> ShardRequestOutcome {
     if status != 0, status != 200 {
+      // Two optional headers describe a 404 for an unknown shard. `neverAcceptedBy` is the ID of the node's record of
+      // accepted shards, and is sent only if that record proves that this shard never arrived.
       // An error status counts as a refusal even if the response body is incomplete.
       return .refused(
         status: status, reason: refusalText, retryAfter: retryAfter, historySpan: historyWindow,

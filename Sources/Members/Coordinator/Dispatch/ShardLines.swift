@@ -32,7 +32,9 @@ final class ShardLines: @unchecked Sendable {
   /// one string, which is far cheaper to parse.
   func cost(of bytes: [UInt8]) -> Int {
     var start = 0
-    // Count line breaks. If they run out within this many iterations, the lines are long on average.
+    // Search for slightly more line breaks than the chunk would have if all its lines were `longLineBytes` long. If
+    // there are fewer, the lines are long on average and get the discount. Bytes buffered from earlier chunks count too
+    // if this chunk completes their line (`start > 0`).
     for _ in 0...bytes.count / Self.longLineBytes + 1 {
       guard let end = LineSplitter.lineBreak(in: bytes[...], from: start) else {
         return (bytes.count + (start > 0 ? lines.bufferedBytes : 0)) / Self.longLineDiscount

@@ -15,14 +15,16 @@ protocol FencingDelegate: AnyObject {
   func pause(_ batch: BatchRecord, _ change: BatchChange, _ then: @escaping () -> Void)
 }
 
-/// Ensures that only one coordinator process uses the nodes when several have copies of the same data (fencing). This
-/// class performs the effects of the `Fence` state machine.
+/// Ensures that only one coordinator process uses the nodes (fencing). This class performs the effects of the `Fence`
+/// state machine.
 ///
-/// A node is first claimed, which makes it reject earlier processes. It is then admitted, which lets the dispatcher use
-/// it.
+/// Two processes can have copies of the same data, for example after a backup is restored or after a failover. If both
+/// used the nodes, tasks would run twice. So this process first claims each node, which makes the node reject earlier
+/// processes. It then admits the node, which lets the dispatcher use it.
 ///
-/// Data inherited from an earlier process is "in doubt" if another process may have acted on it: run a batch, sent a
-/// webhook, or used the items of a pool (a stored collection of task inputs).
+/// Data inherited from an earlier process is "in doubt" if another process may already have acted on it: run a batch,
+/// sent a webhook, or used the items of a pool (a stored collection of task inputs). Batches in doubt are paused until
+/// an operator decides how to continue.
 ///
 /// Guarded by: the loop's thread.
 final class Fencing: @unchecked Sendable {
@@ -231,7 +233,8 @@ final class Fencing: @unchecked Sendable {
       // is not open for client additions, or if its results have already added tasks.
       let growsByItself = batch.manifest.poolJoin != nil || !batch.isOpen || batch.growth.added > 0
       let doubt = BatchDoubt(cause, tasks: batch.total, growsAutomatically: growsByItself)
-      // Record the doubt, unless an earlier one still awaits the operator's decision and covers the same tasks.
+      // A doubt covers the tasks with an index below `bound`. Record the new doubt if the batch has none, if the
+      // operator has already decided on the earlier one, or if the new one covers more tasks.
       if batch.change.doubt.map({ $0.decision != .pending || $0.bound < doubt.bound }) ?? true { change.doubt = doubt }
       delegate?.pause(batch, change) { [weak self] in
         pendingBatches -= 1

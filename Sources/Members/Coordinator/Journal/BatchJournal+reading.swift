@@ -136,6 +136,7 @@ extension BatchJournal {
         let lostSeqByTask = Dictionary(uniqueKeysWithValues: lostResults.lazy.map { ($0.value, $0.key) })
         let lines = range.compactMap { task -> ResultLine? in
           let seq = task < index.seqs.count ? Int(index.seqs[task]) : 0
+          // A `seq` of 0 means that the index has no result for the task. It matches nothing in `bySeq`.
           return bySeq[seq > 0 ? seq : lostSeqByTask[task] ?? 0]
         }
         then(.success((lines, range.upperBound)))
@@ -280,9 +281,12 @@ private final class IndexBuilder {
   /// The index of the first task whose record is missing; nil if all are present.
   var firstLostTask: Int? { gap ?? (nextTask < seqs.count ? nextTask : nil) }
 
-  /// Maps each missing `seq` to the index of a task without a result, pairing both in ascending order. Every task of an
-  /// ended batch has a result, so a missing result means a corrupt record. A surplus missing `seq` was lost while the
-  /// batch was running, and its task ran again.
+  /// Assigns each corrupt result to a task, so that a placeholder can be shown for it. Returns task indexes by `seq`.
+  ///
+  /// Every task of an ended batch had a result, so a task without one has a corrupt record. The record's `seq` is then
+  /// missing from the log too, but it is unknown which `seq` belonged to which task. Both are therefore paired in
+  /// ascending order. A `seq` is left over if its record was lost while the batch was running, because its task then
+  /// ran again.
   func lostResults(through last: Int) -> [Int: Int] {
     let tasksWithoutResult = seqs.indices.filter { seqs[$0] == 0 }
     guard !tasksWithoutResult.isEmpty else { return [:] }

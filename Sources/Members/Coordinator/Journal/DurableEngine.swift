@@ -160,6 +160,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     var remaining: [Tail] = []
     for tail in commitQueue {
       let uncommitted = tail.end - tail.durableEnd
+      // Logs with many uncommitted bytes belong in the `bulk` lane, and all others in the `quick` lane.
       let belongsInLane = (uncommitted > JournalLimits.maxQuickLaneBytes) == (kind == .bulk)
       guard uncommitted > 0, tail.truncations == 0 else {
         tail.commitState = .idle

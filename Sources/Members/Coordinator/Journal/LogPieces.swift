@@ -37,6 +37,8 @@ struct LogPieces {
     let isCompact = bytes.capacity <= bytes.count + bytes.count / 2
     let hasSpace =
       last >= 0 && pieces[last].isOpen && pieces[last].bytes.capacity >= pieces[last].bytes.count + bytes.count
+    // Store a large array as its own piece, which avoids a copy. The threshold is lower if keeping the array wastes
+    // little capacity (`isCompact`) and copying it would need an allocation (`!hasSpace`).
     if bytes.count >= (isCompact && !hasSpace ? Self.ownPieceBytesIfCompact : Self.ownPieceBytes) {
       pieces.append(Piece(start: end, bytes: bytes, isOpen: false))
     } else if last >= 0, pieces[last].isOpen, pieces[last].bytes.count + bytes.count <= Self.pieceBytes {

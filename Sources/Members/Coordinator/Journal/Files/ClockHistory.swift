@@ -2,9 +2,11 @@ import Clockwork
 import Glibc
 import Loop
 
-/// Records the offset between the wall clock (`wallClock`) and the kernel's boot clock since the host booted. The wall
-/// clock can be stepped while no coordinator runs, but the boot clock cannot. This history therefore gives the true age
-/// of a restored batch, so that its delays and deadlines do not expire early. All times are in milliseconds.
+/// Computes the true age of a timestamp even if the system's wall clock has been changed (stepped) since.
+///
+/// If the wall clock jumps ahead while no coordinator runs, a restored batch looks older than it is, and its delays and
+/// deadlines expire early. The kernel's boot clock never jumps. This type therefore records the offset between the two
+/// clocks over time, and each change of the offset reveals a step. All times are in milliseconds.
 struct ClockHistory: Sendable, Equatable {
   /// A simultaneous reading of both clocks.
   struct Reading: Sendable, Equatable {

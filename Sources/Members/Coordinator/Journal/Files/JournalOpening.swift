@@ -64,7 +64,8 @@ struct JournalOpening: Sendable {
     /// The rate limit keys (hosts or custom strings) that are still paused by a `Retry-After` header, from both running
     /// and ended batches.
     var pauses: [(key: TaskKey, left: Duration)] = []
-    /// The rate limit keys of ended batches whose very low limit does not allow the next task to start yet.
+    /// The rate limit keys of ended batches whose limit is so low that the next task may not start yet. `left` is the
+    /// remaining wait, and `interval` is the required time between starts.
     var paces: [(key: TaskKey, left: Duration, interval: Duration)] = []
     var uptime: Int64 = 0
     /// Past clock readings, which correct the age of a batch for changes of the wall clock.

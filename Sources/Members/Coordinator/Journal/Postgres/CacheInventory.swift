@@ -33,7 +33,9 @@ struct CacheInventory: Sendable {
     for (log, stored) in try await database.lengths(of: Array(lengths.keys), in: head) {
       let cached = lengths[log] ?? 0
       if cached < stored { verdict = .lacksBytes }
-      // An `ended` log may be longer in the cache, because the marker for a deleted batch is appended only there.
+      // Extra bytes in the cache mean that the database has lost commits. The exception is an `ended` log that also
+      // exists in the database (`stored > 0`), because the marker for a deleted batch is appended only to the cached
+      // copy.
       if cached > stored, log.kind != .ended || stored == 0 { return .hasExtraBytes }
     }
     return verdict

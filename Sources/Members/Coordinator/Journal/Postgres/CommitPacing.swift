@@ -12,8 +12,9 @@ struct CommitPacing {
   mutating func beginCommit() { failures = 0 }
   mutating func recordFailure() { failures += 1 }
 
-  /// The timeout doubles after every second failure. A renewal (an empty commit that only extends the active
-  /// coordinator's lease) keeps the short timeout, because it must find a promoted replica before a standby does.
+  /// The timeout for the next attempt. It doubles after every second failure. The exception is a renewal: an empty
+  /// commit that only extends the active coordinator's lease. A renewal keeps the short timeout so that, after a
+  /// database failover, this coordinator reaches the new primary before a standby coordinator can take over the lease.
   func timeout(isRenewal: Bool) -> Duration {
     min(DatabaseLimits.timeout * (1 << (isRenewal ? 0 : min(failures / 2, 8))), DatabaseLimits.maxTimeout)
   }

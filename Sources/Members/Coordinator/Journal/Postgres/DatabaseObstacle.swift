@@ -25,6 +25,7 @@ enum DatabaseObstacle: Equatable {
   /// - Parameter rows: the result of `query`.
   init?(_ rows: [PostgresRow]) {
     guard let row = rows.first else { return nil }
+    // The query returns a table name, lock mode and process ID for a lock, and only NULLs for a missing replica.
     self =
       row.text(0).map { .tableLock(table: $0, mode: row.text(1) ?? "", process: row.text(2) ?? "unknown") }
       ?? .missingReplica

@@ -138,6 +138,7 @@ final class FencedWriter: @unchecked Sendable {
     }
     inFlight = requests
     pacing.beginCommit()
+    // An empty commit only renews the lease, and so needs no new number.
     if !operations.isEmpty { usedSeq += 1 }
     send(
       FencedCommit(
@@ -147,6 +148,7 @@ final class FencedWriter: @unchecked Sendable {
 
   private func send(_ commit: FencedCommit) {
     let start = MonotonicClock.now
+    // On a retry, wait at most a second for locks, so that `handleLockTimeout` can find out what blocks the commit.
     let statements = (pacing.failures > 0 ? [.limitLockWait] : []) + commit.statements
     client.execute(statements, timeout: pacing.timeout(isRenewal: commit.operations.isEmpty)) { [self] result in
       guard closeReason == nil else { return }
@@ -239,7 +241,8 @@ final class FencedWriter: @unchecked Sendable {
       client.execute([.limitLockWait, JournalSchema.releaseReserve], timeout: DatabaseLimits.timeout) { _ in }
       nextSend = loop.schedule(after: .zero) { [weak self] in self?.sendNext(maxRequests: requeuedCount) }
     } else {
-      // Alternate between lease renewals and requests, so that a rejected one cannot starve the other kind.
+      // Alternate between lease renewals and requests, so that the lease is renewed even while requests keep failing.
+      // `maxRequests: 0` sends an empty commit, which is a renewal.
       nextSend = loop.schedule(after: DatabaseLimits.retryDelay) { [weak self, wasRenewal = requests.isEmpty] in
         if wasRenewal { self?.sendNext() } else { self?.sendNext(maxRequests: 0) }
       }
