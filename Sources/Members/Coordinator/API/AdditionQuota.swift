@@ -1,8 +1,9 @@
 import Batch
 import Net
 
-/// Rejects additions to open batches and pools (named collections of input items) before they fill the journal. This
-/// leaves space for the results of accepted tasks, and for other users' batches.
+/// Rejects additions to open batches (those that accept more tasks after their submission) and pools (named collections
+/// of input items) before they fill the journal. Retention frees space by deleting ended batches, but cannot delete
+/// running ones. The quota therefore leaves space for the results of accepted tasks, and for other users' batches.
 ///
 /// A `Footprint` is the journal space that data uses, plus the space reserved for its future results.
 ///
@@ -23,7 +24,9 @@ final class AdditionQuota {
     exemptBytes = retention.bytes / 64
   }
 
-  /// Whether the request fits in the quota, along with all data that retention may not delete (`journal.running`).
+  /// Whether the request fits in the quota, along with all data that retention may not delete
+  /// (`journal.activeFootprint`) and the other uncommitted requests. An empty request is always admitted, and so is an
+  /// addition to a batch or pool that is smaller than `exemptBytes`.
   ///
   /// - Parameter heldBytes: the current size of the batch or pool that the request adds to.
   func admits(_ request: Footprint, heldBytes: @autoclosure () -> Int) -> Bool {

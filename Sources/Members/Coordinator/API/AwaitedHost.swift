@@ -19,11 +19,15 @@ struct AwaitedHost {
   init?(of batch: BatchRecord, _ dispatcher: Dispatcher, _ keyNames: KeyNames, at now: Instant) {
     guard batch.outcome == nil, now - batch.createdInstant >= Self.minimumAge else { return nil }
     let progress = dispatcher.progress(of: batch)
-    // A host that is down takes precedence. Otherwise, running tasks mean that the batch is waiting for a response.
+    // Choose the reason in this order:
+    // 1. `.hostDown`, if any task waits for a host that is down.
+    // 2. Nil, if tasks are running, because the batch is then waiting for a host's response.
+    // 3. The reason that the scheduler reports for the batch.
     let reason: WaitingReason? =
       progress.waiting.byName["host_down"] != nil ? .hostDown : progress.counts.running > 0 ? nil : progress.waitingFor
     var backingOffIndex: Int?
     switch reason {
+    // These reasons have nothing to do with a remote host.
     case .capacity, .taskType, .tags, .nodeSuspect, .paused, .delay: return nil
     // A task that is backing off between attempts is in no scheduler queue, so look among the failing attempts.
     case .backoff:

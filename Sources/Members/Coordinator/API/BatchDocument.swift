@@ -68,6 +68,7 @@ enum BatchDocument {
     let remainingTasks = progress.counts.waiting + progress.counts.running
     // Under a rate limit, nothing is running for most of the time.
     let isAdvancing = progress.counts.running > 0 || progress.waitingFor == .limit
+    // The seconds remaining: 0 if no task remains, an estimate while tasks are completing, and otherwise nil.
     let time = remainingTasks == 0 ? 0 : rate > 0 && isAdvancing ? Double(remainingTasks) / rate : nil
     // Round both values to one decimal place.
     return ((rate * 10).rounded() / 10, time.map { ($0 * 10).rounded() / 10 })

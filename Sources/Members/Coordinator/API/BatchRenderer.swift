@@ -145,10 +145,13 @@ final class BatchRenderer {
     writer.object("waiting") { object in
       for (name, count) in progress.waiting.byName.sorted(by: { $0.key < $1.key }) { object.member(name, count) }
     }
+    // `last_in_line` is the index of the task at the end of a long queue of tasks that wait for a limit.
     if progress.waiting.byName["limit"] != nil, let lastThrottled = dispatcher.scheduler.lastThrottledTask(of: batch.id)
     {
       writer.member("last_in_line", lastThrottled)
     }
+    // `detail` explains the wait with the first cause that applies: the coordinator is holding back all tasks, the
+    // latest shard failed, or the nodes lack a feature that the tasks need.
     if let holdReason = fencing.waitDetail ?? dispatcher.backpressureReason {
       writer.member("detail", holdReason)
     } else if let refusal = batch.lastShardError {

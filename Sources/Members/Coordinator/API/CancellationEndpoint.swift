@@ -64,7 +64,8 @@ final class CancellationEndpoint {
       return keeper.flush(batch)
     }
     guard exchange.isOpen else { return }
-    // With `?if=queued`, a task that has already started is left running, which is a conflict.
+    // With `?if=queued`, a task that has already started is left running, and the request fails with status 409.
+    // The wait continues only if this task or the entire batch is being cancelled, or if the task has not started.
     guard progress.isBeingCancelled || !progress.hasStarted || dispatcher.progress(of: batch).isCancelled else {
       return exchange.respond(
         Problem(

@@ -229,7 +229,9 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     exchange.respond(json: Array(#"{"status":"ready"}"#.utf8))
   }
 
-  /// Handles `POST /takeover`, an operator's order to take the nodes over from another coordinator process.
+  /// Handles `POST /takeover`, an operator's order to continue with this coordinator's data although another
+  /// coordinator process may have newer data. With `?reuse_items=true`, pool items may be used even if the other
+  /// process may already have used them.
   private func takeOver(_ exchange: HTTPExchange) throws(Problem) {
     let reusesItems = try RequestQuery(exchange).flag("reuse_items")
     log.audit(.takeover, "self", detail: reusesItems ? "reuse_items" : nil, by: exchange)

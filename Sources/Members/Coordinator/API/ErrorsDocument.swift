@@ -19,8 +19,9 @@ struct ErrorsDocument {
     self.errors = errors
     let progress = dispatcher.progress(of: batch)
     let failing = batch.failingAttempts(progress, at: now)?.groups ?? []
-    // Nodes that fail tasks which succeed elsewhere, with their error codes. Ejected nodes cannot reach hosts that
-    // other nodes can.
+    // `NodeBlame` considers two kinds of nodes that the scheduler has flagged. An impaired node (called suspended here)
+    // fails tasks that succeed elsewhere, and is listed with the error codes of those failures. An ejected node cannot
+    // reach hosts that other nodes can.
     let suspendedNodes = dispatcher.scheduler.impairedNodes.map { ($0.name, $0.codes.map(\.rawValue)) }
     let blame = NodeBlame(
       errors, ok: progress.counts.ok, resultsByNode: batch.statistics.nodeCounts,

@@ -3,7 +3,8 @@ import Clockwork
 import JSON
 
 /// The JSON body of `GET /pools/{name}`. A pool is a named collection of items, which are inputs that batches turn into
-/// tasks. Its items are either used once, or lent (reusable by a limited number of tasks at a time).
+/// tasks. Its items are either used once, or lent (reusable by a limited number of tasks at a time). A batch feeds a
+/// pool if its results become the pool's items.
 enum PoolDocument {
   static func bytes(of pool: PoolRecord, _ pools: PoolRegistry) -> [UInt8] {
     var writer = JSONWriter()

@@ -42,6 +42,7 @@ final class ResultRedaction: @unchecked Sendable {
     guard !pending.isEmpty else { return done(redacted) }
     // The average size of a task: the length of the batch's task log divided by its number of tasks.
     let averageTaskBytes = max(1, batch.journal.engine.end(of: batch.journal.tasks) / max(1, batch.total))
+    // Take as many documents as have tasks that fit in the byte budget: at least one, and at most `documentsPerTurn`.
     let slice = pending.prefix(
       max(1, min(Self.documentsPerTurn, CoordinatorLimits.inputBytesPerStep / averageTaskBytes)))
     pending = pending.dropFirst(slice.count)

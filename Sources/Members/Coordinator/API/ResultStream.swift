@@ -151,9 +151,10 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     guard !hasNext else { return true }
     if shouldFinish || !follows {
       finish()
+    // Either this coordinator may not use the nodes, or it is shutting down and has no node for the batch.
     } else if fencing.isFenced || dispatcher.isDraining && dispatcher.lacksNodes(batch) {
-      // The batch has not ended and cannot continue on this coordinator. Aborting the response signals that to the
-      // client.
+      // Aborting the response signals to the client that the batch has not ended and cannot continue on this
+      // coordinator.
       stop()
       exchange.abort()
     }
@@ -245,6 +246,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
 
   private func finish() {
     // Record for retention that a client has read the batch to its end.
+    // A stream with a status filter does not count, because its client has not seen every result.
     if batch.outcome != nil, selection.statuses == nil { batch.reads.reachedEnd = true }
     if endsWithSummary, batch.outcome != nil {
       var writer = JSONWriter()

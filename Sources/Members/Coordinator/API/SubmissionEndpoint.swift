@@ -117,10 +117,13 @@ final class SubmissionEndpoint {
     }
   }
 
-  /// Checks that no other batch retries the same tasks, and records the draft's links. Both happen in one synchronous
-  /// step, so that two clients cannot retry the same task at once.
+  /// Records which tasks of earlier batches the draft retries. Returns an error instead if another batch already
+  /// retries one of them. The check and the recording happen in one synchronous step, so that two clients cannot retry
+  /// the same task at once.
   ///
-  /// - Parameter owner: the name of the token whose other retries count as conflicts.
+  /// - Parameters:
+  ///   - owner: the name of the access token whose other retries count as conflicts.
+  ///   - isExclusive: false skips the check, for a request that also selects tasks that were already retried.
   func claimRetriedTasks(of draft: BatchDraft, _ exchange: HTTPExchange, owner: String?, isExclusive: Bool = true)
     -> Problem?
   {
@@ -309,10 +312,11 @@ final class SubmissionEndpoint {
     }
   }
 
-  /// If `batch` retries tasks of a queue, marks their dead letters (the queue's copies of failed tasks) as retried.
+  /// A queue (a long-lived chain of batches) keeps copies of its failed tasks, called dead letters. If `batch` retries
+  /// such tasks, this marks their dead letters as retried.
   ///
-  /// For `POST /batches/{id}/retry`, `then` waits for that update. Until then the new batch is the only record of the
-  /// retry, and the client may delete the batch as soon as it has the response.
+  /// For `POST /batches/{id}/retry`, `then` is called only after that update. Before the update, the new batch is the
+  /// only record of the retry, and the client may delete the batch as soon as it has the response.
   private func settleDeadLetters(retriedBy batch: BatchRecord, _ then: @escaping () -> Void) {
     guard let queues = registry.queues else { return then() }
     if let source = batch.manifest.retry?.of { return queues.updateDeadLetters(of: source, then) }

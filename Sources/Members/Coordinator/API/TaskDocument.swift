@@ -129,7 +129,8 @@ private struct TaskDocument {
     let byConcurrency = position.limit.concurrency.map { slots in
       typicalDuration.map { Double(position.ahead) * $0 / Double(slots) }
     }
-    // A concurrency limit allows no estimate until a task has ended, because the duration is unknown.
+    // `byConcurrency` is nil without a concurrency limit. It is `.some(nil)` if there is such a limit but no typical
+    // duration is known yet, in which case no estimate is written.
     guard byConcurrency != .some(nil), let longest = [byRate, byConcurrency ?? nil].compactMap(\.self).max() else {
       return
     }

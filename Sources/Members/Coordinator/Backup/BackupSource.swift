@@ -78,6 +78,7 @@ final class BackupSource: @unchecked Sendable {
       path in
       let id = path.split(separator: "/").last.flatMap { UUIDv7(String($0)) }
       // A directory that an operator has deleted was discarded on purpose, so it does not count as omitted.
+      // The journal's root directory and batches that were copied after all do not count either.
       return path != directory.path && id.map(copied.contains) != true && Directory.exists(path)
     }
     let omitted = Set(unloadedPaths + lost.map { directory.path(of: $0) }).map(memberName).sorted()
@@ -127,6 +128,8 @@ final class BackupSource: @unchecked Sendable {
         // The log is missing. Retention may have deleted the batch after it ended. In that case, back up the log that
         // remains to record its idempotency key.
         let remainingLogs = entry.isRequired ? [] : try openEndedLogs(of: entry.id)
+        // A missing log is an error if the backup cannot do without this entry, or if the entry's directory still
+        // exists without an `ended` log, which a deletion by retention does not explain.
         if entry.isRequired || remainingLogs.isEmpty && exists(entry.id) {
           throw FileError("open \(path)", code: ENOENT)
         }

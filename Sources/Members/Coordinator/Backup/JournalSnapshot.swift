@@ -1,11 +1,14 @@
 import Batch
 import Clockwork
 
-/// The durable length of every log of the batches and pools that are in memory, captured at one instant for a backup. A
-/// pool is a named collection of input items from which batches build tasks.
+/// Records how much of each log a backup must copy.
 ///
-/// A crash at that instant could have left exactly these bytes, so a coordinator can recover from them. The logs of
-/// other batches need no length, because they do not change until they are deleted.
+/// The journal keeps growing while a backup runs, so copying entire files would mix data from different moments. This
+/// snapshot therefore captures, at one instant, the durable length of every log of the batches and pools (named
+/// collections of input items for tasks) that are in memory. A crash at that instant could have left exactly these
+/// bytes, so a coordinator can recover from them.
+///
+/// Batches that are only on disk need no lengths, because they have ended and do not change until they are deleted.
 struct JournalSnapshot: Sendable {
   struct Entry: Sendable {
     let id: UUIDv7

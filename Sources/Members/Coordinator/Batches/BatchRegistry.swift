@@ -21,8 +21,9 @@ struct IdempotencyKey: Sendable {
 /// Running batches and the most recently used ended batches are in memory. Other ended batches are evicted: only a few
 /// bytes of each stay in memory, and the batch is loaded from disk on demand.
 ///
-/// A segment is a batch that belongs to a queue. A pool is a named collection of input items for tasks. All `Int64`
-/// times are milliseconds on the `uptime` clock, which stops while no coordinator is running.
+/// A segment is a batch that belongs to a queue (a long-lived chain of batches). A pool is a named collection of input
+/// items for tasks. All `Int64` times are milliseconds on the `uptime` clock, which stops while no coordinator is
+/// running.
 ///
 /// Guarded by: the loop's thread.
 final class BatchRegistry {
@@ -144,9 +145,9 @@ final class BatchRegistry {
 
   /// Registers a restored ended batch with retention.
   ///
-  /// Retention considers whether a batch ended after the latest submission, but submission times are not stored. A
-  /// submission is therefore assumed just before each end, so that only the last batch to end counts as having ended
-  /// since.
+  /// When retention chooses a batch to delete, it considers whether the batch ended after the latest submission of any
+  /// batch. Submission times do not survive a restart, so this assumes a submission 1 ms before each restored batch's
+  /// end. As a result, only the batch that ended last counts as having ended after the latest submission.
   private func registerRestored(_ id: UUIDv7, endedAt: Int64) {
     uptime.advance(past: endedAt)
     retention.recordSubmission(at: min(endedAt, uptime.now) - 1)
@@ -233,6 +234,7 @@ final class BatchRegistry {
   /// Keeps a finished batch in memory, and evicts the least recently used ones.
   private func cache(_ batch: BatchRecord) {
     for id in activity.add(batch.id, batch.statistics.activityBytes) { batches[id]?.forgetActivity() }
+    // A journal that exists only in memory could not load an evicted batch again.
     guard journal.engine.isDurable else { return }
     evictionQueue.append(batch.id)
     var remainingTries = CoordinatorLimits.maxEvictionsAtOnce
@@ -300,6 +302,7 @@ final class BatchRegistry {
   /// Counts one deleted batch, and compacts `sortedIDs` once more than half of its entries are stale.
   private func countStaleID() {
     staleIDCount += 1
+    // The first condition only avoids compacting a tiny array, and borrows an unrelated small limit for that.
     guard staleIDCount > CoordinatorLimits.maxEvictionsAtOnce, staleIDCount * 2 > sortedIDs.count else { return }
     sortedIDs.removeAll { !contains($0) }
     retention.compact(keeping: contains)

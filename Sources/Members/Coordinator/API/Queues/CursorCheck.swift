@@ -2,11 +2,15 @@ import Batch
 import Clockwork
 import Net
 
-/// Verifies that a consumer's cursor, issued by an earlier coordinator, still matches the queue's results.
+/// Verifies that a consumer's cursor (its read position in a queue's results) is still valid after a coordinator
+/// restart.
 ///
-/// A queue is a chain of batches (segments), and `seq` is a result's sequence number in its segment. A cursor carries
-/// marks, which identify the last result that it read in a segment. After a restore from backup or a lost commit, a
-/// different result may have the same `seq`, and the cursor would skip unread results.
+/// A queue is a chain of batches (segments), and `seq` is a result's sequence number in its segment. If the journal was
+/// restored from a backup or lost a commit, a `seq` can be reused for a different result. A cursor issued before that
+/// would then skip results that its consumer never read.
+///
+/// To detect this, a cursor carries the `seq` and a fingerprint of the last result that it read in a segment. That pair
+/// is a mark. This check reads the result that is stored at each mark's `seq`, and compares the fingerprints.
 ///
 /// Guarded by: the loop's thread.
 struct CursorCheck {

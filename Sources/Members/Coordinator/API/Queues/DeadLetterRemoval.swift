@@ -80,6 +80,7 @@ final class DeadLetterRemoval {
     try queue.deadLetters.lock(scan.remainingSegments, owner: queue.owner)
     log.audit(action, queue.name, detail: choice.text, by: exchange)
     scan.start { [self] log, piece, next in
+      // After a failure, the remaining chunks are only counted.
       guard failure != nil else { return remove(log, piece) { next(nil) } }
       remaining += piece.count
       next(nil)
@@ -143,6 +144,7 @@ final class DeadLetterRemoval {
     writer.object {
       $0.member(name, removed)
       guard remaining > 0 || interruption != nil || failure != nil else { return }
+      // An interrupted scan has not counted all selected dead letters, so report the queue's total instead.
       $0.member("left", interruption == nil ? remaining : queue.deadLetterCount)
       let unreadable = unavailable > 0 ? "Their segments or logs cannot be read or copied now." : nil
       let lost = "Their tasks are invalid or lost, so they can only be discarded."

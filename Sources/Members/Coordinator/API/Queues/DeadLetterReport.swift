@@ -28,6 +28,7 @@ struct DeadLetterReport {
       throw .badRequest("?\(filter.name)= does not apply here; GET /queues/{name}/retryable counts what it selects.")
     }
     let scan = DeadLetterScan(of: queue, exchange, fencing) { [redacts = exchange.needsRedaction] deadLetter in
+      // Drop the result's value, which the summary does not need. Mask credentials if the caller may not see them.
       let result = deadLetter.result.setting("value", to: nil)
       let shown = redacts ? RedactedTask(deadLetter.task ?? .null).redactor.document(result) : result
       return (result: shown, index: deadLetter.index, isUnknown: deadLetter.status == .unknown)
@@ -51,7 +52,8 @@ struct DeadLetterReport {
   }
 
   /// Responds with how many tasks a retry would run, how many of them may already have taken effect, and how many are
-  /// in doubt (they may have been retried before without a surviving record).
+  /// in doubt. A dead letter is in doubt if it may already have been retried and the record of that retry is missing,
+  /// because its log is corrupt or another coordinator process may have had newer data.
   func previewRetry() throws(Problem) {
     let choice = try RetryChoice(ofDeadLetters: RequestQuery(exchange))
     let scan = DeadLetterScan(of: queue, exchange, fencing) {

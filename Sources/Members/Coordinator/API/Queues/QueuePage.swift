@@ -55,9 +55,12 @@ final class QueuePage: QueueConsumer {
     let next: QueueChain.Read?
     do { next = try queue.chain.nextRead(&cursor) } catch { return fail(QueueProblem.cursor(error, of: queue)) }
     if let next, byteCount < Self.maxPageBytes { return fetch(next) }
-    // If the queue is rejecting producers for too many unacknowledged results, respond even with an empty page, because
-    // acknowledging the new cursor frees space.
+    // A queue that retains results until they are acknowledged rejects new tasks while too many are unacknowledged
+    // (`exceedsShare`). If the cursor has moved past the end of an unacknowledged segment, the consumer can free space
+    // by acknowledging it. The consumer should then get the cursor at once, even with an empty page.
     let freesSpace = cursor != start && queue.exceedsShare && queue.chain.isWorthAcknowledging(cursor)
+    // Wait for results only if the page is empty, the deadline has not passed, the coordinator is not about to close
+    // its connections (`allowsWaits`), and responding would free no space.
     guard byteCount == 0, exchange.loop.now < deadline, queue.allowsWaits, !freesSpace else { return respond() }
     queue.subscribe(self)
     timer = exchange.loop.schedule(at: deadline) { [self] in read() }

@@ -1,11 +1,11 @@
 import Batch
 import Net
 
-/// A permission that a caller with the role `submit` needs for a queue. The queue's owner and callers with the role
-/// `operate` have all permissions.
+/// A permission that a caller with the role `submit` needs for a queue (a long-lived chain of batches). The queue's
+/// owner and callers with the role `operate` have all permissions. The queue's settings name the other callers that are
+/// its producers or consumers.
 enum QueuePermission {
-  // Adding tasks is open to the queue's producers, and acknowledging results to its consumers. Managing the queue is
-  // // reserved for its owner and for operators.
+  // Producers may add tasks, and consumers may acknowledge results. Only the owner and operators may manage the queue.
   case add, acknowledge, manage
 
   /// - Parameter caller: nil if the coordinator does not require authentication.

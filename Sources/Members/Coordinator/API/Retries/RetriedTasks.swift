@@ -6,8 +6,9 @@ import Loop
 import Messages
 import Net
 
-/// Copies the tasks that a retry selects from a batch into the draft of a new batch. It scans the batch's existing
-/// results in chunks, and reads the task of each selected result from the journal.
+/// Fills a retry, which is a new batch that reruns selected tasks of an earlier batch. It scans the earlier batch's
+/// results in chunks, and `choice` (the request's filter) selects among them. It then reads the task of each selected
+/// result from the journal, and copies it into `draft`, the new batch that is not committed yet.
 ///
 /// Guarded by: the loop's thread, on which every step runs.
 final class RetriedTasks: @unchecked Sendable {
@@ -92,8 +93,8 @@ final class RetriedTasks: @unchecked Sendable {
       guard case .success(let tasks) = read else { return done(.unreadable) }
       for index in indexes {
         if let list {
-          // The client matches results to its list by position.
-          // A refused task is one that was stored as invalid, and so was never sent to a node.
+          // The client matches the new tasks to its list by position, so skipping a task is not an option. Fail if a
+          // listed task is lost, or was stored as invalid and never sent to a node.
           guard let task = tasks[index], !task.isInvalid else {
             return done(.badRequest("Task \(index) is invalid or lost, and cannot run again.", pointer: "/indexes"))
           }
@@ -116,7 +117,7 @@ final class RetriedTasks: @unchecked Sendable {
   }
 
   /// How many of the batch's tasks to read at once: a byte budget divided by the average task size, with an upper
-  /// limit. The limits are shared with reading pool items, hence their names.
+  /// limit. That limit, `pooledTasksAtOnce`, is borrowed from another bulk read of task inputs.
   static func tasksPerRead(of batch: BatchRecord) -> Int {
     let logBytes = batch.journal.engine.end(of: batch.journal.tasks)
     return min(

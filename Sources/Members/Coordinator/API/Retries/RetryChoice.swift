@@ -98,14 +98,18 @@ struct RetryChoice: Sendable {
       guard let code = code.flatMap(ErrorCode.init), codes.contains(code) else { return nil }
     }
     if alreadyRetried?.contains(status.name, code: code, host: host, seq: seq) == true { return nil }
+    // The second condition holds if `onlyIndex` is nil or equals the task's index.
     guard let index = line["index"]?.int, onlyIndex ?? index == index else { return nil }
     return alreadyRetried?.contains(index: index) == true ? nil : index
   }
 
-  /// Describes this retry for the new batch's manifest.
+  /// Describes this retry for the new batch's manifest (its stored settings).
   ///
-  /// - Parameter isListed: whether the client listed the tasks by index. A retry of specific indexes records
-  ///   `results: 0`, so that it does not mark all failures that match the filter as retried.
+  /// The description lets a later retry with `?new=true` skip the failures that this one covered: those that match the
+  /// filter among the batch's first `results` results. A retry of specific indexes does not cover all matching
+  /// failures, so it records `results: 0`.
+  ///
+  /// - Parameter isListed: whether the client listed the tasks by index.
   func retry(of batch: BatchRecord, isListed: Bool) -> BatchManifest.Retry {
     BatchManifest.Retry(
       of: batch.id, statuses: statuses.map(\.name).sorted(), codes: (codes ?? []).map(\.rawValue).sorted(),
