@@ -49,6 +49,7 @@ final class ProgressFollower: @unchecked Sendable {
     self.id = id
     self.view = view
     tracker = ProgressTracker(isEmbedded: client.isEmbedded)
+    // A batch on a cluster outlives this command, so only an embedded run must choose between waiting and failing.
     journal = JournalWatch(!client.isEmbedded ? .cluster : waitsForDisk ? .wait : .fail)
   }
 
@@ -119,6 +120,7 @@ final class ProgressFollower: @unchecked Sendable {
   /// yet.
   private func checkUnservable(_ batch: BatchStatus) async throws(Failure) {
     if client.isEmbedded {
+      // `unservable` counts the queued tasks that need a task type, tags or a file store that no node has.
       // No other node can join an embedded run, so it stops once only unservable tasks remain.
       guard batch.unservable > 0, let obstacle = await MissingTypes.obstacle(to: batch, client).map(Table.printable)
       else { return }

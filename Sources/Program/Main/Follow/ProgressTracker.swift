@@ -28,7 +28,8 @@ struct ProgressTracker {
     let rate = rate(reaching: downloads.received, at: now)
     bar.download = ProgressBar.Download(bytes: downloads.received, bytesPerSecond: rate)
     if bar.ratePerSecond == 0 { bar.ratePerSecond = nil }
-    // The total size is known only if every unfinished task is a download of known length.
+    // The total size is known only if every unfinished task is a download of known length. `sized` counts those
+    // downloads, and `remaining` is the number of bytes that they still expect.
     guard !batch.isGrowing, downloads.sized > 0, downloads.sized == batch.total - batch.done else { return bar }
     bar.download?.total = downloads.received + downloads.remaining
     bar.secondsLeft = rate.flatMap { $0 > 0 ? Double(downloads.remaining) / Double($0) : nil }
@@ -46,6 +47,8 @@ struct ProgressTracker {
   /// Describes what the batch is waiting for; nil if there is nothing worth showing.
   private func waitDescription(of batch: BatchStatus, stalledFor stall: Duration, at time: Timestamp) -> String? {
     if let error = batch.journalError { return error.isDiskFull ? "free disk space" : "the journal" }
+    // `awaited` names a target host that tasks wait for, and why. Without one, use the batch's general reason for
+    // waiting, but only if no task is running.
     guard let reason = batch.awaited?.reason ?? (batch.running == 0 ? batch.waitingFor : nil) else { return nil }
     let seconds = batch.until.flatMap { Timestamp(rfc3339: $0) }.map { time.duration(to: $0).inSeconds } ?? 0
     let remainingText = seconds >= 1 ? ", \(Quantity.span(seconds: seconds)) more" : ""
@@ -72,6 +75,7 @@ extension ProgressBar {
     self.init(
       total: batch.total, done: batch.done, failed: failed, ratePerSecond: batch.ratePerSecond,
       secondsLeft: batch.secondsLeft, isGrowing: batch.isGrowing,
+      // Show the count of the most frequent error only if that error does not account for all failures.
       cause: batch.leadingError.map { $0.count < failed ? "\(Quantity.count($0.count)) × \($0.code)" : $0.code },
       retrying: batch.failing?.code)
   }

@@ -30,6 +30,7 @@ struct OverloadAdvice {
     guard let errors, let advice = OverloadAdvice(batch, errors: errors),
       let task = try? await client.fetchJSON("/batches/\(batch.id)/tasks/\(advice.example)")["task"]
     else { return nil }
+    // A task with its own `limit` is already throttled, so the advice would be wrong.
     return task["limit"]?.kind == .object ? nil : advice.text
   }
 }

@@ -27,6 +27,7 @@ struct StartSpan {
     let reader = ResultReader(client, batch.id, after: resumption.resultCount) { line in
       let result = JSONValue(trusted: line)
       guard let start = result["started_at"]?.string.flatMap({ Timestamp(rfc3339: $0) }),
+        // Count only the tasks that started after the resumption.
         start.duration(to: end) <= elapsed
       else { return }
       attempts += result["attempts"]?.int ?? 1

@@ -25,13 +25,14 @@ enum IssuedKeys {
     return "updated \(file) and its copies in the members' subdirectories"
   }
 
-  /// Builds the cluster's keyring from the `knownKeys` keys. Returns nil if they lack the primary key, which most
-  /// members encrypt with.
+  /// Builds the cluster's keyring by matching the fingerprints in `report` to `knownKeys`. Returns nil if `knownKeys`
+  /// lacks the primary key, which is the key that most members encrypt with.
   private static func keyring(of report: JSONValue, from knownKeys: [GossipKey]) -> Keyring? {
     func primaryCount(_ row: JSONValue) -> Int { row["primary_on"]?.int ?? 0 }
     let rows = (report["keys"]?.elements ?? []).sorted { primaryCount($0) > primaryCount($1) }
     let keys = rows.map { row in knownKeys.first { $0.fingerprint.text == row["fingerprint"]?.string } }
-    // The first row is the primary key. Other keys that are not known are omitted.
+    // Each row describes one key, and the first row is the primary key. The pattern requires that this row exists and
+    // that its key is known. Other unknown keys are omitted.
     guard case .some(.some) = keys.first else { return nil }
     return Keyring(keys: keys.compactMap(\.self))
   }

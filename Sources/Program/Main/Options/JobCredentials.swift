@@ -4,25 +4,29 @@ import JSON
 import Loop
 import Messages
 
-/// The literal credentials that all tasks of a job share. Identifying them lets the job keep its downloaded files and
-/// its cache when the credentials are rotated. A job is the work of an `ignareo run` or `crawl`, which can be repeated
-/// or resumed.
+/// Finds the credentials, such as an `Authorization` header, that are written literally into all tasks of a job. A job
+/// is the work of an `ignareo run` or `crawl`, which can be repeated or resumed.
 ///
-/// The output file or the `--resume` directory identifies a job. Without either, a changed credential is not treated as
-/// a rotation, because it may belong to another account.
+/// Downloaded files and cached responses are identified by a hash of their request, including its credentials. If the
+/// user rotates a token, the job would therefore no longer recognize its own files and cache. Knowing which values are
+/// shared credentials lets the job keep both.
+///
+/// This works only for a job that has an identity: an output file or a `--resume` directory. Without either, the new
+/// credential may belong to another account, so it is not treated as a rotation.
 struct JobCredentials {
   /// A hash of the `--resume` directory or the output path; nil if the job has neither.
   let jobID: String?
-  /// The names of the credential headers, and of credential query parameters as `?name`, for the task argument
-  /// `save.job.headers`.
+  /// The names of the headers and query parameters that hold credentials. A query parameter is written as `?name`.
+  /// Nodes receive this list in the task argument `save.job.headers`.
   let names: [String]
   /// The credentials' names and values, one pair per line, sorted.
   let text: String
   /// The proxy that all tasks use; nil if there is none or it varies by input row.
   let proxy: String?
+  /// Whether the command has a `--secret` flag.
   private let hasSecrets: Bool
 
-  /// - Parameter overrides: the partial task built from the command's flags.
+  /// - Parameter overrides: the task fields that the command's flags set. They take precedence over `template`.
   init(_ overrides: JSONValue?, template: JSONValue?, _ flags: ScannedFlags) {
     jobID = flags.text("resume").map(Self.id(resume:)) ?? flags.text("output").flatMap(Self.id(output:))
     hasSecrets = flags.has("secret")
@@ -35,8 +39,9 @@ struct JobCredentials {
       .mapValues(\.text).filter { !$0.value.contains("{{") }
     // The idempotency header is listed like a credential, because its values change with `--fresh`.
     let idempotencyHeader = flags.text("idempotency-header")?.lowercased()
-    // Consider query parameters only if there is no other credential. A job with other credentials has stored hashes
-    // that identify its files and include the parameters' values, and those hashes must keep matching.
+    // Look for credentials in query parameters only if the job has no other credential. For a job with other
+    // credentials, the stored hashes of its files already include the parameters' values, so omitting those values
+    // would break the match.
     if values.isEmpty, idempotencyHeader == nil, !hasSecrets {
       values = Self.sharedParameters(template?["args"], urls: flags.operands)
     }

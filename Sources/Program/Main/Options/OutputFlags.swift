@@ -15,6 +15,7 @@ extension OutputChoice {
     Flag("semicolons", .boolean, "CSV for a spreadsheet that writes 1,5: semicolons between cells, decimal commas"),
   ]
 
+  /// The names of `flags`.
   static var names: [String] { flags.map(\.name) }
 
   /// - Parameters:
@@ -25,20 +26,25 @@ extension OutputChoice {
     self.init()
     path = flags.text("output")
     self.keepsColumns = keepsColumns
+    // Reject a file name that implies an unsupported format, such as `.xlsx` or `.gz`, unless a flag sets the format.
     if let path, path != "-", !flags.has("csv"), !flags.has("semicolons"),
       let refusal = ResultFormat.refusal(ofFileName: path)
     {
       throw flags.error("output", "'\(path.printable)': \(refusal)")
     }
+    // `--semicolons` takes precedence over `--csv`, and both over the file's extension. The default is JSON Lines.
     format =
       flags.has("semicolons")
       ? .semicolons : flags.has("csv") ? .csv : path.flatMap(ResultFormat.init(fileName:)) ?? .lines
     let names = flags.values("columns").map { String($0.trimmed) }.filter { !$0.isEmpty }
     split = try Self.split(flags)
+    // Validate the column names as fields of a result. If a result is split into rows, they name fields of those rows
+    // instead, which can be anything.
     for name in names where split == nil {
       if let problem = ResultField.problem(of: name) { throw flags.error("columns", problem.printable) }
     }
-    // A field's name is the part of `NAME=SELECTOR` or `NAME[]=SELECTOR` before the punctuation.
+    // Collect the names of the `--extract` fields: the NAME of `NAME=SELECTOR` or `NAME[]=SELECTOR`. Not every command
+    // has this flag, and `isDeclared` tests whether the current one does.
     extracted =
       flags.isDeclared("extract") ? flags.values("extract").map { String($0.prefix { !"=[".contains($0) }) } : []
     hasMarkdown = flags.isDeclared("markdown") && ExtractFlag.wantsMarkdown(flags)
@@ -46,8 +52,9 @@ extension OutputChoice {
     isArray = isJob && format == .lines && path?.lowercased().hasSuffix(".json") == true
   }
 
-  /// Returns how `--rows`, `--each` or `--items` splits one result into several output rows; nil if none of them is
-  /// set.
+  /// Returns how one result is split into several output rows, or nil if it is not split. `--rows` makes a row of each
+  /// element of a JSON array. `--each` makes a row of each element that a CSS selector matched, and `--items` does the
+  /// same in a command that does not know the selector.
   private static func split(_ flags: ScannedFlags) throws(UsageError) -> ResultSplit? {
     let hasEach = flags.isDeclared("each") && flags.has("each")
     guard hasEach || flags.isDeclared("items") && flags.has("items") else {

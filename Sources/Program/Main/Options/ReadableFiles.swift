@@ -34,6 +34,8 @@ struct ReadableFiles: Sendable {
     guard stores[Self.commandStore] == nil else {
       throw flags.error(Self.flag.name, "the name '\(Self.commandStore)' is reserved; choose another")
     }
+    // A fixed path permits only that file. A path such as `img/{{name}}.png` permits any path with the same text before
+    // and after its placeholders.
     let grants: [ReadableStore.Grant] = uploads.map {
       $0.hasPlaceholders ? .pattern(prefix: $0.literalPrefix, suffix: $0.literalSuffix) : .file($0.literalPrefix)
     }

@@ -64,14 +64,15 @@ struct SourcePlan: Sendable {
       throw UsageError(origin: "FILE", reason: "is missing")
     }
     if file == nil, options.template?.needsRows == true {
+      // Attribute the error to the flag that contains the placeholder.
       let flag = curl != nil ? "curl" : flags.text("url")?.contains("{{") == true ? "url" : "arg"
       throw flags.error(flag, "has a {{placeholder}}, but there is no FILE with rows to fill it")
     }
     if options.format == .tasks, options.template != nil {
       throw flags.error("format", "tasks cannot be used with --template, --url or --task: they are already complete")
     }
-    // Unescape the literal braces of a `--curl` task here, because without rows there is no template expansion to do
-    // so.
+    // A `--curl` template escapes literal braces as `\{{`. Unescape them here, because without rows there is no
+    // template expansion to do so.
     task = options.template.map {
       curl == nil ? $0.task : JSONValue(trusted: Array($0.task.text.replacing(#"\\{{"#, with: "{{").utf8)[...])
     }
@@ -173,6 +174,7 @@ struct SourcePlan: Sendable {
         for (key, text) in arguments { args.member(key, type == "http" ? httpArgument(key, text) : argument(text)) }
       }
     }
+    // The second argument is the flag that an error message names.
     return try template(value, flags.has("task") ? "task" : flags.has("url") ? "url" : "arg", flags)
   }
 

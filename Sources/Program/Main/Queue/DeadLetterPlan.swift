@@ -5,6 +5,8 @@ import Net
 
 /// Implements `ignareo queue NAME errors`, `retry` and `discard`, which operate on a queue's dead letters: the tasks
 /// that ended as `error` or `unknown` and that the queue keeps for a later retry.
+///
+/// A queue is stored as a chain of batches, called segments.
 struct DeadLetterPlan: Sendable {
   enum Action: String, Sendable { case errors, retry, discard }
 
@@ -100,6 +102,7 @@ struct DeadLetterPlan: Sendable {
       let reason = Table.printable(response["reason"]?.string ?? "")
       throw Failure("\(Self.counted(remaining)) left. \(reason) Repeat the command for the rest.")
     }
+    // If the filter matched nothing but the queue has other dead letters, point the user to them.
     guard count == 0, let others = try? await client.fetchJSON("/queues/\(name)")["dead_letters"]?.int, others > 0
     else {
       return

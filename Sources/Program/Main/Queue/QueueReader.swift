@@ -28,6 +28,7 @@ struct QueueReader {
       do { bytes = try File.contentsIfExists(at: path, limit: 16 << 10) ?? [] } catch {
         throw flags.error("cursor", "cannot read \(shown): \(error.reason)")
       }
+      // Drop whitespace and control characters, such as the final newline.
       let text = String(decoding: bytes.filter { $0 > 0x20 }, as: UTF8.self)
       // Refuse a file with any other content, because it may be the user's data and would be overwritten.
       guard text.isEmpty || QueueCursor(text) != nil else {

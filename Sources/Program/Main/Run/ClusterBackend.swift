@@ -42,11 +42,13 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   private var cluster: EmbeddedCluster?
   /// Whether the embedded node is connected to its coordinator. No task is dispatched until it is.
   private var isConnected = false
+  /// Whether the job was stopped before its batch ended, such as by Ctrl-C.
   private var isSuspended = false
   /// Whether no task was left in flight when the job was suspended.
   private var isDrained = false
   /// A temporary journal directory, for a job that has no state directory and whose results may not fit in memory.
   private var scratchDirectory: String?
+  /// The batch that this command last submitted, and when the submission began.
   private var submitted: (batch: String, at: Instant)?
   /// When this command resumed each batch, and how many results the batch had by then. Keyed by batch id.
   private(set) var resumptions: [String: Resumption] = [:]
@@ -66,9 +68,11 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     failures = FailureWatch(plan, tasks, client, view)
   }
 
+  /// How long to wait for the requests in flight after the batch is paused.
   private var drainTimeout: Duration { (tasks.longestTimeout ?? Self.defaultTimeout) + Self.drainMargin }
 
-  /// Whether this is the backend that an earlier run used. `coordinator` is nil for an embedded run.
+  /// Whether `coordinator`, the `--coordinator` value of an earlier run, refers to the cluster that this run uses. Nil
+  /// means an embedded cluster.
   func isAt(_ coordinator: String?) -> Bool {
     CoordinatorGroup.overlap(coordinator, plan.node == nil ? client.group.text : nil)
   }
@@ -79,6 +83,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
 
   func open(journal: String?) async throws {
     guard cluster == nil, var node = plan.node else { return }
+    // `journal` is nil if the job has no state directory. The journal then stays in memory if the results fit there.
     // Results may fill half of the memory budget. A job with more tasks, or an unknown number, journals to disk.
     let maxTasksInMemory = plan.job.emitsResults ? Self.maxUnreadResults : node.cluster.memory / 2 / Self.resultBytes
     if journal == nil, tasks.mayGrow || tasks.count > maxTasksInMemory {
@@ -132,6 +137,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     if plan.node == nil { view.inform("batch \(batch.id): \(Quantity.counted(batch.total, "task"))") }
     submitted = (batch.id, start)
     if !isNew, request.key == plan.submit.idempotencyKey { view.inform("an earlier run with this key created it") }
+    // An existing batch has the same idempotency key. Resume it, and do not count its earlier results toward
+    // `--stop-after-failures`.
     guard !isNew else { return batch.id }
     failures?.ignore(first: batch.done, of: batch.id)
     try await resume(batch.id, isRetry: request.isRetry, changesLimit: false)
@@ -148,7 +155,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       } else if let note = submit.request.startNote {
         view.inform(note)
       }
-      // Links identify the earlier tasks that the new ones retry.
+      // A link records which task of an earlier batch a new task retries. The links are appended to the upload.
       let linesWithLinks: LineFile?
       do { linesWithLinks = try await RetryLookup(client: client).body(lines, request.links) } catch {
         throw BatchRejection(unsent: error)
@@ -168,7 +175,9 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
         return try await upload.send(linesWithLinks ?? lines, from: inputName, checksFirstTask: request.isFirstRound)
       } catch { throw upload.hasSent ? error : BatchRejection(unsent: error) }
     case .copies(let batch, let body):
-      // `listed` selects the tasks that the body lists. `new` skips those that another batch has already retried.
+      // Retry selected tasks of an earlier batch. `listed` selects the tasks that the body lists, and `new` skips those
+      // that another batch has already retried. `inherit` names the batch whose deduplication keys and context carry
+      // over.
       retry = client.request(
         "/batches/\(batch)/retry?listed=true&new=\(cluster == nil)&inherit=\(request.inherits ?? batch)",
         method: "POST",
@@ -326,6 +335,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     let isRemembered = plan.job.stateDirectory != nil
     do {
       let (document, status) = try await interruption.allowed { [self] in
+        // On a full disk, wait instead of failing, unless a later run can resume the job and safely repeat its
+        // requests.
         let followed = FollowedBatch(client, id, view, waitsForDisk: tasks.hasSideEffects || !isRemembered)
         failures?.begin(id, stop: followed.stop)
         defer { failures?.end() }
@@ -344,6 +355,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       if cluster != nil, status.total > Self.largeBatchThreshold { ProcessSetup.releaseFreedPages() }
       return .ended
     } catch let cause as Failure where cause.status == .interrupted || cause.code == ProgressFollower.stoppedCode {
+      // The job was interrupted or stopped. If it can be resumed, pause its batch. If not, delete a remote batch, which
+      // would otherwise keep running.
       if !isRemembered, cluster == nil { await discard(id, at: client.group.text) }
       if isRemembered { await suspend(id) }
       if isRemembered, cluster == nil, cause.status != .interrupted {

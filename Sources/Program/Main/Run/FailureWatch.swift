@@ -32,6 +32,7 @@ final class FailureWatch: @unchecked Sendable {
   /// suggest the flag when they keep failing.
   init?(_ plan: RunPlan, _ tasks: JobInput, _ client: ClusterClient, _ view: any JobView) {
     let count = min(tasks.count, plan.job.first ?? .max)
+    // `--stop-after-failures 0` turns the watch off, and any other value turns it on.
     guard plan.failureLimit.map({ $0 > 0 }) ?? (tasks.hasWrites && count > FailureStreak.adviceThreshold) else {
       return nil
     }

@@ -6,8 +6,9 @@ import Messages
 ///
 /// A job turns each input row into a task and stores the results, so that a rerun sends only the rows that still need
 /// it. A "kept" row keeps its stored result and is not sent.
-/// A listing is a paginated request.
-/// A result has the status `unknown` if its request may or may not have been executed.
+///
+/// A listing is a paginated request. A result has the status `unknown` if its request may or may not have been
+/// executed. A check is a built-in test that fails a suspicious response, such as a login page.
 struct JobMessages: Sendable {
   typealias Warning = (code: String, text: String)
 
@@ -21,7 +22,9 @@ struct JobMessages: Sendable {
   let hasUploads: Bool
   /// Whether the job fetches data (listings, or the rows of one response) with a method that may write, such as POST.
   let exportsByWrite: Bool
+  /// Whether any task is unsafe to send twice.
   let hasSideEffects: Bool
+  /// Whether the job runs with `--check-links`.
   let checksLinks: Bool
   /// The text of a `--fail-if` condition on durations, if the job has one.
   let latencyCondition: String?
@@ -65,6 +68,7 @@ struct JobMessages: Sendable {
         "the last run's batch no longer exists, and may have sent \(rows(unknown)) without a stored result. If the "
           + "coordinator's data is restored, repeating the command settles them"
       ]
+    // Another client has retried some of the job's rows in its own batch, so the job uses the results of that batch.
     case .takenOver(let batch, let count, isRunning: true):
       return ["the batch \(batch) is retrying \(rows(count)), whose results the job takes once it has ended"]
     case .takenOver(let batch, let count, _):
@@ -79,6 +83,7 @@ struct JobMessages: Sendable {
     case .addedTasksKeepSettings:
       return ["an older version has these tasks, so only new secrets, --limit and --stop-after apply"]
     case .planned(let summary) where summary.toSend == 0:
+      // Suggest ways to send more only if the user has not already chosen the rows with a flag.
       let advice =
         job.sendsOnlyNew || !job.resend.isEmpty || job.first != nil
         ? "" : ". --retry-failed reruns the errors that are safe to resend; --fresh sends everything again"
@@ -177,6 +182,7 @@ struct JobMessages: Sendable {
   /// The informational notes about a rerun, and a warning if it keeps the results of changed requests.
   private func notes(_ summary: RerunSummary) -> [Notice] {
     guard summary.changed > 0 else { return details(summary).map(Notice.info) }
+    // If a program reads the results (`--events`), the message does not name `--only-new`, which `--resume` implies.
     let flag = job.emitsResults ? "the job" : "--only-new"
     let advice =
       rereadsPages

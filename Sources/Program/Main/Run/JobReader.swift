@@ -89,6 +89,8 @@ struct JobReader {
     var normalized = (source?.normalizedRows ?? []).makeIterator()
     var former = (source?.formerRows ?? []).makeIterator()
     for (text, number) in lines {
+      // A line that was generated from a row has a digest. Any other line comes from the user, and must be a JSON
+      // object or blank.
       if let content = digests.next() {
         try add(JSONValue(trusted: text), content: content.hash, normalized.next(), former: former.next())
       } else if let task = try? JSONValue.parse(text), task.kind == .object {

@@ -47,6 +47,7 @@ struct JobRun: Sendable {
     messages = JobMessages(
       job: plan.job, output: Table.printable(name), mayGrow: tasks.mayGrow,
       rereadsPages: tasks.hasPages && !tasks.hasSideEffects, hasUploads: tasks.hasUploads,
+      // The job fetches data with write requests if it paginates them, or splits a single response into rows.
       exportsByWrite: tasks.hasWrites && (tasks.hasPages || tasks.count == 1 && plan.job.splitsResponses),
       hasSideEffects: tasks.hasSideEffects, checksLinks: plan.audit != nil,
       latencyCondition: plan.submit.conditions.all.first { tasks.hasWrites && $0.unit == .milliseconds }?.text)
@@ -66,6 +67,7 @@ struct JobRun: Sendable {
         if let directory = plan.resumeDirectory {
           try await interruption.allowed { try await directory.lock(on: client.loop) }
         }
+        // `runner` is nil for a stateless job.
         switch (plan.submit.source.isDryRun, runner) {
         case (true, _): outcome = .success(try await preview(runner))
         case (false, nil): outcome = .success(try await runStateless())
@@ -174,6 +176,7 @@ struct JobRun: Sendable {
       let resume = plan.job.isFresh ? "without --fresh to resume" : "to resume"
       let repeatMode = tasks.hasTimedFlows ? "with --fresh to start over, which sends every request again" : resume
       let progress = totals.map { messages.progress($0.omitting(setupCount)) + " " } ?? ""
+      // With `--stop-after-failures`, explain that repeating the command does not resend the failed rows.
       let mentionsFailures = plan.failureLimit ?? 0 > 0 && totals?.failed ?? 0 > 0 && !plan.job.isFresh
       let failures = mentionsFailures ? " Failed rows keep their results; --retry-failed resends the safe ones." : ""
       let login = plan.login == nil ? "" : " It logs in again."
@@ -263,8 +266,8 @@ struct JobRun: Sendable {
       }
       return nil
     }
-    // If the job spans several batches, `setups` also counts those of earlier batches, so use the last batch's own
-    // counts.
+    // Subtract the crawl's setup results from the batch's counts. If the job spans several batches, `setups` also
+    // counts those of earlier batches, so use the last batch's own counts instead.
     let isSingleBatch = plan.coverage == nil || (totals?.results ?? status.total) == status.total
     let omitted = isSingleBatch ? setups : CrawlSetup.Counts(of: document)
     var shown = CrawlSetup.subtracting(omitted, from: document)
@@ -295,6 +298,7 @@ struct JobRun: Sendable {
     jobWarnings: WarningCounts
   ) -> BatchStatus {
     var status = last ?? BatchStatus(state: "done")
+    // If the last batch covered only part of the job, use durations and retry counts computed from all results.
     if last?.total != totals.results { statistics?.apply(to: &status) }
     status.cancelled = totals.cancelled
     status.total = totals.results

@@ -33,8 +33,8 @@ struct LoginFlag: Sendable {
   /// Whether the user has disabled the check that detects a lost login during the job.
   private let ignoresLoginPageCheck: Bool
   private let secrets: Secrets
-  /// The text of `--template`. A cookie value that appears in it and does not look like a credential is not made a
-  /// secret, because jobs from earlier releases rely on that.
+  /// The text of `--template`. `secrets(with:for:used:)` does not make a secret of a cookie value that appears in this
+  /// text, unless the value looks like a credential. Jobs from earlier releases rely on that.
   private let template: ArraySlice<UInt8>
 
   /// Nil without the flag.
@@ -111,7 +111,8 @@ struct LoginFlag: Sendable {
     try Self.adding([Self.secretName: Secrets.dummyValue], to: secrets)
   }
 
-  /// An empty session for a job that sends no requests. Its cache entries are selected by the account alone.
+  /// A session without cookies, for a job that sends no requests and only reads its cache. Such a job needs only
+  /// `account`, which selects the cache entries.
   var withoutSession: LoginCookies {
     LoginCookies(
       cookies: [], account: account, formURLs: [], landingURL: nil, landingOpensAgain: false, hasFormEverywhere: false)
@@ -119,8 +120,8 @@ struct LoginFlag: Sendable {
 
   /// Runs the login flow and returns its cookies.
   ///
-  /// - Parameter needsSessionCheckPage: true if a 404 may count as a success, so that the job needs a known page with
-  ///   which to detect a lost login.
+  /// - Parameter needsSessionCheckPage: true if the job may count a 404 as a success. Such a job cannot notice a lost
+  ///   login from its own responses, so it needs a page that is known to work while logged in (the landing page).
   func logIn(
     needsSessionCheckPage: Bool, on loop: EventLoop, like node: NodeConfiguration?,
     warnings allWarnings: inout WarningCounts
@@ -145,6 +146,8 @@ struct LoginFlag: Sendable {
     } catch { throw Failure("interrupted during the login; the job did not start", status: .interrupted) }
     let login = outcome.cookies
     var warnings = outcome.warnings
+    // The verdict says whether the site appears to have accepted the login form. A rejection is only a warning if the
+    // user has disabled that check. An uncertain verdict is not reported if the flow verifies the login itself.
     switch outcome.verdict {
     case .rejected(let rejection) where !ignoresLoginFormCheck: throw failure(rejection.message)
     case _ where login.cookies.isEmpty: throw failure("the site set no cookie; check the user name and the password")

@@ -73,6 +73,7 @@ enum RerunFlags {
     }
     let ids = bytes.dropFirst(bytes.starts(with: ResultRows.byteOrderMark) ? 3 : 0).split(separator: 0x0a).compactMap {
       line in
+      // Trim whitespace (bytes up to 0x20) from both ends, and skip blank lines.
       line.lastIndex { $0 > 0x20 }.map { String(decoding: line[...$0].drop { $0 <= 0x20 }, as: UTF8.self) }
     }
     guard !ids.isEmpty, bytes.count < maxIDFileBytes else {

@@ -28,6 +28,7 @@ struct RetryLookup: Sendable {
     while let current = query {
       let page: JSONValue
       do throws(Failure) { page = try await client.fetchJSON("/batches/\(id)/retries\(current)") } catch {
+        // `not_found` means that the coordinator lacks this endpoint, and `no_batch` that the batch no longer exists.
         guard error.code == "not_found" || error.code == "no_batch" else { throw error }
         return error.code == "no_batch" ? retries : nil
       }

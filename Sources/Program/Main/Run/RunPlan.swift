@@ -120,6 +120,8 @@ struct RunPlan: Sendable {
         "resume", "would ignore the rows that \(Table.printable(state)) remembers; use --only-new instead")
     }
     job.emitsResults = true
+    // Without an output file, the reading program gets the only copy of the results, so they include each response's
+    // headers and body.
     job.showsResponses = submit.output.path == nil
     job.stateDirectory = resumeDirectory?.statePath ?? job.stateDirectory
   }

@@ -92,6 +92,7 @@ struct SubmitPlan: Sendable {
       throw flags.error("summary-by", "takes one field, such as value.status")
     }
     if let problem = summaryBy.flatMap({ ResultField.problem(of: $0) }) { throw flags.error("summary-by", problem) }
+    // The results go to standard output with `--output -`, and also in an attached `run` without `--output`.
     if wantsJSON, output.path == "-" || isJob && output.path == nil && !detach {
       throw flags.error("output", "standard output cannot carry both the results and the --json summary: name a file")
     }

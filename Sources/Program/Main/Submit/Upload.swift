@@ -153,7 +153,8 @@ final class Upload: @unchecked Sendable {
     }
     try submission.checkFlags(against: task)
     if let warning = TaskCheck.warning(of: task.bytes) { view.show(.caution(code: "body_in_get", warning)) }
-    // The pattern matches a new batch with a `limit`. The rate-limit key "invalid" is not the user's: it marks the
+    // Notify the user if `--limit` will not apply per host. That is the case for a new batch with a `limit` (the
+    // `.some`) whose tasks have their own rate-limit `key`. The key "invalid" does not count, because it marks the
     // stand-in task for an invalid input line.
     if case .batches(_, _, .some, _, _, _) = submission.target, task["key"]?.isString("invalid") == false {
       view.inform("the tasks have keys of their own: --limit applies per key, not per host")

@@ -16,8 +16,8 @@ enum PagingAdvice {
     let stops = batch.skipped.compactMap { reason, count in
       explanations[reason].map { "\(Quantity.counted(count, "listing")) \($0)" }
     }
-    // Many APIs omit the next-page field from their last page, so a missing field matters only if no next page was
-    // fetched.
+    // `page_note` explains why a page had no next page. Many APIs omit the next-page field from their last page, so the
+    // note matters only if the batch fetched no next page at all (`added` is 0).
     guard batch.added == 0, batch.ok > 0,
       let note = await firstResult(of: batch, client)?["value"]?["page_note"]?.string
     else { return stops }

@@ -55,6 +55,7 @@ struct ClusterSnapshot {
     if cell.count == 4 { nodes[cell[0]] = Array(cell.dropFirst()) }
   }
 
+  /// Accepts either an array of names indexed by slot, or an object that maps slots to names.
   private mutating func applyNames(_ value: JSONValue) {
     if let all = value.elements {
       for (slot, name) in all.enumerated() { names[slot] = name.string }

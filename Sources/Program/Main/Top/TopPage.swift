@@ -98,6 +98,7 @@ struct TopPage {
     let blocks = Array("▁▂▃▄▅▆▇█")
     let pairs = stride(from: rates.count % 2, to: rates.count, by: 2).map { (rates[$0] + rates[$0 + 1]) / 2 }
     let peak = pairs.max() ?? 0
+    // Scale each value to one of the eight blocks. The factor 7.99 maps the peak to the last index, 7.
     return String(pairs.map { peak > 0 ? blocks[min(7, Int($0 / peak * 7.99))] : blocks[0] })
   }
 
@@ -135,6 +136,7 @@ struct TopPage {
       let total = count("total")
       let unfinished = count("running") + count("queued")
       let isPaused = row["paused"]?.bool == true
+      // If results keep adding tasks, as in a crawl, the total is not final, so show a count instead of a percentage.
       let isGrowing = count("added") > 0 && unfinished > 0
       let done =
         isGrowing ? Quantity.count(total - unfinished) : total > 0 ? "\((total - unfinished) * 100 / total)%" : "-"

@@ -39,6 +39,8 @@ final class EventWriter: JobView, @unchecked Sendable {
     output = try OutputFile("-")
     isCrawl = choice.isCrawl
     self.onClose = onClose
+    // Collect the names for `ResultFields`. `reserved` has the bookkeeping members of a crawl or of pagination, which
+    // are left out of an event's `fields`. The other lists have the members that every event must include.
     let reserved =
       choice.isCrawl
       ? CrawlArgument.fieldNames + [LinkSelectors.field] : plan.request.paginates ? PageOutcome.fieldNames : []
@@ -64,6 +66,8 @@ final class EventWriter: JobView, @unchecked Sendable {
   func start(rows: Int) { write("start") { $0.member("rows", rows) } }
 
   /// Writes the `end` event, which has the settings that the reading program needs to continue the job in another run.
+  /// `interval_s` is the time between requests under a rate limit. `stop_after` is included only if all responses were
+  /// 401, 402 or 403, but too few to stop the job.
   func end(limit: JSONValue, stopAfter: Int) {
     write("end") {
       $0.member("interval_s", ifPresent: limit["rate_per_s"]?.double.map { 1 / $0 })
