@@ -20,7 +20,8 @@ final class LeaseBroker {
     let name: String
     let authority: Authority
     let channel: LeaseChannel
-    /// The node's current session in `LeaseTable`. It is replaced when it expires or the node forgets it.
+    /// The node's current session: the period of contact to which `LeaseTable` ties the node's leases. It is replaced
+    /// when it expires or the node forgets it.
     var session: LeaseTable.Session?
     /// Whether the node is still a cluster member. A node that has left may still be running, so its link stays until
     /// its leases are known to be unused.
@@ -69,6 +70,9 @@ final class LeaseBroker {
     self.onRejected = onRejected
   }
 
+  /// Registers a node that is a cluster member, and connects to it if it supports leases.
+  ///
+  /// - Parameter version: the version of the message format that the node supports.
   func nodeSeen(_ name: String, at authority: Authority, version: Int) {
     guard !isClosed else { return }
     if let number = linkNumbers[name], links[number]?.authority == authority {
@@ -154,7 +158,8 @@ final class LeaseBroker {
       // `synced` marks the end of the node's initial list of leases.
       if !table.isGranting, reports.contains(.synced) { markAdopted(link.name) }
     case .reset:
-      // Another process has taken over the address of a node that left.
+      // The node does not know the session. If the node has left the cluster, another process has taken over its
+      // address, so its leases are free.
       if !link.isMember { update { $0.nodeEnded(number, at: $1, into: &$2) } }
       reopen(number)
     case .refused:

@@ -76,6 +76,7 @@ final class LeaseChannel: @unchecked Sendable {
   /// Begins a new session, and discards the orders of the previous one.
   func open() {
     close()
+    // An ID below 2^52 is exact even as a floating-point JSON number.
     session = .random(in: 1..<1 << 52)
     stream = LeaseStream()
     nodeTimestamp = 0

@@ -6,9 +6,11 @@ import Messages
 import Net
 
 /// Builds one batch's tasks from pools, which are collections of input values (items). `PoolMachine` assigns one item
-/// from each source pool to each task. In each round, the feeder reads some assigned items, fills in the batch's task
-/// template, and passes the tasks to the batch's intake, which writes them to the journal. The same journal record also
-/// marks the items as taken.
+/// from each source pool to each task.
+///
+/// The feeder works in steps of bounded size, called rounds. A round reads some assigned items, fills in the batch's
+/// task template, and passes the tasks to the batch's intake, which writes them to the journal. The same journal record
+/// also marks the items as taken.
 ///
 /// Guarded by: the loop's thread.
 final class PoolFeeder: @unchecked Sendable {
@@ -54,6 +56,7 @@ final class PoolFeeder: @unchecked Sendable {
     return max(0, CoordinatorLimits.maxWaitingPooledTasks - waiting - assignedItems.count - inFlightTaskCount)
   }
 
+  /// Whether a round should start, because items are waiting to become tasks or the batch still has to be closed.
   var hasWork: Bool { !isRunning && (!assignedItems.isEmpty || shouldClose && batch.intake?.state == .open) }
 
   /// The names of the source pools that currently have no item for this batch.
@@ -219,6 +222,7 @@ final class PoolFeeder: @unchecked Sendable {
   private func handleRejection(_ tasks: [[ItemUse]]) {
     assignedItems = tasks + assignedItems
     guard batch.intake?.state == .open else { return returnAssignedItems() }
+    // Retrying is pointless if the batch has reached its maximum number of tasks.
     if batch.journal.taskCount + tasks.count > TaskTable.maxCount { close() }
   }
 }

@@ -49,7 +49,7 @@ final class PoolJournal: LogIndex {
   }
 
   /// Reads items by number. `numbers` must be ascending. Items whose records are lost are omitted. Reading stops after
-  /// about `bytes` bytes, in which case `isPartitioned` is true.
+  /// about `bytes` bytes, in which case `isCut` is true.
   func read(
     _ numbers: [Int], upTo bytes: Int,
     _ then: @escaping (Result<(items: [Int: ArraySlice<UInt8>], isCut: Bool), UnreadableLog>) -> Void

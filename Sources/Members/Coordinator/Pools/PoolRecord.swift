@@ -6,7 +6,8 @@ import Clockwork
 ///
 /// Guarded by: the loop's thread.
 final class PoolRecord {
-  /// The manifest from the pool's creation. Its `use` may be outdated, because the mode can be decided later.
+  /// The pool's metadata as of its creation. Its `use` (whether items are single-use or reusable) may be outdated,
+  /// because that can be decided later.
   private let manifest: PoolManifest
   let journal: PoolJournal
   /// Adds items to the pool, and closes it.

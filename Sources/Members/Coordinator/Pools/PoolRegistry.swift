@@ -124,6 +124,7 @@ final class PoolRegistry: @unchecked Sendable {
     // batch would create tasks forever.
     guard case .lent = use else { return nil }
     if pool.claims > 0 { return .poolIsClaimed }
+    // Find a batch that still takes items, and whose other pools are all reusable already.
     let endless = machine.batches(of: pool.id).first { id in
       machine.isTaking(id) && feeders[id]?.sources.allSatisfy { $0 === pool || $0?.isLent == true } == true
     }
@@ -159,7 +160,8 @@ final class PoolRegistry: @unchecked Sendable {
       throw .onlyReusablePools(names)
     }
     for pool in names.compactMap({ byName[$0] }) where hasUnusedItems(pool) {
-      // The journal may be a stale copy, in which case another coordinator may already have used these items.
+      // This coordinator may be running on a stale copy of the journal, such as a restored backup. `dataDoubt` covers
+      // the pools whose items another coordinator may then already have used.
       if fencing.dataDoubt.covers(pool: pool.id) { throw .poolInDoubt(pool.name) }
     }
     var pools: [PoolRecord] = []
@@ -253,8 +255,8 @@ final class PoolRegistry: @unchecked Sendable {
 
   // MARK: Scheduling feeders
 
-  /// Reports each feeder's capacity to the machine, at most once per event loop iteration. Capacity grows as the
-  /// scheduler sends tasks to nodes.
+  /// Reports to the machine how many more tasks each feeder may build (its credit), at most once per event loop
+  /// iteration. That number grows as the scheduler sends tasks to nodes.
   private func scheduleRefill() {
     guard !feeders.isEmpty, !isRefillScheduled, !isDraining else { return }
     isRefillScheduled = true

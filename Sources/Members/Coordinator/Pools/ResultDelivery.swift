@@ -134,6 +134,7 @@ extension PoolRegistry {
   }
 
   private func isRenewable(_ pool: PoolRecord) -> Bool {
+    // The pool must have no idempotency keys, so its entry must be nil or empty.
     pool.wasFed && idempotencyKeys[pool.name]?.isEmpty != false && isUsedUp(pool)
   }
 

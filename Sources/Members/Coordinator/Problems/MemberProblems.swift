@@ -24,8 +24,9 @@ struct MemberProblems {
     var expiring: [(name: String, expiry: CertificateExpiry)] = []
     for member in report.members {
       let problem = report.problem(of: member)
-      // Skip the other errors: the scheduler and the load polls already report them, and an unresponsive node may be
-      // dead but not yet declared dead.
+      // List warnings, and errors that the member reports about itself. Skip the other errors, because `all` gets them
+      // from the scheduler and from its `unreachable` parameter, and an unresponsive node may be dead but not yet
+      // declared dead.
       if let problem, problem.severity == .warning || member.problem != nil {
         reportedProblems.append((member.name, problem))
       }

@@ -6,7 +6,7 @@ import Messages
 /// A paused batch, or the paused segments of one queue, as an entry in the cluster's problem list. A queue is a chain
 /// of batches, called segments.
 ///
-/// A batch can be paused by a user or by the coordinator. It is also paused while it has a pending doubt, which means
+/// A batch can be paused by a user or by the coordinator. It is also paused while it has a pending doubt. That means
 /// that another coordinator may already have run its tasks, and an operator must decide how to proceed.
 ///
 /// Guarded by: the loop's thread.
@@ -37,6 +37,8 @@ struct Pause {
 
   private mutating func add(_ batch: BatchRecord, waiting: Int) {
     tasks += waiting
+    // Keep a representative that has a pending doubt. Replace any other if `batch` has one, or if the current
+    // representative was only paused by a user.
     if representative.pendingDoubt == nil, batch.pendingDoubt != nil || Self.reason(of: representative) == nil {
       representative = batch
     }

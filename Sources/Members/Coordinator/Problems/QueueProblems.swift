@@ -7,7 +7,8 @@ import JSON
 ///
 /// Guarded by: the loop's thread.
 struct QueueProblems {
-  /// The `cause` field of a `queue_full` problem. `explain` describes each case.
+  /// Why a queue rejects new tasks, as shown in the `cause` field of a `queue_full` problem. `explain` describes each
+  /// case.
   private enum Shortage: String { case unacknowledged, unfinished, segments, storage }
 
   /// The fraction of the dead letter limit at which a warning is shown.
@@ -44,12 +45,14 @@ struct QueueProblems {
 
   /// Returns why the queue rejects new tasks, or nil if it has no reason of its own to do so.
   private func shortage(of queue: QueueRecord, at now: Instant) -> Shortage? {
+    // The queue retains results until a consumer acknowledges them, and has exceeded its size limit for them.
     if queue.exceedsShare {
       // `unfinishedExceedLimit` means that the unfinished segments alone exceed the limit, so acknowledging results
       // cannot help.
       return queue.chain.unfinishedExceedLimit(unfinishedBytes: queue.unfinishedBytes) ? .unfinished : .unacknowledged
     }
     if queue.lacksSegment { return .segments }
+    // Check whether the storage quota would admit the next request that the queue expects.
     return quota.admits(queue.backpressure.expectedRequest(at: now), heldBytes: queue.heldBytes) ? nil : .storage
   }
 

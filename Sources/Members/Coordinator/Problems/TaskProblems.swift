@@ -123,8 +123,9 @@ struct TaskProblems {
     var unknown = Outcomes()
     var failed = Outcomes()
     for (batch, counts) in running + keeper.tally.recentlyFailed(at: now) {
-      // A segment (one of the batches that make up a queue) still counts failures that were retried or discarded, so
-      // cap its counts at the number of remaining dead letters. Any other batch counts in full until it is deleted.
+      // Cap the counts at the failures that are still unresolved. A segment (one of the batches that make up a queue)
+      // still counts failures that were retried or discarded, so its cap is the number of its remaining dead letters.
+      // Any other batch has no cap while it exists, and a cap of 0 once it is deleted.
       let maxCount =
         batch.queue != nil
         ? registry.queues?.deadLetterCount(of: batch.id) ?? 0 : registry.contains(batch.id) ? .max : 0
@@ -153,6 +154,7 @@ struct TaskProblems {
     let progress = dispatcher.progress(of: batch)
     let subject = ClusterProblem.Subject.batch(BatchLabel(batch))
     var problems: [ClusterProblem] = []
+    // Report DNS only if more tasks wait for lookups than are running.
     if let tasks = progress.waiting.byName["dns"], tasks > progress.counts.running {
       problems.append(
         ClusterProblem(

@@ -11,10 +11,15 @@ protocol QueueConsumer: AnyObject {
   func endWait()
 }
 
-/// One queue on the coordinator. A queue is a chain of batches (segments), with at most one open segment of each kind:
-/// ordinary and delayed. A rotation replaces an open segment with a new one. Its last step is the handover, which
-/// copies the queue's configuration to the new segment. Failed tasks are copied to separate logs as dead letters.
-/// Dropping a queue deletes it.
+/// One queue on the coordinator. A queue accepts tasks indefinitely, but storage is freed one whole batch at a time. So
+/// a queue is a chain of batches, called segments, and old segments are deleted.
+///
+/// New tasks go to an open segment. There is one for ordinary tasks and one for tasks with a long delay. When an open
+/// segment is too large or too old, a rotation replaces it in three steps: create a new segment, copy the queue's
+/// configuration to it (the handover), and close the old segment.
+///
+/// Failed tasks are copied to separate logs as dead letters. A queue with the `hold` option retains results until a
+/// consumer acknowledges them. Dropping a queue deletes it.
 ///
 /// This class drives the `QueueChain` state machine: it reports the segments' progress to the chain, and rotates and
 /// deletes segments as the chain decides.
@@ -78,7 +83,8 @@ final class QueueRecord: BatchFollower {
   var newest: BatchRecord? { chain.segments.last.flatMap { registry[$0.id] } }
   /// The segment that has the queue's defaults, limits and priority. Nil if none is in memory.
   var current: BatchRecord? { openSegment(.ordinary) ?? openSegment(.delayed) ?? newest }
-  /// Whether the journal records a drop: the newest segment is cancelled, and no other one is open.
+  /// Whether the queue was dropped, according to its segments. The journal has no separate record of a drop, so the
+  /// evidence is that the newest segment is cancelled and no other one is open.
   var wasCancelled: Bool {
     let isCancelled = chain.segments.last?.end?.isCancelled ?? (newest?.intake?.state == .cancelled)
     return isCancelled && openSegments.isEmpty
@@ -279,7 +285,8 @@ final class QueueRecord: BatchFollower {
       isHandedOver = failure == nil
       if failure == nil { closeOlderSegments() } else { finishRotation(failure) }
     }
-    // No copy is needed if the segment that supplies the configuration is already closed.
+    // Skip the copy if it is already done, or if its source is already closed. The source is the segment that
+    // `membership.source` names, and by default the previous segment.
     guard !isHandedOver, let newest, let membership = newest.manifest.queue,
       let source = chain[membership.source ?? membership.number - 1].flatMap({ registry[$0.id] }), source.isOpen
     else { return next(nil) }
@@ -350,8 +357,8 @@ final class QueueRecord: BatchFollower {
   /// Calls `body` when no rotation is in progress.
   func whenSettled(_ body: @escaping (Problem?) -> Void) {
     guard isRotating else { return body(nil) }
-    // A failure while the rotation is still running is this waiter's timeout. Other failures end the rotation, so check
-    // again.
+    // A failure while `isRotating` is still true means that this wait has timed out, so report it. In every other case
+    // a rotation has ended, but another may have started, so check again.
     rotationWaiters.wait { [self] failure in isRotating && failure != nil ? body(failure) : whenSettled(body) }
   }
 }

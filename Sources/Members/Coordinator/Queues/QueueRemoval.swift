@@ -4,8 +4,9 @@ import Loop
 
 /// Cancels and deletes the segments of a dropped (deleted) queue. A queue is a chain of batches, called segments.
 ///
-/// The journal has no separate record of a drop. Only a drop cancels a queue's newest segment and its open segment for
-/// non-delayed tasks, so those cancellations serve as the record. The newest segment is therefore deleted last.
+/// After a crash, the next coordinator must finish the removal, but the journal has no separate record of a drop.
+/// Instead, it recognizes a dropped queue by its segments: the newest is cancelled, and none is open. Only a drop
+/// leaves a queue in that state. The newest segment is deleted last, so that this evidence lasts until the end.
 ///
 /// Guarded by: the loop's thread.
 final class QueueRemoval {

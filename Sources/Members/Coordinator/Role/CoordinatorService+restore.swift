@@ -110,8 +110,9 @@ extension CoordinatorService {
       if manifest.isOpen {
         record.intake = BatchIntake(record, journal.writer, on: loop, additions: recovery.additions)
       }
-      // Nodes detect a stale copy of the journal by the length of its results log. Include the bytes of a truncated
-      // corrupt tail, which was reported above and must not make the journal look stale.
+      // Nodes remember how long a batch's results log was, and a shorter log shows that this journal is a stale copy.
+      // If recovery has cut off a corrupt tail, count those bytes too, so that corruption is not mistaken for
+      // staleness.
       let truncation = contents.truncations.first { $0.path.hasSuffix("\(batch.id.text)/results.log") }
       fencing.inherit(manifest, resultBytes: batch.bytes[.results, default: 0] + (truncation?.bytes ?? 0))
       dispatcher.restore(record, recovery)

@@ -181,9 +181,10 @@ final class CoordinatorService: @unchecked Sendable {
   ///   - raiseEpoch: durably stores an updated term.
   func serve(_ environment: CoordinatorAPI.Environment, term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
     fencing.onChanged = { [weak self] in self?.standingChanged() }
-    // If this journal turns out to be a stale copy, another coordinator may already have sent these batches' webhooks,
-    // used these pools' items, or retried these queue segments' failed tasks. The newest ID of each kind covers the
-    // older ones.
+    // This journal may turn out to be a stale copy, such as a restored backup. Another coordinator may then already
+    // have sent the webhooks of its batches, used the items of its pools, or retried the failed tasks of its queues.
+    // Record which objects that could affect. IDs are ordered by time, so the newest ID of each kind covers the older
+    // ones.
     fencing.inheritedData = DataDoubt(
       lastBatch: callbacks.newestBatch, lastPool: pools.all.filter { pools.hasUnusedItems($0) }.map(\.id).max(),
       lastSegment: queues.lastSegmentWithDeadLetters)

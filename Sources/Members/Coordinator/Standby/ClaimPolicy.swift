@@ -1,10 +1,11 @@
 import Clockwork
 
-/// Decides whether a standby coordinator may claim the lease, and whether winning it has fenced (locked out) the
-/// previous owner.
+/// Decides whether a standby coordinator may claim the lease that makes it the active coordinator. The lease is stored
+/// in the journal's row in PostgreSQL (the head), with a token that identifies its owner.
 ///
-/// The lease is stored in the journal's row in PostgreSQL (`JournalHead`), with a token that identifies its owner, the
-/// active coordinator.
+/// Winning the lease fences (locks out) the previous owner only if both use the same database. A standby may instead be
+/// connected to a copy, while the owner continues on the original. So this type also tracks whether the standby has
+/// seen the owner renew its lease in this database.
 struct ClaimPolicy {
   /// A database outage can make a healthy owner's lease expire. The owner has until this time to renew it.
   private var renewalDeadline: Instant?
@@ -12,6 +13,7 @@ struct ClaimPolicy {
   /// The token of the last owner that was seen renewing its lease in this same copy of the database.
   private var witnessedOwner: String?
 
+  /// Records the head as just read. If its expiry has changed under the same token, the owner has renewed its lease.
   mutating func observe(_ head: JournalHead) {
     if let lastHead, let owner = lastHead.token, head.token == owner, head.expiry != lastHead.expiry {
       witnessedOwner = owner
@@ -37,8 +39,8 @@ struct ClaimPolicy {
 
   /// - Parameters:
   ///   - token: this standby's own token.
-  ///   - acceptsOffer: whether this standby accepts the owner's offer to give up the lease. Once an offer is accepted,
-  ///     only standbys that accept it may claim.
+  ///   - acceptsOffer: whether this standby accepts the owner's offer. An owner that can reach no node offers its lease
+  ///     to standbys that can. Once any standby has accepted, only standbys that accept may claim.
   func mayClaim(_ head: JournalHead, as token: String, acceptsOffer: Bool = false, at now: Instant) -> Bool {
     // A claim whose response was lost may have succeeded.
     if head.token == token { return true }

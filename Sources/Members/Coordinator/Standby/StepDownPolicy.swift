@@ -27,8 +27,9 @@ struct StepDownPolicy {
 
   /// - Parameter hasPeer: whether another coordinator is alive.
   mutating func check(_ health: Health, hasPeer: Bool, at now: Instant) -> Reason? {
-    // Even with an expired lease, stay active while nodes are reachable. Their tasks keep running, and the nodes reject
-    // this coordinator once it has a successor.
+    // An expired lease alone is no reason to step down. While nodes are reachable, their tasks keep running, and the
+    // nodes reject this coordinator once it has a successor. Step down only if the lease expired a full lease duration
+    // ago, the database is unreachable rather than obstructed, and no node responds.
     if now > health.leaseEnd + DatabaseLimits.lease, !health.isObstructed, !health.reachesNode { return .isolated }
     let hasFailedDisk = hasPeer && now - (health.cacheStalledSince ?? now) > DatabaseLimits.lease
     // Require the offer to stay accepted for a while, because the standby may merely have discovered a new node first.

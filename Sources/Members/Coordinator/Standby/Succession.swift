@@ -24,8 +24,10 @@ struct Succession {
     // `inventory` lists the cache's files. `scans` holds the running batches that the standby has parsed in advance.
     let inventory = try await Self.catchUp(to: head, follower, on: loop)
     let scans = await follower.takeScans(on: loop)
-    // A cache that this process has built from scratch needs no verification, and rebuilding it again would not help.
+    // Compare the lengths of the cache's logs with those in the database. A cache that this process has built from
+    // scratch needs no verification, and rebuilding it again would not help.
     let verdict = follower.hasRebuilt ? .matches : try await inventory.verify(with: database, at: head)
+    // `recovered` ends up nil if the cache must be rebuilt, because its lengths differ or reading it finds corruption.
     var recovered = verdict == .matches ? try await Self.recover(opening, inventory, scans, head, on: loop) : nil
     if recovered?.contents.hasCorruption == true, !follower.hasRebuilt { recovered = nil }
     let result: Recovered
@@ -48,6 +50,7 @@ struct Succession {
       identity: head.identity, after: try await database.lastTerm(of: head), now: WallClock.now,
       token: .random(in: .min ... .max))
     term.isElected = true
+    // If the database may be a copy, the previous coordinator may still be active on the original.
     if mandate.mayBeCopy { term.mayBeCopy = true }
     // A database that has lost commits is like a restored backup: tasks may have run without a record.
     if hasLostCommits { term.isRestored = true }
@@ -55,7 +58,8 @@ struct Succession {
     try await writer.commit([.term(term)] + result.changes.map { .change($0) })
   }
 
-  /// `changes` removes the records that recovery discarded because they were never acknowledged.
+  /// The result of reading the cache. Reading discards records that were never acknowledged, and `changes` makes the
+  /// same truncations and deletions in the database.
   private typealias Recovered = (contents: JournalOpening.Contents, changes: [JournalChange])
 
   private static func catchUp(
@@ -82,6 +86,7 @@ struct Succession {
 
 extension JournalOpening.Contents {
   fileprivate var hasCorruption: Bool {
+    // A truncation has a `copy` of the removed bytes only if they were corrupt.
     !unreadable.isEmpty || truncations.contains { $0.copy != nil }
       || batches.contains {
         switch $0.state {

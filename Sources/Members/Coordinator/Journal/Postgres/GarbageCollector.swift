@@ -3,9 +3,13 @@ import Loop
 import Net
 import Postgres
 
-/// Deletes the rows of dropped (deleted) batches and pools from a journal in PostgreSQL. It deletes a few rows at a
-/// time on its own connection, so that commits do not wait for it. It need not check that this coordinator still owns
-/// the journal, because a committed drop is final and IDs are never reused.
+/// Deletes the rows of dropped (deleted) batches and pools (collections of input items) from a journal in PostgreSQL.
+///
+/// The journal's logs are rows of `ignareo_changes`, each with the ID of its batch or pool (`owner`) and its commit
+/// number (`seq`). Committing a drop only adds a row of kind `drop` there, and queues the drop in `ignareo_garbage`.
+/// This class works through that queue a few rows at a time on its own connection, so that commits do not wait for it.
+/// It need not check that this coordinator still owns the journal, because a committed drop is final and IDs are never
+/// reused.
 ///
 /// Guarded by: the loop's thread.
 final class GarbageCollector: @unchecked Sendable {
@@ -22,7 +26,8 @@ final class GarbageCollector: @unchecked Sendable {
     self.loop = loop
     let oldest =
       "SELECT * FROM ignareo_garbage WHERE journal = $1 ORDER BY seq LIMIT \(DatabaseLimits.maxRowsPerDelete)"
-    // The rows that the drop `g` makes obsolete. If it leaves a tombstone (`leaves_end`), the tombstone's rows stay.
+    // The rows that the drop `g` makes obsolete. A drop can leave a tombstone (`leaves_end`), which preserves the
+    // batch's idempotency key. The tombstone's rows, of kinds `ended` and `expire`, then stay.
     let rowsOfDrop = """
       FROM ignareo_changes c WHERE c.journal = g.journal AND c.owner = g.owner AND c.seq <= g.seq AND c.kind <> 'drop'
         AND NOT (g.leaves_end AND c.kind IN ('ended', 'expire'))

@@ -8,14 +8,17 @@ import Loop
 /// Guarded by: the loop's thread.
 final class JournalCache: @unchecked Sendable {
   var journalDirectory: JournalDirectory { directory.journalDirectory }
-  /// How far the database's commits have been applied; nil while the files match no known state of a journal.
+  /// The last commit that was applied to the files, where `seq` is the commit's number. Nil while the files match no
+  /// known state of a journal.
   private(set) var position: CachePosition?
-  /// The newest commit that was ever applied to the files. After a crash, `position` falls back to the last checkpoint,
-  /// while this value still covers the final seconds of commits, which a promoted replica may lack.
+  /// The newest commit that was ever applied to the files. It differs from `position` after a crash, when `position`
+  /// falls back to the last checkpoint (the last sync of the files). It is needed to detect that a database failover
+  /// has lost the commits made since that checkpoint.
   private(set) var latest: CachePosition?
   /// The free space on the disk after the last changes.
   private(set) var freeBytes = Int.max
-  /// The PostgreSQL timeline of the database host that was used last. If saving it fails, it is kept only in memory.
+  /// The timeline of the database host that was used last. A timeline is a number that PostgreSQL increases when it
+  /// promotes a replica. If saving it fails, it is kept only in memory.
   var timeline: Timeline? {
     didSet { if timeline != oldValue { janitor.run { [directory, timeline] in try? directory.store(timeline) } } }
   }
@@ -49,6 +52,7 @@ final class JournalCache: @unchecked Sendable {
 
   /// Applies changes to the files. Calls must not overlap. After a failure, the same changes must be applied again.
   func apply(_ changes: [JournalChange], reaching next: CachePosition, _ then: @escaping (FileError?) -> Void) {
+    // While commits are replayed after a crash, `next` can be older than `latest`, which must not move backward.
     let isLatest = next != latest && next.seq >= latest?.seq ?? 0
     writer.run(on: loop) { [directory] in
       let failure = Self.failure { () throws(FileError) in try directory.apply(changes) }

@@ -13,7 +13,7 @@ enum JournalChange: Sendable {
   ///   key.
   case drop(UUIDv7, leavesTombstone: Bool)
 
-  /// The values of the `kind` column for a drop, keyed by `leavesEnd`. All other values name a kind of log.
+  /// The values of the `kind` column for a drop, keyed by `leavesTombstone`. All other values name a kind of log.
   private static let drops = [false: "drop", true: "expire"]
 
   /// The ID of the batch or pool whose logs change.

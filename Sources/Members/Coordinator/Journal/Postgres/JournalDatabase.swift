@@ -189,7 +189,7 @@ final class JournalDatabase: @unchecked Sendable {
     -> JournalHead
   {
     // `key_id` identifies the key that encrypts secrets, so it changes only while no secrets are stored. A retry with
-    // the same token does not count as a new election.
+    // the same token does not count as a new election. The claim fails if the tables have another schema version.
     let update = PostgresStatement(
       """
       WITH won AS (

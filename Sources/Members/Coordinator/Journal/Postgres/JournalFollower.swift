@@ -43,6 +43,8 @@ final class JournalFollower: @unchecked Sendable {
   ///
   /// - Returns: whether the cache has reached the head.
   func advance(to head: JournalHead) async throws -> Bool {
+    // Compare the cache with the database. Divergence is tested on `latest`, the newest commit ever applied, because a
+    // crash can set `position` back. An outdated cache cannot catch up by replay, and is rebuilt from scratch.
     let status = head.contains(cache.latest) ? cache.position?.status(at: head) ?? .outdated : .diverged
     // The database has lost commits of this journal. Record that, and save the lost idempotency keys before the reset.
     if status == .diverged, let position = cache.latest, position.identity == head.identity {

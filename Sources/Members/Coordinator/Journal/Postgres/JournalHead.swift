@@ -72,7 +72,9 @@ extension JournalHead {
   /// The token of the coordinator that made a commit; nil if it is too old to know.
   func author(of seq: Int) -> String? { elections.last { $0.firstSeq <= seq }?.token }
 
-  /// Whether this journal has every commit of another copy.
+  /// Whether this journal has every commit of another copy. Commit numbers alone cannot show that, because two copies
+  /// can each make a different commit with the same number. So the same coordinator must also have made the other
+  /// copy's last commit in both. A `seq` of 0 means no commits.
   func contains(_ other: JournalHead) -> Bool {
     other.seq == 0
       || identity == other.identity && seq >= other.seq && author(of: other.seq) == other.author(of: other.seq)

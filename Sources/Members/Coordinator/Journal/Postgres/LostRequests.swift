@@ -4,8 +4,9 @@ import Digests
 import JSON
 import Loop
 
-/// Finds the requests with an idempotency key that the database has lost in a failover, but that this coordinator's
-/// local copy of the journal still has. Their tasks may have run, so a repeat of such a request must be rejected.
+/// A database failover can lose the latest commits. If a client then repeats a lost request, the database no longer
+/// knows its idempotency key, and tasks that may already have run would run again. This type finds such requests in
+/// this coordinator's local copy of the journal, so that their keys can be stored again and a repeat is rejected.
 ///
 /// Each key is encoded as the record of a deleted batch, so that older releases also reject a repeated submission.
 struct LostRequests: Sendable {
@@ -17,7 +18,7 @@ struct LostRequests: Sendable {
   }
 
   private let directory: JournalDirectory
-  /// The lengths of the logs in the database.
+  /// The length of each log in the database, in bytes. It is 0 if the database lacks the log.
   private let storedLengths: [LogID: Int]
 
   /// Returns the records of lost keys that the database does not have yet, in groups that each fit into a commit.
@@ -47,7 +48,8 @@ struct LostRequests: Sendable {
   /// Returns the lost requests of one batch or pool. A batch whose end is in the database has lost none.
   private func requests(of owner: UUIDv7) throws -> [Request] {
     guard storedLengths[LogID(owner, .ended)] == 0 else { return [] }
-    // Read the manifest from the `ended` log, because retention may already have deleted the batch's task log.
+    // The database lacks the whole batch, which has ended in the local copy. Read the manifest (the batch's metadata)
+    // from the `ended` log, because retention may already have deleted the batch's task log.
     if storedLengths[LogID(owner, .tasks)] == 0, let ended = try directory.readEnded(owner) {
       return submission(ended.batch.manifest)
     }
@@ -69,6 +71,8 @@ struct LostRequests: Sendable {
       guard isLost, let manifest = (try? JSONValue.parse(bytes)).flatMap({ BatchManifest($0) }) else { return }
       if isFirst { found += submission(manifest) }
       guard let addition = manifest.addition else { return }
+      // The key of an addition (a request that adds tasks) is scoped to the batch's queue if it has one, and otherwise
+      // to the batch.
       let key = manifest.queue.map { addition.scopedKey.within(queue: $0.name) } ?? addition.scopedKey.within(batch: id)
       found.append(Request(owner: id, key: key, digest: addition.digest))
     }
@@ -80,6 +84,7 @@ struct LostRequests: Sendable {
     var name = ""
     try scan(LogID(id, .items)) { record, isLost in
       if case .pool(let bytes) = record { name = PoolManifest(bytes)?.name ?? name }
+      // `.call` means that a client's request with an idempotency key added the items.
       guard isLost, case .itemsAccepted(_, let bytes) = record, case .call(let call)? = ItemOrigin(bytes) else {
         return
       }
@@ -93,6 +98,7 @@ struct LostRequests: Sendable {
   private func scan(_ log: LogID, _ body: (JournalRecord, _ isLost: Bool) -> Void) throws {
     guard let length = storedLengths[log], try directory.byteCount(of: log) ?? 0 > length else { return }
     _ = try directory.scan(log) { offset, payload in
+      // A record is lost if it ends beyond the length that the log has in the database.
       if let record = JournalRecord(payload) { body(record, offset + RecordFrame.headerBytes + payload.count > length) }
       return true
     }

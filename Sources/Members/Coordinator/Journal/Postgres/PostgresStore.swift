@@ -84,6 +84,9 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
     commit([]) { _ in then() }
   }
 
+  /// Commits the changes to the database, and then applies them to the cache.
+  ///
+  /// - Parameter mayFail: whether the commit fails if the database is full, instead of being retried.
   private func commit(
     _ changes: [JournalChange], mayFail: Bool = false, _ completion: @escaping (JournalFailure?) -> Void
   ) {

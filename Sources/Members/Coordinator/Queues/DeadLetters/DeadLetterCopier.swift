@@ -91,6 +91,7 @@ final class DeadLetterCopier: @unchecked Sendable {
   /// Calls `then` once the log contains the failures up to the result with sequence number `seq`, or the update has
   /// failed.
   func update(_ segment: UUIDv7, through seq: Int, _ then: @escaping (Problem?) -> Void) {
+    // Nothing needs copying if the log has examined the results up to `seq`, or already has all of the failures.
     let isCopied = store[segment]?.index.lastExaminedSeq ?? 0 >= seq || uncopied(in: segment) == 0
     guard !isCopied || hasUnsettledRetries(segment) else { return then(nil) }
     // Check again afterwards, because an update in progress may have started before these results arrived.
@@ -139,7 +140,8 @@ final class DeadLetterCopier: @unchecked Sendable {
     let waiters = WaitList(on: loop, within: CoordinatorLimits.deadLetterWait)
     updates[segment] = waiters
     loop.execute { [self] in
-      // The tasks that these batches retried have all failed already, so the following copy includes them.
+      // Capture the retrying batches before copying. A batch retries only tasks that have already failed, so after the
+      // copy the log contains every dead letter that these batches have retried.
       let retries = batchRetries[segment] ?? [:]
       copy(segment) { [self] problem in
         guard problem == nil else { return finish(segment, problem) }
@@ -180,6 +182,7 @@ final class DeadLetterCopier: @unchecked Sendable {
 
   private func finish(_ segment: UUIDv7, _ problem: Problem?) {
     let queue = registry.queues?.locate(segment)?.queue
+    // Remember a failure only while it matters: the segment is still in a queue, or has dead letters to settle.
     if let problem, queue != nil || hasUnsettledRetries(segment) {
       let isReleasable = queue?.chain.releasable(at: registry.uptime.now).contains { $0.id == segment } == true
       recordFailure(of: segment, problem, isReleasable: isReleasable, holdsResults: queue?.chain.holdsResults == true)
@@ -193,12 +196,16 @@ final class DeadLetterCopier: @unchecked Sendable {
     beginScheduled()
   }
 
-  /// Records a failed update, and decides whether the segment may be released without a copy:
+  /// Records a failed update, and decides whether the segment may be released although its failed tasks were not
+  /// copied, which loses them. That is allowed in two cases:
   ///
-  /// - After one retention interval it may, so that an unreadable segment does not stay forever. This does not apply
-  ///   while the journal fails for a reason other than a full disk.
-  /// - On a full disk, a segment that a consumer has acknowledged may be released immediately, because producers are
-  ///   waiting for its space.
+  /// - The failure has delayed the release for one retention interval, so that an unreadable segment does not stay
+  ///   forever. The journal must be healthy (its `failure` is nil) or merely full.
+  /// - The disk is full and a consumer has acknowledged the segment, because producers are waiting for its space.
+  ///
+  /// - Parameters:
+  ///   - isReleasable: whether the queue no longer needs the segment.
+  ///   - holdsResults: whether the queue retains results until a consumer acknowledges them.
   private func recordFailure(of segment: UUIDv7, _ problem: Problem, isReleasable: Bool, holdsResults: Bool) {
     if failedUpdates[segment] == nil {
       log.warning("dead_letters_not_copied", ["batch": segment.text, "cause": problem.title])

@@ -6,10 +6,12 @@ import Net
 /// The dead letters (copies of failed tasks) of one queue. This class ensures that each is retried only once. A queue
 /// is a chain of batches (segments), and each segment has its own dead letter log.
 ///
-/// A retry adds the tasks to the queue with an idempotency key that lists their log items, and then settles those items
-/// (marks them as retried in the log). After a crash between these steps, startup settles the items from the key.
-/// Startup reads only the keys of the newest segments, so the queue must not rotate to a new segment until the items
-/// are settled.
+/// A retry takes two durable steps. It adds the tasks to the queue again, and then settles their items (marks the log's
+/// entries as retried). A crash between the steps must not let the tasks be retried twice. So the first step uses an
+/// idempotency key that lists the items, and startup settles the items of every such key that it finds.
+///
+/// Startup reads only the keys of the newest segments. The queue therefore must not rotate (switch to a new segment)
+/// until the items are settled.
 ///
 /// Guarded by: the loop's thread.
 final class DeadLetters {
@@ -45,6 +47,8 @@ final class DeadLetters {
     keys.onRetry = { [weak self] in self?.settle($0) }
   }
 
+  /// Whether the queue may switch to a new segment. It may not while a retry is between its two steps, or while unread
+  /// idempotency keys may still reveal such a retry from before the restart.
   var allowsRotation: Bool { unsettledRetries == 0 && (keys.isLoaded || !needsKeys) }
 
   func recordDropped(_ count: Int) {
@@ -87,7 +91,8 @@ final class DeadLetters {
   /// Takes exclusive access for a retry or a discard of these segments' dead letters. The caller must call `unlock`
   /// afterwards. Throws if another retry or discard is in progress.
   func lock(_ segments: [UUIDv7], owner: String?) throws(Problem) {
-    // A retry batch that is not in the registry yet is still being submitted.
+    // A user can also retry dead letters by submitting a separate batch. If such a batch is not in the registry yet, it
+    // is still being submitted, and counts as a retry in progress.
     let uncommittedRetries = segments.lazy.flatMap { [registry] in registry.retries.retries(of: $0, for: owner) }.filter
     {
       [registry] in !registry.contains($0.id)
@@ -140,9 +145,9 @@ final class DeadLetters {
 
   // MARK: Retries in a separate batch
 
-  /// Finds the indexes of the segment's tasks that were already retried within the queue. The caller must record its
-  /// own retry in the `RetryRegistry` in the same event loop iteration, which prevents the queue from retrying more of
-  /// them in the meantime.
+  /// Finds the indexes of the segment's tasks that were already retried within the queue, so that a separate batch that
+  /// retries the segment's failures can skip them. The caller must record that batch in the `RetryRegistry` in the same
+  /// event loop iteration, which prevents the queue from retrying more of the tasks in the meantime.
   func findRetried(in segment: UUIDv7, _ then: @escaping (Result<Set<Int>, Problem>) -> Void) {
     guard let log = store[segment] else {
       return then(isLocked ? .failure(QueueProblem.retryInProgress) : .success([]))

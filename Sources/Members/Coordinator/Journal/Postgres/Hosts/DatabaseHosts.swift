@@ -3,9 +3,10 @@ import Loop
 import Net
 import Postgres
 
-/// Keeps all of a coordinator's connections on one of the hosts in the PostgreSQL URL, which `HostChoice` selects. A
-/// survey reads the journal's state from every host, so that the hosts can be compared. A host's timeline is a number
-/// that PostgreSQL increases when it promotes a replica.
+/// Keeps all of a coordinator's connections on one database host, when the PostgreSQL URL lists several. After a
+/// database failover, both the former primary and the promoted replica may be writable, and using the wrong one would
+/// abandon commits. So this class runs a survey, which reads the journal's state from every host, and lets `HostChoice`
+/// select one. A host's timeline is a number that PostgreSQL increases when it promotes a replica.
 ///
 /// Guarded by: the loop's thread.
 final class DatabaseHosts: @unchecked Sendable {
@@ -21,6 +22,7 @@ final class DatabaseHosts: @unchecked Sendable {
   private var surveyClients: [PostgresURL.Host: PostgresClient] = [:]
   /// The host with the newest timeline. It is used until the first selection.
   private var promoted: PostgresURL.Host?
+  /// This coordinator's local copy of the journal. Nil until `protect` is called.
   private var cache: JournalCache?
   private var log = Log.silent
   private var reviewTimer: LoopTimer?
@@ -105,7 +107,8 @@ final class DatabaseHosts: @unchecked Sendable {
     } catch {
       if case .diverged(let first, let second) = error {
         conflicts = [first.host: .diverged]
-        // Remember the promoted host's timeline, so that the former primary is still rejected while the promoted host
+        // The two hosts each have commits that the other lacks. If `second` was promoted to replace `first`, and this
+        // coordinator is not using `first`, remember the newer timeline. `first` is then still rejected while `second`
         // is down.
         if second.wasPromoted(after: first), current != first.host { cache?.timeline = second.timeline }
       }
