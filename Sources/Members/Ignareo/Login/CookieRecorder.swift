@@ -1,8 +1,9 @@
 internal import HTTP
 internal import Net
 
-/// Wraps the cookie source of one request, and records every cookie that the request or its redirects send or receive.
-/// The record is needed because other tasks may replace those cookies in a shared jar before the response arrives.
+/// Wraps the cookie source (typically a jar) of one request, and records every cookie that the request or its redirects
+/// send or receive. `LoginLayer` uses the record to redact renewed session cookies from the task's result. It cannot
+/// read them from the jar, because other tasks share the jar and may replace them before the response arrives.
 ///
 /// Guarded by: the loop of the request's task.
 final class CookieRecorder: CookieSource, @unchecked Sendable {

@@ -3,8 +3,12 @@ internal import HTTP
 internal import Messages
 internal import Net
 
-/// Requests the landing page of a login (the page on which the login ended) a second time, to find out whether it can
-/// be opened repeatedly. Only then does a later 404 from that page show that the session has expired.
+/// Checks, right after a login, whether its landing page (the page on which the login ended) can be opened a second
+/// time.
+///
+/// Some sites respond with 404 once a session has expired. To distinguish that from a dead link, a task requests the
+/// landing page again and sees whether it gets a 404 too. That test is valid only if the landing page is not a
+/// single-use URL, which this class finds out.
 ///
 /// Guarded by: the loop of the login's attempt.
 final class LandingCheck {
@@ -19,6 +23,7 @@ final class LandingCheck {
   /// The login's cookies after the page opened a second time, since a site may renew them with each response. Nil if
   /// the page did not open, because a site that refuses the page may also have reset the session cookie.
   private(set) var renewedCookies: [StoredCookie]?
+  /// The last request of the login. The check reuses its connection settings and, within the same origin, its headers.
   private let lastRequest: FetchRequest
 
   init(after request: FetchRequest) { lastRequest = request }

@@ -59,7 +59,8 @@ final class LoginProbes: Sendable {
   ///   acceptable.
   func claim(_ key: Key, since suspectedAt: Instant?) -> Claim {
     entries.withLock { entries in
-      // With a time, reuse any probe that began since then. Without one, reuse any probe that got a usable response.
+      // If `suspectedAt` is set, reuse any probe that began since then. If it is nil, reuse any probe that got a usable
+      // response.
       if let (start, outcome) = entries[key]?.latest, suspectedAt.map({ start >= $0 }) ?? (outcome != nil) {
         return .shared(outcome)
       }

@@ -6,13 +6,17 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// Determines whether a login is still valid after a suspicious response (a `LoginDenial`), such as a 401 or a redirect
-/// to a login page.
+/// Determines whether a login is still valid after a suspicious response (a `LoginDenial`), such as a 401, a 404 or a
+/// redirect to a login page. Such a response may mean that the session has expired, or only that this one page is
+/// forbidden or missing.
 ///
-/// It sends probes, which are requests for pages that opened earlier with this login, such as the landing page on which
-/// the login ended. It compares the responses with the login's cookies (as a member) and without them (as a guest).
+/// To find out, the verifier sends probes, which are requests for pages that opened earlier, such as the landing page
+/// on which the login ended. A probe is sent as a member (with the login's cookies) or as a guest (without them). If
+/// the page opens for the member but not for the guest, the login is valid. If both are denied in the same way, it has
+/// expired.
 struct LoginVerifier {
-  /// The state of the login. It is `lost` if the session has expired, and `alive` if it is still valid.
+  /// The state of the login: `lost` if the session has expired, `alive` if it is still valid, and `unknown` if the
+  /// probes proved neither.
   enum Verdict {
     case lost, alive, unknown
     /// A page that might have settled the question gave no usable response.
@@ -59,9 +63,10 @@ struct LoginVerifier {
       isNotFound ? (openedPages?.candidates ?? []).filter { url in !pages.contains { $0.url == url } } : []
     var verdict = Verdict.unknown
     for page in pages {
-      // A proof is an extra guest request that shows that the page needs the login. Without a proof, a valid login is
-      // reported as `unknown`. After a 404, a proof only avoids further probes, so it is skipped if none could follow.
-      // An `ordinary` denial, such as a 403 that fails the task anyway, needs no proof either.
+      // `needsProof` asks for an extra guest probe, which shows that the page is not public. Without it, a valid login
+      // is reported as `unknown` instead of `alive`. After a 404, `alive` serves only to avoid further probes, so the
+      // proof is skipped for the last page unless `openedPages` may supply more. After any other denial, it is skipped
+      // only for an `ordinary` one, such as a 403 that fails the task anyway.
       let needsProof = isNotFound ? page != pages.last || openedPages != nil : denial.kind != .ordinary
       switch try await check(of: page, like: request, isNotFound: isNotFound, needsProof: needsProof) {
       case .alive: return .alive
@@ -84,6 +89,10 @@ struct LoginVerifier {
   }
 
   /// Probes one page and returns what that page shows about the login.
+  ///
+  /// - Parameters:
+  ///   - isNotFound: whether the suspicious response was a 404.
+  ///   - needsProof: whether to also probe an accessible page as a guest, which is required for the verdict `alive`.
   private func check(of page: Page, like request: HTTPClientRequest, isNotFound: Bool, needsProof: Bool)
     async throws -> Verdict
   {
@@ -104,6 +113,7 @@ struct LoginVerifier {
     }
     // A `conventional` denial is a 401 or a redirect to a login page.
     if member.denial == .conventional { return .lost }
+    // The page proves nothing unless the member is denied. A 404 does not count if the page may be single-use.
     guard member.isDenied, member.status != 404 || page.opensAgain else { return .unknown }
     // The first page of a listing may always have redirected, as from `?page=1` to the bare path.
     if isNotFound, page.url != login.landingURL, member.wasRedirected, member.status < 300 { return .unknown }

@@ -24,6 +24,7 @@ final class OpenedPages: Sendable {
   /// The pages to request in order to check the login, with the most promising page first.
   var candidates: [String] {
     state.withLock { state in
+      // Return only the members-only page if one is known, and otherwise the recent pages, newest first.
       state.membersOnly.map { [$0] } ?? (state.publicCount < Self.maxPublicPages ? state.recentURLs.reversed() : [])
     }
   }

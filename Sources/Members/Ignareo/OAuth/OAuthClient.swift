@@ -35,6 +35,7 @@ struct OAuthClient: Hashable, Sendable {
     }
     if let token = BearerToken(response, sentAt: sentAt, hadCredentialsInBody: inBody ?? false) { return token }
     let firstFailure = refusal(response)
+    // Try the body only if this was the first try with the header, and the server rejected it permanently.
     guard inBody == nil, (400...403).contains(response.status), !firstFailure.isRetryable else { throw firstFailure }
     do { return try await requestToken(like: apiRequest, inBody: true, with: client) } catch {
       // If the server accepts only `Basic`, its first response named the real cause, such as a missing audience.

@@ -5,6 +5,9 @@ internal import Net
 internal import Synchronization
 
 /// Caches and renews the token of one OAuth 2 client. At most one token request is in flight at a time.
+///
+/// A token is renewed shortly before it expires, or when the API rejects it with a 401. A token request copies its
+/// proxy and TLS settings from `apiRequest`, the request that needs the token.
 final class TokenSource: Sendable {
   private typealias Renewal = Task<BearerToken?, Never>
 
@@ -20,7 +23,8 @@ final class TokenSource: Sendable {
     /// When to start requesting the next token. The current token stays in use in the meantime.
     var renewAt = Instant.zero
     var expiresAt = Instant.zero
-    /// Whether the token replaces a rejected token and has not yet been accepted by the API.
+    /// Whether the token replaces a rejected token and has not yet been accepted by the API. If the API rejects such a
+    /// token too, the token is kept until it is `probation` old.
     var isOnProbation = false
     /// When a token was last discarded because the API rejected it.
     var discardedAt: Instant?
@@ -64,7 +68,8 @@ final class TokenSource: Sendable {
       case .use(let token): return token
       case .join(let renewal): if let token = await renewal.value { return token }
       case .wait(let pause):
-        // Record the reason for the wait, which the node reports for a task that has not begun.
+        // Record the reason for the wait in the attempt's rate limiter state (`pass`), from which the node's progress
+        // reports read it.
         context.run.shared.pass?.noteHold(.backoff)
         try await context.sleep(pause)
       case .fail(let failure): throw failure

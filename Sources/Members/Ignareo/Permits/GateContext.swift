@@ -8,7 +8,9 @@ internal import Messages
 ///
 /// Unlike a `TaskPass`, which does this for in-process tasks, this value can be used on any event loop.
 struct GateContext: Sendable {
+  /// The task's own rate-limit key, limit and priority.
   let task: TaskPolicy
+  /// The limits and priority that the coordinator set for the task's shard.
   let policy: ShardPolicy
 
   var gate: SharedGate { policy.gate }
@@ -27,11 +29,13 @@ struct GateContext: Sendable {
   func pauseKey(for length: Duration) { if task.isKeyed, let key = task.key { pause(key, for: length) } }
 
   func pause(_ key: TaskKey, for length: Duration) {
+    // The closure receives the gate's state, the current time and the list of effects to perform.
     gate.update { $0.pause(key, until: $1 + min(length, Limits.maxKeyPause), at: $1, into: &$2) }
   }
 
-  /// Returns the limit and priority with which a request waits at the gate. All requests get the same `order`, so they
-  /// take turns. If older tasks went first, long-running tasks that poll would get every permit.
+  /// Returns the limit and priority with which a request waits at the gate. `runningBoost` puts the request ahead of
+  /// tasks that have sent nothing yet. The tie-breaker `Claim.Terms.order` keeps its default, so requests of equal
+  /// priority take turns. If older tasks went first, long-running tasks that poll would get every permit.
   func terms(of request: PermitRequest) -> Claim.Terms {
     Claim.Terms(
       limit: policy.limit(of: task, at: request.host, within: request.limit),

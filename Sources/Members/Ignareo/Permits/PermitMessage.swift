@@ -55,6 +55,8 @@ enum PermitMessage: Sendable {
       default: return .outcome(permit: permit, .abandoned, pause: nil)
       }
     }
+    // Only some statuses can ask for a pause. A response that signals a rate limit is reported as a 429, whatever its
+    // actual status.
     let advice = RetryAdvice.pausingStatuses.contains(response.status) ? response.advice(at: now) : nil
     let seconds = min(max(0, (line["latency_ms"]?.double ?? 0) / 1e3), TaskLimits.maxTimeoutSeconds)
     let outcome = HostOutcome.response(

@@ -31,15 +31,17 @@ struct BufferSink: ReplaySink {
 
   func bodyDestination(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyDestination {
     var destination = BodyDestination(use(of: head))
-    // A no-op `tee` makes the client read and count the whole body, although only its start is buffered.
+    // The body is buffered only to detect a login form, but the result value needs its full size. A no-op `tee` (a
+    // callback for the body's bytes) makes the client read and count the whole body.
     if isLoggedIn, destination.use == .truncated, wantedUse == .counted, reading != .pages {
       destination.tee = { _ in }
     }
     return destination
   }
 
-  /// Returns how the HTTP client treats the body. `truncated` and `prefixOnly` both keep only its start, the first up
-  /// to the request's size limit and the second up to a small fixed size.
+  /// Returns how the HTTP client treats the body. `kept` buffers all of it, `counted` only measures its size, and
+  /// `dropped` discards it. `truncated` buffers it up to the request's size limit, and `prefixOnly` up to a small fixed
+  /// size.
   func use(of head: HTTPClientResponse.Head) -> HTTPClientRequest.BodyUse {
     switch reading {
     case .everything: .kept
@@ -75,6 +77,8 @@ extension HTTPClientResponse.Head {
   /// without a 2xx status also counts.
   fileprivate var mayBeMarkup: Bool { status / 100 != 2 || mediaType?.hasPrefix("text/") != false && fitsPage }
 
+  /// Whether this is a page that is small enough to be searched for a password field. An unknown length counts as
+  /// small.
   fileprivate var mayBeLoginForm: Bool {
     isPage && headers["content-length"].flatMap { Int($0) } ?? 0 <= PasswordField.maxSearchedBytes
   }

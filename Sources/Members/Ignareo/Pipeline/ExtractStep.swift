@@ -12,20 +12,23 @@ struct ExtractStep: PageStep {
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
     if extraction.hasItems, page.response.head.isPage { try page.refuseTruncated(losing: "items") }
-    // The page's parsed trees. An XML page may have an HTML tree as well.
+    // An XML page is parsed as XML, and also as HTML if a field matches only there. `trees` holds both results.
     var trees = try xmlTrees(of: page, &output) ?? PageTrees(html: page.document(for: extraction.fields))
     let resolve = extraction.hasURLs ? try page.resolver(for: trees.primary) : { reference, _ in reference }
+    // `steps` and `work` are budgets that bound the cost of matching the selectors.
     let size = try page.text()?.count ?? page.response.body.count
     let fields = try page.select(steps: extraction.steps) { work throws(SelectionTooLarge) in
       try extraction.select(from: &trees, pageBytes: size, work: work, resolve: resolve)
     }
     output.fields = fields
+    // A field that matches only in the HTML tree stays empty if the two trees have different numbers of items.
     if trees.hasLostField {
       let problem = "a field matches only if \(URLTarget.forDisplay(page.response.url)) is parsed as HTML"
       let fix = "which gives other items, so it is empty; select the element around it, as in description::markdown"
       output.warnings.append((.notExtracted, "\(problem), \(fix)"))
     }
-    // Hash the extracted items, unless there are none.
+    // Hash the extracted items, unless their array is empty. A crawl uses the hash to recognize a page that repeats the
+    // items of the previous page.
     guard extraction.hasItems, let items = fields[ItemSelectors.field], items.bytes.count > "[]".utf8.count else {
       return
     }

@@ -72,6 +72,7 @@ final class FetchPipeline {
   @inline(never)
   private func storedValue() async throws -> JSONValue {
     fetcher.cache = try await CachedFetch(plan.request, for: cachePurpose, isInCrawl: plan.follower != nil, context)
+    // The resource existed in an earlier job, so a 404 or 410 is a successful result that reports its removal.
     if fetcher.cache?.acceptsRemoval == true { for status in [404, 410] { plan.request.expected.insert(status) } }
     guard plan.save == nil else { return try await retaining(run()) }
     return try await processedValue(fetcher.response(to: plan.request, into: buffer))
@@ -80,6 +81,7 @@ final class FetchPipeline {
   /// The fast path. Returns nil unless there are no steps and the response is small and needs no decoding.
   @inline(never)
   private func valueWithoutSteps(_ response: HTTPClientResponse) -> JSONValue? {
+    // A response with a reservation in the node's memory budget needs `processedValue`, which resizes the reservation.
     guard response.reservation == nil, steps.isEmpty, Page.isSmall(response),
       let value = ResponseValue.withoutDecoding(response, plan.wants, fields: nil)
     else { return nil }
@@ -162,6 +164,7 @@ final class FetchPipeline {
     if let cache = fetcher.cache {
       // This step compares the response with the cached version, to detect a change.
       if let step = cache.step(comparing: response, by: steps, buffer) { steps.append(step) }
+      // The result for a removed resource omits the body of the error page.
       if cache.acceptsRemoval, CachedResponse.isMissing(status: response.status) { wants.subtract(.content) }
     }
     return { [steps, wants, hasMarkdown = plan.markdown != nil] page in
@@ -180,10 +183,12 @@ final class FetchPipeline {
   private func commit(_ output: PageOutput, _ response: HTTPClientResponse, _ value: JSONValue, file: JSONValue) throws
     -> JSONValue
   {
+    // Warn if the fields were extracted from a body that was not completely in memory.
     if reading == .markup, plan.extraction != nil, response.bodyBytes > response.body.count {
       warnOfUnreadBody(response)
     }
     try output.commit(to: context)
+    // Append the members that describe the saved file, then the steps' trailing fields, and last a crawl's reports.
     let value = value.appending(membersOf: file.appending(membersOf: output.trailingFields ?? .null))
     return output.reports.map { value.appending(membersOf: $0) } ?? value
   }

@@ -17,6 +17,7 @@ struct Fetcher {
   /// Whether the response is saved as a file. If so, a redirect to a login page fails, so that the login page does not
   /// replace the file.
   var isSaved = false
+  /// If set, records whether the request and its redirects went to private addresses.
   var addressLog: AddressLog?
   /// The request's access to the response cache. The owner of this fetcher caches the response after accepting it.
   var cache: CachedFetch?
@@ -65,12 +66,14 @@ struct Fetcher {
   @inline(never)
   private func failure(of request: FetchRequest, unexpected response: HTTPClientResponse) async -> any Error {
     await cache?.saveFailure()
+    // The rate limiter may ask for a request to a known good URL, to distinguish a broken page from a host outage.
     await checkHealth(after: request)
     return FetchFailure.unexpected(response, request)
   }
 
   @inline(never)
   private func checkLoginRedirect(of request: FetchRequest, _ response: HTTPClientResponse) throws {
+    // A flow may follow a redirect to a login page on purpose, but the login page must never be saved as the file.
     guard visit?.acceptsLoginPage != true || isSaved else { return }
     try LoginRedirect(request, endedAt: response.url, status: response.status, masks: context.run.shared.masks)?
       .report(isSaved: isSaved, to: context.run.shared)
@@ -110,6 +113,7 @@ struct Fetcher {
   /// Detects a redirect that turns a POST into a GET although the server may not have performed the write.
   @inline(never)
   private func checkRedirects(of write: FetchRequest, in outgoing: inout HTTPClientRequest) {
+    // The HTTP client calls this before it follows such a redirect. Returning a message fails the request.
     outgoing.redirectToGetVeto = { [attempt = context.run.shared] status, source, target in
       switch WriteRedirect(write, status: status, from: source, to: target) {
       case .performed: break

@@ -61,7 +61,7 @@ final class Page: @unchecked Sendable {
   func process<Output: Sendable>(
     _ context: TaskContext, isInOrder: Bool, _ work: @escaping @Sendable (Page) throws -> Output
   ) async throws -> Output {
-    // A large page needs a permit for its links, which is held until the work is done.
+    // Only a limited number of large pages are searched for links at a time. The permit is held until the work is done.
     let slot = collectsLinks && response.body.count > Limits.largePageBytes ? try await Self.slotForLinks(context) : nil
     defer { withExtendedLifetime(slot) {} }
     if Self.isSmall(response), !isInOrder {
@@ -121,6 +121,7 @@ final class Page: @unchecked Sendable {
     switch BodyText.of(body, type: type) {
     // If decoding left a non-ASCII body unchanged, the body was UTF-8 despite its declared charset.
     case .coded(let charset, _): return try isASCII || text() != body ? charset : .utf8
+    // A pure ASCII body without a charset in its header may still declare one in its markup.
     case .plain where isASCII && type.flatMap({ CharsetName.value(of: "charset", in: $0) }) == nil:
       return PageCharset.find(in: body, .first) ?? .utf8
     case .plain, .none: return .utf8

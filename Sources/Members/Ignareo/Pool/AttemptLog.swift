@@ -7,10 +7,12 @@ internal import Synchronization
 /// A file in which an embedded node (one that runs inside the client's process) logs which tasks it has started and how
 /// they ended.
 ///
-/// The journal records a task as sent once the node has it, but records its result only after a sync. After a crash,
-/// this log narrows the tasks with an unknown outcome to those whose requests were in flight. A line must be written
-/// before its request is sent, so the write happens on the event loop. It goes only to the OS page cache, which
-/// survives a crash of the process.
+/// The journal records a task as sent as soon as the node has it, even if the task is only queued, and records its
+/// result only after an `fsync`. After a crash, the journal alone would therefore leave the outcome of many tasks
+/// unknown. This log narrows them down to the tasks whose requests were really in flight.
+///
+/// A line must be written before its request is sent, so the write happens on the event loop. The line goes only to the
+/// OS page cache, which survives a crash of the process.
 package final class AttemptLog: Sendable {
   /// Bounds the duration of one write. A larger result is stored only in the journal.
   private static let maxValueBytes = 256 << 10
@@ -52,6 +54,7 @@ package final class AttemptLog: Sendable {
     case .ok(let value) where span.remarks.additions == nil && value.bytes.count <= Self.maxValueBytes:
       appendResult("ok", "value", value)
     case .error(let failure):
+      // A `no_effect` line records that the task can safely be sent again, although it had started.
       let mayRunAgain = failure.isRetryable || failure.isAccessDenied || failure.pausesBatch
       if mayRunAgain, !failure.mayHaveTakenEffect { return append { $0.member("no_effect", index) } }
       // A failure is logged as a result only if the task is unsafe to repeat and the connection was not lost.

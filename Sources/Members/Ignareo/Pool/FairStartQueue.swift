@@ -52,10 +52,11 @@ final class StartGroup: Sendable {
 
 /// A fair queue of tasks that wait to start. It contains one FIFO queue for each group, such as a shard.
 ///
-/// Senders (coordinators) are served round-robin, so that no coordinator has to wait until another's tasks have all
-/// started. Within one sender, a new queue gets priority once, for a few tasks, and then moves to the back of the old
-/// queues. As a result, the shard of a small batch does not wait for that of a large batch, and the results of a large
-/// shard arrive together instead of trickling in.
+/// Senders (coordinators) take turns in round-robin order, so that no coordinator has to wait until another's tasks
+/// have all started. The queues of one sender also take turns. A queue is new until it has had its first turn, which
+/// comes early but is short. It is then old, and gets longer turns in order with the other old queues. As a result, the
+/// shard of a small batch does not wait for that of a large batch, and the results of a large shard arrive together
+/// instead of trickling in.
 ///
 /// This is the scheduling of FQ-CoDel (RFC 8290, section 4.2), with tasks instead of bytes. Unlike in FQ-CoDel, old
 /// queues get every second turn, so that new queues cannot starve them.
@@ -138,7 +139,7 @@ struct FairStartQueue<Element> {
 
   private mutating func nextQueue(of sender: Sender) -> GroupQueue {
     if let queue = sender.currentQueue { return queue }
-    // Alternate between new and old queues while there are both.
+    // Take a new queue if there is no old one, or if the previous turn went to an old queue and a new one is waiting.
     sender.wasNew = sender.oldQueues.isEmpty || !sender.wasNew && !sender.newQueues.isEmpty
     guard let queue = sender.wasNew ? sender.newQueues.popFirst() : sender.oldQueues.popFirst() else {
       preconditionFailure("a sender without a line waits")
@@ -150,6 +151,7 @@ struct FairStartQueue<Element> {
 
   /// Counts one element toward the sender's turn, and moves on to the next sender when that turn is over.
   private mutating func passTurn(_ sender: Sender) {
+    // Zero means that this element is the first of a new turn.
     remainingInTurn = remainingInTurn == 0 ? Limits.startsPerCoordinator - 1 : remainingInTurn - 1
     guard remainingInTurn == 0 || sender.isEmpty else { return }
     remainingInTurn = 0

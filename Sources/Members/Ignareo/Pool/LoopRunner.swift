@@ -23,6 +23,7 @@ package final class LoopRunner: @unchecked Sendable {
   let stores: Stores
   /// The node's OAuth 2 access tokens.
   let tokens: TokenCache
+  /// The node's circuit breakers, which stop a crawl's link checks to external sites that keep failing.
   let breakers: CircuitBreakers
   private let attemptLog: AttemptLog?
   /// How long a cancelled task may clean up before its result is reported anyway.
@@ -164,6 +165,8 @@ package final class LoopRunner: @unchecked Sendable {
       let isLarge = if case .success(let value) = result { value.bytes.count > Limits.maxBytesOnLoop } else { false }
       // The task's work is done, so the time that the node spends scanning the value does not count toward the timeout.
       if isLarge { shared.setTimeoutPaused(true) }
+      // Check the nesting depth of a large value off the loop, unless the task type guarantees the limit
+      // (`boundsDepth`).
       var outcome =
         isLarge && !attempt.prepared.boundsDepth
         ? await runner.outcomeOffLoop(result) : LoopRunner.outcome(of: result, cancellation, attempt)
@@ -185,6 +188,7 @@ package final class LoopRunner: @unchecked Sendable {
     if startingCount < Limits.maxPendingStarts / 2 { startNext() }
     guard case .starting(let run) = attempt.phase else { return false }
     defer { notePickedUp(attempt, reportTo: delivery) }
+    // `waitsForSlot` is true if the attempt needs a connection or a worker process. Any other attempt begins here.
     guard attempt.prepared.waitsForSlot else {
       // The gate can still defer the start. The attempt is then launched again later.
       if let pass = attempt.pass, pass.isLimited,
@@ -197,7 +201,8 @@ package final class LoopRunner: @unchecked Sendable {
       begin(attempt, run, reportTo: delivery)
       return true
     }
-    // Log the start of a worker task early, because its call may start on another loop before this loop is notified.
+    // A task that is not `http` or `flow` runs in a worker process. Log its start early, because another loop may hand
+    // it to the process before this loop is notified.
     if let attemptLog, FetchKind(type: attempt.typeName) == nil { attemptLog.recordStart(of: attempt) }
     attempt.phase = .held(run)
     attempt.heldSince = attempt.heldSince ?? MonotonicClock.now
@@ -312,7 +317,7 @@ package final class LoopRunner: @unchecked Sendable {
   /// continues.
   func handBack(_ attempt: Attempt, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) {
     switch attempt.phase {
-    // Another loop has already started the attempt, so it is too late to withdraw it.
+    // Another loop has already handed the attempt to a worker process, so it is too late to withdraw it.
     case .held(let run) where run.shared.startClaim?.withdraw() == false: break
     case .waiting, .starting, .held: stop(attempt, .requested, reportTo: delivery)
     case .running, .skipped, .cleaningUp, .abandoned, .finished: break

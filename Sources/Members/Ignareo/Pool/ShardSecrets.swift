@@ -28,6 +28,7 @@ struct ShardSecrets: Sendable {
     }
     do {
       var task = try prepare(filled)
+      // These three arguments make up the request's URL.
       let isInURL = ["url", "query", "next"].contains { arguments[$0].map { Secrets.areUsed(in: $0.bytes) } == true }
       task.mask(mask, isInURL: isInURL)
       return task

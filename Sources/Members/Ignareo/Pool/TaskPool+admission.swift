@@ -33,8 +33,8 @@ extension TaskPool {
     guard !isDraining else { throw .draining }
     let free = 2 * capacity - registry.running - registry.queued - admission.reservedTasks
     guard tasks <= free else { throw .full(capacity: capacity, available: max(0, free), tasks: tasks) }
-    // The pool accepts more bytes while it is within its budget, even if they then exceed that budget. The total has a
-    // separate hard limit.
+    // `held` is the size of all unfinished and reserved tasks. It must be within the budget before the new bytes are
+    // added, so one submission may overshoot the budget. The total after adding them must be within a hard limit.
     let held = heldBytes + admission.reservedBytes
     guard held - exemptBytes <= admission.byteBudget, held + bytes <= max(Limits.maxArgumentBytes, admission.byteBudget)
     else {

@@ -146,6 +146,7 @@ package final class TaskPool: @unchecked Sendable {
   private func chooseLoop(for record: TaskRecord) -> Int {
     let leastLoaded = slotsInUse.indices.min { slotsInUse[$0] < slotsInUse[$1] }!
     guard let policy = record.checkedTask?.policy, let host = policy.host else { return leastLoaded }
+    // Each host has a preferred loop, which the upper bits of its hash select.
     let hostLoop = Int(host.hash >> 33) % runners.count
     // The host's own loop may be up to a quarter busier than the least loaded loop, plus a constant allowance.
     if slotsInUse[hostLoop] <= slotsInUse[leastLoaded] * 5 / 4 + Limits.maxLoopImbalance { return hostLoop }
@@ -261,6 +262,7 @@ package final class TaskPool: @unchecked Sendable {
   private func conclude(_ record: TaskRecord, _ outcome: TaskOutcome, _ span: AttemptSpan?, at now: Instant) {
     if let span { recordSpan(span, of: record) }
     switch (record.state, outcome) {
+    // A cancelled attempt that fails is reported as cancelled.
     case (.stopping, .error): end(record, .cancelled, span: span, at: now)
     case (_, .error(let failure)) where mayRetry(record, failure): backOff(record, failure)
     default: end(record, outcome, span: span, at: now)

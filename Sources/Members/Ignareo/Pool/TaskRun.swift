@@ -34,8 +34,8 @@ class TaskRun: PooledJob, @unchecked Sendable {
 
     /// Starts the attempt's timeout. Set only while the attempt waits for its first connection or worker process.
     @exclusivity(unchecked) var whenBegun: (() -> Void)?
-    /// Decides whether the attempt starts or is withdrawn. Set if another loop starts the attempt, in which case
-    /// `begin()` is called only after the actual start.
+    /// Resolves the race between starting the attempt and returning it to its coordinator. Set only if another event
+    /// loop starts the attempt, in which case `begin()` is called some time after the actual start.
     var startClaim: StartClaim?
 
     /// Starts the attempt's timeout, because the attempt has acquired the connection or process that it waited for.
@@ -68,7 +68,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
       activeWaitCount > 0 ? pausedBefore + (now - pausedSince) : pausedBefore
     }
 
-    /// The next request is written no earlier than this.
+    /// The scheduled start time, from `start_at` or `wait_until`. The attempt's next request is not sent before it.
     @exclusivity(unchecked) var startTime: Instant?
     /// The details, such as warnings, that the attempt reports in addition to its outcome.
     @exclusivity(unchecked) var remarks = AttemptRemarks()
@@ -76,6 +76,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
     var attemptsLeft = 0
     /// Masks for the secrets and tokens that must not appear in the attempt's result or in the log.
     @exclusivity(unchecked) var masks: [SecretMask] = []
+    /// Whether the request's own URL contains a secret. If so, redacting the result's `url` causes no warning.
     var hasSecretInURL = false
 
     func warn(_ code: TaskWarnings.Code, _ message: String) {

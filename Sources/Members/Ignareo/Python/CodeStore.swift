@@ -36,6 +36,7 @@ final class CodeStore: Sendable {
   /// Marks the code as just used, which delays its eviction, and returns whether the cache has the code.
   func touch(_ hash: String) -> Bool {
     let now = MonotonicClock.now
+    // The optional assignment yields nil if there is no entry for the hash.
     return entries.withLock { ($0[hash]?.usedAt = now) != nil }
   }
 

@@ -62,7 +62,7 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
     guard !isClosed, let program = call.program else {
       return continuation.resume(returning: .failed(TaskFailure(.rejected, "the node is shutting down")))
     }
-    // There is no pool if the maximum number of programs is running and all of them are busy.
+    // There is no pool if the maximum number of programs is running and all of them are busy. The call then waits.
     pool(for: program, firstCall: call)?.submit(call, continuation) ?? waiting.append((call, continuation))
   }
 

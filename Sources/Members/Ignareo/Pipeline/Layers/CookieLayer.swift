@@ -7,8 +7,9 @@ internal import Net
 
 /// Middleware that attaches the cookies of a flow (multi-request task), crawl or paginated listing to a request.
 ///
-/// Each node has its own cookie jar. If the jar lacks the cookies that the start URLs set, one task claims those URLs
-/// and requests them again, while the other tasks wait.
+/// A crawl's first pages (its start URLs) often set cookies that later pages need. Each node has its own cookie jar,
+/// and a start URL may have been fetched on another node. So if this node's jar lacks those cookies, one task claims
+/// the start URL and requests it again, which fills the jar. The other tasks wait for that request.
 struct CookieLayer: FetchLayer {
   /// The start URLs from which a shared jar must get its cookies.
   struct Refill: Sendable {

@@ -1,10 +1,11 @@
 internal import HTTP
 internal import Net
 
-/// Middleware that repeats a crawl's request with the reserved cookies, if the page cannot be read without them.
+/// Middleware that repeats a crawl's request with locale cookies, if the page cannot be read without them.
 ///
-/// `ReservedCookies` are locale choices (such as a language, country or currency) that links in the crawl have set.
-/// They are normally withheld, because they would change all later pages.
+/// A crawl may follow a link such as "switch to French", which sets a cookie for a language, country or currency.
+/// Sending that cookie would change all later pages, so the crawl sets it aside in `ReservedCookies`. Some pages,
+/// however, respond with a 404, a 401, a 403 or a redirect unless they get one of these reserved cookies.
 struct LocaleLayer: FetchLayer {
   let cookies: CrawlCookies
   let context: TaskContext
@@ -21,7 +22,8 @@ struct LocaleLayer: FetchLayer {
   private func retry(_ request: inout HTTPClientRequest, after response: HTTPClientResponse, into sink: any BodySink)
     async throws -> HTTPClientResponse
   {
-    // `need` estimates how likely this page is to need the reserved cookies.
+    // `need` is `unlikely`, `possible` or `proven`, depending on the evidence that the site requires the reserved
+    // cookies.
     guard case let need = cookies.reservedNeed, need != .unlikely else { return response }
     // Most such responses are dead links and ordinary redirects, whose results must not depend on a locale. So until
     // the site is known to need the cookies, test them in a separate request first.

@@ -47,10 +47,11 @@ struct LoginLayer: FetchLayer {
       openedPages: openedPages,
       context: context, next: next, suspectedAt: MonotonicClock.now)
     let event = "\(request.method) \(URLTarget.forDisplay(request.url)) \(denial.cause)"
-    // The verdict is `unknown` if the other pages proved nothing, `unavailable` if they gave no usable response, and
-    // `doubtful` if only one page suggests an expired login.
-    // The denial is `conventional` for a 401 or a redirect to a login page, `suspicious` for a response that may not be
-    // the requested page, `ordinary` for a 403 or a write that leads to the home page, and `missing` for a 404.
+    // The verdict is the state of the login: `alive`, `lost`, `unknown` (the other pages proved nothing), `unavailable`
+    // (they gave no usable response) or `doubtful` (only one page suggests an expired login).
+    // // The denial's kind describes this response: `conventional` (a 401 or a redirect to a login page), `suspicious`
+    // (possibly not the requested page), `ordinary` (a 403, or a write that leads to the home page) or `missing` (a
+    // 404).
     switch (try await verifier.verdict(on: denial, to: request), denial.kind) {
     case (.alive, _), (.unknown, .missing), (.unknown, .ordinary), (.unavailable, .ordinary): break
     case (.unavailable, .missing):

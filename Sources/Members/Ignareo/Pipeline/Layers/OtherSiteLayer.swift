@@ -32,7 +32,8 @@ struct OtherSiteLayer: FetchLayer {
     // Time out before the attempt does, because the attempt's timeout would fail the task.
     let timeouts = [request.timeout, context.run.timeout.map { $0 * 0.9 }, CrawlLimits.otherSiteTimeout]
     request.timeout = timeouts.compactMap(\.self).min()
-    // An external site's 429 or outage must not slow down the crawl's own adaptive rate limit.
+    // `pass` is the attempt's connection to the node's rate limiter. An external site's 429 or outage must not slow
+    // down the crawl's own adaptive rate limit.
     context.run.shared.pass?.feedsAdaptiveLimit = false
     var outcome = CircuitBreaker.Outcome.other
     defer { finish(outcome) }
@@ -42,6 +43,7 @@ struct OtherSiteLayer: FetchLayer {
       return response
     } catch let error as HTTPClientError where error.code != .cancelled && !Self.showsDeadLink(error) {
       if [.timeout, .connect, .dns].contains(error.code) { outcome = .noResponse }
+      // If the headers arrived before the error, keep a status that settles the check: a success, a 404 or a 410.
       let status = error.response.map(\.status).flatMap { $0 < 300 || CachedResponse.isMissing(status: $0) ? $0 : nil }
       throw Obstacle(cause: error.message, status: status)
     }
@@ -58,7 +60,7 @@ struct OtherSiteLayer: FetchLayer {
       if case .refused(let breakerCause) = admission { cause = breakerCause }
     }
     guard let cause else { return }
-    // Marks the attempt as begun, because no request will do so.
+    // An attempt normally begins when its first request is sent. None will be sent, so mark it as begun here.
     context.run.shared.begin()
     throw Obstacle(cause: "not requested, because \(cause)")
   }

@@ -30,7 +30,8 @@ struct Transport: FetchLayer {
     request.notBefore = attempt.startTime
     var transfer: HTTPTransfer
     repeat {
-      // Until the attempt has begun, wait out any `Retry-After` pause here, without occupying a connection slot.
+      // An attempt begins when its first request is sent, and `whenBegun` is non-nil until then. Such an attempt waits
+      // out any `Retry-After` pause here, without occupying a connection slot.
       while attempt.whenBegun != nil, let pause = pass?.remainingPause {
         pass?.noteHold(.backoff)
         try await context.sleep(pause)
@@ -40,7 +41,8 @@ struct Transport: FetchLayer {
       await context.runner.client.run(transfer)
       // The request is withdrawn, and sent again, if a `Retry-After` pause began while it was queued.
     } while pass?.isWithdrawn == true && context.cancellation == nil
-    // Only a request with a scheduled start time has a lateness. That start time does not apply to later requests.
+    // `lateness` is how long after its scheduled start time the request was sent, and is nil without such a time. The
+    // start time applies only to one request, so clear it.
     if let late = transfer.lateness {
       attempt.startTime = nil
       attempt.remarks.recordLateness(late)
