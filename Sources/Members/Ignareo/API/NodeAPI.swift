@@ -25,7 +25,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     ///   - nodes: handles `GET /nodes`.
     ///   - node: handles `GET /nodes/{name}`.
     ///   - nodeDrain: handles `POST /nodes/{name}/drain`.
-    /// - keys: handles `/keys`, which manages the gossip encryption keys.
+    ///   - keys: handles `/keys`, which manages the gossip encryption keys.
     ///   - unreadyReason: returns the reason why this running node must not get work, or nil if it is ready.
     ///   - drain: starts a graceful shutdown, as SIGTERM does.
     package init(

@@ -3,35 +3,44 @@ internal import JSON
 internal import Loop
 internal import Messages
 
-/// Serializes a shard's results as NDJSON lines, and decides when to flush the buffered lines.
+/// Serializes a shard's results as NDJSON lines, and decides when to pass the buffered lines to `deliver`, which sends
+/// them to the coordinator.
+///
+/// One write per result would be costly, so lines are buffered until the end of the event loop iteration. With a
+/// `coalescer`, successful results may wait a little longer. A large result bypasses the buffer.
 ///
 /// Guarded by: the task pool's event loop.
 final class ResultLineWriter: @unchecked Sendable {
+  /// A group of consecutive lines that are delivered together.
   struct Lines {
+    /// Buffers that together contain `count` complete lines.
     let parts: [ArraySlice<UInt8>]
     let count: Int
-    /// The size of the large values in these lines. Such values count toward flow control until the coordinator
-    /// acknowledges them.
+    /// The size in bytes of the large result values in these lines. The node pauses its outgoing requests while the
+    /// coordinator leaves too many such bytes unacknowledged (see `ResultWindow`).
     let largeValueBytes: Int
   }
 
   private let loop: EventLoop
-  /// When the shard arrived.
+  /// When the shard arrived. The coalescer delays a result by only a fraction of the time since then.
   private let receivedAt: Instant
-  /// Nil once the writer is closed.
+  /// Receives each group of lines. Nil once the writer is closed.
   private var deliver: ((Lines) -> Void)?
+  /// The `largeValueBytes` of the lines in `pending`.
   @exclusivity(unchecked) private var pending = JSONWriter()
   private var pendingLargeBytes = 0
   /// The size of the last flushed chunk, used to reserve capacity for the next chunk.
   private var lastChunkBytes = 0
   private var deliveredLines = 0
+  /// Whether a flush will run at the end of the current event loop iteration.
   private var isFlushScheduled = false
   /// Delays flushes to combine successful results. If nil, lines are flushed at the end of each event loop iteration.
   var coalescer: Coalescer?
   private(set) var pendingLines = 0
   /// The total size of the large results that are being serialized off the event loop.
   private(set) var serializingBytes = 0
-  /// The line number and task index of each unsuccessful task, which the coordinator may run again.
+  /// For each unsuccessful task, which the coordinator may run again: the number of its line, starting at 1, and its
+  /// index in the batch.
   private var failures: [(line: Int, index: Int)] = []
 
   init(on loop: EventLoop, receivedAt: Instant, deliver: @escaping (Lines) -> Void) {
@@ -59,6 +68,7 @@ final class ResultLineWriter: @unchecked Sendable {
     if !mayDelay { failures.append((deliveredLines + pendingLines, result.index)) }
     // A large buffer is flushed immediately so that it counts toward backpressure.
     if pending.bytes.count > Limits.shardChunkBytes { return flush() }
+    // Schedules a flush, unless one is already scheduled or the coalescer has agreed to flush this line later.
     guard !isFlushScheduled, !(mayDelay && postpone()) else { return }
     isFlushScheduled = true
     loop.execute { [self] in
@@ -92,6 +102,7 @@ final class ResultLineWriter: @unchecked Sendable {
 
   /// Discards the pending lines and stops delivering.
   func close() {
+    // With `deliver` cleared, this only empties the buffer.
     deliver = nil
     flush()
   }
@@ -115,6 +126,7 @@ final class ResultLineWriter: @unchecked Sendable {
   /// Copies a slice of more than 4 KiB that fills only part of its buffer, as a value from a worker process may. Lines
   /// are retained after they are sent, so the slice would otherwise keep the whole buffer alive.
   private static func compacted(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    // A slice fills only part of its buffer if it starts at an offset, or has more than 25% of unused capacity.
     guard bytes.count > 4_096, bytes.startIndex > 0 || bytes.capacity - bytes.count > bytes.count / 4 else {
       return bytes
     }

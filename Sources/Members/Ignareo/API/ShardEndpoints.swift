@@ -7,10 +7,12 @@ internal import Net
 
 /// Handles `/shards` and `/leases`, through which coordinators submit, resume, acknowledge and cancel shards.
 ///
-/// Each coordinator has a gate on this node, which enforces the rate and concurrency limits of its tasks. A lease lets
-/// one node at a time start the tasks under a cluster-wide rate limit. A claim records which process holds a
-/// coordinator's identity, so that requests from a replaced process are rejected. A shard is denied once the node has
-/// reported it to its coordinator as unknown.
+/// Terms used below:
+/// - A gate enforces the rate and concurrency limits of one coordinator's tasks on this node.
+/// - A lease lets one node at a time start the tasks under a cluster-wide rate limit.
+/// - A claim records which process currently acts as a coordinator, so that a replaced process is rejected.
+/// - A shard is denied if its coordinator asked about it before it arrived. The coordinator may then send the tasks
+///   elsewhere, so the node must reject the shard if it still arrives.
 ///
 /// Guarded by: the task pool's event loop.
 final class ShardEndpoints {
@@ -130,6 +132,8 @@ final class ShardEndpoints {
     shard.start(lines, on: exchange)
   }
 
+  /// Throws a 409 problem if the shard must not start: its sender was replaced, it already exists, it was meant for
+  /// this node's process before a restart, or it was denied.
   private func admit(_ parameters: ShardParameters) throws(Problem) {
     // Checked first, so that a replaced coordinator learns of its replacement and does not resend a denied shard's
     // tasks to another node.
@@ -255,10 +259,11 @@ final class ShardEndpoints {
 
   /// Responds with 404 for an unknown shard, and rejects that shard if it arrives later.
   ///
-  /// The response headers can prove to the coordinator that the node never accepted the shard, so that no task started:
-  /// - `historyWindow` is how far back the node's records are complete. It proves this for a shard sent within that
-  ///   time.
-  /// - `neverAccepted` is this process's history ID. It proves this for a shard that was sent to this process.
+  /// The coordinator may resend non-repeatable tasks only if they never started. A 404 alone does not show that,
+  /// because the node may have run the shard and then forgotten it. Two headers can prove that it never did:
+  /// - `historyWindow` is the number of milliseconds for which the node has lost no shard. An unknown shard that was
+  ///   sent within that time was never accepted.
+  /// - `neverAccepted` is this process's `historyID`. It is proof if the shard was sent to the process with that ID.
   private func deny(_ id: String, _ exchange: HTTPExchange) {
     let completePeriod = MonotonicClock.now - registry.completeSince
     var headers: HTTPHeaders = [ShardResponseHeader.historyWindow: String(Int(completePeriod.inMilliseconds))]
@@ -273,15 +278,16 @@ final class ShardEndpoints {
 
   // MARK: DELETE /shards/{id}
 
-  /// Returns to the coordinator the unstarted tasks that are about to be canceled too. Without this, they would start
-  /// in the slots that this cancellation frees.
+  /// Returns to the coordinator the unstarted tasks of any shard that is likely to be canceled next. Without this,
+  /// those tasks would start in the slots that canceling `shard` frees, only to be canceled too.
   private func handBackTasksAboutToBeCancelled(with shard: ShardRun, _ cancellation: ShardCancellation) {
     for other in Array(registry.shards.values) {
       if cancellation.indexes != nil {
-        // Individual tasks may be canceled because their deadline has passed, so this covers shards that are due too.
+        // Individual tasks may be canceled because their deadline has passed. Other shards may have the same deadline,
+        // which expires up to `deadlineLag` later on this node.
         other.handBack(ifDueBy: pool.loop.now + Limits.deadlineLag)
       } else if cancellation.keepsResults, other !== shard, shard.batch != nil, other.batch == shard.batch {
-        // The whole shard is canceled with its batch, so the batch's other shards will follow.
+        // `keepsResults` on a whole shard means that its batch is being canceled, so the other shards will follow.
         other.handBackUnstarted()
       }
     }
@@ -311,6 +317,7 @@ final class ShardEndpoints {
     if !hadEnded, !cancellation.returnsUnstarted { handBackTasksAboutToBeCancelled(with: shard, cancellation) }
     let cancelled =
       cancellation.returnsUnstarted ? shard.handBack(cancellation.indexes) : shard.cancel(cancellation.indexes)
+    // A `DELETE` without any option on a finished shard means that the coordinator no longer needs its results.
     if hadEnded, cancellation.indexes == nil, !cancellation.keepsResults, !cancellation.returnsUnstarted {
       shard.discard(isReleased: true)
     }

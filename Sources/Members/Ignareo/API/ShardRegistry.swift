@@ -34,8 +34,9 @@ final class ShardRegistry {
   /// The idle shards whose tasks can all safely run again. They are evicted first.
   private var idleRepeatable = EvictionQueue()
   private var idleNonRepeatable = EvictionQueue()
-  /// Every shard accepted after this instant is either still registered or was released by its coordinator. So if a
-  /// coordinator asks for an unknown shard that it sent after this instant, the node never accepted that shard.
+  /// The start of the period in which the node has lost no shard. A shard is lost if it is evicted before its
+  /// coordinator has confirmed that it no longer needs it. So if a coordinator asks for an unknown shard that it sent
+  /// after this instant, the node never accepted that shard.
   private(set) var completeSince = MonotonicClock.now
   /// The shards that were reported to a coordinator as unknown. Their requests may still be unread in the buffer of a
   /// broken connection, and must be rejected if they arrive.
@@ -126,8 +127,8 @@ final class ShardRegistry {
   }
 
   /// Marks a shard as idle. While the idle shards exceed their budget, the oldest are evicted, starting with repeatable
-  /// shards, whose tasks can safely run again. The last remaining shard loses only lines that were already sent,
-  /// because its coordinator may be about to ask for its results.
+  /// shards, whose tasks can safely run again. The last idle shard is never evicted, because its coordinator may be
+  /// about to ask for its results. Only its already sent lines are discarded.
   func markIdle(_ shard: ShardRun) {
     guard shards[shard.id] === shard, !shard.isIdle else { return }
     shard.isIdle = true

@@ -48,7 +48,8 @@ final class ShardRun: @unchecked Sendable {
   private var heldForBackpressure: [TaskRecord] = []
   private lazy var writer = ResultLineWriter(on: pool.loop, receivedAt: receivedAt) { [weak self] in self?.append($0)
   }
-  /// The shard's share of the flow control window for large results that the coordinator has not acknowledged.
+  /// Counts this shard's large results until the coordinator acknowledges them. The node pauses its outgoing requests
+  /// while too many such bytes are unacknowledged.
   private lazy var window = registry?.bounds.window.map { ResultWindow.Share(of: $0) }
   /// The number of result lines that the coordinator has acknowledged as durable.
   private var durableLines = 0
@@ -66,6 +67,7 @@ final class ShardRun: @unchecked Sendable {
   )
   /// Hands back the tasks that have not started by `startDeadline`.
   private var startDeadlineTimer: LoopTimer?
+  /// The time by which the coordinator wants the tasks to start, or nil if there is no such limit.
   private var startDeadline: Instant?
   private var hasHandedBackUnstarted = false
   /// Retains the result lines, and streams them to the coordinator.
@@ -89,7 +91,8 @@ final class ShardRun: @unchecked Sendable {
     batchHash = parameters.batch.hashValue
     indexes = lines.map(\.index)
     isRepeatable = lines.allSatisfy { (try? $0.draft.get())?.isRepeatable == true }
-    // Additions are the child tasks and shared data that a task adds to its batch. Older coordinators lack them.
+    // Additions are the child tasks and shared data that a task adds to its batch. Older coordinators do not support
+    // them.
     let supportsAdditions = parameters.batch != nil && parameters.version >= MessageVersion.scraping
     startGroup = StartGroup(
       sender: parameters.sender.name, batchID: parameters.batch, trace: parameters.trace,
@@ -124,6 +127,7 @@ final class ShardRun: @unchecked Sendable {
       }
     }
     pool.fillSlots()
+    // `acknowledges` sends a first report even if no task is held. Older coordinators get it only if it is urgent.
     startReporter.begin(acknowledges: version >= MessageVersion.leases || startReporter.isUrgent)
     endIfDone()
   }
@@ -132,6 +136,7 @@ final class ShardRun: @unchecked Sendable {
   ///
   /// - Parameters:
   ///   - held: how long the task waited for a resource, such as a connection.
+  ///   - hasBegun: false if the task is being handed back.
   ///   - remarks: details to report with the outcome, such as warnings and added tasks.
   func taskEnded(
     _ index: Int, _ result: TaskEnding, startedAt: Instant?, held: Duration, hasBegun: Bool, remarks: AttemptRemarks
@@ -201,6 +206,7 @@ final class ShardRun: @unchecked Sendable {
     // started, it is handed back so that the coordinator sends it again.
     pool.handBack(
       records.values.filter { record in
+        // `holdReason` is nil once the task has started, and an empty `TaskLimit()` means unlimited.
         guard let task = record.checkedTask?.policy, record.holdReason != nil else { return false }
         return old.limit(of: task) == TaskLimit() && new.limit(of: task) != TaskLimit()
       })
@@ -217,7 +223,7 @@ final class ShardRun: @unchecked Sendable {
     guard case .running = phase, isAttached, version >= 2 else { return nil }
     return records.compactMap { index, record in
       guard var reason = record.holdReason else { return nil }
-      // For a task that waits for its rate-limit key, the rate limiter knows the more specific reason.
+      // `limit` only says that the task waits at the rate limiter (`gate`), which knows the more specific reason.
       if reason == .limit, let key = record.checkedTask?.policy.key {
         reason = policy.gate.read { $0.holdReason(key, at: pool.loop.now) }
       }
@@ -321,6 +327,7 @@ final class ShardRun: @unchecked Sendable {
 
   /// Starts the retention period of a shard that has finished and has no reader.
   private func becomeIdle() {
+    // A shard without tasks has no results to retain.
     if indexes.isEmpty { return discard(isReleased: true) }
     retentionTimer?.cancel()
     retentionTimer = pool.loop.schedule(after: registry?.bounds.retention ?? .zero) { [weak self] in
@@ -379,6 +386,7 @@ final class ShardRun: @unchecked Sendable {
   private func flush() { writer.flush() }
 
   private func append(_ lines: ResultLineWriter.Lines) {
+    // Only an attached coordinator that is new enough acknowledges lines, so only then do they count in `window`.
     if lines.largeValueBytes > 0, isAttached, version >= ShardReceipt.version {
       window?.add(line: outlet.count + lines.count, bytes: lines.largeValueBytes, at: pool.loop.now)
     }

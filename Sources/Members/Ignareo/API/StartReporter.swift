@@ -4,8 +4,9 @@ internal import Messages
 
 /// Decides when a shard reports to its coordinator which of its tasks are held (have not started yet).
 ///
-/// The first report acknowledges the shard, and is sent as soon as the event loops have picked up its tasks. Later
-/// reports are sent only for changes that the coordinator cannot infer from results.
+/// The tasks wait in a queue, from which the node's event loops pick them up. Once the loops have done so, a first
+/// report confirms that the shard was accepted. Later reports are sent only for changes that the coordinator cannot
+/// infer from results.
 ///
 /// Guarded by: the task pool's event loop.
 final class StartReporter {
@@ -53,6 +54,7 @@ final class StartReporter {
     if isUrgent, !reported.isEmpty { schedule(after: Limits.startReportDelay) }
   }
 
+  /// Forgets a finished task without a report, because its result shows the coordinator that it is no longer held.
   func taskEnded(_ index: Int) { if reported?.isEmpty == false { reported?[index] = nil } }
 
   func stop() {
@@ -73,6 +75,7 @@ final class StartReporter {
     // Subscribes to the next start before the scan, so that a task that starts during the scan is not missed.
     if isUrgent { queue.watchStarts() }
     guard let held = scan() else { return }
+    // Sends the first report, or a later one if the held tasks or their reasons have changed.
     if held.count != reported?.count || held.contains(where: { reported?[$0.index] != $0.reason }) {
       let sorted = HoldReason.allCases.flatMap { reason in
         held.filter { $0.reason == reason }.sorted { $0.index < $1.index }

@@ -3,8 +3,9 @@ internal import Messages
 
 /// Remembers the deduplication (`once`) keys of the tasks that this node has received.
 ///
-/// A running task can add child tasks to its batch. A coordinator sends only tasks that are durable in its journal, so
-/// it would drop a child that has one of these keys as a duplicate. The node can therefore omit such a child.
+/// A running task can add child tasks to its batch, such as the links on a page, and the coordinator drops a child
+/// whose key the batch already has. Every task that this node has received is already durable in its batch. So the node
+/// can omit a child with such a key, instead of sending it to the coordinator only to be dropped.
 ///
 /// All batches share one direct-mapped cache. An eviction is harmless, because the node then only sends a child that
 /// the coordinator drops.

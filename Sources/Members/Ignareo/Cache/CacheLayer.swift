@@ -9,7 +9,8 @@ internal import Net
 /// The layer of the HTTP fetch pipeline that applies the response cache. It revalidates a stored response and replays
 /// it after a 304. In offline mode, it replays the response without sending a request.
 ///
-/// This is the outermost layer, so requests that other layers make on their own bypass the cache.
+/// Each layer wraps the `next` one, like middleware, and a sink receives the response body. This is the outermost
+/// layer, so requests that other layers make on their own bypass the cache.
 struct CacheLayer: FetchLayer {
   /// Thrown when a response differs from the cached one, possibly only because the request lacked cookies. A crawl gets
   /// its cookies from its start URLs, and lacks them if those URLs returned a 304 without `Set-Cookie`.
@@ -21,6 +22,7 @@ struct CacheLayer: FetchLayer {
   let taskRequest: FetchRequest
   /// The start URLs from which the crawl's shared cookie jar must get its cookies.
   let refill: CookieLayer.Refill?
+  /// The task's view of its crawl's cookies, or nil if it uses none.
   let cookies: CrawlCookies?
   let context: TaskContext
   let next: any FetchLayer
@@ -33,7 +35,7 @@ struct CacheLayer: FetchLayer {
       return try await next.send(&request, into: sink)
     }
     if fetch.isOffline {
-      // Replays share a limited number of slots. The attempt's timeout starts once it has one.
+      // Only a limited number of replays run at a time. `begin()` starts the attempt's timeout after that wait.
       try await fetch.acquireSlot()
       context.run.shared.begin()
       if let response = try await replay(after: nil, into: sink) { return response }
@@ -70,6 +72,7 @@ struct CacheLayer: FetchLayer {
     var request = original
     request.maxBodyBytes = max(taskRequest.maxBodyBytes, CrawlLimits.pageBytes)
     let recorder = RecordingSink(sink, request, readsBody: fetch.purpose == .content)
+    // Cookies may be missing if a start URL responded with a 304 without them, and has not been downloaded since.
     let mayLackCookies = refill.map { !$0.revalidatedURLs.allSatisfy($0.jar.isFilled) } == true
     let response: HTTPClientResponse
     do { response = try await next.send(&request, into: recorder) } catch {
@@ -86,7 +89,9 @@ struct CacheLayer: FetchLayer {
     let choice = ChoiceMark(cookies?.choicesForChildren ?? [])
     fetch.didReceive(response, keeping: recorder.storedBody(of: response), sha256: sha256, choice: choice?.text)
     if mayLackCookies, fetch.isNewVersion { throw MissingCookies() }
+    // Comparing with an earlier version is slow, so it is subject to the same concurrency limit as replays.
     if fetch.needsComparison { try await fetch.acquireSlot() }
+    // For an unexpected status, only the first bytes of the body are kept.
     return try trimmed(response, to: taskRequest.expected.contains(response.status) ? recorder.wantedUse : .prefixOnly)
   }
 
@@ -97,6 +102,8 @@ struct CacheLayer: FetchLayer {
     // Only successful content needs a body; a redirect or an error does not.
     guard stored.kind == .content else { return true }
     return switch bodyUse(of: HTTPClientResponse(stored, to: taskRequest, body: []), by: sink) {
+    // A sink that keeps the body needs all of it, up to the size limit. A sink that only counts the bytes needs just
+    // the full size, which is known if the body was hashed.
     case .kept, .truncated: stored.hasWholeBody || stored.storedBytes >= taskRequest.maxBodyBytes
     case .counted: stored.sha256 != nil
     case .dropped, .prefixOnly: true
@@ -132,11 +139,13 @@ struct CacheLayer: FetchLayer {
     -> HTTPClientResponse
   {
     var response = fullResponse
+    // A 404 or 410 for a resource that existed earlier is reported as a removal, not as a failure.
     if fetch.acceptsRemoval, CachedResponse.isMissing(status: response.status) {
       // Drops the error page's body, because it contains none of the fields that the task extracts.
       response.body = []
       response.bodyBytes = 0
     }
+    // `kept` means that the caller needs the whole body, so exceeding the size limit is an error.
     guard use != .kept || response.bodyBytes <= taskRequest.maxBodyBytes else {
       throw HTTPClientError(
         .tooLarge, host: taskRequest.host,

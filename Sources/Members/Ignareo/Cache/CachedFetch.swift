@@ -242,6 +242,7 @@ final class CachedFetch {
       version.sha256 = file?["sha256"]?.string
       version.bodyBytes = bytes
     }
+    // A link check ignores the content, so the content counts as unchanged.
     var change = PageChange(
       of: version, since: baseline, hasSameContent: purpose == .link ? true : output.hasSameContent)
     let isRemoval = acceptsRemoval && version.kind == .missing

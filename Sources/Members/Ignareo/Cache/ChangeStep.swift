@@ -34,6 +34,7 @@ struct ChangeStep: PageStep {
     }
     output.baselineMarkdown = baselineOutput?.markdown.flatMap {
       $0 == output.markdown ? nil : MarkdownFile.content(of: $0)
+    // Keeps the baseline's Markdown only if it differs from the new Markdown.
     }
     guard received.response.kind == .content, baseline.response.kind == .content, !received.body.isEmpty else { return }
     // Compares the extracted fields and Markdown if there are any, and otherwise the pages' text.
@@ -99,6 +100,7 @@ struct ChangeStep: PageStep {
     // `once` is a child's deduplication key, which identifies its URL.
     let linked = Set(output.children.compactMap(\.once) + output.skipped.map(\.key))
     var bytesLeft = TaskAdditions.maxBytes - output.children.reduce(0) { $0 + $1.json.bytes.count }
+    // Considers the baseline's links that the page no longer has. A child without a key is skipped.
     for child in baselineOutput.children where child.once.map(linked.contains) == false {
       guard let probe = Probe.task(for: child), probe.json.bytes.count <= bytesLeft, try hasExisted(child, like: page)
       else { continue }

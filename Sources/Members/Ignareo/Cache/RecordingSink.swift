@@ -25,10 +25,12 @@ final class RecordingSink: BodySink {
   private static let maxBinaryBytes = 1 << 20
   private static let textSubtypes = ["json", "javascript"]
 
-  /// The use that the wrapped sink has chosen.
+  /// How much of the body the wrapped sink wants: all of it (`kept`), up to a size limit (`truncated`), its first bytes
+  /// (`prefixOnly`), only its size (`counted`), or nothing (`dropped`).
   private(set) var wantedUse = HTTPClientRequest.BodyUse.prefixOnly
   private let sink: any BodySink
-  /// Whether the task is about the content. If false, no more of the body is read than the wrapped sink needs.
+  /// Whether the task needs the content, as opposed to only the status. If false, no more of the body is read than the
+  /// wrapped sink needs.
   private let readsBody: Bool
   /// Whether the HTTP client decompresses the body regardless of its destination.
   private let decompressesAll: Bool
@@ -53,6 +55,7 @@ final class RecordingSink: BodySink {
     isCompressed = ResponseCoding(head.headers) != .identity && !destination.decompresses && !decompressesAll
     digest = nil
     if head.status / 100 == 2, readsBody {
+      // A body that is only counted, or is streamed to a `tee` callback, is not in memory later, so it is hashed now.
       if destination.use == .counted || destination.tee != nil { hash(&destination) }
       // Keeps the body in memory for the cache, without failing the request if it exceeds the size limit.
       if destination.use != .kept, !isCompressed, Self.isWorthCaching(head, isRead: digest != nil) {

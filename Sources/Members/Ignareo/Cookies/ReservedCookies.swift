@@ -3,14 +3,18 @@ internal import HTTP
 internal import Loop
 internal import Net
 
-/// The locale cookies that a crawl has received on this node. A site sets such a cookie (a `LocaleChoice`) when a
-/// visitor follows a link such as `?lang=fr`. They are kept out of the shared jar, and sent only for pages that cannot
-/// be read without them, as on a site whose visitors must choose a country first.
+/// The language, currency and similar cookies that a crawl has received on this node, held in reserve.
 ///
-/// A probe is a second request for a failed page, with these cookies. A task is marked if its page was reachable only
-/// through such a link; its mark (`ChoiceMark`) lists the cookies that the link set.
+/// A site sets such a locale cookie (a `LocaleChoice`) when a visitor follows a link such as `?lang=fr`. In the crawl's
+/// shared jar, it would turn all later pages French, so it is stored here instead. But some sites show nothing until
+/// the visitor has chosen, for example, a country. So if a page fails to load, it is requested again with these
+/// cookies. That second request is called a probe.
+///
+/// A task is marked if its page was reachable only through such a link. Its mark (`ChoiceMark`) lists the cookies that
+/// the link set, and the task sends them from its first request.
 final class ReservedCookies: Sendable {
-  /// How likely it is that the site has pages that require these cookies.
+  /// How likely it is that the site has pages that require these cookies. It is `proven` once a probe has succeeded,
+  /// and `possible` while few probes have failed.
   enum Need { case unlikely, possible, proven }
 
   /// The first value of a locale cookie that an unmarked task received, and whether other values followed.
@@ -25,14 +29,16 @@ final class ReservedCookies: Sendable {
     var isEmpty = true
     /// Whether a probe has succeeded.
     var isProven = false
+    /// The number of failed probes of unmarked tasks.
     var failedProbes = 0
-    /// Counted separately because marked tasks run last, when dead links may have used up the probes of unmarked tasks.
+    /// The number of failed probes of marked tasks. They have their own count because they run last, when dead links
+    /// may already have raised `failedProbes` to its limit.
     var failedMarkedProbes = 0
     var observedCookies: [ObservedCookie] = []
   }
 
-  /// The maximum number of failed probes. It is small because a site that requires the cookies reveals that right after
-  /// the choice, and each probe costs any other site an extra request.
+  /// The number of failed probes after which probing stops. It is small because a site that requires the cookies shows
+  /// that within the first few probes, and on any other site each probe is a wasted request.
   private static let maxFailedProbes = 8
   private static let maxObservedCookies = 64
 

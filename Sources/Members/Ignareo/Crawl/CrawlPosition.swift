@@ -9,7 +9,7 @@ internal import Net
 ///
 /// - The `CrawlStep` gives the kind of URL (start URL, page, sitemap, external link and so on) and its depth.
 /// - The `CrawlPlan` holds the options and sites that all tasks of the crawl share.
-/// - An alias is an origin to which a start URL redirects.
+/// - A site is an origin that the crawl covers. An alias is an origin to which a start URL redirects.
 /// - `crawl.row` is set if each row of the job's input is crawled as a separate site.
 /// - An action link is a link that probably changes something, such as a logout.
 struct CrawlPosition: Sendable {
@@ -47,6 +47,7 @@ struct CrawlPosition: Sendable {
     guard kind != .page || crawl.site(of: url) != nil else {
       throw TaskFailure(.tooLarge, "the rules of all origins together are too large; crawl \(url.origin) separately")
     }
+    // From here on, the step has the kind that the crawl's current rules give it.
     var step = step
     step.kind = kind
     addresses = crawl.guardsAddresses ? AddressLog() : nil
@@ -114,6 +115,7 @@ struct CrawlPosition: Sendable {
   /// Adds the site's sitemaps as child tasks. Call this for a response that is not a redirect, after its links have
   /// been added.
   func addSitemaps(after page: Page, to output: inout PageOutput) {
+    // Sitemaps are pointless if the page's own links already use up the site's page quota.
     guard let robots, !output.exhaustsQuota, let site = crawl.site(of: url) else { return }
     var filter = filter(for: page, steps: .max)
     robots.addSitemaps(of: site, to: &filter)
@@ -137,10 +139,11 @@ struct CrawlPosition: Sendable {
   func pipeline(for plan: FetchPlan, following selectors: LinkSelectors?, _ context: TaskContext) -> FetchPipeline {
     var plan = plan
     plan.request.restrict(to: crawl.site(of: url))
-    // A sitemap or external link that a public site led to must not reach a private address (SSRF protection).
+    // A sitemap or external link that was found on a public site must not reach a private address (SSRF protection).
     plan.request.forbidsPrivateAddresses = step.isOfPublicSite && crawl.site(of: url) == nil
     switch step.kind {
-    // A missing page is only reported, but a missing start URL or sitemap is a failure.
+    // A missing page is only reported, but a missing start URL or sitemap is a failure. `crawled`, the default, accepts
+    // 404 and 410 in addition to the statuses below 400 (`belowErrors`).
     case .start: if plan.request.expected == .crawled { plan.request.expected = .belowErrors }
     case .sitemap:
       plan.request.expected = .belowErrors
@@ -154,6 +157,7 @@ struct CrawlPosition: Sendable {
       plan.markdown = nil
       if checksAnchors { plan.extraction = nil }
     case .probe:
+      // Accepts each status that shows whether the page exists, which is any below 500 except 429.
       plan.request.expected = .definite
       plan.wants = .status
       // A probe only checks whether a page still exists. Its request must time out before the attempt does, because the
@@ -233,18 +237,21 @@ struct CrawlPosition: Sendable {
       output.warnings.append(
         (.check(.loginPage), "\(login.cause), so the crawl lacks that page; it needs a valid session"))
     }
-    // A redirect loop counts as a dead link, whereas an overly long chain counts as a crawler trap.
+    // The reason `redirects` covers both a loop and an overly long chain. Below the length limit, it must be a loop. A
+    // loop counts as a dead link, whereas a long chain is only skipped as a crawler trap.
     let isLoop = skipReason == .redirects && step.redirects < CrawlLimits.redirects
+    // Some sites set a cookie and redirect back to test for cookie support. The task then requests the target again.
     if isLoop, let target, mayTestCookies, cookies?.hasAny == true, crawl.site(of: target) != nil {
       throw CrawlVisit.CookieTest(target: target)
     }
-    // If dead links are errors, then so is a link whose redirects reach no final URL that could be checked.
+    // If the task does not accept 404, dead links are errors. Then so is a redirect that reaches no valid final URL.
     let isUnchecked = (skipReason == .redirects || parsed == nil) && !page.request.expected.contains(404)
     if isLoop, step.kind == .external, head.headers.contains("set-cookie") {
       // A browser would send the cookie with its next request, and so might get the page.
       let link = URLTarget.forDisplay(url.text)
       output.warnings.append((.redirectLoop, "\(link) needs cookies, so it was not checked; open it in a browser"))
     } else if let skipReason, step.kind == .start || step.kind == .sitemap || isLoop || isUnchecked {
+      // A redirect that is not followed fails a start URL, a sitemap, and the two kinds of dead link above.
       var failure = TaskFailure(.httpStatus, "\(url.text) redirects to \(text), \(explanation(skipReason, target))")
       failure.answer = TaskFailure.Answer(url: url.text, status: head.status)
       throw failure

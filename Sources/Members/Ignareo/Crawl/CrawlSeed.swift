@@ -150,8 +150,8 @@ struct CrawlSeed: Sendable {
   /// Throws if the options need a newer coordinator.
   private func refuseOldCoordinator() throws(TaskFailure) {
     let needsSecondRevision = seed.options.listsLinks || !seed.options.include.isEmpty
-    // An old coordinator gets the first revision, which lacks some options. Later revisions each need a minimum
-    // version.
+    // `revision` is `first` only for the oldest coordinators, and then lacks some options. Any later revision needs a
+    // minimum coordinator version.
     guard revision == .first ? needsSecondRevision : coordinatorVersion < revision.messageVersion else { return }
     let flags =
       switch revision {
@@ -181,6 +181,7 @@ struct CrawlSeed: Sendable {
     let haveAllStartSitesFailed = sites.allSatisfy { !$0.isStart || $0.failure != nil }
     let transient = failures.first(where: RobotsFetch.isTransient)
     let failureToRetry = context.run.shared.attemptsLeft > 0 ? transient : nil
+    // Prefers a failure that another attempt may fix. Any other failure matters only if it affects all start URLs.
     guard var failure = (failureToRetry ?? (haveAllStartSitesFailed ? failures.first : nil)).map(RobotsFetch.explained)
     else {
       return

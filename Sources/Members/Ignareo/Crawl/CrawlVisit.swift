@@ -72,8 +72,10 @@ final class CrawlVisit {
     } catch let failure as TaskFailure where position.crawl.row != nil {
       // `nonRetryableIfWaitIsLong` keeps one site's long `Retry-After` from delaying the job.
       if position.step.kind == .start { throw failure.nonRetryableIfWaitIsLong }
+      // `wasRefused` means that the request was blocked because the link leads to a private address.
       if position.step.kind == .external, position.wasRefused { return skipPrivateLink() }
       let isFinal = !failure.nonRetryableIfWaitIsLong.isRetryable || context.run.shared.attemptsLeft == 0
+      // A guessed sitemap that finally fails with an error status or invalid content (`assertion`) counts as empty.
       guard isGuessedSitemap, isFinal, [.httpStatus, .assertion].contains(failure.code) else { throw failure }
       return SitemapStep.value(urls: 0)
     }
@@ -116,8 +118,8 @@ final class CrawlVisit {
         jar, at: position.url, allowsActionCookies: position.allowsActionCookies, sharesLocale: isChosenByUser,
         role: role)
       var pipeline = try firstPipeline(cookies, jar, site: site, batch)
-      // The loop terminates, because no pipeline throws the error that it was created to handle, and the pipeline that
-      // follows a cookie test throws neither error.
+      // The loop terminates. A retry after `MissingCookies` cannot throw that error again, and a retry after
+      // `CookieTest` throws neither error.
       while true {
         do {
           let value = try await pipeline.value()

@@ -148,6 +148,7 @@ struct LinkStep: PageStep {
   {
     let options = position.crawl.options
     let hasPatterns = !options.exclude.isEmpty || !options.include.isEmpty
+    // The charset affects a link that has a query, and a percent-encoded link that must be matched against patterns.
     func matters(to href: String) -> Bool {
       QueryCharset.matters(to: href) || hasPatterns && href.utf8.contains(UInt8(ascii: "%"))
     }

@@ -63,8 +63,10 @@ final class GateTicket: @unchecked Sendable {
   /// Requests the start and returns whether the caller may proceed now. If not, `retry` is called when the caller
   /// should ask again.
   func start(orRetry retry: @escaping () -> Void) -> Bool {
+    // How long a granted start may remain unused. It is nil if there is no rate limit.
     let validity = HostGate.startValidity(terms.limit)
-    // Only a rate limit, or an adaptive (`isAuto`) limit on a request, can delay a start.
+    // Only a rate limit, or an adaptive limit (`isAuto`, which follows the host's responses) on a request, can delay a
+    // start.
     guard let claim, validity != nil || terms.limit.isAuto && claim.scope == .request else { return true }
     if let grantedAt = startGrantedAt.take() {
       // Use the earlier grant unless it has expired. Expiry keeps a stalled loop from sending a burst of requests.

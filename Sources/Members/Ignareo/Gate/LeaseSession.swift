@@ -20,7 +20,8 @@ final class LeaseSession {
   private let loop: EventLoop
   /// The session ID, or 0 while there is no session.
   private var id = 0
-  /// Numbers the reports and orders, and retains each report until the coordinator acknowledges it.
+  /// Makes the channel reliable. It numbers the reports and orders, and retains each report until the coordinator
+  /// acknowledges it.
   private var stream = LeaseStream<LeaseReport>()
   /// The poll that is being held, and the timer that ends it.
   private var heldPoll: (exchange: HTTPExchange, timer: LoopTimer)?
@@ -41,7 +42,8 @@ final class LeaseSession {
 
   /// Handles a poll. If the poll continues a session that this node does not know, the response has session ID 0.
   func handlePoll(_ message: LeaseMessage, _ exchange: HTTPExchange) {
-    // A new session has no timestamp to echo yet. An unknown session with a timestamp is one that this node has lost.
+    // Each response carries this node's timestamp, which the next poll echoes as `nodeTimestamp`. It is 0 in the first
+    // poll of a new session. So an unknown session with a timestamp is one that this node has lost.
     guard message.session != 0, message.session == id || message.nodeTimestamp == 0 else {
       return exchange.respond(json: LeaseMessage(session: 0).bytes)
     }

@@ -9,8 +9,9 @@ internal import Messages
 /// A claim is the gate's entry for one task or request. It passes in two steps, admission and start. A lease is the
 /// coordinator's permission to start tasks for one rate-limit key, such as a host.
 ///
-/// A step that need not wait costs one lock acquisition and no wakeup. Timers run on the first event loop. Their
-/// deadlines are coarsely rounded, so one wakeup of another loop serves many requests.
+/// A step that need not wait costs one lock acquisition and no wakeup. Timers run on the node's first event loop
+/// (`loop`). Their deadlines are coarsely rounded, so one wakeup of another loop serves many requests.
+///
 /// Guarded by: the lock for `state`, and the first loop for everything else.
 final class SharedGate: @unchecked Sendable {
   typealias Effects = [HostGate.Effect]

@@ -47,7 +47,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   private var hasStarted = false
   private var hasLeftGate = false
   private var hasSentRequest = false
-  /// The reason why the attempt is waiting, as an index into `reasons`. Negative once the attempt has begun.
+  /// The reason why the attempt is waiting, as an index into `reasons`. It is -1 once the attempt has begun.
   private let holdReasonIndex = Atomic<Int>(0)
 
   /// Whether a `Retry-After` response pauses the task's key. False while the task expects status 429 or 503, and for
@@ -180,6 +180,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     if policy.ignores(task) { return nil }
     let key = (task.hasCustomKey ? task.key : nil) ?? TaskKey(host: host)
     let terms = terms(at: key)
+    // The hop needs no ticket if it is unlimited, or if its responses must not affect the limit of a custom key.
     guard terms.limit != TaskLimit(), feedsAdaptiveLimit || !task.hasCustomKey else { return HopPermit(self, nil) }
     let hop = GateTicket(key, terms, at: policy.gate, on: loop)
     hops.insert(hop)
