@@ -34,7 +34,10 @@ package final class NodeService: @unchecked Sendable {
   /// - Parameters:
   ///   - loops: the event loops that run tasks. The first loop also serves the API.
   ///   - connectionsPerHost: the maximum number of concurrent requests to one host and port, across all loops.
+  ///   - memory: the node's memory budget in bytes. Each kind of buffer gets a fraction of it.
   ///   - grace: how long a shard waits for its coordinator to reconnect.
+  ///   - targets: restricts the addresses that tasks may connect to.
+  ///   - stores: the directories and S3 buckets that tasks may save files to or upload files from.
   package convenience init(
     loops: [EventLoop], capacity: Int, types: TaskTypes, connectionsPerHost: Int = Limits.connectionsPerHost,
     memory: Int = .max, grace: Duration? = nil, targets: TargetGuard? = nil, stores: Stores = Stores(),

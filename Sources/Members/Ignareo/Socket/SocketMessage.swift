@@ -43,6 +43,7 @@ enum SocketMessage {
     guard let tasks = message["register"] else { return nil }
     guard tasks.kind == .array else { return tasks["id"]?.string }
     let tokens = (try? JSONPointer(pointer))?.tokens ?? []
+    // The pointer has the form `/register/INDEX/…`, so its second token is the task's index in the list.
     return tokens.count < 2 ? nil : tasks.at(JSONPointer(tokens: [tokens[1], "id"]))?.string
   }
 }

@@ -2,11 +2,14 @@ internal import Loop
 internal import Net
 internal import Synchronization
 
-/// Writes a response body to its destination (a file or an S3 object) in blocks, and applies backpressure to the
-/// transfer. A download needs a slot, which limits the number of active downloads in the process.
+/// Writes a response body to its destination (a file or an S3 object) in blocks, and pauses the transfer when the
+/// destination cannot keep up. One block is written while the next block fills.
 ///
-/// One block is written while the next block fills. A download only ever waits for its own write, so the shared memory
-/// budget cannot deadlock. Each download can exceed the budget by one read from its socket.
+/// All downloads in the process share two limits:
+/// - A fixed number of slots. A download stays paused until it has acquired a slot.
+/// - A memory budget for buffered bytes. When the budget is exceeded, a download pauses until its own buffer has been
+///   written. It never waits for another download to free memory, so the budget cannot cause a deadlock. In exchange,
+///   each download can exceed the budget by one read from its socket.
 ///
 /// Guarded by: the loop's thread.
 final class BodyPump: @unchecked Sendable {
@@ -24,6 +27,7 @@ final class BodyPump: @unchecked Sendable {
   /// The operation in progress: a write, or the wait for a slot.
   private var pendingOperation: Task<Void, Never>?
   private var failure: (any Error)?
+  /// Whether the download can continue with a `Range` request if the pump closes the connection.
   private var isResumable = false
   /// Whether the pump closed the connection because a write took too long. The caller should resume.
   private(set) var didDisconnect = false
@@ -120,6 +124,7 @@ final class BodyPump: @unchecked Sendable {
       guard failure == nil else { return transfer?.cancel() ?? () }
       // Start writing the next block first, because resuming the transfer can deliver more bytes immediately.
       writeIfNeeded()
+      // While that next write runs, the transfer stays paused if the memory budget is exceeded.
       if pendingOperation == nil || Self.totalBufferedBytes.load(ordering: .relaxed) <= StoreLimits.maxBufferedBytes {
         transfer?.resume()
       }

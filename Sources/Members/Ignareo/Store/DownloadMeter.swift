@@ -1,16 +1,16 @@
 internal import Synchronization
 
-/// Adds the progress of one download to the process-wide totals. A command that runs an embedded node shows those
-/// totals in its progress line.
+/// Adds the progress of one download to totals that cover all downloads in the process. When a command-line run has a
+/// node in its own process, its progress line shows those totals.
 ///
 /// Guarded by: the download's loop; the totals are atomic.
 package final class DownloadMeter {
   package struct Totals: Equatable, Sendable {
     /// The number of bytes that all downloads have received.
     package let received: Int
-    /// The number of unfinished downloads whose length is known.
+    /// The number of unfinished downloads whose size is known, because the server has announced it.
     package let sized: Int
-    /// The number of bytes that those downloads still expect.
+    /// The number of bytes that the downloads of known size have yet to receive, in total.
     package let remaining: Int
 
     package init(received: Int, sized: Int, remaining: Int) {
@@ -20,9 +20,10 @@ package final class DownloadMeter {
     }
   }
 
-  /// Lengths outside this range are treated as unknown, because a server can announce any length and the sum must not
-  /// overflow.
+  /// A remaining size outside this range (4 TiB or more, or negative) is treated as unknown, because a server can
+  /// announce any size and the sum must not overflow.
   private static let plausibleBytes = 0..<(1 << 42)
+  // The three counters behind `totals`. See `Totals` for their meaning.
   private static let received = Atomic(0)
   private static let sized = Atomic(0)
   private static let remaining = Atomic(0)
@@ -33,7 +34,8 @@ package final class DownloadMeter {
       remaining: remaining.load(ordering: .relaxed))
   }
 
-  /// This download's contribution to `remaining`. Nil if its length is unknown.
+  /// The number of bytes that this download has yet to receive, as last added to the `remaining` total. Nil if the
+  /// download's size is unknown.
   private var expected: Int?
 
   deinit { expect(nil) }
@@ -46,7 +48,11 @@ package final class DownloadMeter {
     expect(remaining.flatMap { Self.plausibleBytes.contains($0) ? $0 : nil })
   }
 
+  /// Replaces this download's contribution to the totals. With nil, the download no longer contributes to `sized` or
+  /// `remaining`.
   private func expect(_ bytes: Int?) {
+    // Increment `sized` when this download's size becomes known, and decrement it when the download ends or its size
+    // becomes unknown.
     if (bytes == nil) != (expected == nil) { Self.sized.wrappingAdd(bytes == nil ? -1 : 1, ordering: .relaxed) }
     Self.remaining.wrappingAdd((bytes ?? 0) - (expected ?? 0), ordering: .relaxed)
     expected = bytes

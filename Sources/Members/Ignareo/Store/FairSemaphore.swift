@@ -79,6 +79,7 @@ final class FairSemaphore: Sendable {
     var granted: [Waiter] = []
     state.withLock { state in
       change(&state)
+      // A cancelled ticket has no waiter. Its amount counts as 0, so the loop skips that ticket.
       while let ticket = state.tickets.first, state.waiters[ticket]?.amount ?? 0 <= state.available {
         state.tickets.removeFirst()
         guard let waiter = state.waiters.removeValue(forKey: ticket) else { continue }

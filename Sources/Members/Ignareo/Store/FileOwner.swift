@@ -3,15 +3,16 @@ internal import Fetch
 internal import HTTP
 internal import Messages
 
-/// Identifies a download across runs by hashes of its request. The owner is stored with the downloaded file, so that a
-/// later download replaces its own file and no other. The hashes are persisted, so their computation must never change.
+/// Identifies a download across runs. A rerun must be able to replace the file that it saved earlier, but a different
+/// request must not overwrite that file. Each saved file is therefore labeled with its owner, which consists of hashes
+/// of the request. The hashes are persisted, so their computation must never change.
 ///
-/// One URL may serve a different file to each account. A secret in a header or in the URL is therefore identified by
-/// its name, not its value. Files thus keep their owner when a secret is rotated, and secrets with different names
-/// never share a file.
+/// Credentials need special care. One URL may serve a different file to each account, so requests of different accounts
+/// need different owners. But rotating a secret must not change the owner. A secret in a header or in the URL is
+/// therefore identified by its name, not its value. A `SecretMask` finds the secrets in a text.
 ///
-/// If the download belongs to a job (a set of tasks with an ID that is stable across runs), the values of the job's
-/// credentials are ignored too.
+/// If the download belongs to a job (a set of tasks with an ID that is stable across runs), the values of the headers
+/// and query parameters that carry the job's credentials are ignored too.
 final class FileOwner: Sendable {
   /// The properties of a request that distinguish one download from another.
   private struct Traits: Equatable {
@@ -30,8 +31,8 @@ final class FileOwner: Sendable {
       Digest.identifier(method, url, (fields.sorted() + users).joined(separator: "\n"), body)
     }
 
-    /// The hash including `account`. Its prefix, which appears in file names, comes from `anonymousHash`, so a file
-    /// keeps its name when an account takes it over.
+    /// The hash including `account`. File names may contain the first digits of this hash. Those digits are copied from
+    /// `anonymousHash`, so a file that was saved under that hash keeps its name when this hash becomes its owner.
     var hash: String {
       let anonymousHash = anonymousHash
       let prefixLength = SavePath.shortSuffixLength
@@ -49,8 +50,9 @@ final class FileOwner: Sendable {
   /// The hexadecimal hash of the exact request. If that hash depends on credential values, a second hash follows that
   /// ignores those values.
   let hashes: [String]
-  /// The owner hashes whose files this download may replace. They include the hash without an account, so the first
-  /// account to download such a file takes it over.
+  /// The owner hashes whose files this download may replace: `hashes`, plus the request's `anonymousHash` if the
+  /// request has an account. If a file's owner names no account, the first account that downloads the file again thus
+  /// becomes its owner.
   let aliases: [String]
 
   convenience init(_ request: FetchRequest, job: SaveArgument.Job?, masks: [SecretMask]) {
@@ -92,6 +94,9 @@ final class FileOwner: Sendable {
     self.init(exact, general, job)
   }
 
+  /// - Parameters:
+  ///   - exact: the traits of the request as it is sent.
+  ///   - general: the same traits without the values of credentials.
   private init(_ exact: Traits, _ general: Traits, _ job: SaveArgument.Job?) {
     if general != exact {
       var general = general

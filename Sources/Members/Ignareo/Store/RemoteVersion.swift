@@ -34,8 +34,8 @@ extension RemoteVersion {
       return etag.hasPrefix("W/") ? nil : etag
     }
     guard let modified = headers["last-modified"], let seconds = HTTPDate.unixSeconds(modified) else { return nil }
-    // The date is weak if it is in the same second as the response, because the file can change again within that
-    // second.
+    // The date is a strong validator only if it is earlier than the response's `Date`, because the file can change
+    // again within the same second. Without a `Date` header, the date is accepted.
     return headers["date"].flatMap(HTTPDate.unixSeconds) ?? .max > seconds ? modified : nil
   }
 }

@@ -2,13 +2,16 @@ internal import Fetch
 
 /// Describes where a download is saved in a store (a directory or an S3 bucket), and which checksum it must have.
 struct SaveTarget: Sendable {
+  /// The file's path in the store. If the name is derived from the URL, `path.candidates` lists the preferred name
+  /// first, followed by fallback names with a hash suffix.
   let path: SavePath
   /// Identifies the download, so that it replaces only a file that the same request saved earlier.
   let owner: FileOwner
   /// The expected checksum in lowercase hexadecimal, if the task specifies one.
   let sha256: String?
-  /// A file name that this download must not use even if the name is free on this node, because another download may
-  /// have that name in another node's directory.
+  /// The preferred file name, if other downloads derive the same name from their URLs. Otherwise nil. One of those
+  /// downloads may run on another node and take the name there, so this download uses a fallback name even if the
+  /// preferred name is free on this node.
   let sharedName: String?
   /// The sizes and hashes of the bodies that the response cache has for this download. An existing file with no
   /// recorded owner (for example, after a copy) belongs to this download if its content matches one of them.

@@ -26,11 +26,15 @@ enum SavedEncoding {
     let dispositionParts =
       head.headers["content-disposition"]?.split(whereSeparator: "\";".contains).map(String.init) ?? []
     let names = ([name, String(head.url.prefix { $0 != "?" && $0 != "#" })] + dispositionParts).map { $0.lowercased() }
-    // An HTML response under an archive's name may be a login page, which can be detected only after decompression.
+    // The file counts as an archive if its name in the store, the URL or `Content-Disposition` has an archive's
+    // extension. The exception is an HTML response, unless the name says HTML too (`page.html.gz`). Such a response may
+    // be a login page, which can be detected only after decompression.
     let hasArchiveName = names.contains {
       Self.extensions.contains(where: $0.hasSuffix) && (type != "text/html" || $0.contains(".htm"))
     }
     let isArchive = hasArchiveName || Self.subtypes.contains(where: type.hasSuffix)
+    // `octet-stream` means any binary data, so it says nothing about the compression. Any other media type describes
+    // the uncompressed file.
     self = isArchive ? .archive : type.hasSuffix("/octet-stream") ? .unknown : .transfer
   }
 }

@@ -11,6 +11,8 @@ enum StoreLimits {
   /// The maximum number of downloads that have received their response head and are not committed yet. Each may hold a
   /// file descriptor in addition to its connection.
   static func maxActiveDownloads(within openFiles: Int) -> Int { min(512, max(8, openFiles / 8)) }
+  /// How long a transfer may make no progress before it is aborted. It also limits how long a resumable download keeps
+  /// its connection open during a slow write to the store.
   static let idleTimeout = Duration.seconds(60)
   /// The maximum number of consecutive requests that make no progress on a download. One more fails the attempt.
   static let maxStalledResumes = 3

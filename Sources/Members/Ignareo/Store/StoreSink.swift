@@ -13,6 +13,7 @@ internal import Net
 final class StoreSink: ReplaySink {
   /// The options that determine how a file is named and saved, in addition to its request.
   struct Placement {
+    /// How a file's path is derived from its URL. Any layout other than `flat` belongs to a crawl that mirrors a site.
     var layout = SavePath.Layout.flat
     /// Identifies the download, so that it replaces only its own file. If nil, the owner is derived from the request.
     var owner: FileOwner?
@@ -97,6 +98,7 @@ final class StoreSink: ReplaySink {
   /// Whether the sink may send its own `Range` header. If the task requests a range itself, that range is the file to
   /// save.
   private var mayUseRanges: Bool { request.method == "GET" && !request.headers.contains("range") }
+  /// False if the submitter has declared that the task is not safe to repeat.
   private var mayResend: Bool { context.run.shared.declaredRepeatable != false }
   private var canResume: Bool { offset > 0 && version.validator != nil }
 
@@ -117,6 +119,7 @@ final class StoreSink: ReplaySink {
           prefix?.complete(&response)
           response.bodyBytes = offset
         }
+        // The caller asked for the whole file, so a range that completes the file is reported as a 200 response.
         if mayUseRanges, response.status == 206 { response.head.status = 200 }
         return response
       case .failure(let error): failure = error
@@ -125,8 +128,8 @@ final class StoreSink: ReplaySink {
         offset = 0
         continue
       }
-      // Even if the request for the remainder got no response, the retry must run on this node, which has the partial
-      // file.
+      // `hadResponse` reports that this node can reach the host, which keeps the retry on this node, where the partial
+      // file is. Set it even if the latest request, for the remainder of the file, got no response.
       if hasSaved { failure.hadResponse = true }
       // A stall is a request that gets no further into the file than any earlier request did.
       (maxOffset, stalls) = offset > maxOffset ? (offset, 0) : (maxOffset, stalls + 1)
@@ -211,6 +214,7 @@ final class StoreSink: ReplaySink {
     if case .failed(let failure) = handling { throw failure }
     switch outcome {
     case .success(let response):
+      // The response is a success, unless its body was being saved and ended before the announced length.
       guard case .saving = handling, offset < version.length ?? 0 else { return .success(response) }
       return .failure(TaskFailure.badResponse("\(request.host) sent only \(offset) of \(version.length ?? 0) bytes"))
     case .failure(let failure as TaskFailure):
@@ -310,8 +314,10 @@ final class StoreSink: ReplaySink {
     // An archive is not a page, so the task does not need its first bytes in memory.
     if encoding == .archive, head.mediaType != "text/html", route.use == .truncated { route.use = .counted }
     let isReadByTask = route.use == .kept || route.use == .truncated
+    // Decompress a compressed body if the task reads the body, or if the compression is not part of the file.
     route.decompresses = encoding != .plain && isReadByTask || decompresses(encoding)
-    // Request the file again with libcurl's decompression enabled, if the request can be repeated.
+    // If the encoding is one that only libcurl can decompress, request the file again with libcurl's decompression
+    // enabled. A request that cannot be repeated is saved compressed, unless the task reads its body.
     if route.decompresses, cannotDecompress(head) {
       if enableDecompression() { return .mismatched }
       route.decompresses = isReadByTask
@@ -325,8 +331,10 @@ final class StoreSink: ReplaySink {
     version = RemoteVersion(
       validator: isResumable ? announced.validator : nil, length: isDecompressed ? nil : announced.length)
     version.contentType = head.headers["content-type"]
+    // Record `Content-Encoding` with the file only if the saved bytes are still compressed and are not an archive.
     version.contentEncoding = isDecompressed || encoding == .archive ? nil : head.headers["content-encoding"]
     decompressionLimit = isDecompressed ? StoreLimits.maxDecompressedBytes(from: announced.length) : nil
+    // A resumable body may arrive in several responses, so `prefix` collects the bytes that the task reads.
     prefix = BodyPrefix(head, pageBytes: isReadByTask && version.validator != nil ? request.maxBodyBytes : nil)
     offset = 0
     pump.begin(version)

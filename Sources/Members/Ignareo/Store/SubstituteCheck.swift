@@ -64,25 +64,31 @@ struct SubstituteCheck {
   /// Throws or warns if the body is an HTML page although the file's name does not end in `.html` or `.htm`.
   private func checkForPage(_ head: HTTPClientResponse.Head, _ firstBytes: [UInt8]) async throws {
     let isLabeledHTML = head.mediaType == "text/html"
-    // As a cheap first test, the body must be labeled as HTML, or its first visible ASCII character must be `<`.
+    // Continue only if the body looks like a page but the file is not named like one. As a cheap first test, the body
+    // must be labeled as HTML, or its first visible ASCII character must be `<`. It then counts as a page if its
+    // content is HTML, or if it is labeled as HTML and is plain text or empty.
     guard isLabeledHTML || firstBytes.first(where: { (0x21..<0x80).contains($0) }) == UInt8(ascii: "<"),
       case let targetExtension = Self.fileExtension(of: target.path.names[0]), targetExtension != "html",
       targetExtension != "htm",
       case let kind = FileKind(firstBytes), kind == .html || isLabeledHTML && (kind == .text || kind == .empty)
     else { return }
     let expectsData = Self.dataExtensions.contains(targetExtension)
+    // The name promises data, such as `.pdf`, but the content is HTML.
     let isMisnamed = expectsData && kind == .html
     let earlierKind = try await store.firstBytes(ofFileAt: target, context).map(FileKind.init)
     // Whether the page is a substitute depends on the type of the file that it would replace.
     let isSubstitute =
       switch earlierKind {
+      // An HTML page would replace a binary file, such as an image.
       case .media: true
       // The earlier file may be a page too, because an older release (bcc77c34) saved compressed pages without
-      // decompressing them.
+      // decompressing them. That explanation fits only if this response is compressed and the name does not promise
+      // data.
       case .gzip: expectsData || head.headers["content-encoding"] == nil
       case .text: isMisnamed
       case .html, .empty, nil:
-        // The earlier file proves nothing, so require a redirect from the data file's URL to a URL of another type.
+        // The earlier file proves nothing. The page counts as a substitute only if the request was redirected to a URL
+        // with another extension, as from `/report.pdf` to `/login`.
         isMisnamed && Self.fileExtension(of: request.url) == targetExtension
           && Self.fileExtension(of: head.url) != targetExtension
       }

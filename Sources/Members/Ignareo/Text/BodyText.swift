@@ -47,8 +47,8 @@ enum BodyText {
     if headerCharset == nil || headerCharset == .utf8 || kind == .json {
       if let repertoire = validated ?? JSONWriter.Repertoire(of: body.span) {
         // The body is valid UTF-8. It is read as such, unless the header names no charset and the document itself
-        // declares another. An all-ASCII page needs no search, because it is the same in every charset except
-        // ISO-2022-JP, which uses escape sequences.
+        // declares another. If the body is all ASCII, the search for a declaration is skipped, because the result would
+        // be the same text. The exception is ISO-2022-JP, which encodes Japanese as ASCII bytes after an ESC byte.
         guard headerCharset == nil, repertoire != .ascii || hasEscape(body), kind.mayDeclareCharset else {
           return .plain(from: 0)
         }
@@ -56,7 +56,9 @@ enum BodyText {
         return inDocument == .utf8 ? .plain(from: 0) : .coded(inDocument, from: 0)
       }
     }
-    // Some servers declare a charset even for binary content.
+    // Some servers declare a charset even for binary content. A body with a non-text media type counts as binary if it
+    // is declared as UTF-8 (the check above found it invalid), or if it has control characters in an ASCII-compatible
+    // charset.
     if kind == .other, headerCharset == .utf8 || headerCharset?.isASCIICompatible == true && hasControls(body) {
       return .none
     }

@@ -107,6 +107,7 @@ struct PageCharset {
     let isQuoted = quote == UInt8(ascii: "\"") || quote == UInt8(ascii: "'")
     if isQuoted { position += 1 }
     let valueStart = position
+    // A quoted value ends at its closing quote. An unquoted value ends at whitespace or `>` (0x3e).
     while position < end,
       isQuoted ? bytes[position] != quote : !Self.isWhitespace(bytes[position]) && bytes[position] != 0x3e
     {

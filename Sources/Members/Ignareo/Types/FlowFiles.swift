@@ -4,8 +4,10 @@ internal import JSON
 internal import Messages
 
 /// Computes an identity (a hash) for each file that one attempt of a flow saves. A flow is a task that sends a scripted
-/// series of HTTP requests, called steps. A download may replace only a file with its own identity, so a rerun replaces
-/// its earlier files, but one request never replaces the file of another.
+/// series of HTTP requests, called steps.
+///
+/// A rerun of a flow must replace its earlier files, but one request must never replace the file of another. The
+/// identity is therefore stored with each file, and a download may replace only a file with its own identity.
 ///
 /// A step's headers and body are normally not part of the identity, because they may contain a token that changes with
 /// each login. They count only to distinguish different requests that save to one explicit path.
@@ -40,13 +42,15 @@ final class FlowFiles {
     }
     let path = "\(save.store) \(save.path)"
     guard save.isDirectory else {
-      // The first request for a path is identified by the path alone, because a rerun may reach the path through
-      // another branch or with a newly signed URL.
+      // The path is explicit. The first request for the path is identified by the path alone, because a rerun may reach
+      // the path through another branch or with a newly signed URL. A different request for the same path also gets its
+      // own hash, so it cannot overwrite the first request's file.
       let key = OnceKey(path.utf8)
       let request = OnceKey(step.utf8 + arguments.bytes)
       if firstRequests[key] == nil { firstRequests[key] = request }
       return Digest.identifier(flowHash, path, firstRequests[key] == request ? "" : "\(request.hash)")
     }
+    // The name is derived from the URL. A step may request one URL several times, so each occurrence is numbered.
     let key = OnceKey("\(path) \(step) \(url)".utf8)
     let occurrence = occurrences[key, default: 0]
     occurrences[key] = occurrence + 1

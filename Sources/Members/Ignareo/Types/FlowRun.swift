@@ -10,7 +10,8 @@ internal import Messages
 ///
 /// A round is one iteration of a concurrent `for_each` loop, and has its own machine and `FlowRun`.
 ///
-/// The start time comes from `start_at` or `wait_until`. The next request must not be sent before that time.
+/// A task's `start_at` or a flow's `wait_until` step can set a start time, before which the next request must not be
+/// sent. The flow continues shortly before that time, so that the request can connect in advance.
 struct FlowRun {
   private static let backoff = Backoff(initialPause: Limits.initialBackoff, maxPause: Limits.maxBackoff)
 
@@ -69,8 +70,8 @@ struct FlowRun {
     }
   }
 
-  /// Adds a task to the batch. An `again` step adds the flow's own task with changes, and `deduplicationKey` is a
-  /// deduplication key. The input `woke` reports success to the machine.
+  /// Adds a task to the batch, and returns the machine's next input, which is `woke` on success. An `again` step adds a
+  /// modified copy of the flow's own task, so its JSON is a patch to that task.
   private func add(_ child: FlowChild) -> FlowMachine.Input {
     let task = session.task(of: child, context)
     let source: ChildTask.Source = child.isAgain ? .parentPatch(task) : .task(task)
@@ -119,6 +120,9 @@ struct FlowRun {
   private func retryDelay(after failure: TaskFailure, of request: FlowRequest) -> Duration? {
     // The submitter's declaration of whether the task is safe to repeat overrides the HTTP method.
     let isRepeatable = shared.declaredRepeatable ?? HTTPMethod.isIdempotent(request.verb.uppercased())
+    // Retry here only if a new attempt would repeat successful requests, and the request is not part of a polling step.
+    // The failure must be retryable, and sending the request again must not duplicate a side effect. The task must also
+    // have attempts left, and must not be cancelled.
     guard hasProgress, !request.isPoll, failure.isRetryable, isRepeatable || !failure.mayHaveTakenEffect,
       shared.remarks.stepRetries < shared.attemptsLeft, context.cancellation == nil
     else { return nil }
@@ -143,8 +147,8 @@ struct FlowRun {
   }
 
   private mutating func run(_ rounds: FlowRounds) async throws -> FlowRounds {
-    // Wait for the start time and start the timeout here, because both mechanisms handle only a single request, and the
-    // rounds send several at once.
+    // Normally, a request itself waits for the start time and starts the attempt's timeout. That works for only one
+    // request at a time, so do both here, before the rounds send several requests at once.
     try await context.waitForStartTime()
     shared.begin()
     let runners = RoundRunners(rounds, session)
@@ -157,6 +161,8 @@ struct FlowRun {
     return runners.rounds
   }
 
+  /// Runs rounds one after another until none is left. After a round has failed, cancels the other Swift tasks that run
+  /// rounds.
   private static func runRounds(_ runners: RoundRunners, _ context: TaskContext) async {
     while var round = runners.rounds.next() {
       var run = FlowRun(round.machine, runners.session, context)

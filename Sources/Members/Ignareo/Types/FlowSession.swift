@@ -94,9 +94,13 @@ final class FlowSession {
   ///
   /// - Parameter mayHaveActed: whether one of the flow's requests may have had a side effect.
   func checkOutcome(mayHaveActed: Bool, _ context: TaskContext) throws(TaskFailure) {
+    // `isRefusal` means that the server has clearly refused the request. Other redirects may be harmless, because a
+    // successful sign-up also ends on a login page.
     if let loginRedirect, loginRedirect.isRefusal {
       try loginRedirect.report(isSaved: false, mayHaveActed: mayHaveActed, to: context.run.shared)
     }
+    // The remaining check applies if the overrides expect a file, but the flow has neither saved one nor added a flow
+    // that could save it.
     guard files == nil, !hasAddedFlow, overrides?.expectsFile == true, let save = overrides?.save else { return }
     let cause = "the flow's last request step did not run, or was a HEAD"
     guard !save.isDirectory else { return context.run.shared.warn(.nothingSaved, "nothing was saved: \(cause)") }

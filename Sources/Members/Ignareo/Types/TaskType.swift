@@ -106,7 +106,7 @@ package struct PreparedTask: Sendable {
   mutating func start(at time: Timestamp) {
     run = { [run, observesStartTime] context in
       try await context.sleepUntilShortlyBefore(time)
-      // Record the start time, before which the attempt only prepares.
+      // Record the start time in the attempt's report. Until that time, the attempt only prepares.
       context.run.shared.remarks.notBefore = context.run.shared.startTime ?? .zero
       if !observesStartTime { try await context.waitForStartTime() }
       return try await run(context)

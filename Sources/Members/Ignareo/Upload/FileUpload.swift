@@ -44,6 +44,7 @@ final class FileUpload: UploadSource {
     request.body = .upload(HTTPUpload(source: upload))
     // Without an explicit timeout, the idle timeout ends a stalled upload. An explicit timeout replaces the idle
     // timeout, because the server may need that long to process the file.
+    // A task that transfers a file has the timeout `Limits.maxTimeout` unless it sets its own.
     let isUnlimited = request.timeout == nil && context.run.timeout == Limits.maxTimeout
     request.idleTimeout = isUnlimited ? StoreLimits.idleTimeout : nil
     return upload

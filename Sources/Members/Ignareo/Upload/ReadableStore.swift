@@ -74,11 +74,12 @@ package struct ReadableStore: Sendable {
       return try open(path[...], below: root)
     case .pattern(let prefix, let suffix):
       guard path.starts(with: prefix.utf8), path.reversed().starts(with: suffix.utf8.reversed()) else { return nil }
-      // A pattern comes from a path with a placeholder, which is filled from a cell of the input. The cell alone must
-      // not make the path absolute.
+      // A pattern comes from a path with a placeholder, which is filled in from a row of the command's input, such as a
+      // CSV cell. If the placeholder starts the path, its value must not make the path absolute.
       guard !prefix.isEmpty || path.first != slash else {
         throw Unreadable(cause: "a cell's path must be relative; to allow any file, write a / before the placeholder")
       }
+      // Split the path after the last slash of the prefix. The part before that point is the trusted directory.
       let end = path[..<prefix.utf8.count].lastIndex(of: slash).map { $0 + 1 } ?? 0
       return try open(path[end...], below: String(decoding: path[..<end], as: UTF8.self) + ".")
     }

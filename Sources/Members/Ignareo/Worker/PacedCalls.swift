@@ -1,12 +1,14 @@
 internal import Gate
 internal import Messages
 
-/// Rate-limited calls (task attempts for a worker process) that have left the worker's queue to wait until the gate,
-/// the node's rate limiter, lets them start.
+/// Holds calls (task attempts for a worker process) that have left the worker's queue to wait for their rate limit.
 ///
-/// Calls are grouped into lanes by rate-limit key (a host or a custom string) and limit. Only one call per lane, the
-/// leader, asks the gate for permission with its ticket, and only when a process is free. If more calls were granted a
-/// start, they would pile up waiting for busy processes.
+/// A rate-limited call needs both a free process and permission from the gate, which is the node's rate limiter. If
+/// calls got permission while all processes were busy, they would pile up and later start in one burst.
+///
+/// Calls are therefore grouped into lanes by rate-limit key (a host or a custom string) and limit. Only the first call
+/// of each lane, the leader, asks the gate, and only when a process is free. The other calls, the followers, wait in
+/// order. A call's `GateTicket` is its request for permission.
 struct PacedCalls {
   private struct Lane: Hashable {
     let key: TaskKey

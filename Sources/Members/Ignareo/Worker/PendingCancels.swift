@@ -6,7 +6,8 @@ internal import Loop
 struct PendingCancels {
   /// The grace period timer of each cancelled task, by ID.
   private var timers: [Int: LoopTimer] = [:]
-  /// Tasks whose results have already been reported, but which still run in the process and occupy its slots.
+  /// Tasks that the node has abandoned: it has already reported them as stopped, but they still run in the process and
+  /// count toward its limit on concurrent tasks.
   private var abandoned: Set<Int> = []
 
   var abandonedCount: Int { abandoned.count }

@@ -13,8 +13,11 @@ enum WorkerOutcome: Sendable {
   case paused
 }
 
-/// One attempt of a task in a worker pool, including the continuation of the Swift task that awaits the outcome. The
-/// gate is the node's rate and concurrency limiter.
+/// One attempt of a task in a worker pool, including the continuation of the Swift task that awaits the outcome.
+///
+/// A call waits in the pool's queue until a process is free. If the task has a rate limit, the call also needs
+/// permission from the gate, which is the node's rate and concurrency limiter. The call is then sent to a process, and
+/// finishes when that process responds or exits.
 ///
 /// Guarded by: the thread of the pool's loop until the call finishes, and the awaiting Swift task afterward.
 final class WorkerCall: @unchecked Sendable {
@@ -35,7 +38,8 @@ final class WorkerCall: @unchecked Sendable {
   }
 
   let arguments: JSONValue
-  /// Decides the race between starting this call and handing the task back to the coordinator. Only one succeeds.
+  /// A coordinator may take back a task that has not started, to run it on another node. This claim decides the race
+  /// between that request and the start of the call, so that only one of them succeeds.
   let claim = StartClaim()
   private(set) var state = State.new
   /// The number of processes that exited without reading this call.
@@ -94,6 +98,7 @@ final class WorkerCall: @unchecked Sendable {
     state = .waiting(continuation, index: index)
   }
 
+  /// Marks the call as waiting for its rate limit. See `State.parked` for the meaning of `index`.
   func park(at index: Int?) { if let continuation { state = .parked(continuation, index: index) } }
 
   /// Marks the call as sent to `process` under the given ID.

@@ -27,8 +27,9 @@ enum WorkerMessage {
   init(_ line: ArraySlice<UInt8>, isTruncated: Bool = false, now: @autoclosure () -> Timestamp) {
     let document: JSONValue
     do throws(JSONError) { document = try JSONValue.parse(line) } catch {
-      // If the line has an ID, fail that task now. A truncated line is ignored instead, because the process's exit
-      // explains the failure, unless the line is nested too deeply.
+      // If an ID can still be extracted from the invalid line, fail that task now. A truncated line is only reported as
+      // invalid, because the process's exit explains the failure better. Excessive nesting is an error regardless of
+      // truncation, so it always fails the task.
       guard error.code == .tooDeep || !isTruncated, let id = Self.id(inUnreadable: line) else {
         self = .invalid("it is not JSON: \(error)")
         return
@@ -136,6 +137,8 @@ enum WorkerMessage {
     // Assume side effects regardless of the error code, because only the worker knows what the task did before it
     // failed.
     var failure = TaskFailure(
+      // The worker's `retryable` takes precedence. Without it, an HTTP status error follows the reported response, and
+      // any other error gets the default for its code (nil).
       code, message, isRetryable: retryable?.bool ?? (code == .httpStatus ? advice?.isRetryable : nil),
       mayHaveTakenEffect: error["effect"]?.bool ?? true)
     failure.retryAfter = advice?.delay

@@ -26,8 +26,9 @@ extension WorkerProcess {
     pool.processDidExit()
     for call in calls.read { call.finish(outcomeOfLostCall(call, report, previousState)) }
     requeueUnread(calls.unread, report, previousState)
-    // A killed process could not clean up its children, such as browsers, which would accumulate with each timeout.
-    // `mark` is the inherited environment variable that identifies them.
+    // If the node terminated the process or a signal killed it, the process could not clean up its children, such as
+    // browsers, which would accumulate with each timeout. `mark` is the inherited environment variable that identifies
+    // them.
     if previousState.cause != nil || termination.wasSignaled { pool.terminateStrays(of: mark) }
     restartOrClose(after: previousState, report, lostCallCount: calls.read.count)
     pool.dispatchQueuedCalls()

@@ -84,10 +84,11 @@ extension WorkerProcess {
       call.source = hello?.source
       switch result {
       case .success(var success):
-        // Copy a small value, because as a slice it would keep a larger buffer alive: the chunk that also holds other
-        // lines, or a long line with added tasks.
+        // The value is a slice, so it keeps its whole buffer alive. A short line shares that buffer with other lines,
+        // and a long line may consist mostly of added tasks. Copy the value if it is smaller than 64 KiB.
         if line.count < 65_536 || success.value.bytes.count < 65_536 { success.value = success.value.detached }
         call.finish(.succeeded(success))
+      // The call was stopped and the process supports cancel messages, so this failure confirms the cancellation.
       case .failure(let failure) where call.isStopped && hello?.supportsCancel == true:
         call.diagnostics = failure.diagnostics
         call.finish(.stopped(mayHaveTakenEffect: true, message: "the worker '\(specification.name)' has stopped it"))

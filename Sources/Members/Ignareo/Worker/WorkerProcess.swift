@@ -44,6 +44,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   /// The calls for which a cancel message has been sent, and that the process has not responded to.
   var cancels = PendingCancels()
   private(set) lazy var permits = PermitTable(on: pool.loop) { [weak self] in self?.reply($1, to: $0) }
+  /// Detects a process that keeps asking for permits without reading the node's replies.
   private var unreadReplies = UnreadReplies()
   /// The message in which the current child process reported that it is ready. Nil until that message arrives.
   private(set) var hello: WorkerHello?
@@ -140,6 +141,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
           // Older nodes treat a permit request as the task's response.
           ("IGNAREO_WORKER_PERMITS", "1"),
         ],
+        // Without an explicit list of variables, the process inherits all of them except the node's token.
         without: specification.resourceLimits.environment == nil ? ["IGNAREO_TOKEN"] : [],
         only: specification.resourceLimits.environment
       ))
@@ -221,7 +223,8 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     let timer = pool.loop.schedule(after: specification.limits.cancelGracePeriod) { [weak self] in
       guard let self else { return }
       if let call = inFlight[id] { abandon(call) }
-      // The grace period has expired. If other calls are running, let them finish before the process is terminated.
+      // The grace period has expired, so the process must be terminated. If it has other calls, the pool starts a
+      // replacement first, and lets those calls finish.
       if inFlight.count > 0 { pool.retire(self) } else { terminate(.stop) }
     }
     cancels.add(id, timer: timer)
@@ -240,6 +243,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   /// Call this when a call has ended. Dispatches queued calls, and terminates the process if only tasks that cannot be
   /// stopped remain in it.
   func slotFreed() {
+    // `hasOverdue` means that a cancelled task is still running after its grace period.
     if inFlight.count == 0, isRetired || cancels.hasOverdue { terminate(.stop) }
     pool.dispatchQueuedCalls()
   }

@@ -22,9 +22,14 @@ enum WorkerTask {
     return try await run(arguments, in: pool, context)
   }
 
-  /// Runs one attempt in `pool`. The attempt's `pass` is its handle on the node's rate limiter, and `noteHold` records
-  /// why the attempt is waiting. While a `Retry-After` pauses the task's rate-limit key (usually its host), the attempt
-  /// sleeps, and then submits a new call.
+  /// Runs one attempt in `pool`.
+  ///
+  /// While a `Retry-After` pauses the task's rate-limit key (usually its host), the attempt sleeps here. If such a
+  /// pause begins while the attempt is queued in the pool, the outcome is `paused`, and the attempt sleeps and then
+  /// queues again.
+  ///
+  /// `attempt.pass` is the attempt's handle on the node's rate limiter. Its `noteHold` records why the attempt is
+  /// waiting: for the pause (`backoff`), or for a free process (`capacity`).
   static func run(
     _ arguments: JSONValue, of program: PythonProgram? = nil, in pool: some WorkerBackend, _ context: TaskContext
   ) async throws -> JSONValue {

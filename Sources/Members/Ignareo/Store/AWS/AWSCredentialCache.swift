@@ -88,6 +88,7 @@ final class AWSCredentialCache: Sendable {
       // If the refresh failed, the old credentials remain in use until they expire.
       if (try? result.get()) != nil || state.valid == nil { state.latest = result }
       state.refreshedAt = now
+      // Refresh again `refreshLead` before the expiry, but no sooner than halfway through the remaining lifetime.
       state.refreshAt = state.valid?.timeLeft.map { now + max($0 / 2, $0 - Self.refreshLead) } ?? .distantFuture
       return state.refresh.take()
     }

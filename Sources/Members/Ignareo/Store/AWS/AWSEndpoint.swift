@@ -24,7 +24,8 @@ struct AWSEndpoint: Sendable {
     let custom = try settings.endpointURL(of: "s3").map(parse)
     var endpoint = custom ?? AWSEndpoint(host: s3Host(in: region, isBucketDNSLabel: isLabel(name[...]), settings))
     let style = settings["s3.addressing_style"]
-    // A wildcard certificate does not cover a bucket name with dots.
+    // Each label that the bucket name adds to the host must be valid. With HTTPS, the whole name must be a single
+    // label, because a wildcard certificate does not cover a bucket name with dots.
     let labels = endpoint.scheme == "http" ? name.split(separator: ".") : [name[...]]
     // Put the bucket in the host name (virtual-hosted style) if that is configured, or by default for AWS's own
     // endpoints. In all other cases, the bucket goes in the path.

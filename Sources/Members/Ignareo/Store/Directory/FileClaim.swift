@@ -1,12 +1,15 @@
 internal import CLinux
 internal import Loop
 
-/// An extended attribute that records which download has adopted an existing file that has no owner. The owner is
-/// another attribute, which identifies the request that saved the file. A file loses its owner when it is copied, for
-/// example.
+/// An extended attribute that records which download has adopted a file that has no owner.
 ///
-/// Several downloads with identical content may report the same file as their result. The file is then marked as
-/// shared, and none of them may replace it.
+/// A saved file normally has an owner attribute, which identifies the request that saved it. Only that request may
+/// replace the file. The attribute can get lost, for example when the directory is copied. A download that finds its
+/// own content in such a file reports the file as its result, and claims the file so that it can replace the file
+/// later.
+///
+/// If a second download with identical content adopts the same file, the file is marked as shared, and neither download
+/// may replace it.
 struct FileClaim {
   private static let attribute = "user.ignareo.claim"
   private static let shared = "shared"

@@ -62,12 +62,13 @@ struct Publisher {
     if let fallbackIndex = names.indices.dropFirst().last(where: { Directory.exists(names[$0], in: directory) }) {
       names.insert(names.remove(at: fallbackIndex), at: 0)
     }
-    // Skip a name that other downloads of the job also derive, because one of them may use it on another node. The name
-    // is still tried if such a file already exists here.
+    // `sharedName` is a name that other downloads also derive from their URLs, and one of them may use it on another
+    // node. Skip that name, unless a file with that name already exists here.
     if let shared = complete.target.sharedName, !Directory.exists(shared, in: directory) {
       names.removeAll { $0 == shared }
     }
     for name in names {
+      // `move(toNew:)` returns false if the name is already taken.
       if try !Directory.move(complete.file.name, toNew: name, in: directory) {
         switch occupant(of: name, in: directory, complete, isTagged: isTagged) {
         case .foreign: continue
@@ -77,6 +78,7 @@ struct Publisher {
           for marker in markers { try? Directory.removeFile(marker, in: root) }
         }
       }
+      // A marker file is needed for each of the owner's hashes if the owner could not be stored in an attribute.
       for owner in complete.target.owner.hashes where !isTagged {
         try createMarker(Self.marker(owner, path.path(of: name), sha256: complete.sha256))
       }
@@ -149,8 +151,9 @@ struct Publisher {
       // The file's owner may replace the file later, so a download that has fallback names does not share the file.
       if complete.target.path.isDerived { return .foreign }
     } else if isTagged, Self.isCopy(file, size: size, of: complete.target) {
-      // This branch requires extended attributes. Without them, a copy cannot be distinguished from a file that another
-      // URL with the same content owns through a marker.
+      // The file has lost its owner attribute, but has the content that this download received earlier. This inference
+      // requires a file system with extended attributes. On any other file system, no file has the attribute, and
+      // another URL with the same content may own the file through a marker file.
       return .own(markers: [])
     }
     // A file of another size cannot be identical, so its hash is needed only to look for marker files.

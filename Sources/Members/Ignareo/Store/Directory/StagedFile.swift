@@ -53,7 +53,8 @@ final class StagedFile: @unchecked Sendable {
       record["boot"]?.string == Self.bootID, let validator = record["validator"]?.string
     else { return nil }
     let version = RemoteVersion(validator: validator, length: record["length"]?.int)
-    // A range request must ask for at least one byte, even if the file was complete.
+    // Resume at the end of the partial file. If that file is already complete, drop its last byte, because a range
+    // request must ask for at least one byte.
     let offset = min(try file.status().size, max(1, version.length ?? .max) - 1)
     try file.truncate(to: offset)
     return (version, offset)
@@ -121,11 +122,13 @@ final class StagedFile: @unchecked Sendable {
 
   /// Creates or empties the file, and writes a resume record if the download is worth resuming.
   private func restart(_ version: RemoteVersion, isResumable: Bool) throws(FileError) {
+    // Resuming needs a validator, and pays off only for a large file. A file of unknown length counts as large.
     let isResumable = isResumable && version.validator != nil && version.length ?? .max >= StoreLimits.minResumableBytes
     if openFile == nil, isResumable, let file = try area.lockPartial(key) {
       openFile = file
       hasResumeRecord = true
     }
+    // Use a temporary file if the download is not resumable, or if the partial file could not be locked.
     guard let file = openFile else { return openFile = try area.createTemporary() }
     // Remove the record before truncating, so that a crash never leaves a record that describes different bytes.
     removeResumeRecord()

@@ -30,9 +30,11 @@ final class MultipartUpload: @unchecked Sendable {
     query = "uploadId=\(PercentEncoding.encoded(S3Document(response.body)["UploadId"] ?? ""))"
   }
 
-  /// Chooses the object key. If the name is derived from the URL, returns the first candidate that is available or
-  /// holds this download's earlier object. An explicit path that holds another download's object is refused only if the
-  /// lengths differ, because the content may still turn out to be identical.
+  /// Chooses the object key. If the name is derived from the URL, there are several candidate keys. The result is the
+  /// first candidate that is free or holds the object that this download saved earlier.
+  ///
+  /// An explicit path is the only candidate. If it holds another download's object, the upload proceeds unless the
+  /// lengths are known to differ, because the content may turn out to be identical.
   private static func chooseKey(for target: SaveTarget, length: Int?, _ client: S3Client) async throws -> String {
     for path in try await S3KeyState.candidates(for: target, client) {
       // The claim keeps this process's other uploads from choosing the same key.
@@ -78,6 +80,8 @@ final class MultipartUpload: @unchecked Sendable {
       metadata: metadata, target: target, client: client)
     switch try await commit.run(onAlreadyStored: abort) {
     case .stored: return key
+    // `taken` means that the key holds another download's object, and `contended` that S3 kept refusing the write. For
+    // an explicit path, `taken` is a final conflict. In the other cases, the upload must start over.
     case .taken where !target.path.isDerived: throw target.conflict
     case .taken, .contended: throw S3Upload.KeyWasTaken()
     }

@@ -36,8 +36,9 @@ struct S3Commit {
   /// - Parameter onAlreadyStored: called if the write is skipped because the object already has this content.
   func run(onAlreadyStored: () async -> Void = {}) async throws -> Outcome {
     let keys = client.store.keys
-    // Many URLs may derive the same key. If another upload in this process has reserved the key, give up without
-    // waiting for the lock, unless this download owns the existing object. Only an owned object has an `etag`.
+    // Many URLs may derive the same key. If another upload in this process has reserved the key, a PUT gives up without
+    // waiting for the lock. It continues only if this download owns the existing object, which is the only case in
+    // which `etag` is non-nil. A multipart upload always continues, because it cannot switch to another key.
     if !keys.claim(request.key, for: target), !isMultipart, try await lookUp().etag == nil { return .taken }
     return try await keys.exclusively(request.key) { try await write(onAlreadyStored) }
   }
@@ -70,6 +71,7 @@ struct S3Commit {
       let code = S3Document(response.body).errorCode
       // An earlier try may have completed the upload, even though its response was lost.
       isUploadGone = isMultipart && status == 404
+      // If the object has changed, another writer caused the refusal, so try again with the same conditions.
       guard keyState == earlier else { continue }
       // Both the HEAD and the write were rejected, so the conditional headers are probably not the cause.
       if keyState == .hidden, status == 400, code != "NotImplemented" {
@@ -84,12 +86,13 @@ struct S3Commit {
   private func isSatisfied(by keyState: S3KeyState, ignoringMetadata: Bool) -> Bool {
     switch keyState {
     case .free, .hidden: false
-    // Another owner's identical object is reused, except by a PUT with a name derived from the URL, which can try a
+    // The object belongs to another owner. If its content is identical, it is reused by a write that has no other key
+    // to try: a multipart upload, or a write to an explicit path. A PUT with a name derived from the URL tries a
     // fallback name instead.
     case .foreign(let occupant): (isMultipart || !target.path.isDerived) && occupant.has(sha256: sha256, etag: etag)
-    // The metadata must match too, because it names the owner. When a download with credentials takes over an object
-    // that was saved without any, it must record itself as the owner, or a download with other credentials could take
-    // the object as well.
+    // The metadata must match too, because it names the owner. An object whose owner names no account may be replaced
+    // by the same request from any account. The first such account must write the object to record itself as the owner,
+    // or a second account could replace the object as well.
     case .own(let occupant):
       occupant.has(sha256: sha256, etag: etag)
         && (ignoringMetadata || metadata.allSatisfy { occupant.headers[$0.key] == $0.value })
@@ -100,6 +103,8 @@ struct S3Commit {
   private func send(_ condition: [String: String], expecting keyState: S3KeyState) async throws -> HTTPClientResponse? {
     var request = request
     request.headers.merge(condition) { $1 }
+    // The statuses that `write` handles: 409 and 412 for a conflict or a failed condition, 404 for a multipart upload
+    // or an object that no longer exists, and the statuses with which servers reject an unsupported header.
     var tolerated: Set = isMultipart ? [404, 409, 412] : [409, 412]
     if !condition.isEmpty { tolerated.formUnion(WriteConditions.refusalStatuses.union([404])) }
     do {

@@ -1,5 +1,6 @@
-/// The conditional write headers (`If-None-Match`, `If-Match`) that an S3 server supports for one operation. The
-/// initial value assumes full support, as on AWS, and is only ever downgraded.
+/// The conditional write headers (`If-None-Match`, `If-Match`) that an S3 server supports for one operation. These
+/// headers keep a write from replacing another writer's object, but some S3-compatible servers reject them. Support is
+/// therefore learned by trial: the initial value assumes full support, as on AWS, and refused writes downgrade it.
 struct WriteConditions: Sendable, Equatable {
   /// The form of `If-Match` that works. Ceph and DigitalOcean Spaces reportedly match an ETag only without its quotes.
   private enum Match: Comparable { case unsupported, unquoted, quoted }
