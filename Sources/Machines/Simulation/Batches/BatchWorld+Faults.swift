@@ -150,7 +150,8 @@ extension BatchWorld {
       at: now + .milliseconds(500) + generator.jitter(upTo: .seconds(4)))
   }
 
-  /// Restarts the node, unless it has already run another process since this restart was scheduled.
+  /// Restarts a node that a poison task crashed, unless its process number is no longer `life` because it has crashed
+  /// or left again.
   mutating func restart(_ node: Int, life: Int) { if nodes[node].life == life { restart(node) } }
 
   /// Starts a graceful shutdown. The node returns its unstarted tasks to their coordinators and finishes the others.
@@ -177,11 +178,13 @@ extension BatchWorld {
     leaveMembership(of: node)
   }
 
+  /// Pauses the node's gossip for a few seconds, so that other members may suspect that the node is dead.
   private mutating func suspect(_ node: Int) {
     guard nodes[node].isUp else { return }
     pauseMembership(of: node)
   }
 
+  /// Cuts the node off from the coordinators, and at random from the other nodes too.
   private mutating func partition(_ node: Int) {
     guard !nodes[node].isPartitioned else { return }
     nodes[node].isPartitioned = true
@@ -191,6 +194,7 @@ extension BatchWorld {
     cut(node, fromAll: Bool.random(using: &generator))
   }
 
+  /// Ends the node's network partition, and resumes the requests that the partition held up.
   private mutating func heal(_ node: Int) {
     guard nodes[node].isPartitioned else { return }
     nodes[node].isPartitioned = false

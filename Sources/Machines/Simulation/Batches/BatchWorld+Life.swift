@@ -8,6 +8,7 @@ import Messages
 /// pool is a named list of items from which a batch can create tasks. `fault` is a bug planted on purpose to test an
 /// invariant checker.
 extension BatchWorld {
+  /// Kills the current seat's coordinator. With `losesPower`, written bytes that are not synced yet may be lost too.
   mutating func stopCoordinator(losesPower: Bool) {
     guard let old = coordinator else { return }
     // The writes in progress are interrupted, so each may reach the disk completely, partially or not at all.
@@ -18,6 +19,7 @@ extension BatchWorld {
     for number in requests.keys.sorted() where requests[number]?.life == old.life { close(number) }
   }
 
+  /// Starts a coordinator process in the current seat, unless one is running, and recovers its batches and pools.
   mutating func startCoordinator() {
     guard coordinator == nil else { return }
     // Lives count from 1 across all seats, so the new life is the length of `seatOfLife`.
@@ -53,7 +55,8 @@ extension BatchWorld {
   /// Restores the waits of each rate-limit key (a host or custom string): `Retry-After` pauses, and "paces", which are
   /// the gaps between starts under a slow rate limit.
   ///
-  /// The machine gets the waits that recovery found. The checker independently gets every pause in the result log.
+  /// The dispatch machine gets the waits that recovery found. The `Retry-After` checker independently gets every pause
+  /// in the result log.
   private mutating func restorePauses(of batch: VirtualCoordinator.Batch, _ coordinator: VirtualCoordinator) {
     for (key, remaining) in batch.pauses.remainingPauses(at: wallClock) {
       feedDispatcher(.keyPaused(key, left: remaining))

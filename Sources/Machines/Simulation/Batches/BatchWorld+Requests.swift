@@ -14,6 +14,8 @@ extension BatchWorld {
   static let idleTimeout = Duration.seconds(15)
   private static let connectTimeout = Duration.seconds(10)
 
+  /// Sends a request from the current coordinator to the shard's node. `wireID` is the ID by which the node knows the
+  /// shard.
   mutating func sendRequest(_ kind: VirtualRequest.Kind, for shard: Shard, _ wireID: UUIDv7) {
     guard let life = coordinator?.life, let node = nodes.firstIndex(where: { $0.name == shard.node }) else { return }
     lastRequestNumber += 1
@@ -39,6 +41,7 @@ extension BatchWorld {
 
   // MARK: At the node
 
+  /// Handles a request that reaches its node. If the node is partitioned, the request waits until the partition heals.
   mutating func arrive(_ number: Int) {
     guard let request = requests[number] else { return }
     let node = request.node
@@ -78,6 +81,7 @@ extension BatchWorld {
     sendToCoordinator(.ended(outcome), on: number)
   }
 
+  /// Accepts a new shard and queues its tasks, or rejects the shard with an error status.
   private mutating func handlePost(_ shard: Shard, _ number: Int, _ request: VirtualRequest) {
     let node = request.node
     let isFull = nodes[node].load + shard.entries.count > nodes[node].maxLoad
@@ -189,6 +193,7 @@ extension BatchWorld {
     receive(request.messages[messageIndex], on: number)
   }
 
+  /// Passes a response message or failure to the dispatch machine, if the coordinator still waits for the request.
   mutating func receive(_ message: ShardEvent, on number: Int) {
     guard let request = requests[number], request.isOpen, isCurrentLife(request.life) else { return }
     if case .results(let ends) = message {
@@ -222,7 +227,8 @@ extension BatchWorld {
     eventQueue.plan(.idleTimeout(number, cutRound: nodes[request.node].cutRound), at: now + Self.idleTimeout)
   }
 
-  /// Times a request out if the partition that `partitionGeneration` identifies still lasts.
+  /// Times a request out if its node is still partitioned. `partitionGeneration` is the node's `cutRound` (its count of
+  /// partition starts and ends) at the time when the timer was set.
   mutating func timeOut(_ number: Int, _ partitionGeneration: Int) {
     guard let request = requests[number], nodes[request.node].cutRound == partitionGeneration else { return }
     receive(.ended(.broken(reason: "silence", isRefused: false)), on: number)

@@ -103,6 +103,8 @@ extension BatchWorld {
     eventQueue.plan(.responded(number, id), at: now + delay())
   }
 
+  /// Records that the client has received the response to its submission. If the client has more tasks for the batch,
+  /// it begins to add them.
   mutating func receiveAcceptance(_ number: Int, _ id: UUIDv7) {
     batches[number].isAcknowledged = true
     batches[number].id = id
@@ -135,6 +137,7 @@ extension BatchWorld {
 
   // MARK: Canceling and pausing
 
+  /// Requests the batch's cancellation, and retries until it is acknowledged or the batch has ended.
   mutating func cancel(_ number: Int) {
     guard !batches[number].isCancelConfirmed else { return }
     eventQueue.plan(.cancel(number), at: now + Self.retryInterval * 2)

@@ -8,11 +8,12 @@ import Messages
 /// A **seat** holds one coordinator and its disk across restarts. A **life** is the number of one process of a
 /// coordinator or node. Events carry a life so that they can be dropped if that process has ended.
 struct BatchWorld {
-  /// A scheduled event. An unlabeled leading `Int` is the number of a batch, pool, request or node, depending on the
-  /// group. A `UUIDv7` is the ID of a batch or shard.
+  /// A scheduled event. An unlabeled leading `Int` is the number of the batch, pool, request or node that the event
+  /// concerns. A `UUIDv7` is the ID of a batch or shard.
   ///
   /// The enum is indirect because the event queue moves each event many times, and a few payloads are large.
   indirect enum Event {
+    /// A step of the scenario (the run's script of submissions and faults) is due.
     case step(BatchScenario.Step)
     // Clients.
     case submit(Int)
@@ -31,38 +32,42 @@ struct BatchWorld {
     case wake(life: Int, at: Instant)
     /// The journal's write and sync completes.
     case committed(life: Int)
+    /// The coordinator retries a failed disk write.
     case retryDisk(life: Int)
     /// The timer of `AccusationReview`, which verifies gossip that a node is suspect or dead.
     case review(life: Int)
-    /// The coordinator sends a node such gossip, so that the node can refute it.
+    /// The coordinator sends a node the gossip that the node is suspect or dead, so that the node can refute it.
     case challenge(Int, life: Int, overStream: Bool)
     /// Delivers a delayed input to the journal machine.
     case journal(life: Int, JournalMachine.Input)
     /// Delivers a delayed input to the dispatch machine, usually a node's response to a control request.
     case dispatchInput(life: Int, DispatchMachine.Input)
     // Requests for shards.
+    /// The request reaches its node.
     case arrives(Int)
     /// The response stream's message with the index `index` reaches the coordinator.
     case messageArrives(Int, index: Int)
     case fails(Int, ShardRequestOutcome)
     /// The response is corrupted.
     case garbles(Int)
-    /// The idle timeout expires, if the partition that `cutRound` identifies still lasts.
+    /// The request times out if its node is still partitioned. `cutRound` is the node's count of partition starts and
+    /// ends at the time when the timer was set.
     case idleTimeout(Int, cutRound: Int)
     /// An event of the protocol that leases rate limits to nodes.
     case lease(LeaseEvent)
-    // The hosts that tasks send requests to.
+    // An attempt's request reaches its target host, or the host responds to it.
     case reachesHost(VirtualRun)
     case leavesHost(VirtualRun)
     // Nodes.
-    /// The node is asked to list the shards that it retains.
+    /// The node is asked to list the shards that it retains. `inquiry` matches the response to the request.
     case listShards(Int, life: Int, inquiry: Int)
     /// A cancellation reaches the node. `number` identifies the cancellation.
     case cancels(Int, life: Int, number: Int, UUIDv7, ShardCancellation)
     /// The node is notified that it can discard a shard.
     case discardShard(Int, life: Int, UUIDv7)
-    /// A shard expires, unless a request has attached to it since the timer was set. `round` is the count of the
-    /// shard's reader changes at that time.
+    /// The node's timer for a shard whose results no request is reading. The shard expires unless a request has
+    /// attached since the timer was set, which is detected by comparing `round` with the shard's count of reader
+    /// changes.
     case shardExpires(Int, life: Int, UUIDv7, round: Int)
     /// The node returns the tasks of a shard that it has not started in time.
     case returnUnstartedTasks(Int, UUIDv7)
@@ -89,6 +94,7 @@ struct BatchWorld {
   /// A change in a node's membership, as reported by gossip.
   enum MembershipChange { case joined, suspected, died, left }
 
+  // The configuration of the run, and its source of randomness.
   let seed: UInt64
   let scenario: BatchScenario
   /// A bug planted on purpose, to test that a checker detects it.
@@ -96,18 +102,23 @@ struct BatchWorld {
   var generator: SplitMix64
   /// The current probability of each random fault.
   var chances: [BatchScenario.Chance: Double] = [:]
+  /// The range of one-way network delays.
   var latency: ClosedRange<Duration> = .microseconds(100) ... .milliseconds(2)
   /// The range of disk sync latencies.
   var syncLatency: ClosedRange<Duration> = .milliseconds(1) ... .milliseconds(8)
 
+  // The event loop, and what it records.
   var eventQueue = EventHeap<Event>()
   var now = Instant.zero
   var trace = Trace(isEnabled: true)
   var checkers = BatchCheckers()
   var statistics = BatchRunStatistics()
 
+  /// The nested simulation of the gossip protocol, through which coordinators learn which nodes are alive.
   var membership: MembershipWorld
+  /// The batches as their clients know them, indexed by batch number.
   var batches: [VirtualBatch] = []
+  /// The pools (named lists of items from which batches create tasks), indexed by pool number.
   var pools: [VirtualPool] = []
   /// Maps a batch ID to its index in `batches`.
   var batchNumbers: [UUIDv7: Int] = [:]
@@ -123,7 +134,7 @@ struct BatchWorld {
   /// The shard requests in flight, by request number.
   var requests: [Int: VirtualRequest] = [:]
   var lastRequestNumber = 0
-  /// The number of the latest attempt.
+  /// The number of the latest attempt, which the simulation's identifiers call a run.
   var lastRun = 0
 
   /// The node that each letter in the scenario refers to, as in `crash a`.
@@ -133,7 +144,7 @@ struct BatchWorld {
   /// Whether all faults have ended.
   var haveFaultsEnded = false
   private var isOver = false
-  /// The length of the trace when a checker first failed.
+  /// The length of the trace when a checker first failed, so that the report can point to that line.
   private var firstFailure: Int?
   /// Whether all batches have ended and their final state has been checked.
   private(set) var haveBatchesEnded = false
@@ -167,6 +178,7 @@ struct BatchWorld {
     }
   }
 
+  /// Processes events and gossip in time order until the simulation ends, and returns the checkers' findings.
   mutating func run() -> BatchReport {
     while !isOver, let next = eventQueue.nextTime {
       if let gossipTime = nextGossip, gossipTime < next { gossip() } else { advance() }
@@ -269,10 +281,12 @@ struct BatchWorld {
     }
   }
 
+  /// Whether `life` is the number of the coordinator process that is running in the current seat.
   func isCurrentLife(_ life: Int) -> Bool { coordinator?.life == life }
 
   func chance(_ chance: BatchScenario.Chance) -> Double { chances[chance] ?? 0 }
 
+  /// Randomly decides whether a fault of this kind occurs, with its current probability.
   mutating func happens(_ kind: BatchScenario.Chance) -> Bool { generator.happens(chance(kind)) }
 
   /// A random one-way network delay.
@@ -307,6 +321,7 @@ struct BatchWorld {
     eventQueue.plan(.idleCheckBegins, at: now + IdleChecker.settlingTime)
   }
 
+  /// Begins the check that idle coordinators do nothing, or postpones it if a shard has ended too recently.
   private mutating func watchIdleness() {
     if let later = checkers.idleness.beginWatching(at: now) { return eventQueue.plan(.idleCheckBegins, at: later) }
     eventQueue.plan(.simulationEnds, at: now + IdleChecker.watchDuration)
@@ -320,6 +335,7 @@ struct BatchWorld {
       && pools.allSatisfy { $0.seat != seat || $0.isDone }
   }
 
+  /// Checks the final pools and batch logs of one coordinator, and adds its batches to the statistics.
   private mutating func checkFinalState(of seat: Seat) {
     guard let coordinator = seat.coordinator else { return }
     for pool in pools where seatOfLife[coordinator.life - 1] == pool.seat {

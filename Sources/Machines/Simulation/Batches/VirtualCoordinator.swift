@@ -47,7 +47,7 @@ final class VirtualCoordinator {
     }
   }
 
-  /// A node as the cluster's gossip and the node itself describe it.
+  /// The coordinator's latest status report from a node, and how the polls for a new report have fared.
   struct KnownNode {
     var report: NodeReport
     /// Consecutive polls without a response.
@@ -77,16 +77,22 @@ final class VirtualCoordinator {
   /// The number of this process among all coordinator processes of the run.
   let life: Int
   let beganAt: Instant
+  /// The process's own clock, which may drift from simulation time.
   var clock: VirtualClock
+  /// The dispatch machine, which schedules tasks and manages the shards on the nodes.
   var machine: DispatchMachine
   /// Leases rate limits to the nodes.
   var broker: VirtualBroker
+  // The journal, and the requesters that wait for it.
   var journal: JournalMachine
   /// The journal machine's effects that are being performed. Empty at all other times.
   var journalEffects: [JournalMachine.Effect] = []
+  /// The requesters that wait for an acknowledgment, by the token that `makeRequest` returned.
   var clients: [JournalMachine.Request: Client] = [:]
   private var lastRequest = 0
+  /// The storage under `journal`, which buffers appended bytes until they are written to the virtual disk.
   var store = VirtualStore()
+  // The batches, and the pools from which they create tasks.
   var batches: [UUIDv7: Batch] = [:]
   /// Batch IDs in ascending order.
   var batchIDs: [UUIDv7] = []
@@ -94,7 +100,9 @@ final class VirtualCoordinator {
   var batchIDsByKey: [String: UUIDv7] = [:]
   /// The numbers of the batches whose submission is in progress.
   var pendingSubmissions: Set<Int> = []
+  /// The highest batch ID that this process has assigned. Keeps new IDs in ascending order.
   var latestID: UUIDv7?
+  /// Assigns pool items to batches.
   var poolMachine = PoolMachine()
   /// The queued inputs of `poolMachine`. Empty unless an input is being handled.
   var poolInputs: [PoolMachine.Input] = []
@@ -112,8 +120,11 @@ final class VirtualCoordinator {
   /// The number of the request in flight for each shard.
   var requests: [ShardID: Int] = [:]
 
+  // Membership. The coordinator learns of nodes through gossip, and polls each for its status. An `Int` is a node's
+  // number.
   var knownNodes: [Int: KnownNode] = [:]
-  /// Nodes that gossip reports as alive or suspect, and nodes that may still refute a report of their death.
+  /// The nodes to poll: those that gossip reports as alive or suspect, and those that may still refute a report of
+  /// their death.
   var polled: Set<Int> = []
   /// The polled nodes that the coordinator does not treat as dead.
   var liveNodes: Set<Int> = []

@@ -90,8 +90,8 @@ struct VirtualBatch {
   var site: VirtualSite?
   /// The index of the coordinator that gets the batch.
   var seat = 0
-  /// Whether the client has received the response to its submission. Until then, it retries with the same idempotency
-  /// key.
+  /// Whether the client has received the response to its submission. While this is false, the client retries with the
+  /// same idempotency key.
   var isAcknowledged = false
   var id: UUIDv7?
   /// Whether the client wants the batch paused.
@@ -233,6 +233,7 @@ struct Workload {
       duration: .milliseconds(Int64.random(in: 1...60, using: &generator)))
   }
 
+  /// Draws a batch's limit: none, a rate, a concurrency, or both.
   private static func limit(_ number: Int, using generator: inout SplitMix64) -> TaskLimit? {
     switch Int.random(in: 0..<4, using: &generator) {
     case 0: nil

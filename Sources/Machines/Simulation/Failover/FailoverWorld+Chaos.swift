@@ -3,7 +3,8 @@ import Clockwork
 import Messages
 
 /// Injects faults and plays the operator. A run is a series of episodes, each with one failure scenario. An episode
-/// begins once a single coordinator process has claimed all nodes, which makes them reject older processes (fencing).
+/// begins once the primary (the coordinator process that clients use) has claimed all nodes, which makes them reject
+/// older processes (fencing).
 ///
 /// With a file-based journal, fencing cannot protect a node that the successor cannot reach, or that has restarted and
 /// forgotten both processes. So no node is partitioned, and nodes restart only in situations that the manual documents
@@ -25,10 +26,13 @@ extension FailoverWorld {
     case backUp(isRestored: Bool)
     /// Starts a trial process on a backup while the primary keeps running.
     case tryBackup(DataDirectory)
+    /// Stops the trial process with this number.
     case endTrial(Int)
+    /// Replaces the primary with a process that starts from this backup.
     case restore(DataDirectory)
   }
 
+  /// How long the primary has to claim all nodes after an episode, and at the end to finish its batches.
   private static let settleTimeout = Duration.seconds(300)
 
   mutating func perform(_ step: Step) {
@@ -63,6 +67,7 @@ extension FailoverWorld {
 
   // MARK: Between episodes
 
+  /// Ends an episode by scheduling the checks that wait for the primary to claim all nodes.
   mutating func awaitSettling() {
     heap.plan(.step(.settle(deadline: now + Self.settleTimeout)), at: now + .milliseconds(500))
   }
@@ -165,6 +170,8 @@ extension FailoverWorld {
     heap.plan(.step(.choose(first.number, second.number)), at: thaw + .seconds(6))
   }
 
+  /// Ends a freeze episode. Checks that fencing has left exactly one of the two processes active, makes that one the
+  /// primary, and stops the other.
   private mutating func choose(_ first: FailoverProcess, _ second: FailoverProcess) {
     let active = [second, first].filter { $0.fence.standing == .active }
     if active.count != 1 { fail("one coordinator", "\(active.count) of \(first.name) and \(second.name) are active") }

@@ -61,7 +61,7 @@ extension FailoverWorld {
   }
 
   /// Delivers an event to a process. Events that are raised while another is being handled are queued and handled in
-  /// order.
+  /// order. A frozen (suspended) process collects its events in `backlog` until it resumes.
   mutating func deliver(_ event: FailoverProcess.Event, to process: FailoverProcess) {
     guard process.isAlive else { return }
     guard process.backlog == nil else {
@@ -143,6 +143,8 @@ extension FailoverWorld {
     }
   }
 
+  /// Handles a doubt by pausing the batches that the process recovered from its journal. Notifies the fence once all
+  /// pauses are durable.
   private mutating func pauseInherited(_ cause: BatchDoubt.Cause, _ process: FailoverProcess) {
     trace.line(now, "\(process.name) pauses its batches: \(cause)")
     if cause == .twin { statistics.twins += 1 } else if cause == .stale { statistics.stale += 1 }
@@ -189,7 +191,7 @@ extension FailoverWorld {
     }
   }
 
-  /// Numbers a new request for the shard's results, which replaces any earlier request.
+  /// Numbers a new request (an "exchange") for the shard's results, which replaces any earlier request.
   private func openExchange(_ shard: Shard, _ process: FailoverProcess) -> FailoverNode.Exchange {
     process.lastExchange += 1
     process.exchanges[shard.id] = process.lastExchange

@@ -28,7 +28,7 @@ struct ArrivalChecker {
   private struct Sender {
     let rate: Double
     let concurrency: Int
-    /// The number of these tasks that are on nodes.
+    /// The number of the batch's tasks for the target that are currently on nodes.
     var tasks = 0
     /// When the latest of these tasks ended.
     var lastEndedAt = Instant.zero
@@ -43,8 +43,9 @@ struct ArrivalChecker {
 
   /// The traffic of one target.
   private struct Traffic {
-    /// By batch number.
+    /// The batches that have had tasks for the target, by batch number.
     var senders: [Int: Sender] = [:]
+    /// The arrival times, against which rate limits are checked.
     var times: [Series: [Instant]] = [:]
     /// The attempts that are in progress at the target.
     var open: [VirtualRun] = []
@@ -63,9 +64,11 @@ struct ArrivalChecker {
   private var trafficByTarget: [Target: Traffic] = [:]
   /// The numbers of the attempts that are subject to a limit.
   private var counted: Set<Int> = []
-  /// The time until which a coordinator could not know about the requests that a node starts.
+  /// The time until which the coordinator may not know about the node's leases. Before that time, the rate of the
+  /// node's requests is checked separately from that of other nodes.
   private var startsUnknownUntil: [Link: Instant] = [:]
-  /// The time until which a coordinator could not know about the concurrency slots that a node uses.
+  /// The time until which the coordinator may not know about the node's running tasks. Attempts that reach the node
+  /// earlier do not count toward the concurrency of other nodes.
   private var slotsUnknownUntil: [Link: Instant] = [:]
 
   /// The highest number of limited requests that one host received within ten seconds.
@@ -129,11 +132,13 @@ struct ArrivalChecker {
     count(run, at: target, isOpen: isOpen, now)
   }
 
+  /// Records that one of the task's requests has reached its host. Counts only if the task is limited per host.
   mutating func requestArrived(_ run: VirtualRun, isOpen: Bool, at now: Instant) {
     guard counted.contains(run.number), run.task.hasHostKey else { return }
     count(run, at: target(run.host, of: run), isOpen: isOpen, now)
   }
 
+  /// Records that the host has responded, so that the request no longer counts toward the host's concurrency.
   mutating func responded(to run: VirtualRun) {
     if run.task.hasHostKey { trafficByTarget[target(run.host, of: run)]?.open.removeAll { $0 === run } }
   }

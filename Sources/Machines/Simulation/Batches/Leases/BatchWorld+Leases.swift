@@ -98,6 +98,7 @@ extension BatchWorld {
 
   // MARK: The node
 
+  /// Passes a poll that has reached its node to the node's event loop, which then calls `handlePoll`.
   private mutating func arrive(_ poll: LeasePoll, nodeLife: Int) {
     guard !nodes[poll.node].isHostGone else { return }
     // The poll fails if the node has restarted since, or runs an older release that has no leases.

@@ -12,6 +12,7 @@ struct VirtualBroker {
   enum Timer {
     /// Wakes the `LeaseTable`.
     case table
+    /// Sends the next poll to the node.
     case poll(node: Int)
     /// Ends the adoption, even if some nodes have not reported their leases.
     case adoption
@@ -75,6 +76,7 @@ struct VirtualBroker {
 
   // MARK: Members
 
+  /// Handles a node's status report. Opens a lease session if the node supports leases (`enforcesLimits`) and has none.
   mutating func nodeSeen(_ node: Int, enforcesLimits: Bool, at now: Instant) {
     links[node]?.isMember = enforcesLimits
     guard enforcesLimits else {
@@ -108,6 +110,7 @@ struct VirtualBroker {
 
   // MARK: Sessions
 
+  /// Starts a new lease session with the node. The failure counts of the previous session carry over.
   private mutating func open(_ node: Int, at now: Instant) {
     lastID += 1
     let session = update(at: now) { $0.open(node: node, at: now, into: &$1) }
@@ -121,10 +124,12 @@ struct VirtualBroker {
     pollSoon(node, at: now)
   }
 
+  /// Replaces an ended session, or forgets the node if it is no longer a member.
   private mutating func reopen(_ node: Int, at now: Instant) {
     if links[node]?.isMember == true { open(node, at: now) } else { links[node] = nil }
   }
 
+  /// Schedules the next poll unless one is scheduled, with a backoff after failures.
   private mutating func pollSoon(_ node: Int, at now: Instant) {
     guard let link = links[node], !link.hasTimer else { return }
     links[node]?.hasTimer = true
@@ -133,6 +138,7 @@ struct VirtualBroker {
     outputs.append(.set(.poll(node: node), now + .milliseconds(backoff)))
   }
 
+  /// Sends the node a poll that carries its pending orders and acknowledges its reports.
   private mutating func poll(_ node: Int) {
     guard var link = links[node] else { return }
     defer { links[node] = link }

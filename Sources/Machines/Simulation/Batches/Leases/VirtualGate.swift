@@ -72,11 +72,13 @@ struct VirtualGate {
     update(at: now) { $0.pause(key, until: end, at: now, into: &$1) }
   }
 
+  /// When the key's `Retry-After` pause ends.
   func pausedUntil(_ key: TaskKey) -> Instant { gate.pausedUntil(key) }
 
   /// The reason why claims for the key have to wait.
   func holdReason(_ key: TaskKey, at now: Instant) -> HoldReason { gate.holdReason(key, at: now) }
 
+  /// Notifies the limiter that the node is shutting down gracefully.
   mutating func drain(at now: Instant) { update(at: now) { $0.drain(at: now, into: &$1) } }
 
   /// Handles the gate's timer. Does nothing if the gate has since rescheduled or canceled the wakeup.

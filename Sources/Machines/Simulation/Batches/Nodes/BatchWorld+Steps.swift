@@ -25,6 +25,7 @@ extension BatchWorld {
     while takeStep(run) {}
   }
 
+  /// Schedules the run's next step on its node's event loop.
   mutating func resume(_ run: VirtualRun, after delay: Duration) {
     plan(.proceeds(run: run.number), on: run.node, at: now + delay)
   }
@@ -125,6 +126,8 @@ extension BatchWorld {
 
   // MARK: Requests
 
+  /// Requests admission for the run's next request, after waiting out any `Retry-After` pause. Returns whether the run
+  /// may continue immediately.
   private mutating func admitRequest(_ run: VirtualRun) -> Bool {
     if let pause = remainingPause(run) {
       run.holdReason = .backoff
@@ -137,7 +140,10 @@ extension BatchWorld {
     return admit(run, TaskKey(VirtualTask.name(ofHost: run.host).utf8), .request, into: \.requestTicket)
   }
 
-  /// The attempt begins when its first request has a connection, unless its key has been paused by then.
+  /// Handles a request that has obtained its connection. The first connection begins the attempt. If a `Retry-After`
+  /// pause has started in the meantime, the run releases the connection and requests admission again.
+  ///
+  /// - Returns: whether the following step can run immediately.
   private mutating func connect(_ run: VirtualRun) -> Bool {
     guard remainingPause(run) == nil else {
       endRequest(of: run, .abandoned)
@@ -155,6 +161,7 @@ extension BatchWorld {
     return true
   }
 
+  /// Sends the current request, and schedules its arrival at the host and the host's response.
   private mutating func send(_ run: VirtualRun) {
     run.step = .receive
     run.hasActed = true
@@ -222,18 +229,21 @@ extension BatchWorld {
 
   /// Releases the connection and the ticket of the current request.
   ///
-  /// - Returns: whether the gate excuses the failure, so that it does not count against the task's attempts.
+  /// - Returns: whether the gate attributes the failure to an outage of the host, so that it does not count against the
+  ///   task's attempts.
   @discardableResult
   private mutating func endRequest(of run: VirtualRun, _ outcome: HostOutcome) -> Bool {
     release(.connection(host: run.host), of: run)
     return run.requestTicket.take().map { leave($0, of: run, outcome) } ?? false
   }
 
+  /// Releases the ticket's claim at the gate, and returns whether the gate attributes the failure to a host outage.
   @discardableResult
   private mutating func leave(_ ticket: VirtualRun.Ticket, of run: VirtualRun, _ outcome: HostOutcome) -> Bool {
     withGate(of: run.owner, on: run.node) { $0.leave(ticket.claim, outcome, url: run.index, at: $1) }
   }
 
+  /// Releases a worker process or connection, and resumes the next run that waits for it.
   private mutating func release(_ slot: VirtualSlots.Kind, of run: VirtualRun) {
     if let next = nodes[run.node].slots.release(slot, of: run.number) {
       plan(.proceeds(run: next), on: run.node, at: now)

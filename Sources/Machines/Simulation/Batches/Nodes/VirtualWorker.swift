@@ -12,6 +12,7 @@ struct VirtualWorker {
 
   let number: Int
   let name: String
+  /// The maximum number of runs that are active at once.
   let capacity: Int
   /// The task types that the node supports.
   let types: [String]
@@ -30,7 +31,8 @@ struct VirtualWorker {
   var life = 1
   /// Whether the node is partitioned from the coordinator.
   var isPartitioned = false
-  /// Incremented whenever a partition starts or heals.
+  /// Identifies the current partition, so that timeouts from an earlier one are ignored. Incremented whenever a
+  /// partition starts or heals.
   var cutRound = 0
   /// Whether the node rejects all shards with status 503.
   var isRefusing = false
@@ -48,8 +50,9 @@ struct VirtualWorker {
 
   /// The shards that the node currently stores, by ID.
   var shards: [UUIDv7: VirtualShard] = [:]
-  /// The node remembers all shards since this time: every shard accepted later is still in `shards`, unless its
-  /// coordinator has confirmed that it no longer needs the shard.
+  /// The time since which the node remembers all shards. A 404 response reports it, so that the coordinator can judge
+  /// whether a missing shard never arrived. Every shard accepted later is still in `shards`, unless its coordinator has
+  /// confirmed that it no longer needs the shard.
   var remembersSince = Instant.zero
   /// Shards that the node has reported as unknown to a coordinator. They must not start if they arrive later.
   var denied: Set<UUIDv7> = []
@@ -61,6 +64,7 @@ struct VirtualWorker {
   var gates: [Int: VirtualGate] = [:]
   /// The worker processes and connections.
   var slots: VirtualSlots
+  /// The queued and active runs, by run number.
   private(set) var runs: [Int: VirtualRun] = [:]
   /// The numbers of the runs that wait for capacity, by seat. The queues are served round-robin.
   private var queues: [Int: [Int]] = [:]
