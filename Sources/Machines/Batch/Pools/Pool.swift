@@ -3,6 +3,8 @@ import Clockwork
 /// The state of one pool in `PoolMachine`. A pool is a collection of input values (items) from which tasks are built. A
 /// task leases its items until it ends. Each item is either used once, or lent to tasks repeatedly.
 ///
+/// Each lease of a single-use item is called a use (`ItemUse`), and each lease of a reusable item is called a loan.
+///
 /// Only item numbers are tracked here; the contents are in the journal. An unused single-use item takes no memory. A
 /// reusable item takes two bytes and an entry in `lendable`.
 package struct Pool: Sendable {
@@ -10,12 +12,14 @@ package struct Pool: Sendable {
   package enum Use: Sendable, Equatable {
     /// No client has chosen a mode yet, so the pool has no items.
     case undecided
+    /// Each item is used up by one task, unless that task certainly had no side effects.
     case once
     /// Each item is lent to at most this many tasks at a time, and is returned regardless of their outcome.
     case lent(Int)
   }
 
   package internal(set) var use: Use
+  /// Whether the pool accepts no more items.
   package internal(set) var isClosed = false
   /// The total number of items ever added.
   package internal(set) var count = 0
@@ -92,8 +96,8 @@ package struct Pool: Sendable {
     return ItemUse(item: item)
   }
 
-  /// Returns an item whose task was never created. The use stays counted, so that a rolled-back journal record of this
-  /// use cannot be mistaken for the next use.
+  /// Returns an item whose task was never created. The item keeps its increased use number, so that a rolled-back
+  /// journal record of this use cannot be mistaken for the next use.
   mutating func rollBack(_ item: ItemUse) {
     uncommitted -= 1
     guard !isReusable else { return endLoan(item.item) }
@@ -118,7 +122,8 @@ package struct Pool: Sendable {
     return true
   }
 
-  /// Applies the outcome of a use, without changing `leased`.
+  /// Counts a single-use item as used up, frees it again, or drops it after too many failures or uses. It does not
+  /// change `leased`.
   mutating func applyOutcome(_ item: ItemUse, _ outcome: ItemOutcome) {
     var item = item
     switch outcome {

@@ -74,6 +74,7 @@ package struct PoolMachine: Sendable {
   private var served: UInt64 = 0
   /// Batches to recheck, because they may be able to create a task or may have an exhausted pool.
   private var takersToCheck: Set<Int> = []
+  /// Pools that have changed, until the caller collects them with `popChangedPool`.
   private var changedPools: Set<UUIDv7> = []
 
   package init() {}

@@ -28,10 +28,11 @@ package struct PoolRecovery: Sendable {
   package private(set) var committedEnd = 0
   /// The idempotency keys of the requests that added items, oldest first.
   package private(set) var additions: [BatchManifest.Addition] = []
-  /// For each batch whose results are added to this pool, the sequence number of the last result that was covered.
+  /// A batch can add its result values to a pool as items. For each such batch, this is the sequence number of the last
+  /// result that has been processed.
   package private(set) var resultsThrough: [UUIDv7: Int] = [:]
-  /// When results were last added, if that was recorded. It is in milliseconds on a clock that advances only while a
-  /// coordinator runs.
+  /// When a batch last added its results as items, if that was recorded. It is in milliseconds on a clock that advances
+  /// only while a coordinator runs.
   package private(set) var resultsAddedAt: Int64?
   /// Human-readable descriptions of lost data. Empty if nothing was lost.
   package private(set) var corruptionReports: [String] = []
@@ -46,6 +47,7 @@ package struct PoolRecovery: Sendable {
   private var written = 0
   /// The number of acknowledged items.
   package private(set) var count = 0
+  /// The state of each item by number, up to the last item with a known use.
   private var items: [Item] = []
   /// The number of times that a task returned an item to the pool.
   private var returned = 0
@@ -83,6 +85,8 @@ package struct PoolRecovery: Sendable {
     }
   }
 
+  /// Finishes reading the item log.
+  ///
   /// - Parameter scanner: the scanner that read the item log, after it has finished.
   package mutating func endItems(_ scanner: RecordScanner) {
     itemIndex.truncate(at: committedEnd)
@@ -95,6 +99,7 @@ package struct PoolRecovery: Sendable {
     for settlement in settlements { _ = apply(settlement.use, settlement.outcome) }
   }
 
+  /// Finishes reading the log of uses. Corruption in that log means that uses may be lost.
   package mutating func endUses(_ scanner: RecordScanner) {
     recordCorruption(scanner, in: "uses.log")
     if !scanner.corruptRanges.isEmpty { mayHaveLostUses = true }

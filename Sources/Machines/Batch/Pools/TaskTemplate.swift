@@ -118,6 +118,7 @@ package struct TaskTemplate: Sendable {
     }
   }
 
+  /// Returns the template's JSON with its placeholders filled in, without validating it as a task.
   package func task(of items: [JSONValue]) throws(Refusal) -> JSONValue {
     var writer = JSONWriter()
     try write(template, items, into: &writer)
@@ -130,6 +131,7 @@ package struct TaskTemplate: Sendable {
     return task
   }
 
+  /// Writes one part of the template with its placeholders filled in. `location` is that part's position in the task.
   private func write(
     _ template: Template, _ items: [JSONValue], at location: Location = .task, into writer: inout JSONWriter
   ) throws(Refusal) {
@@ -206,6 +208,9 @@ package struct TaskTemplate: Sendable {
       ?? reference.text
   }
 
+  /// Joins the pieces of a string, and fills in its placeholders. In a URL, `URLSlot` encodes or rejects each value.
+  ///
+  /// - Parameter hasSideEffects: whether the URL's HTTP method may change data on the server.
   private func text(
     _ pieces: [Template.Piece], _ items: [JSONValue], isURL: Bool = false, hasSideEffects: Bool = false
   ) throws(Refusal) -> String {
@@ -232,6 +237,8 @@ package struct TaskTemplate: Sendable {
     return String(decoding: text, as: UTF8.self)
   }
 
+  /// Returns the item, or the member of an item, that a placeholder refers to, with the placeholder's functions
+  /// applied.
   private func value(of reference: Reference, _ items: [JSONValue]) throws(Refusal) -> JSONValue {
     guard let source = poolNames.firstIndex(of: reference.name) else {
       throw Refusal(message: "{{\(reference.text)}} names no pool", source: nil)
@@ -282,6 +289,7 @@ extension TaskTemplate {
       text.split(separator: old, omittingEmptySubsequences: false).joined(separator: new)
     }
 
+    /// Parses one string of the template into literal text and placeholders.
     private func text(_ value: JSONValue, at pointer: JSONPointer) throws(TaskSpecError) -> Template {
       guard let text = value.string, TaskTemplate.hasPlaceholder(value) else { return .constant(value) }
       // The node fills in secrets, so here they are literal text.

@@ -38,6 +38,7 @@ package struct QueueChain: Sendable {
     package fileprivate(set) var resultCount = 0
     /// Nil while the segment is unfinished.
     package fileprivate(set) var end: End?
+    /// Whether a consumer has confirmed that it has read all of the segment's results.
     fileprivate var isAcknowledged = false
     fileprivate var isReleased = false
   }
@@ -97,12 +98,13 @@ package struct QueueChain: Sendable {
   /// The numbers of the unfinished segments, in ascending order.
   package private(set) var unfinished: [Int] = []
   package private(set) var finished = Totals()
+  /// The queue's ID.
   private let id: UUIDv7
   private let limits: Limits
   /// A random number that changes each time the chain is restored from the journal.
   private let generation: Int
   private var newestNumbers = PerKind<Int?> { _ in nil }
-  /// When the newest segment was created or restored.
+  /// For each kind, when its newest segment was created or restored.
   private var rotatedAt = PerKind<Int64> { _ in 0 }
   /// The most recently deleted segments. A cursor that had read all results of such a segment is still valid.
   private var deleted: [(number: Int, results: Int)] = []
@@ -131,6 +133,7 @@ package struct QueueChain: Sendable {
     rotatedAt[kind] = now
   }
 
+  /// Makes the first `results` results of a segment available to cursors.
   package mutating func publish(_ number: Int, results: Int) { update(number) { $0.resultCount = results } }
 
   package mutating func finish(_ number: Int, _ end: End) {
@@ -152,6 +155,7 @@ package struct QueueChain: Sendable {
 
   // MARK: Adding tasks
 
+  /// Whether another segment may be started.
   package var mayGrow: Bool { unfinished.count < limits.maxUnfinishedSegments }
 
   /// Returns the policy that decides when to start a new segment. `heads` describes the newest segment of each kind.
@@ -247,6 +251,7 @@ package struct QueueChain: Sendable {
     else { throw .foreign }
   }
 
+  /// Returns a copy of the cursor that ignores the deleted segments, so that reading can continue with the others.
   private func skippingDeleted(_ cursor: QueueCursor) -> QueueCursor {
     var cursor = cursor
     cursor.positions.removeAll { self[$0.number] == nil }
@@ -279,7 +284,8 @@ package struct QueueChain: Sendable {
     }
   }
 
-  /// The finished, unreleased segments that the queue no longer needs, except possibly to copy their failed tasks.
+  /// The finished, unreleased segments that the queue no longer needs. Their failed tasks may still have to be copied
+  /// to a dead letter log (see `release`).
   package func releasable(at now: Int64) -> [Segment] {
     // For a while after a new segment starts, keep it and its predecessor, whose idempotency keys a restarted
     // coordinator needs.

@@ -28,7 +28,9 @@ package struct BatchManifest: Sendable, Equatable {
   package var createdAt: Timestamp
   /// Whether any of its tasks has an `id` or a `meta`.
   package var hasIDs: Bool
+  /// The client's key for the submission. Repeating the submission with the same key creates no second batch.
   package var idempotencyKey: String?
+  /// The digest of the submission's body.
   package var digest: Digest?
   /// The W3C trace context of the submission.
   package var trace: TraceParent?
@@ -53,10 +55,10 @@ package struct BatchManifest: Sendable, Equatable {
   package var resultsTo: NamedPool?
   /// Nil unless the batch is a segment of a queue (a queue is a chain of open batches).
   package var queue: QueueMembership?
-  /// The idempotency key of the request that added the tasks preceding this record, if the request had one. Repeating
-  /// that request adds nothing.
+  /// The idempotency key of the request that added the latest group of tasks, if the request had one. Repeating that
+  /// request adds nothing.
   package var addition: Addition?
-  /// When the tasks preceding this record were added, if that was after the batch's creation.
+  /// When the latest group of tasks was added, if that was after the batch's creation.
   package var addedAt: Timestamp?
 
   package struct Retry: Sendable, Equatable {
@@ -89,6 +91,8 @@ package struct BatchManifest: Sendable, Equatable {
     }
   }
 
+  /// How a batch builds its tasks from pools. Each task is `template` (JSON), filled in with one item from each pool in
+  /// `sources`.
   package struct PoolJoin: Sendable, Equatable {
     package var template: [UInt8]
     package var sources: [NamedPool]

@@ -26,10 +26,11 @@ package struct BatchOutcome: Sendable, Equatable {
   package var responses = ResponseCounts()
   /// The settings that the client changed after submission. They also apply when the failed tasks are retried.
   package var change: BatchChange
-  /// The `Retry-After` pauses and rate limit intervals that may outlast the batch.
+  /// The waits that may outlast the batch: pauses that servers requested with `Retry-After`, and the intervals that
+  /// rate limits require between task starts.
   package var pauses: StoredPauses
-  /// How many child tasks the batch's results added or skipped, including counts inherited from a batch that this batch
-  /// retries. Nil if there are none.
+  /// A task's result can add more tasks (child tasks) to its batch. This counts the child tasks that were added or
+  /// skipped, including counts inherited from a batch that this batch retries. Nil if there are none.
   package internal(set) var growth: BatchGrowth?
 
   package init(

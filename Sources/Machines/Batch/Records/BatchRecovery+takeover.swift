@@ -9,6 +9,8 @@ import Messages
 /// node, and recovery loads these records into `sent`. `seqs` holds the sequence number of each task's result, or 0 if
 /// the task has no result yet.
 extension BatchRecovery {
+  /// Builds the state with which the scheduler continues the batch.
+  ///
   /// - Parameters:
   ///   - heldShards: the batch's shards that nodes still hold, including finished shards.
   ///   - hasReported: whether the named node has reported which shards it holds.

@@ -28,6 +28,7 @@ package struct BatchRecovery: Sendable {
 
   /// Nil if no submission was accepted.
   package private(set) var manifest: BatchManifest?
+  /// The recovered state of each task, in the form that the scheduler uses.
   package private(set) var table = TaskTable()
   /// Tasks whose record is lost.
   package private(set) var lostTasks: [Int] = []
@@ -66,44 +67,49 @@ package struct BatchRecovery: Sendable {
   package private(set) var notes: [Note] = []
   /// The unfinished, non-repeatable tasks that may have started, by index.
   package private(set) var sent: [UInt32: Sent] = [:]
-  /// For each unfinished task that has failed before, the shards whose failure reports are already in the log.
+  /// For each unfinished task that has failed before, the shards whose failure reports are already in the log. A node
+  /// may send such a report again after a restart, and it must not count twice.
   private(set) var reportedShards: [UInt32: ReportedShards] = [:]
   /// For each task whose target requested a pause with `Retry-After`, the end of the pause in milliseconds since 1970.
   package private(set) var pauses: [UInt32: Int64] = [:]
   /// For each rate limit key with a long interval between starts, the end and the length of its latest interval, in
   /// milliseconds.
   private(set) var paces: [TaskKey: (until: Int64, interval: UInt32)] = [:]
-  /// The same pauses and intervals by rate limit key, in the form that is stored when the batch ends.
+  /// The contents of `pauses` and `paces` by rate limit key, in the form that is stored when the batch ends.
   package private(set) var keyPauses = StoredPauses()
   /// Node failures that interrupted tasks, oldest first.
   package private(set) var losses: [JournalRecord.LossRecord] = []
   package private(set) var isCancelled = false
+  /// Whether the whole batch is paused. This is unrelated to `pauses`, which servers request.
   package private(set) var isPaused = false
-  /// The reason for the pause, if a coordinator paused the batch itself.
+  /// The reason why the batch is paused, if a coordinator paused it rather than a client.
   package private(set) var stopReason: String?
   /// The settings that were changed after submission, merged.
   package private(set) var change = BatchChange()
   /// The pool items that the tasks took, in task order. Each task has one entry per pool.
   package private(set) var takenItems: [ItemUse] = []
-  /// The outcome of each finished task's items, by task index. The outcome `used` is omitted.
+  /// Whether each finished task used up its pool items or returned them, by task index. The outcome `used` is omitted.
   package private(set) var itemOutcomes: [UInt32: ItemOutcome] = [:]
   /// An upper bound on the tasks after the last intact `accepted` record that may have been acknowledged. It is nonzero
   /// only if that part of the log is corrupt, because the corrupt bytes may have held another `accepted` record.
   package private(set) var maxLostTailTasks = 0
   /// Invalid tasks, which were built from unsuitable pool items or added by a result.
   package private(set) var invalidTasks: [Int] = []
-  /// Recovers the state of the child tasks that results add.
+  /// Recovers the state of child tasks, which are tasks that a result adds to its own batch.
   private(set) var growth = GrowthRecovery()
   /// Human-readable descriptions of lost data. Empty if nothing was lost.
   package private(set) var corruptionReports: [String] = []
 
+  /// The number of tasks that the latest `accepted` record covers. Committed and accepted mean the same in this file.
   private var committedTaskCount = 0
   private let noteLimit: Int
   /// The maximum number of failures that are parsed and grouped. Further failures are only counted.
   private static let maxParsedErrors = 100_000
+  /// The scheduling properties of each lane, by lane number.
   private var lanes: [UInt32: TaskTraits] = [:]
   /// The number of records that were ignored because they are invalid or inconsistent with earlier records.
   private var invalidRecordCount = 0
+  /// Whether a record of the result log referred to a task that had not been accepted.
   private var hasSeenUnknownTask = false
 
   /// - Parameter noteLimit: the maximum number of failed attempts to keep in `notes`.
@@ -200,6 +206,8 @@ package struct BatchRecovery: Sendable {
     taskOffsets.truncate(at: committedEnd)
   }
 
+  /// Finishes reading the task log, and drops the tasks that were never accepted.
+  ///
   /// - Parameter scanner: the scanner that read the task log, after it has finished.
   mutating func endTasks(_ scanner: RecordScanner) {
     recordCorruption(scanner, in: "tasks.log")
@@ -327,6 +335,7 @@ package struct BatchRecovery: Sendable {
     return name
   }
 
+  /// Finishes reading the result log, and reports any corruption.
   mutating func endResults(_ scanner: RecordScanner) {
     recordCorruption(scanner, in: "results.log")
     growth.endResults(through: resultCount)

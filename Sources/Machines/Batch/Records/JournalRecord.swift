@@ -27,12 +27,13 @@ package enum JournalRecord: Sendable {
   /// The pool items taken by the tasks from index `first` on. Each task has `width` items, in the order of the batch's
   /// pools.
   case taken(first: UInt32, width: Int, items: [ItemUse])
-  /// Deduplication keys that count as seen, in addition to the `once` keys of the batch's tasks.
+  /// Deduplication keys that the batch treats as already seen. A task can have such a key (`once`), and is not added if
+  /// the batch has seen that key before.
   case keys([OnceKey])
   /// The batch's new context, a JSON value that all later tasks receive.
   case context(ArraySlice<UInt8>)
-  /// The batch's new counts of child tasks (`BatchGrowth`), as JSON. In the result log, this record instead revokes
-  /// counts that refer to lost results.
+  /// The batch's new counts of child tasks (tasks that results add to the batch), as `BatchGrowth` JSON. In the result
+  /// log, this record instead revokes counts that refer to lost results.
   case growth(ArraySlice<UInt8>)
   /// Uploaded code that the batch's tasks can refer to.
   case code(ShippedCode)

@@ -34,12 +34,17 @@ package struct RecordSearch: Sendable {
   }
 
   private let kind: UInt8
+  /// The numbers of the records to find, in ascending order.
   private let wanted: [Int]
   private let byteLimit: Int
   private let reads: [Read]
+  /// The index in `reads` of the next range to search.
   private var nextRead = 0
+  /// The offset in `wanted` of the next record to find.
   private var nextWanted = 0
+  /// The slow path's state, kept between the pieces of a long span.
   private var scanner = RecordScanner()
+  /// The total payload size of the records found so far.
   private var foundBytes = 0
   /// The records found so far, in ascending order. A record that is corrupt or does not exist is omitted.
   package private(set) var records: [JournalRecord] = []
@@ -67,6 +72,7 @@ package struct RecordSearch: Sendable {
   /// Whether the byte limit has ended the search before its last record.
   package var isTruncated: Bool { foundBytes > byteLimit && nextWanted < wanted.count }
 
+  /// Turns spans into reads, by merging adjacent spans and splitting those that are too long for one step.
   private static func plan(_ spans: [Range<Int>]) -> [Read] {
     var merged: [Read] = []
     for (offset, span) in spans.enumerated() {
@@ -129,6 +135,8 @@ package struct RecordSearch: Sendable {
 
   // MARK: Skimming
 
+  /// The fast path, which collects the wanted records of one read and verifies only their checksums.
+  ///
   /// - Returns: false if a wanted record was not found intact. In that case the search's state is unchanged.
   private mutating func skim(_ bytes: [UInt8], of read: Read) -> Bool {
     guard let (payloads, next) = bytes.withUnsafeBytes({ locate(in: $0, upTo: read.wantedEnd) }),
@@ -159,7 +167,8 @@ package struct RecordSearch: Sendable {
     return true
   }
 
-  /// The payloads of the wanted records up to the byte limit, and the offset in `wanted` after them.
+  /// Returns the byte ranges of the wanted payloads up to the byte limit, and the offset in `wanted` after them.
+  /// Returns nil if a wanted record is missing or corrupt.
   private func locate(in bytes: UnsafeRawBufferPointer, upTo wantedEnd: Int) -> ([Range<Int>], next: Int)? {
     var payloads = [Range<Int>]()
     var next = nextWanted
@@ -189,6 +198,7 @@ package struct RecordSearch: Sendable {
 
   // MARK: Scanning
 
+  /// The slow path, which verifies every record. It also handles records that cross the pieces of a split span.
   private mutating func scan(_ bytes: [UInt8], of read: Read) {
     var scanner = read.isFirstPiece ? RecordScanner(from: read.range.lowerBound) : exchange(&scanner, with: .init())
     let wantsMore = scanner.feed(bytes) { examine($1, at: $0, upTo: read.wantedEnd) }
@@ -200,6 +210,8 @@ package struct RecordSearch: Sendable {
     if foundBytes <= byteLimit { nextWanted = read.wantedEnd }
   }
 
+  /// Collects a record that the slow path has verified, if that record is wanted.
+  ///
   /// - Returns: whether more records are wanted.
   private mutating func examine(_ payload: ArraySlice<UInt8>, at offset: Int, upTo wantedEnd: Int) -> Bool {
     guard let number = payload.withUnsafeBytes({ number($0) }) else { return true }

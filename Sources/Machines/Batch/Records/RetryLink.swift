@@ -72,6 +72,7 @@ package struct RetryLink: Sendable, Equatable {
     return sources
   }
 
+  /// Whether both links retry at least one common task of the same source batch.
   package func overlaps(_ other: RetryLink) -> Bool {
     guard source == other.source else { return false }
     var index = 0

@@ -1,8 +1,8 @@
 import Clockwork
 import Messages
 
-/// Handles the timers of a `BatchSchedule`. It queues tasks whose delay or backoff is over, and ends tasks whose
-/// `deadline_s` has expired.
+/// Handles the timers of a `BatchSchedule`, which records when a batch's tasks are due. It queues tasks whose delay or
+/// backoff is over, and ends tasks whose `deadline_s` has expired.
 ///
 /// The `Ledger` holds the scheduler's tables. A repeatable task is safe to run more than once. A queued task waits in a
 /// lane (a queue of similar tasks), or in a separate queue if it is a suspect (it may have crashed nodes).
@@ -27,7 +27,8 @@ enum Deadlines {
     return ledger.batches[batch].instant(first)
   }
 
-  /// Ends a task that came back from its node after its deadline expired or after a client canceled it.
+  /// Ends a task that came back from its node, if the task is overdue. A task is overdue if its deadline expired, or a
+  /// client canceled it, while it was on a node.
   ///
   /// - Returns: whether the task was ended.
   static func finishIfOverdue(
@@ -52,6 +53,7 @@ enum Deadlines {
     return true
   }
 
+  /// Queues the tasks whose delay or backoff is over.
   private static func requeue(_ parts: [DueRanges.Part], of batch: BatchID, _ ledger: inout Ledger) {
     for part in parts {
       for index in Int(part.first)..<Int(part.end) {
@@ -64,6 +66,7 @@ enum Deadlines {
     }
   }
 
+  /// Ends the waiting tasks whose deadline has expired, and interrupts the running ones.
   private static func expire(_ parts: [DueRanges.Part], of batch: BatchID, _ ledger: inout Ledger) {
     // Caches, per lane, the reason why its tasks were waiting.
     var causes: [LaneID: String] = [:]
@@ -103,7 +106,7 @@ enum Deadlines {
     let mayHaveUnreadResult =
       ledger.shards[shard].originallySentAt != nil
       && ledger.now - ledger.shards[shard].sentAt < SchedulerLimits.adoptionGrace
-    // A hedged task (one that also runs on a second node) is never given this grace period after a takeover.
+    // A hedged task (one that also runs on a second node) does not wait for an unread result after a takeover.
     guard task.isRepeatable, !mayHaveUnreadResult || task.isHedged else {
       ledger.batches[batch].markOverdue(index)
       return ledger.agenda.cancel(index, in: shard)

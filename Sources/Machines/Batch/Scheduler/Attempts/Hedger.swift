@@ -9,7 +9,8 @@ import Messages
 /// is canceled. If a copy ends in any other way, the other copy continues. Both copies count against the task's rate
 /// and concurrency limits.
 ///
-/// A node's credit is the number of tasks that it may be sent right now. The `Ledger` holds the scheduler's tables.
+/// A scan looks through a batch's running tasks for slow ones (stragglers), and sends their copies. A node's credit is
+/// the number of tasks that it may be sent right now. The `Ledger` holds the scheduler's tables.
 struct Hedger: Sendable {
   /// A node that gets copies in the current scan.
   private struct Destination {
@@ -20,7 +21,7 @@ struct Hedger: Sendable {
     var entries: [Shard.Entry] = []
   }
 
-  /// Batches to scan after dispatch.
+  /// Batches whose timers have fired. They are scanned after the scheduler has sent the queued tasks (dispatch).
   private var batchesToScan: [BatchID] = []
   /// Batches for which the last scan found no node that could take a copy.
   private var blocked: Set<BatchID> = []
@@ -64,12 +65,15 @@ struct Hedger: Sendable {
     }
   }
 
+  /// Sets a timer to scan the batch at `due`, if the batch needs a new timer.
   private func arm(_ batch: BatchID, _ due: Instant, _ ledger: inout Ledger) {
     if let due = ledger.batches[batch].stragglers.arm(for: due, at: ledger.now) {
       ledger.timers.add(due, .stragglers(batch))
     }
   }
 
+  /// Sends copies of the batch's stragglers, oldest shard first, and sets a timer for the first shard that is not yet
+  /// old enough.
   private mutating func scan(_ batch: BatchID, _ destinations: consuming [Destination], _ ledger: inout Ledger) {
     guard let hedgeDelay = ledger.batches[batch].stragglers.hedgeDelay else { return }
     ledger.batches[batch].stragglers.scanned(at: ledger.now)
@@ -105,8 +109,8 @@ struct Hedger: Sendable {
     if isBlocked { blocked.insert(batch) }
   }
 
-  /// Tasks that were on a node that went down, or that have timed out before, are not hedged, because a copy would
-  /// probably cause the same failure.
+  /// Whether the task may get a copy. Tasks that were on a node that went down, or that have timed out before, are not
+  /// hedged, because a copy would probably cause the same failure.
   private func isHedgeable(_ index: Int, in shard: ShardID, _ ledger: borrowing Ledger) -> Bool {
     let batch = ledger.shards[shard].batch
     let task = ledger.batches[batch].tasks[index]

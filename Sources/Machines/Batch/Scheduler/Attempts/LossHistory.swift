@@ -41,6 +41,7 @@ package struct NodeLossReport: Sendable {
 /// A task with repeated losses is a suspect. It waits here for a trial, which is a shard that contains only suspects. A
 /// loss is early if the node went down soon after the task started.
 struct LossHistory: Sendable {
+  /// Identifies one process of a node, whose losses are retracted together.
   private struct Process: Hashable, Sendable {
     let node: String
     let tag: ProcessTag
@@ -110,7 +111,7 @@ struct LossHistory: Sendable {
 
   /// Returns the maximum number of suspects in this task's trial.
   ///
-  /// - Parameter evenShare: the trial size at which all waiting suspects would get a trial immediately.
+  /// - Parameter evenShare: the number of waiting suspects divided by the number of nodes that are free to run a trial.
   func maxTrialSize(of index: Int, evenShare: Int) -> Int {
     self[index]?.maxTrialSize(strict: trialSize, evenShare: evenShare) ?? 1
   }

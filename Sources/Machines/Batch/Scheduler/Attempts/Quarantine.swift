@@ -20,6 +20,8 @@ import Messages
 /// So a task that crashes its node at once takes down three nodes if there are up to 64 suspects, and one more node for
 /// every further factor of 64. A harmless task is rejected only if a node fails for another reason while that task is
 /// alone in a trial on it.
+///
+/// The `Ledger` holds the scheduler's tables. A task that has a loss is also called marked.
 struct Quarantine: Sendable {
   /// Batches with suspects that wait for a trial.
   private var batchesWithSuspects: [BatchID] = []
@@ -42,7 +44,7 @@ struct Quarantine: Sendable {
       for index in tasks {
         let task = ledger.batches[batch].tasks[index]
         guard task.state == .running, !task.hasLosses else { continue }
-        // Each node counts (marks) its outstanding tasks that have losses.
+        // The task has no losses left, so remove it from its node's count of marked tasks.
         ledger.nodes[ledger.shards[ledger.shard(of: task)].node].crashes.mark(-1)
       }
       let cleared = Set(tasks.filter { !ledger.batches[batch].isSuspect($0) }.map { UInt32($0) })
@@ -109,6 +111,10 @@ struct Quarantine: Sendable {
     return ledger.shards[trial].unstarted > 0 || survival < crashes.trialLength
   }
 
+  /// Fills one shard with waiting suspects and sends it to the node. Suspects that do not fit move to the back of the
+  /// queue.
+  ///
+  /// - Parameter evenShare: the number of waiting suspects per free node.
   private func sendTrial(of batch: BatchID, to node: NodeID, evenShare: Int, _ ledger: inout Ledger) {
     let shard = ledger.openShard(of: batch, on: node)
     var entries = [Shard.Entry]()
@@ -131,6 +137,7 @@ struct Quarantine: Sendable {
     ledger.effects.append(.send(sent))
   }
 
+  /// Whether the scheduler may send the suspect to this node now.
   private func canRunTrial(_ index: Int, of batch: BatchID, on node: NodeID, _ ledger: inout Ledger) -> Bool {
     let admission = Admission(index, in: batch, waiting: 1, ledger)
     if admission.admitsOne(on: node, sendsAhead: true, ledger) { return true }

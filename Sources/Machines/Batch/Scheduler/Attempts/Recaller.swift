@@ -12,13 +12,15 @@ import Messages
 /// - Far more tasks wait for a worker process or a connection than can start soon, because tasks have become slower.
 /// - The task has no key, and waits for a worker process while another node has an idle one.
 ///
-/// The first three cases apply at once, and the last two in a delayed review.
+/// The first three cases apply at once. The last two are checked in a review, which examines the queues on nodes after
+/// a short delay. The `Ledger` holds the scheduler's tables.
 ///
 /// Other tasks that wait for DNS or for their limit are not recalled, because they would wait just as long on another
 /// node.
 struct Recaller: Sendable {
-  /// Shards with tasks that wait for a worker or a connection.
+  /// The shards that the next review examines, because they have tasks that wait for a worker or a connection.
   private var shardsWithQueuedTasks: Set<ShardID> = []
+  /// Whether the timer for a review is set.
   private var isReviewPending = false
 
   // MARK: Pauses
@@ -48,6 +50,8 @@ struct Recaller: Sendable {
     for shard in ledger.shards.running(of: batch) { recall(ledger.outstanding(in: shard), from: shard, &ledger) }
   }
 
+  /// Recalls the held tasks of a key that a `Retry-After` has just paused.
+  ///
   /// - Parameter source: the node that received the `Retry-After`. Its gate delays HTTP tasks without a recall.
   func keyPaused(_ key: TaskKey, by source: NodeID, _ ledger: inout Ledger) {
     guard let id = ledger.keys.id(of: key), ledger.keys.activity(of: id).occupancy.held > 0 else { return }
@@ -98,7 +102,8 @@ struct Recaller: Sendable {
 
   // MARK: Queues on nodes
 
-  /// Call this when slots may have become free. One review covers all calls that are made before its timer fires.
+  /// Sets the timer for a review. Call this when worker processes or connections may have become free. One review
+  /// covers all calls that are made before its timer fires.
   mutating func scheduleReview(_ ledger: inout Ledger) {
     guard !isReviewPending, !shardsWithQueuedTasks.isEmpty else { return }
     isReviewPending = true
@@ -143,7 +148,8 @@ struct Recaller: Sendable {
   /// Identifies a class of tasks that can run on the same set of nodes.
   private struct Demand: Hashable {
     let type: TypeID
-    /// `.none` unless a node has failed to load the batch's uploaded code.
+    /// The tasks' batch, if a node has failed to load that batch's uploaded code and so cannot run them. It is `.none`
+    /// for all other batches, which can use the same nodes.
     let batch: BatchID
   }
 

@@ -33,9 +33,12 @@ struct Settlement: Sendable {
     }
   }
 
+  /// The source of backoff jitter.
   private var random: SplitMix64
   private var workerDetours = WorkerDetours()
   private var storeDetours = StoreDetours()
+  /// Decides when a failure pauses the whole batch, for example after `stop_after` consecutive access denials (such as
+  /// HTTP 401). It withholds the results of denied tasks until that decision is made.
   private var stopRules = StopRules()
   /// The extra backoff for the attempt that is being settled, if it got an HTTP 409 on a retry (see `ConflictBackoff`).
   private var conflictDelay: Duration?
@@ -47,8 +50,11 @@ struct Settlement: Sendable {
     storeDetours.forget(batch)
   }
 
+  /// Clears the recorded failures of the batch's stores, because resuming a batch implies that they were repaired.
   mutating func resumeStores(of batch: BatchID, _ ledger: inout Ledger) { storeDetours.resume(batch, &ledger) }
 
+  /// Lets the node write to a store again once its exclusion has expired, unless a task that failed there is still
+  /// queued.
   func failedStoreTimerFired(_ store: String, on node: NodeID, _ ledger: inout Ledger) {
     storeDetours.timerFired(for: store, on: node, &ledger)
   }
@@ -113,6 +119,7 @@ struct Settlement: Sendable {
     return stopRules.takeReason()
   }
 
+  /// Applies the outcome of one attempt to its task, which then ends or is queued to run again.
   private mutating func settle(
     _ result: AttemptResult, _ attemptOverride: AttemptOverride?, of shard: ShardID, _ ledger: inout Ledger
   ) {
@@ -148,6 +155,8 @@ struct Settlement: Sendable {
     }
   }
 
+  /// Handles an attempt that started and then failed. The task is retried after a backoff if that is safe and it has
+  /// attempts left, and otherwise ends with the error.
   private mutating func fail(
     _ result: AttemptResult, _ error: AttemptError, _ attemptOverride: AttemptOverride?, of shard: ShardID,
     _ ledger: inout Ledger
@@ -156,7 +165,7 @@ struct Settlement: Sendable {
     let index = result.index
     applyRetryAfter(error.retryAfter, of: index, in: shard, &ledger)
     if keepWithoutCountingAttempt(result, error, of: shard, &ledger) { return }
-    // A final HTTP error that was not withheld above ends the batch's streak of access denials (`stop_after`).
+    // A final HTTP error that `stopRules` did not withhold ends the batch's streak of access denials.
     if error.code == .httpStatus, !error.isRetryable { stopRules.endDenials(in: batch, &ledger) }
     ledger.batches[batch].countAttempt(of: index, result.stepRetries)
     let task = ledger.batches[batch].tasks[index]
@@ -281,7 +290,7 @@ struct Settlement: Sendable {
     }
   }
 
-  // MARK: Copies of stragglers
+  // MARK: Copies of hedged tasks
 
   /// Handles the end of one copy of a hedged task.
   ///
@@ -304,6 +313,7 @@ struct Settlement: Sendable {
     }
   }
 
+  /// Drops one copy of a hedged task, because the copy's shard has ended without its result. The other copy continues.
   private func loseCopy(_ index: Int, of shard: ShardID, _ end: ShardEnd, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     ledger.batches[batch].dropCopy(of: index, in: shard)
@@ -340,6 +350,8 @@ struct Settlement: Sendable {
     ledger.endIfDone(batch)
   }
 
+  /// Removes tasks that have no result from a shard, and ends or requeues each according to `end`. If the node went
+  /// down, `Crash` also records the tasks as possible causes.
   private mutating func release(_ tasks: [Int], from shard: ShardID, _ end: ShardEnd, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     var crash = end == .broken || end == .died ? Crash(of: shard, isConfirmed: end == .died, ledger) : nil
