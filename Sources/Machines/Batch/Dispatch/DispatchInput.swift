@@ -32,11 +32,11 @@ extension DispatchMachine {
     case change(UUIDv7, BatchChange)
     /// A batch that an earlier coordinator started, recovered from the journal.
     case restored(RestoredBatch)
-    /// A target server asked an earlier coordinator to back off from the tasks with this rate limit key. `left` is the
-    /// remaining time.
+    /// Restores a pause that a target server requested from an earlier coordinator, for the tasks with this key (the
+    /// name of a rate limit that tasks share, such as a host). `left` is the remaining time.
     case keyPaused(TaskKey, left: Duration)
-    /// An earlier coordinator sent a task under a slow rate limit for this key. `left` is the remaining part of the
-    /// `interval` between tasks.
+    /// Restores the wait between two tasks of a slow rate limit, so that a restart does not exceed the limit. `left` is
+    /// the remaining part of the `interval` since an earlier coordinator sent a task with this key.
     case keyPaced(TaskKey, left: Duration, interval: Duration)
     /// The coordinator has joined the cluster and can query nodes.
     case joined
@@ -131,6 +131,7 @@ extension DispatchMachine {
   package enum LogEvent: Sendable {
     /// The shard's connection broke, and the coordinator is trying to re-attach.
     case detached(Shard, reason: String)
+    /// The coordinator has re-attached to a detached shard, so its results are streaming again.
     case attached(Shard)
     case ended(Shard, ShardEnd, reason: String)
     /// The shard was not sent, because its tasks cannot be read from the journal at the moment.

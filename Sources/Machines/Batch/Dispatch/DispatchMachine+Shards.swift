@@ -59,6 +59,7 @@ extension DispatchMachine {
     effects.append(.recordIntent(sent, wireID: readResult.wireID, intents))
   }
 
+  /// Sends the shard to its node. Called once the tasks have been read and the intent, if one is needed, is durable.
   mutating func post(_ id: ShardID, at now: Instant, into effects: inout [Effect]) {
     guard omitCancelledTasks(id, into: &effects), let shard = transfers[id]?.shard, let wireID = transfers[id]?.wireID
     else { return }
@@ -98,6 +99,8 @@ extension DispatchMachine {
 
   // MARK: Responses from the node
 
+  /// Handles an event on the shard's HTTP request. Any sign of life from the node resets `outage`, which tracks the
+  /// retries of a broken connection.
   mutating func handleEvent(_ event: ShardEvent, of id: ShardID, at now: Instant, into effects: inout [Effect]) {
     guard transfers[id]?.hasActiveRequest == true else { return }
     switch event {
@@ -138,8 +141,8 @@ extension DispatchMachine {
     if !indexes.isEmpty { effects.append(.retractIntent(shard.batch, indexes)) }
   }
 
-  /// Handles the node's confirmation that it has the shard. `number` is how many results the node skips, or nil if the
-  /// node does not report that.
+  /// Handles the node's confirmation that it has the shard. On a re-attach, the node skips the results that were
+  /// already received. `number` is how many it skips, or nil if the node does not report that.
   private mutating func handleAccepted(_ id: ShardID, after number: Int?, into effects: inout [Effect]) {
     transfers[id]?.sentAt = nil
     guard case .attaching? = transfers[id]?.phase, let shard = transfers[id]?.shard else { return }
@@ -214,6 +217,7 @@ extension DispatchMachine {
     markDetached(id, from: shard.node)
   }
 
+  /// Re-attaches when a backoff timer fires, unless the timer is outdated.
   mutating func reattachIfDue(_ id: ShardID, at now: Instant, into effects: inout [Effect]) {
     guard case .waiting(let due)? = transfers[id]?.phase, due <= now else { return }
     attach(id, into: &effects)
@@ -234,7 +238,8 @@ extension DispatchMachine {
     self.end(id, end, reason, into: &effects)
   }
 
-  /// Stops tracking the shard and reports its end to the scheduler. A departed node is removed with its last shard.
+  /// Stops tracking the shard and reports its end to the scheduler. If the shard's node has left or is unreachable, and
+  /// this was its last shard, the node is removed too.
   mutating func end(_ id: ShardID, _ end: ShardEnd, _ reason: String, into effects: inout [Effect]) {
     guard let transfer = transfers.removeValue(forKey: id) else { return }
     let shard = transfer.shard

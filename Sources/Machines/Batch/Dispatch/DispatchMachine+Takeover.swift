@@ -18,7 +18,8 @@ extension DispatchMachine {
     releaseBatchesIfReady(into: &effects)
   }
 
-  /// Starts the timeout for the nodes' responses, once the first node is known.
+  /// Starts the timeout after which the restored batches are passed to the scheduler even if some nodes have not listed
+  /// their shards. Only the first call has an effect.
   private mutating func startTakeoverTimeout(at now: Instant) {
     guard !takeover.hasStartedTimeout else { return }
     takeover.hasStartedTimeout = true
@@ -56,6 +57,7 @@ extension DispatchMachine {
     if takeover.isCurrent(inquiry, of: node) { effects.append(.listShards(node, inquiry: inquiry)) }
   }
 
+  /// Passes the restored batches to the scheduler if every node in the cluster has listed its shards.
   private mutating func releaseBatchesIfReady(into effects: inout [Effect]) {
     if takeover.isReady(for: expectedNodes) { releaseBatches(into: &effects) }
   }

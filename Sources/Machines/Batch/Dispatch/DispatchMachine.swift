@@ -39,35 +39,43 @@ package struct DispatchMachine: Sendable {
     case forgetUnseen
   }
 
+  // Scheduling, and the shards in flight.
   package internal(set) var scheduler: Scheduler
+  /// The nodes that this coordinator knows, by name.
   var nodes: [String: KnownNode] = [:]
   /// The state of each shard in flight.
   var transfers: [ShardID: ShardTransfer] = [:]
-  /// For the shards that an earlier coordinator sent, identifies the node process that each was sent to.
+  /// Identifies the node process that an earlier coordinator sent each shard to. Only that process can confirm that the
+  /// shard never arrived, which makes its tasks safe to send again.
   private(set) var intents = InheritedIntents()
   /// Shards that were given up on an unreachable node, which is asked to discard them if it returns.
   var abandoned = AbandonedShards()
   /// How long non-repeatable tasks wait for an unreachable node.
   package var grace = DispatchLimits.defaultGrace
-  /// Pending cancellation requests to nodes, by number.
+  /// The pending requests that ask nodes to cancel tasks. Each has a number, which matches it to its response and
+  /// retries.
   var cancellations: [Int: Cancellation] = [:]
   /// The number of the most recent cancellation request.
   var lastCancellation = 0
+  /// Holds the batches that an earlier coordinator started until the nodes have listed their shards.
   package internal(set) var takeover = Takeover()
-  /// The nodes known to be in the cluster, or nil if none has been discovered yet. The caller keeps this up to date
-  /// while `takeover` holds batches.
+  /// The nodes whose shard lists the takeover waits for, which are all known cluster members. Nil if no node has been
+  /// discovered yet. The caller keeps this up to date while `takeover` holds batches.
   package var expectedNodes: [String]? = []
+  // Reasons to stop sending tasks.
   /// Whether the coordinator is out of capacity for results.
   private var isFull = false
   /// Whether sending is suspended until earlier coordinator processes are locked out of the nodes.
   private var isHeld = false
   /// Whether another coordinator has taken over.
   private var isDeposed = false
+  // Timers, and the exchange of inputs and effects with the scheduler.
   var timers = Timers<TimerKind>()
   /// Inputs queued for the scheduler, in order.
   private var schedulerInputs: [Scheduler.Input] = []
   /// A reused buffer for the effects of the scheduler's latest input.
   private var schedulerEffects: [Scheduler.Effect] = []
+  /// When the scheduler has asked to receive its next `wake` input.
   private var schedulerWakesAt: Instant?
 
   package init(seed: UInt64, ejectsNodes: Bool = true, suspendsNodes: Bool = true) {
@@ -129,6 +137,7 @@ package struct DispatchMachine: Sendable {
     if let due = timers.takeWakeupRequest(or: schedulerWakesAt) { effects.append(.wake(at: due)) }
   }
 
+  /// Passes a new batch to the scheduler, together with `change`, the batch's settings that are not part of its tasks.
   private mutating func add(_ id: UUIDv7, _ table: consuming TaskTable, _ change: BatchChange) {
     guard !change.isEmpty else { return notifyScheduler(.batchAdded(id, table)) }
     // Suspend sending until the change is applied, so that no task is sent with the old settings. `resultStorageFull`
@@ -163,6 +172,7 @@ package struct DispatchMachine: Sendable {
   /// Queues an input for the scheduler. `runScheduler` delivers the queued inputs in order.
   mutating func notifyScheduler(_ input: consuming Scheduler.Input) { schedulerInputs.append(input) }
 
+  /// Delivers the queued inputs to the scheduler, including those that handling its effects adds to the queue.
   private mutating func runScheduler(at now: Instant, into effects: inout [Effect]) {
     if let due = schedulerWakesAt, due <= now {
       schedulerWakesAt = nil
@@ -208,6 +218,7 @@ package struct DispatchMachine: Sendable {
     results = []
   }
 
+  /// Carries out one effect of the scheduler. `drainSchedulerEffects` handles `taskEnded` itself.
   private mutating func perform(_ effect: Scheduler.Effect, at now: Instant, into effects: inout [Effect]) {
     switch effect {
     case .taskEnded: break

@@ -18,9 +18,12 @@ package import Messages
 /// - Once a node has obeyed this process, a refusal from that node means that there is a successor. This process is
 ///   then deposed, and never tries to win the node back with a higher epoch.
 package struct Fence: Sendable {
+  /// How far a node has progressed toward admission. `request` is the number of the request in flight.
   private enum Phase: Sendable {
     case inspecting(request: Int)
+    /// The node is inspected again at this time, because a request failed or the node obeys another process.
     case backingOff(until: Instant)
+    /// The node has reported its holder and the data that it has seen, and has not been claimed yet.
     case inspected(ClaimRecord)
     case claiming(request: Int)
   }
@@ -60,14 +63,18 @@ package struct Fence: Sendable {
   private static let checkWait = ClaimRequest.probeTimeout + .seconds(1)
   private static let inspectionRetryDelay = Duration.milliseconds(500)
   private static let storeRetryDelay = Duration.seconds(1)
+  /// Bounds the memory of `obedientNodes`, which is cleared when it reaches this size.
   private static let maxObedientNodes = 100_000
 
-  /// Whether this process may use the nodes.
+  /// Whether this process may use the nodes. It starts as `checking` (the initial check, which inspects the nodes
+  /// before any is claimed). It becomes `active` unless the check finds a `twin`, or finds this copy of the data
+  /// `stale`.
   package private(set) var standing = Standing.checking
   /// Whether webhooks may be sent. False while the batches may belong to another coordinator, which sends their
   /// webhooks itself.
   package private(set) var sendsWebhooks = false
-  /// The nodes in the cluster, or nil if none is known. The caller keeps this up to date while `watchesNodes` is true.
+  /// The cluster's members, which the initial check and `barrier` wait for. Nil if none is known. The caller keeps this
+  /// up to date while `watchesNodes` is true.
   package var expectedNodes: [String]?
   /// The term as it is durably saved.
   private var term: JournalTerm
@@ -75,31 +82,35 @@ package struct Fence: Sendable {
   private var nextTerm: JournalTerm
   /// The term that is being saved, if any.
   private var storing: JournalTerm?
-  /// The length of each unfinished batch's results log when the process started.
+  /// The length of each unfinished batch's result log when the process started. A node that has seen a longer log has
+  /// seen newer data.
   private let durableBytes: [UUIDv7: Int]
   /// The webhooks and pools that existed when the process started. They are put in doubt along with the batches,
   /// because another process may have sent or used them.
   private let inherited: DataDoubt
+  /// Holds back all tasks until the live nodes are claimed. It is closed while tasks are held back.
   private var barrier: ClaimBarrier
   /// When `barrier` is next checked.
   private var nextReview: Instant?
   /// The nodes that are not admitted yet.
   private var nodes: [String: Node] = [:]
-  /// The nodes that have obeyed this process, each with the ID of the node's process if known. Entries outlive cluster
-  /// membership, because a coordinator that was frozen considers its nodes dead.
+  /// The nodes that have obeyed this process, each with the ID of the node's process if known. A later refusal from one
+  /// of these nodes proves that there is a successor. Entries outlive cluster membership, because a coordinator that
+  /// was frozen considers its nodes dead.
   private var obedientNodes: [String: UInt64?] = [:]
   /// The progress of `Effect.doubt`, which pauses the unfinished batches.
   private var doubt: (isRequested: Bool, isDurable: Bool) = (false, false)
-  /// Set while the nodes are being inspected after an operator has asked to take over.
+  /// An operator's request to take over, kept while the nodes are inspected again. It lets this process become active
+  /// despite newer data.
   private var choice: TakeoverChoice?
-  /// Whether a twin or newer data was found, in which case becoming active overrules another coordinator.
+  /// Whether a rival (a twin, or a process with newer data) was found. Becoming active then overrules the rival's term.
   private var hasRival = false
   /// Whether the database that the coordinators share has lost commits. Newer data on a node then refers to those
   /// commits, and does not indicate another coordinator.
   private let hasLostCommits: Bool
   /// When the initial check stops waiting for more nodes to respond.
   private var checkDeadline: Instant?
-  /// Until this time, webhooks are held back if there are nodes to check.
+  /// The end of the startup period in which webhooks are held back, so that the nodes have time to report a rival.
   private let holdsWebhooksUntil: Instant
   /// The number of the most recent inspection or claim request.
   private var lastRequest = 0
@@ -120,8 +131,11 @@ package struct Fence: Sendable {
     if term.isTransient { standing = .active } else { timers.add(holdsWebhooksUntil, .review) }
   }
 
+  /// How this process identifies itself in its requests to nodes.
   package var sender: ShardSender { ShardSender(name: term.identity, epoch: term.epoch, token: term.token) }
+  /// The webhooks and pools that another process may have sent or used.
   package var dataDoubt: DataDoubt { nextTerm.doubt }
+  /// Whether the machine is waiting for nodes, and so needs `expectedNodes` to be up to date.
   package var watchesNodes: Bool { standing == .checking || barrier.isClosed }
 
   package mutating func handle(_ input: Input, at now: Instant, into effects: inout [Effect]) {
@@ -350,6 +364,7 @@ package struct Fence: Sendable {
     backOff(name, at: now)
   }
 
+  /// Lets tasks be sent if `barrier` can open, or else schedules its next check.
   private mutating func reviewBarrier(at now: Instant, into effects: inout [Effect]) {
     if let unclaimed = barrier.open(alive: expectedNodes ?? [], waiting: nodes.keys, at: now) {
       return effects.append(.releaseTasks(unclaimed: unclaimed))
@@ -359,6 +374,7 @@ package struct Fence: Sendable {
     timers.add(now + ClaimBarrier.reviewInterval, .review)
   }
 
+  /// Clears the node for use. `hasObeyed` is false for a node that was not claimed because it does not support claims.
   private mutating func admit(_ name: String, hasObeyed: Bool, into effects: inout [Effect]) {
     let process = nodes.removeValue(forKey: name)?.process
     if hasObeyed { recordObedience(of: name, process: process) }

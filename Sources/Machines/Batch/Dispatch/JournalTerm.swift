@@ -29,7 +29,8 @@ package struct JournalTerm: Sendable, Equatable {
   /// Epochs below this value are ignored when a node reports them, because their terms have been dropped from
   /// `previousTerms` or overruled by an operator.
   package private(set) var horizon = 0
-  /// The data comes from a backup, and its unfinished batches have not been paused yet.
+  /// Whether the data was restored from a backup, and its unfinished batches still have to be paused because their
+  /// tasks may have run since the backup.
   package var isRestored = false
   /// The data was copied into a database and has not been active there yet. Its original may still run elsewhere.
   package var isImported = false
@@ -40,9 +41,10 @@ package struct JournalTerm: Sendable, Equatable {
   package var doubt = DataDoubt()
   /// This coordinator was elected through a database, which keeps other coordinators from writing. Not stored.
   package var isElected = false
-  /// Saving the term has failed, and must succeed before this process takes control of a node. Not stored.
+  /// Whether saving the term has failed. The save must succeed before this process takes control of a node. Not stored.
   package var isUnsaved = false
-  /// The process has no history that could be compared with a node's. Not stored.
+  /// Whether the term was made by `transient`. Such a term has no predecessors, so the nodes are not checked for newer
+  /// data. Not stored.
   package private(set) var isTransient = false
 
   /// Starts a new term. The epoch is at least the wall clock in milliseconds, because coordinators of older releases

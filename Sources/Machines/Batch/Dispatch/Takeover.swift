@@ -58,6 +58,7 @@ package struct Takeover: Sendable {
   /// that has not responded may still have all its shards.
   private struct Inquiry: Sendable {
     let number: Int
+    /// The backoff state for retrying the inquiry after a failure.
     var outage = Outage()
     var hasResponded = false
   }
@@ -69,18 +70,20 @@ package struct Takeover: Sendable {
   private var retainedShards: [UUIDv7: [AdoptedShard]] = [:]
   /// The latest inquiry to each node.
   private var inquiries: [String: Inquiry] = [:]
+  /// The number of the most recent inquiry to any node.
   private var lastInquiry = 0
   /// Whether the takeover is in progress, so that a newly seen node may have shards from an earlier coordinator.
   private(set) var isInProgress = false
   /// Whether the timeout for the nodes' responses has been started.
   var hasStartedTimeout = false
   /// The IDs of the shards that this process has sent or re-attached to (resumed their result streams) since the
-  /// takeover began.
+  /// takeover began. Any other shard that a node lists came from an earlier coordinator.
   private var ownShards: Set<UUIDv7> = []
-  /// The shards that this process has taken over on nodes that it has not seen yet, by node. Some of the shards may
-  /// have ended since.
+  /// The shards of an earlier coordinator that this process cannot re-attach to until their node appears, by node. Some
+  /// of the shards may have ended since.
   private var shardsAwaitingNode: [String: [ShardID]] = [:]
 
+  /// The number of batches that are held back.
   package var count: Int { waiting.count }
 
   mutating func add(_ batch: RestoredBatch) {

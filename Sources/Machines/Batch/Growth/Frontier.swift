@@ -17,7 +17,9 @@ struct Frontier: Sendable {
     fileprivate(set) var derivedKeys: [OnceKey] = []
     /// The updated counts of added and skipped children. Nil for an offer from a client.
     var growth: BatchGrowth?
+    /// The new value for `Frontier.context`, if the offer sets one.
     var context: JSONValue?
+    /// The code that was uploaded with the offer.
     var code: [ShippedCode] = []
 
     init() {}
@@ -28,15 +30,18 @@ struct Frontier: Sendable {
   /// The maximum number of skipped tasks to remember. Any further skipped task is counted again each time it is found.
   private static let maxSkipKeys = 4_000_000
 
+  /// The keys of the durable tasks, and the durable synthetic keys (see `Update.derivedKeys`).
   private var keys = OnceSet()
+  /// The keys of the offers that are not durable yet.
   private var stagedKeys: Set<OnceKey> = []
+  /// The durable counts of the child tasks that were added and skipped.
   private(set) var growth = BatchGrowth()
   /// The value that a result has set for all later tasks of the batch, such as robots.txt rules.
   private(set) var context: BatchContext?
   /// The code that the client has uploaded for the batch's tasks.
   private(set) var code = BatchCode()
 
-  /// Whether a retry of the batch has anything to inherit.
+  /// Whether there are keys, a context or code to pass on to a retry (a new batch that runs tasks of this one again).
   var hasHistory: Bool { keys.count > 0 || context != nil || !code.isEmpty }
 
   // MARK: Durable state
@@ -47,6 +52,7 @@ struct Frontier: Sendable {
   /// - Returns: false for a duplicate.
   mutating func acceptSubmitted(_ key: OnceKey) -> Bool { keys.insert(key) }
 
+  /// Applies the staged changes of an offer that has become durable.
   mutating func commit(_ update: Update) {
     for key in [update.acceptedKeys, update.derivedKeys].joined() {
       keys.insert(key)
@@ -62,7 +68,7 @@ struct Frontier: Sendable {
 
   func hasAccepted(_ key: OnceKey) -> Bool { keys.contains(key) }
 
-  /// Whether the site has reached its quota.
+  /// Whether a website has reached its quota, which limits the number of its pages that the batch crawls.
   func hasExhausted(_ quota: SiteQuota) -> Bool { SiteSlots(quota).isFull(given: keys.contains) }
 
   /// Returns the keys that are neither in the batch nor already counted as skipped.
@@ -130,6 +136,7 @@ struct Frontier: Sendable {
     update.derivedKeys.append(derived)
   }
 
+  /// The reason for which the task with this key was skipped earlier, or nil if no skip is remembered.
   private func skipReason(of key: OnceKey, _ update: Update) -> String? {
     update.growth?.skipped.keys.filter { contains(Self.skipKey(key, Self.salt($0))) }.min()
   }

@@ -45,12 +45,14 @@ struct Outbox {
   private static let maxKeys = 100_000
 
   private let limits: JournalMachine.Limits
+  /// The additions that do not wait for the current crawl level to complete.
   private var immediate = Queue()
   /// The breadth-first additions.
   private var nextLevel = Queue()
   /// The expansion in progress, if any.
   private(set) var currentExpansion: Expansion?
-  /// The last `seq` of the most recently completed level.
+  /// The last `seq` of the most recently completed crawl level (the pages at one link depth). Breadth-first additions
+  /// up to this `seq` may be expanded.
   private var levelEnd = 0
 
   init(_ restored: [PendingAdditions], _ limits: JournalMachine.Limits) {
@@ -110,6 +112,8 @@ struct Outbox {
     immediate.keys.contains(key) || additions.isBreadthFirst && nextLevel.keys.contains(key)
   }
 
+  /// Adds the key to the queue that these additions will join, so that later duplicates can be dropped early. Returns
+  /// false if the queue already has the key or `maxKeys` is reached.
   private mutating func reserve(_ key: OnceKey, for additions: TaskAdditions) -> Bool {
     guard immediate.keys.count + nextLevel.keys.count < Self.maxKeys else { return false }
     return additions.isBreadthFirst ? nextLevel.keys.insert(key).inserted : immediate.keys.insert(key).inserted

@@ -21,6 +21,7 @@ struct ParentTask {
 
   /// The parent's inheritable fields, or nil if its journal record is corrupt.
   private let fields: [Member]?
+  /// The size of the parent's JSON, used to size the buffer for each child.
   private let byteCount: Int
 
   init(_ task: JSONValue?) {
@@ -30,6 +31,8 @@ struct ParentTask {
     }
   }
 
+  /// Builds the child's specification. A child is given either as a new task, or as changes to merge into a copy of the
+  /// parent.
   func spec(of child: ChildTask) throws(TaskSpecError) -> TaskSpec {
     guard child.json.kind == .object else { return try TaskSpec(child.json) }
     switch child.source {

@@ -20,7 +20,9 @@ protocol IntakeLog {
   mutating func write(
     _ offer: inout Offer, from start: Int, _ limits: JournalMachine.Limits, into output: inout JournalOutput
   ) -> Int?
+  /// Called when the offer has become durable.
   mutating func didCommit(_ offer: Offer)
+  /// Called after the log was truncated to `mark`, so that state derived from the removed records can be discarded.
   mutating func didTruncate(to mark: LogWriter.Mark)
 }
 
@@ -67,8 +69,10 @@ struct Intake<Log: IntakeLog> {
   var offers: some Sequence<Log.Offer> { entries.lazy.compactMap(\.offer) }
   var requests: [JournalMachine.Request] { entries.flatMap(\.requests) }
   var freeCapacity: Int { Log.capacity - offered }
+  /// The position in `entries` of the pending request to close the log, if there is one.
   private var closingIndex: Int? { entries.lastIndex { $0.offer == nil } }
 
+  /// Queues a client's offer of `count` tasks or items, or rejects it if the log is closed or lacks capacity.
   mutating func add(
     _ offer: consuming Log.Offer, count: Int, _ request: JournalMachine.Request, into output: inout JournalOutput
   ) {
@@ -108,6 +112,8 @@ struct Intake<Log: IntakeLog> {
     output.commit(log.writer.log, then: step)
   }
 
+  /// Writes and commits the queued entries in order. Yields in the middle of a large offer, to avoid blocking the event
+  /// loop.
   private mutating func write(into output: inout JournalOutput) {
     while !hasYielded, written < entries.count {
       if position == 0 { entries[written].mark = log.writer.mark }

@@ -29,7 +29,8 @@ extension JournalMachine {
     let number: Int
   }
 
-  /// A new batch. The shell has created its logs, and has appended the chunks that `log` has returned so far.
+  /// A new batch. Its tasks are streamed to the store before the machine gets the submission, so the shell has already
+  /// created the batch's logs and appended the chunks that `log` has produced so far.
   package struct Submission {
     let manifest: BatchManifest
     var log: TaskLog
@@ -74,7 +75,8 @@ extension JournalMachine {
     /// commit.
     case record(UUIDv7, JournalRecord, commits: Bool)
     case results(UUIDv7, ResultGroup)
-    /// Acknowledged once all results of the batch so far, or all settlements of the pool so far, are durable.
+    /// Waits for earlier writes. The request is acknowledged once all results of the batch so far, or all settlements
+    /// of the pool so far, are durable.
     case barrier(UUIDv7, Request)
     /// Every task of the batch has its result.
     case batchEnded(UUIDv7, BatchProgress)
@@ -150,6 +152,7 @@ extension JournalMachine {
     case poolClosed
   }
 
+  /// Tasks that were added to a running batch and have become durable.
   package struct PublishedTasks {
     package let indexes: Range<Int>
     package let hasIDs: Bool
@@ -163,6 +166,7 @@ extension JournalMachine {
     package let refused: TaskCounts
   }
 
+  /// Consecutive results of a batch that have become durable.
   package struct PublishedResults {
     package let lines: [ResultLine]
     /// The `seq` of the last result.

@@ -18,6 +18,7 @@ package import Messages
 ///   The batch does not end before then.
 /// - A batch's end is written only after its results, their delivery to a pool and its uses of items are durable.
 package struct JournalMachine {
+  /// A submitted batch whose acceptance is not durable yet.
   private struct PendingBatch {
     var submission: Submission
     let request: Request
@@ -28,10 +29,12 @@ package struct JournalMachine {
   private let limits: Limits
   private var submissions: [UUIDv7: PendingBatch] = [:]
   private var batches: [UUIDv7: JournaledBatch] = [:]
+  /// Each pool's item log, with its queue of offers.
   private var pools: [UUIDv7: Intake<ItemLog>] = [:]
-  /// A batch can deliver its results to a pool as new items. This is the last `seq` that an earlier coordinator
-  /// delivered, by pool and then by batch.
+  /// The last `seq` that an earlier coordinator delivered, by pool and then by batch. (A batch can deliver its results
+  /// to a pool as new items.) A restored batch resumes its delivery from there.
   private var delivered: [UUIDv7: [UUIDv7: Int]] = [:]
+  /// Collects the effects, and tracks the pending commits with the step (follow-up action) that waits for each.
   private var output = JournalOutput()
 
   package init(limits: Limits = Limits()) { self.limits = limits }
@@ -124,6 +127,7 @@ package struct JournalMachine {
     }
   }
 
+  /// Takes a step that was waiting for a commit. `id` is the batch or pool whose log was committed.
   private mutating func perform(_ step: JournalOutput.Step, of id: UUIDv7, at time: Timestamp) {
     switch step {
     case .acknowledge(let request): acknowledge(request)
@@ -177,6 +181,7 @@ package struct JournalMachine {
     output.commit(LogID(id, .tasks), then: .accept)
   }
 
+  /// Publishes, schedules and acknowledges a submitted batch, once its acceptance is durable.
   private mutating func accept(_ id: UUIDv7) {
     guard var pending = submissions.removeValue(forKey: id) else { return }
     let manifest = pending.submission.manifest
@@ -240,6 +245,7 @@ package struct JournalMachine {
     output.emit(.drop(id, output.registerErasure(for: [request], nil)))
   }
 
+  /// Publishes and acknowledges the pool's oldest pending offer or close request, which has become durable.
   private mutating func settleItems(of id: UUIDv7) {
     guard let entry = pools[id]?.settle() else { return }
     output.emit(.publish(id, entry.offer.map { .items(count: $0.count, $0.origin) } ?? .poolClosed))

@@ -26,6 +26,7 @@ struct JournaledBatch {
   }
 
   private var manifest: BatchManifest
+  /// The batch's task log, with its queue of offers.
   private var intake: Intake<TaskLog>
   private var results: ResultLog
   private var outbox: Outbox
@@ -34,8 +35,8 @@ struct JournaledBatch {
   /// The `seq` of the last durable result.
   private var published = 0
   private var delivery: Delivery?
-  /// Whether a cancellation is waiting for earlier requests to add their tasks, so that the scheduler cancels those
-  /// tasks too.
+  /// Whether the batch was canceled but the scheduler has not been notified yet. The notification waits until the
+  /// offers that clients made earlier are durable, so that the scheduler cancels their tasks too.
   private var isCancelWaiting = false
   private var stage = Stage.running
 
@@ -66,6 +67,7 @@ struct JournaledBatch {
 
   private var id: UUIDv7 { manifest.id }
   var intakeState: IntakeState { manifest.isOpen ? intake.state : .closed }
+  /// The number of tasks, including those that are not durable yet.
   var offered: Int { intake.offered }
   /// The batch's deduplication keys, counts of child tasks, shared context and uploaded code.
   var frontier: Frontier { intake.log.frontier }
@@ -81,6 +83,7 @@ struct JournaledBatch {
     intake.add(stage(offer, at: time), count: count, request, into: &output)
   }
 
+  /// Prepares an offer for writing, with the updated manifest that will be recorded along with it.
   private mutating func stage(_ offer: consuming TaskOffer, at time: Timestamp) -> StagedOffer {
     manifest.hasIDs = manifest.hasIDs || offer.hasIDs
     var accepted = manifest
@@ -111,6 +114,7 @@ struct JournaledBatch {
     expandIfDue(into: &output)
   }
 
+  /// Publishes the tasks of a durable offer and passes them to the scheduler. `first` is the index of the first task.
   private mutating func schedule(
     _ staged: consuming StagedOffer, from first: Int, at time: Timestamp, into output: inout JournalOutput
   ) {
@@ -145,6 +149,8 @@ struct JournaledBatch {
     }
   }
 
+  /// Queues the offer that an expansion produced. Unlike a client's offer, it is accepted even if the batch is closed,
+  /// and children beyond the batch's capacity are skipped.
   mutating func addChildren(_ offer: consuming TaskOffer, at time: Timestamp, into output: inout JournalOutput) {
     let count = min(offer.count, intake.freeCapacity)
     intake.enqueue(stage(offer, at: time), reserving: count, into: &output)
@@ -238,6 +244,7 @@ struct JournaledBatch {
 
   // MARK: Ending the batch
 
+  /// Begins to end the batch, once every task has a durable result. Any remaining results are delivered first.
   mutating func conclude(_ progress: BatchProgress, into output: inout JournalOutput) {
     stage = .delivering(progress)
     deliver(into: &output)

@@ -35,7 +35,8 @@ package struct LogChunk: Sendable {
   var offsets: [SparseIndex.Entry] = []
   /// For each result in the chunk, the index of its task.
   package var indexes: [UInt32] = []
-  /// For each task or item in the chunk, a size estimate for its future result.
+  /// For each task or item in the chunk, an estimate of the size of the result that it will produce, based on the size
+  /// of its own record.
   var expectedResults: [ExpectedResults.Size] = []
 }
 

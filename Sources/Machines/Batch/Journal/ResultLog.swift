@@ -15,9 +15,11 @@ struct ResultLog {
     case idle
     /// Results with this count and total size are buffered until `Input.flush`.
     case coalescing(results: Int, bytes: Int)
+    /// The caller is encoding this group. Results that arrive in the meantime wait in `entries`.
     case encoding(Entry)
   }
 
+  /// When the batch was created.
   private let created: Timestamp
   /// Whether the batch's tasks take items from pools (shared lists of values).
   private let usesItems: Bool
@@ -113,6 +115,7 @@ struct ResultLog {
     if case .coalescing = phase { encodeNextGroup(into: &output) }
   }
 
+  /// Appends and commits the group that the caller has encoded, then requests the encoding of the next group.
   mutating func appendEncoded(_ encoded: ResultRecords.Encoded, into output: inout JournalOutput) {
     guard case .encoding(let entry) = phase, encoded.chunk.total == lastSeq else {
       preconditionFailure("results through \(encoded.chunk.total) of \(batch.text) were not asked to be encoded")
@@ -149,6 +152,7 @@ struct ResultLog {
     return number
   }
 
+  /// Assigns the next number to a node, and writes the record that defines that number.
   private mutating func add(node name: String) -> UInt16 {
     // Once the numbers run out, further node names appear only in the results' JSON lines. A restarted coordinator then
     // omits those nodes from its per-node counts.

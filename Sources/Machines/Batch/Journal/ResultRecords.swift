@@ -8,8 +8,9 @@ package struct ResultGroup: Sendable {
   package private(set) var counts = TaskCounts()
   /// The total size of the results' values, errors, output and additions.
   package private(set) var byteCount = 0
-  /// The greatest `arrivalMilliseconds` among the results' tasks.
+  /// The longest time from the batch's acceptance until one of the results' tasks was added to the batch.
   package private(set) var latestArrivalMilliseconds: Int64 = 0
+  /// Whether `ends` still contains additions that `stageAdditions` has to encode.
   private var hasAdditions = false
   /// The encoded additions to include in each result's record, by task index.
   private(set) var additions: [Int: [UInt8]] = [:]

@@ -66,13 +66,14 @@ package struct RetentionQueue: Sendable {
 
   /// The retention limit, in bytes.
   private let limit: Int
+  /// The maximum number of bytes of the largest spared batch that do not count toward `limit`.
   private let headroom: Int
   /// The finished batches that are neither spared nor deferred, earliest end first.
   private var queue = MinHeap<Entry>()
   private var spared: [Entry] = []
   /// The batches that are due for deletion, but had a webhook or a result stream in progress when they were examined.
   private var deferred: [Entry] = []
-  /// The time of the latest batch submission.
+  /// The time of the latest batch submission. An unread batch that ended after this time is spared.
   private var submittedAt = Int64.min
 
   /// - Parameter headroom: the most by which a spared batch may exceed the limit.
@@ -114,6 +115,7 @@ package struct RetentionQueue: Sendable {
 
   /// Returns up to `count` batches that finished before `time`. The caller must delete them.
   package mutating func takeExpired(before time: Int64, count: Int, at now: Int64, _ lookup: Lookup) -> [UUIDv7] {
+    // A batch is not due while its webhook is pending, or while a result stream that was recently active is open.
     func isDue(_ entry: Entry) -> Bool {
       guard entry.endedAt < time, let usage = lookup(entry.id), !usage.awaitsCallback else { return false }
       return usage.reads.streams == 0 || entry.idleTime(usage, at: now) >= Self.sparedFor

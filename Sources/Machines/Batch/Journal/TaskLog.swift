@@ -14,6 +14,7 @@ struct StagedOffer {
   var table = TaskTable()
   /// The tasks that fail without being sent, with their positions in `table`.
   fileprivate(set) var refusals: [(position: Int, detail: TaskEnd.Detail)] = []
+  /// The offer's changes to `TaskLog.frontier`, which are applied once the offer is durable.
   fileprivate var update = Frontier.Update()
 
   init(_ offer: consuming TaskOffer, _ manifest: BatchManifest, capacity: Int) {
@@ -36,6 +37,7 @@ package struct TaskLog: IntakeLog {
 
   var writer: LogWriter
   private(set) var frontier = Frontier()
+  /// The number of each lane that has been written to the log and is still cached.
   private var lanes: [TaskTraits: UInt32] = [:]
   /// Caches the last lookup in `lanes`, because consecutive tasks usually have the same lane.
   private var lastLane: (traits: TaskTraits, number: UInt32)?
@@ -62,8 +64,8 @@ package struct TaskLog: IntakeLog {
     return write(spec, once: spec.once, isRefused: false)
   }
 
-  /// Appends a record that a retry inherits from the original batch; see `GrowthHistory`. Call this after the
-  /// submission's tasks.
+  /// Appends a record that a retry (a new batch that runs tasks of an earlier one again) inherits from the earlier
+  /// batch, such as its `once` keys; see `GrowthHistory`. Call this after the submission's tasks.
   package mutating func inherit(_ record: JournalRecord) -> LogChunk? {
     var update = Frontier.Update()
     switch record {
@@ -141,6 +143,8 @@ package struct TaskLog: IntakeLog {
     return nil
   }
 
+  /// Writes one task of an offer, unless `frontier` drops it as a duplicate or as over a quota. An entry for a child
+  /// that its parent skipped is only counted.
   private mutating func write(_ entry: TaskOffer.Entry, of staged: inout StagedOffer) -> LogChunk? {
     switch entry {
     case .skipped(let key, let reason):

@@ -31,13 +31,17 @@ package struct AccusationReview: Sendable {
   private struct Node {
     /// The state that scheduling uses.
     var applied = State.alive
+    /// The accusation that the node has not refuted yet, if any.
     var accusation: OpenAccusation?
+    /// Identifies the process that last responded to a poll, so that a restart can be detected.
     var process: UInt64?
     /// Whether gossip has announced the node since its last response. Each start is announced, so only then may a
     /// response come from a new process.
     var mayHaveRestarted = true
     var respondedAt: Instant?
+    /// The accusations made while the node was responding to polls, from which `symptom(of:at:)` is derived.
     var history = FalseAccusations()
+    /// The time of the most recently scheduled review, kept to avoid adding the same timer twice.
     var timerDue: Instant?
   }
 
@@ -90,8 +94,8 @@ package struct AccusationReview: Sendable {
       let wasFalse = node.accusation.take()?.hasAlwaysResponded == true
       if wasFalse { node.history.recordRefuted(at: now, lifetime: symptomLifetime) }
       return
-    // Keep the open accusation if there is one, so that repeated reports do not restart its timers.
     }
+    // Keep the open accusation if there is one, so that repeated reports do not restart its timers.
     node.accusation = node.accusation ?? OpenAccusation(at: now)
     if state == .dead { node.accusation?.recordDeath(at: now) }
   }
@@ -109,6 +113,8 @@ package struct AccusationReview: Sendable {
     nodes[name] = node
   }
 
+  /// Updates the state that scheduling uses for the node. If the node is accused, also sends any challenge that is due
+  /// and schedules the next review.
   private mutating func review(_ name: String, at now: Instant, into effects: inout [Effect]) {
     guard var node = nodes[name] else { return }
     defer { nodes[name] = node }
