@@ -19,6 +19,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     let status: () -> [UInt8]
     /// Writes the body of `GET /metrics`.
     let metrics: (inout MetricsWriter) -> Void
+    /// Handles `/nodes`. The next closure handles `/nodes/{name}`.
     let nodes: (HTTPExchange) -> Void
     let node: (HTTPExchange, _ name: String) -> Void
     /// Handles `/keys`, which manages the gossip encryption keys.
@@ -60,6 +61,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     self.log = log
   }
 
+  /// Starts serving all routes. Until this call, only `/healthz` succeeds, and the other routes respond with 503.
   func serve(_ environment: Environment) {
     self.environment = environment
     endpoints.dashboard.begin(environment)
@@ -100,8 +102,8 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     if batch.manifest.owner != caller.name { throw .notOwner("batch", caller) }
   }
 
-  /// While another coordinator is in charge, this one reports that it is not ready, and its batches and pools are
-  /// read-only.
+  /// Rejects the request if `fencing` says that this coordinator is not in charge of the nodes. The coordinator then
+  /// reports that it is not ready, and its batches and pools are read-only.
   private func checkFencing(_ exchange: HTTPExchange, _ route: CoordinatorRoute) throws(Problem) {
     guard let refusal = fencing.refusal else { return }
     switch (route, fencing.standing) {
@@ -140,6 +142,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     }
   }
 
+  /// Runs the checks that need the request's batch in memory, and then calls the endpoint.
   private func serve(_ exchange: HTTPExchange, _ route: CoordinatorRoute, _ environment: Environment) {
     do throws(Problem) {
       try checkOwner(exchange, route)

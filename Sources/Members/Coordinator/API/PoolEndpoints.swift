@@ -18,7 +18,9 @@ final class PoolEndpoints {
   fileprivate let pools: PoolRegistry
   private let registry: BatchRegistry
   fileprivate let journal: Journal
+  /// Limits the memory of all requests that are buffered until they are complete.
   fileprivate let memoryBudget: RequestMemoryBudget
+  /// Limits the journal space that additions may use.
   fileprivate let quota: AdditionQuota
   private let log: Log
 
@@ -128,6 +130,7 @@ final class PoolEndpoints {
 /// Guarded by: the loop's thread. The `SubmissionReader` that reads the body keeps this object alive, and afterwards
 /// the pool's intake does.
 private final class ItemAddition: SubmissionReceiver {
+  /// The items that were read from the body so far.
   let draft: ItemDraft
   private let exchange: HTTPExchange
   private let options: SubmissionOptions
@@ -164,6 +167,7 @@ private final class ItemAddition: SubmissionReceiver {
     return endpoint.memoryBudget.isFull ? .requestMemoryExhausted : nil
   }
 
+  /// Does nothing, because nothing is written while the body is read. `rejection` limits the buffered size instead.
   func applyBackpressure(to reader: SubmissionReader<ItemAddition>) {}
 
   let tooLargeHint = "send the items in several requests."
@@ -172,6 +176,7 @@ private final class ItemAddition: SubmissionReceiver {
 
   func applySettings(_ document: SubmissionDocument) {}
 
+  /// Writes the items to the pool, creating the pool if needed, and responds once they are durable.
   func accept(_ digest: BodyDigest) {
     if let problem = rejection { return refuse(problem) }
     let pool: PoolRecord

@@ -61,6 +61,7 @@ final class ResultEndpoints {
       renderer: renderer)
   }
 
+  /// Responds with the number of results for each value of the field that `?by=` names (`status` by default).
   func summarize(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     let fields = RequestQuery(exchange).items.filter { $0.name == "by" }.map { $0.value }
     let by = fields.first
@@ -168,6 +169,7 @@ private final class ResultScan: @unchecked Sendable {
     }
   }
 
+  /// Calls `visit` for each result of a chunk, and then schedules the next read.
   private func process(at lines: [ResultLine]) {
     let visitAll: @Sendable () -> Void = { [self] in
       for line in lines { visit(JSONValue(trusted: line.bytes.dropLast())) }

@@ -19,9 +19,11 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
 
   struct Options {
     var order = Order.completion(after: 0)
+    /// Which statuses to include, and the output format.
     var selection = ResultSelection.all
     /// Whether the stream waits for further results until the batch ends.
     var follows: Bool
+    /// Whether the last line is the batch's status document, if the batch has ended.
     var endsWithSummary = false
   }
 
@@ -51,11 +53,13 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private let endsWithSummary: Bool
   private var position: Position
   private var hasEnded = false
+  /// Whether `pump` is on the stack. It prevents recursion when a read completes synchronously.
   private var isPumping = false
   /// Whether the stream is waiting for the client's buffer to drain, or has yielded to the event loop.
   private var awaitsDrain = false
   /// Whether the next chunk is being read or prepared.
   private var isReading = false
+  /// The number of consecutive failed journal reads.
   private var failedReads = 0
   private var heartbeat: LoopTimer?
 
@@ -134,7 +138,8 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     }
   }
 
-  /// Starts reading the next chunk. Returns false if no results are available yet.
+  /// Starts reading the next chunk. If there is none, returns false, and ends the response unless it should wait for
+  /// more results.
   private func step() -> Bool {
     // During shutdown, do not wait for tasks that might still be added to an idle batch. The client sees that the batch
     // has not ended, and reconnects.
@@ -161,6 +166,8 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     return false
   }
 
+  /// Starts reading the next chunk in completion order, from the cache or else from the journal. Returns false if there
+  /// are no further results yet.
   private func readNext(after seq: Int) -> Bool {
     let last = batch.resultCount
     guard seq < last else { return false }
@@ -216,6 +223,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     }
   }
 
+  /// Applies the status filter to a chunk, masks credentials that the caller may not see, and sends the chunk.
   private func filterAndSend(_ lines: [ResultLine]) {
     failedReads = 0
     batch.reads.latest = registry.uptime.now
@@ -244,6 +252,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     if !isPumping { pump() }
   }
 
+  /// Ends the response normally.
   private func finish() {
     // Record for retention that a client has read the batch to its end.
     // A stream with a status filter does not count, because its client has not seen every result.
@@ -258,6 +267,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     exchange.finish()
   }
 
+  /// Releases the stream's timer and registrations. The caller ends or aborts the response if it is still open.
   private func stop() {
     guard !hasEnded else { return }
     hasEnded = true

@@ -122,6 +122,8 @@ struct ResultSummary {
     if let other = later.late { late = ((late?.count ?? 0) + other.count, max(late?.worst ?? 0, other.worst)) }
   }
 
+  /// Adds one task's timing, in milliseconds: when it started after the batch's acceptance, and how long after its
+  /// scheduled start time.
   private mutating func record(start: Double?, late lateness: Double?) {
     if let start {
       startRange = min(start, startRange?.lowerBound ?? start)...max(start, startRange?.upperBound ?? start)

@@ -31,7 +31,9 @@ struct SubmissionDocument: Sendable {
   private(set) var template: JSONValue?
   /// The names of the pools whose items fill in `template`.
   private(set) var take: [String]?
+  /// Named credentials that the tasks refer to.
   private(set) var secrets: JSONValue?
+  /// The batch pauses after this many consecutive responses that deny access. 0 disables the pause.
   private(set) var stopAfter: Int?
 
   /// Whether the body is a bare array instead of an object.
@@ -78,6 +80,7 @@ struct SubmissionDocument: Sendable {
     }
   }
 
+  /// Ensures that `template` and `take` appear together, and without `tasks` or `open`.
   private func checkTemplateFields(_ value: JSONValue) throws(Problem) {
     guard template != nil else {
       throw .badRequest(

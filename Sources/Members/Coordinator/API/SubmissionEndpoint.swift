@@ -69,7 +69,8 @@ final class SubmissionEndpoint {
     }
   }
 
-  /// Calls `body` with the batch that `?inherit=` names, which may have to be read from disk.
+  /// Calls `body` with the ancestor, or with nil if there is none. The ancestor is the batch that `?inherit=` names,
+  /// whose deduplication keys, shared context and uploaded code the new batch copies. It may have to be read from disk.
   private func withAncestor(_ exchange: HTTPExchange, _ body: @escaping (BatchRecord?) throws(Problem) -> Void)
     throws(Problem)
   {
@@ -164,6 +165,7 @@ final class SubmissionEndpoint {
     }
   }
 
+  /// Continues a retry once its secrets and its optional list of tasks are known, by creating and filling the draft.
   private func retry(
     _ batch: BatchRecord, _ options: SubmissionOptions, _ secrets: Secrets, _ list: RetryList?, _ exchange: HTTPExchange
   ) throws(Problem) {
@@ -238,11 +240,13 @@ final class SubmissionEndpoint {
     journal.drop(draft.id) { [self] in respond(exchange, options, problem) }
   }
 
+  /// Removes the retry registration and the secrets of a draft that will not become a batch.
   private func forget(_ draft: BatchDraft) {
     registry.retries.forget(draft.id)
     secrets.erase(draft.id)
   }
 
+  /// Responds with an error, and frees the idempotency key so that the client can use it again.
   private func respond(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ problem: Problem) {
     if let key = options.scopedKey(of: exchange) { registry.release(key: key) }
     exchange.respond(problem)
@@ -256,6 +260,7 @@ final class SubmissionEndpoint {
     }
   }
 
+  /// Builds the batch's manifest (its identity and settings), claims its pools, makes the batch durable, and responds.
   private func commit(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ draft: BatchDraft, _ digest: BodyDigest)
   {
     var manifest = BatchManifest(
@@ -324,6 +329,9 @@ final class SubmissionEndpoint {
     then()
   }
 
+  /// Responds with the batch's status or, with `?follow=`, streams its results.
+  ///
+  /// - Parameter duplicates: the number of submitted tasks that were dropped as duplicates.
   private func respondAccepted(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, _ batch: BatchRecord, status: Int, duplicates: Int = 0
   ) {
@@ -360,6 +368,7 @@ extension BatchRegistry {
     return freeSpace() ? nil : .full
   }
 
+  /// Throws if storage is full, or if a caller below the `operate` role already has too many running batches.
   func admitBatch(of caller: Caller?) throws(Problem) {
     guard freeSpace() else { throw .full }
     if let caller, caller.role < .operate, runningCount(of: caller.name) >= CoordinatorLimits.maxBatchesPerToken {

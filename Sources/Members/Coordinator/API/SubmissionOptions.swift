@@ -41,6 +41,7 @@ struct SubmissionOptions {
   let defaults: TaskFields?
   /// How many tasks may use one pool item at the same time. Nil if the request has no `?reuse=`.
   let reuse: Int?
+  /// The batch pauses after this many consecutive responses that deny access. 0 disables the pause.
   private(set) var stopAfter: Int?
   /// The secrets from the request's header. They are not part of `signature`, so a repeated request may carry new
   /// secrets under the same idempotency key.
@@ -155,6 +156,7 @@ struct SubmissionOptions {
     return try checked(secrets: json)
   }
 
+  /// Parses secrets and merges them into `older`.
   static func checked(secrets json: JSONValue, over older: Secrets = Secrets()) throws(Problem) -> Secrets {
     do { return try older.merging(Secrets(json: json)) } catch {
       throw .badRequest("\(error.message).", pointer: "/secrets")
@@ -214,6 +216,9 @@ struct SubmissionOptions {
     }
   }
 
+  /// Chooses between a JSON document and NDJSON by the request's content type.
+  ///
+  /// - Parameter lineContent: what one NDJSON line holds, for the error message.
   private static func form(_ headers: HTTPHeaders, of lineContent: String = "a task") throws(Problem) -> BodyFormat {
     switch headers.contentType?.essence {
     case "application/json": return .document

@@ -78,6 +78,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   private let receiver: Receiver
   /// The request's hash for idempotency checks. Nil if the request has no idempotency key.
   private var digest: BodyDigest?
+  /// Whether the request was accepted or rejected.
   private(set) var isFinished = false
   /// Whether reading is paused because tasks arrive faster than they can be written.
   private var isPaused = false
@@ -89,6 +90,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   private var pendingEvents = FIFO<HTTPExchange.BodyEvent>()
   /// The NDJSON parser. For an NDJSON body, it also computes the digest.
   private lazy var lines = Lines(digest)
+  /// Converts an uploaded file, such as a table or a URL list, to tasks. Nil for other kinds of body.
   private var file: FileTasks?
 
   init(_ exchange: HTTPExchange, _ options: SubmissionOptions, for receiver: Receiver) {
@@ -119,6 +121,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
 
   func pause() { isPaused = true }
 
+  /// Continues reading after `pause`, in the way that the body's format requires.
   func resume() {
     guard !isFinished else { return }
     isPaused = false
@@ -163,6 +166,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
     }
   }
 
+  /// Handles queued NDJSON events in order, and stops reading the body while they cannot be handled.
   private func processPendingEvents() {
     while !isParsing, !isPaused, !isFinished, let event = pendingEvents.popFirst() { handle(event) }
     if isFinished { return }
@@ -203,6 +207,9 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
     }
   }
 
+  /// Adds a parsed chunk to the draft, and then rejects the request or lets the receiver apply backpressure.
+  ///
+  /// - Parameter canContinue: false if a line was too long to parse.
   private func didParseChunk(canContinue: Bool) {
     guard addParsedLines(canContinue: canContinue) else { return }
     if let problem = receiver.rejection ?? (receiver.draft.hasReachedErrorLimit ? receiver.draft.problem : nil) {
@@ -224,6 +231,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
 
   // MARK: A file
 
+  /// Charges an uploaded file to the server's memory budget, hashes it, and starts converting it to tasks.
   private func read(file bytes: [UInt8], named name: String) {
     do throws(HTTPError) { try exchange.setBufferedBytes(FileTasks.heldBytes(for: bytes)) } catch {
       return refuse(Problem(error))
@@ -275,6 +283,8 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
 
   // MARK: A document
 
+  /// Parses a complete JSON body, off the event loop if it is large.
+  ///
   /// - Parameter isHashed: whether `digest` already covers the request body, because this document was converted from
   ///   an uploaded file.
   private func read(document body: [UInt8], isHashed: Bool = false) {

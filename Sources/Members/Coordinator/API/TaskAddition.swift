@@ -13,6 +13,7 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 protocol AdditionTarget {
+  /// The `Location` header and the JSON body of a successful response.
   typealias Accepted = (location: String, document: [UInt8])
 
   /// The target's task defaults, as JSON. The request's own defaults take precedence.
@@ -24,9 +25,12 @@ protocol AdditionTarget {
   /// The error for a request that exceeds the storage quota.
   var overQuota: Problem { get }
 
+  /// Throws if the task is not valid for this target.
   func check(_ task: TaskSpec) throws(TaskSpecError)
   /// - Parameter completion: called once all the tasks are durable, or with an error if none was stored.
   func add(_ offer: consuming TaskOffer, _ completion: @escaping (Result<Accepted, Problem>) -> Void)
+  /// Notifies the target that a request was rejected.
+  ///
   /// - Parameter request: the footprint of the part of the request that was read.
   func didRefuse(_ request: Footprint, with problem: Problem)
   /// Releases the idempotency key of a rejected request, so that the client can use it again.
@@ -114,6 +118,7 @@ final class TaskAddition: SubmissionReceiver {
       ?? (admission.memoryBudget.isFull ? .requestMemoryExhausted : nil)
   }
 
+  /// Does nothing, because nothing is written while the body is read. `rejection` limits the buffered size instead.
   func applyBackpressure(to reader: SubmissionReader<TaskAddition>) {}
 
   let tooLargeHint = "send the tasks in several requests."

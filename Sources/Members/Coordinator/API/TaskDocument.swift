@@ -67,12 +67,13 @@ private struct TaskDocument {
   let task: JournalTask?
   /// The fields of the task's result, or nil if it has no durable result.
   let result: [String: JSONValue]?
-  /// Nil once the batch has ended.
+  /// The scheduler's view of the task: its state, its node and its reason for waiting. Nil once the batch has ended.
   let progress: TaskProgress?
   /// The task's position in the queue while it waits for its key's rate or concurrency limit.
   var position: QueuePosition?
+  /// Set if an unresponsive node holds the right to run tasks of this task's key, which may explain the task's wait.
   let silentLease: SilentLease?
-  /// Recent task durations for each key.
+  /// Recent task durations for each key, from which the remaining wait is estimated.
   let recentDurations: KeyTally
 
   /// Builds the complete, redacted document from `head`, the task and the result.
@@ -114,6 +115,7 @@ private struct TaskDocument {
     return writer.bytes
   }
 
+  /// Writes the limit that delays the task, the number of tasks ahead of it, and the estimated wait.
   private func write(_ position: QueuePosition, into writer: inout JSONWriter) {
     let spec = spec
     writer.member("key", ifPresent: spec?.key)
@@ -169,6 +171,7 @@ private struct TaskDocument {
     }
   }
 
+  /// Writes the attempt that produced the result. Writes nothing for a task that never started on a node.
   private func writeFinalAttempt(_ result: [String: JSONValue], into writer: inout JSONWriter) {
     guard let node = result["node"]?.string, let duration = result["duration_ms"]?.double,
       let offset = TaskResult.startOffset(arrival: result["arrival_ms"], queued: result["queued_ms"])

@@ -29,8 +29,10 @@ final class BackupSource: @unchecked Sendable {
   }
 
   private let directory: JournalDirectory
+  /// The batches and pools to copy, with the lengths that their logs had when the backup started.
   private let snapshot: JournalSnapshot
   private var writer: BackupWriter
+  /// The snapshot's batches and pools that are still to be copied.
   private var entries: ArraySlice<JournalSnapshot.Entry>
   /// Batches still to copy that are on disk but not in `entries`, such as those evicted from memory. Nil until the
   /// directory has been listed.
@@ -87,6 +89,7 @@ final class BackupSource: @unchecked Sendable {
     return (writer.takeOutput(), omitted)
   }
 
+  /// Makes `logs` the next files to copy, and records the batch as copied if they include its tasks.
   private func enqueue(_ logs: [OpenLog], of id: UUIDv7) {
     self.logs = logs
     if logs.first?.path == directory.path(of: LogID(id, .tasks)) { copied.insert(id) }
@@ -141,7 +144,8 @@ final class BackupSource: @unchecked Sendable {
     return logs
   }
 
-  /// Returns no logs for a batch that has not ended, because it was submitted after the snapshot or was never accepted.
+  /// Opens the logs of an ended batch at their full length, which needs no snapshot because they are complete. Returns
+  /// no logs for a batch that has not ended, because it was submitted after the snapshot or was never accepted.
   private func openEndedLogs(of id: UUIDv7) throws(FileError) -> [OpenLog] {
     func open(_ kind: LogID.Kind) throws(FileError) -> OpenLog? {
       try OpenLog(directory.path(of: LogID(id, kind)))

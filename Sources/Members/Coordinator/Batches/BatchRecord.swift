@@ -20,8 +20,8 @@ final class BatchRecord {
 
   /// The number of durable tasks.
   private(set) var total: Int
-  /// Accepts more tasks for an open batch, and stays set after it is closed. Nil if the batch was never open or has
-  /// ended.
+  /// Accepts more tasks for an open batch, and stays set after the batch is closed. Nil if the batch was never open or
+  /// has ended.
   var intake: BatchIntake?
   /// Builds the batch's tasks from pool items. Nil if clients submit the tasks, or if the batch has ended.
   var feeder: PoolFeeder?
@@ -33,14 +33,17 @@ final class BatchRecord {
   private(set) var resultCount: Int
   /// A summary, by status, of the durable results that this process wrote.
   var summary = ResultSummary(by: [])
-  /// The summary of each group of results that is encoded but not durable yet, oldest first.
+  /// The summary of each group of results (results that are written to the journal together) that is encoded but not
+  /// durable yet, oldest first.
   private var unpublishedSummaries = FIFO<ResultSummary>()
-  /// When the newest task in the latest group of results was added, relative to the batch's creation.
+  /// When the newest task in the latest group of results was added, relative to the batch's creation. `ResultKeeper`
+  /// uses the task's age to decide how long it may delay a journal commit.
   var latestArrival = Duration.zero
-  /// Nil while the batch is running.
+  /// The batch's final state. Nil while the batch is running.
   private(set) var outcome: Outcome?
-  /// The attempts that were not the last attempt of their task.
+  /// The failed attempts that were followed by a retry, which a task's status lists.
   private(set) var attempts = AttemptNotes()
+  /// The errors of recent attempts that will be retried. They show a problem before any task has failed for good.
   private var recentFailedAttempts = FailingAttempts()
   /// The times until which the batch's hosts or rate limit keys must wait, for example after a `Retry-After` header.
   private var keyPauses = StoredPauses()
@@ -54,19 +57,21 @@ final class BatchRecord {
   private(set) var responses = ResponseCounts()
   /// Events, such as a pause or a changed limit, that annotate the batch's charts on the dashboard.
   var marks = Marks()
+  /// Measures the published results per second.
   private(set) var rate: RateMeter
-  /// The number of retry attempts that earlier coordinators made.
+  /// The number of retry attempts that earlier coordinators made, which is added to the scheduler's count.
   private(set) var retriedBefore = 0
   /// A human-readable description of the data lost from the batch's logs. Nil if nothing was lost.
   private(set) var corruption: String?
-  /// Why the latest shard could not be delivered or was rejected by its node. Reset when a shard finishes.
+  /// Why the latest shard could not be delivered or was rejected by its node, shown in the batch's status. Reset when a
+  /// shard finishes.
   var lastShardError: String?
   /// Why this coordinator paused the batch.
   var stopReason: String?
   /// Why an earlier coordinator paused the batch. It is not reported as `stop_reason`, because a client that reruns its
   /// job would see that field and give up.
   var restoredStopReason: String?
-  /// Nil without a callback URL.
+  /// The state of the HTTP request that notifies the client of the batch's end. Nil without a callback URL.
   var callback: CallbackState?
   /// How clients have read the results, which retention considers before deleting the batch.
   var reads = RetentionQueue.Reads()
@@ -85,7 +90,7 @@ final class BatchRecord {
     /// When the batch ended, in milliseconds of the total time that coordinators have run on this journal. Retention
     /// measures age by this clock, which stops during downtime.
     let uptimeAtEnd: Int64
-    /// The counts of child tasks that the batch's results added or skipped.
+    /// The counts of child tasks (new tasks that a result asks to add to its batch) that were added or skipped.
     let growth: BatchGrowth?
   }
 
@@ -153,7 +158,7 @@ final class BatchRecord {
   var isPaused: Bool { lastKnownProgress.isPaused || pendingDoubt != nil }
   /// Why the coordinator paused the batch, including because of `pendingDoubt`.
   var shownStopReason: String? { pendingDoubt?.stopReason(of: manifest) ?? stopReason }
-  /// The counts of child tasks that the batch's results added or skipped.
+  /// The counts of child tasks (new tasks that a result asks to add to its batch) that were added or skipped.
   var growth: BatchGrowth { outcome?.growth ?? journal.writer?.machine.growth(of: id) ?? BatchGrowth() }
   /// Whether a retry of this batch has state to inherit, such as deduplication keys or uploaded code (`GrowthHistory`).
   var hasHistory: Bool { outcome?.growth != nil || journal.writer?.machine.hasHistory(id) == true }
@@ -196,7 +201,7 @@ final class BatchRecord {
       note.error, of: failed.index, on: failed.node, at: note.endedAt, now: failed.endedAt)
     statistics.record(failed, source)
     attempts.add(note, of: failed.index)
-    // No commit is needed. If the coordinator is killed before the next one, it only repeats the attempt and reports
+    // No commit is needed. If the coordinator is killed before the next commit, it only repeats the attempt and reports
     // one attempt fewer.
     journal.append(JournalRecord(failed, note), commits: false)
     return source
@@ -221,7 +226,8 @@ final class BatchRecord {
     journal.append(JournalRecord(loss, at: timestamp(of: loss.at)), commits: true)
   }
 
-  /// Converts a node loss that an earlier coordinator recorded back into a report.
+  /// Converts a journal record that `recordNodeLoss` wrote under an earlier coordinator back into a report, which is
+  /// needed to restore the batch.
   func lossReport(_ loss: JournalRecord.LossRecord) -> NodeLossReport {
     // Clamp the stored time, so that a corrupt value cannot overflow.
     let sinceCreation = Duration.milliseconds(max(0, min(loss.at &- createdAt.milliseconds, 1 << 50)))
@@ -246,7 +252,8 @@ final class BatchRecord {
   /// Records tasks that have ended but whose results are not durable yet.
   func addUnpublished(_ counts: TaskCounts) { unpublished.add(counts) }
 
-  /// A group of results is encoded, and will be published after the earlier ones.
+  /// Queues the summary of a group of results that is encoded but not durable yet. `publish` later adds it to
+  /// `summary`.
   func addUnpublished(_ summary: ResultSummary) {
     unpublishedSummaries.append(summary)
     warnings.add(summary.warnings)

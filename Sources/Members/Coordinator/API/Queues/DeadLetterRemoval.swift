@@ -37,6 +37,7 @@ final class DeadLetterRemoval {
     if let failure = journal.engine.failure { throw .noSpace(failure) }
   }
 
+  /// Marks the selected dead letters as discarded, without running their tasks.
   func discard() throws(Problem) {
     try run(.discardDeadLetters, counting: "discarded") { _ in
       ()
@@ -47,6 +48,8 @@ final class DeadLetterRemoval {
     }
   }
 
+  /// Adds the tasks of the selected dead letters to the queue again, subject to the same storage checks (`admission`)
+  /// as new tasks.
   func retry(through target: QueueAddition, _ admission: TaskAddition.Admission) throws(Problem) {
     try run(.retryDeadLetters, counting: "retried") {
       $0.taskToRetry
@@ -68,8 +71,8 @@ final class DeadLetterRemoval {
   ///   - action: the action for the audit log.
   ///   - name: the response field that holds the number removed.
   ///   - extract: returns the part of a dead letter that `remove` needs.
-  ///   - remove: handles one chunk, whose elements pair a dead letter's index in its log (`item`) with the extracted
-  ///     value, and then calls `next`.
+  ///   - remove: handles one chunk (a `Piece`), whose elements pair a dead letter's index in its log (`item`) with the
+  ///     extracted value, and then calls `next`.
   private func run<Value: Sendable>(
     _ action: AuditAction, counting name: String, extract: @escaping @Sendable (DeadLetter) -> Value,
     remove: @escaping (DeadLetterLog, DeadLetterWalk<Value>.Piece, _ next: @escaping () -> Void) -> Void
@@ -90,6 +93,7 @@ final class DeadLetterRemoval {
     }
   }
 
+  /// Adds one chunk's tasks to the queue's open segment, and calls `next` once the chunk is settled or has failed.
   private func add(
     _ tasks: [(item: Int, task: TaskSpec)], of log: DeadLetterLog, to target: QueueAddition,
     _ admission: TaskAddition.Admission,
@@ -115,6 +119,7 @@ final class DeadLetterRemoval {
     }
   }
 
+  /// Counts `count` dead letters as not removed, and records the error, which stops further removals.
   private func refuse(_ count: Int, _ problem: Problem, _ next: () -> Void) {
     remaining += count
     failure = problem

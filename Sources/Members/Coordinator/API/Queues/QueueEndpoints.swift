@@ -177,6 +177,7 @@ final class QueueEndpoints {
     try addition(to: queue, exchange).start(exchange, admission)
   }
 
+  /// Wraps the queue as the destination of the tasks that one request adds.
   private func addition(to queue: QueueRecord, _ exchange: HTTPExchange) -> QueueAddition {
     QueueAddition(queue: queue, dispatcher: dispatcher, registry: registry, loop: exchange.loop)
   }
@@ -192,6 +193,7 @@ final class QueueEndpoints {
     try DeadLetterRemoval(in: queue, exchange, journal: journal, fencing: fencing, log: log)
   }
 
+  /// Responds with the page of results after the `?after=` cursor. With `?wait=`, it long-polls if there are none yet.
   private func results(of name: String, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange)
     let query = RequestQuery(exchange)
@@ -220,6 +222,7 @@ final class QueueEndpoints {
     }
   }
 
+  /// Records that the consumer has processed the results up to the cursor in the body.
   private func acknowledge(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange, needing: .acknowledge)
     try exchange.requireJSONBody()

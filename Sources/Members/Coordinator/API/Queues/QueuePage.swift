@@ -17,12 +17,14 @@ final class QueuePage: QueueConsumer {
 
   private let queue: QueueRecord
   private let registry: BatchRegistry
+  /// Caches the newest results, so that most reads need not access the journal.
   private let keeper: ResultKeeper
   /// Reports whether another coordinator has taken over, in which case this one's data is stale.
   private let fencing: Fencing
   private let exchange: HTTPExchange
   /// The cursor from the request. `cursor` advances from here as results are read.
   private let start: QueueCursor
+  /// When the long poll ends, even if the page is still empty.
   private let deadline: Instant
   private var cursor: QueueCursor
   private var timer: LoopTimer?
@@ -47,6 +49,8 @@ final class QueuePage: QueueConsumer {
     exchange.onAbort { [weak self] in self?.stopWaiting() }
   }
 
+  /// Performs the next step: fetches more results, waits for new ones, or responds. Runs again after each fetch or
+  /// wait.
   func read() {
     stopWaiting()
     guard exchange.isOpen else { return }
@@ -66,7 +70,8 @@ final class QueuePage: QueueConsumer {
     timer = exchange.loop.schedule(at: deadline) { [self] in read() }
   }
 
-  /// Defers the read to the next event loop iteration, because the journal is in the middle of a commit.
+  /// Called when the queue may have new results. Defers the read to the next event loop iteration, because the caller
+  /// may be in the middle of a journal commit.
   func queueChanged() {
     timer?.cancel()
     timer = exchange.loop.schedule(after: .zero) { [self] in read() }
@@ -83,6 +88,7 @@ final class QueuePage: QueueConsumer {
     timer.take()?.cancel()
   }
 
+  /// Reads a range of one segment's results, and masks credentials that the caller may not see.
   private func fetch(_ next: QueueChain.Read) {
     registry.find(next.segment) { [self] segment in
       guard let segment else { return fetchFailed(next) }
@@ -98,6 +104,8 @@ final class QueuePage: QueueConsumer {
     }
   }
 
+  /// Reads results from the cache, or else from the journal.
+  ///
   /// - Parameter completion: gets nil if the journal cannot be read.
   private func lines(of segment: BatchRecord, _ next: QueueChain.Read, _ completion: @escaping ([ResultLine]?) -> Void)
   {
@@ -108,6 +116,8 @@ final class QueuePage: QueueConsumer {
     segment.journal.readResults(after: next.after, through: next.through, upTo: bytes) { completion(try? $0.get()) }
   }
 
+  /// Adds the fetched results to the page, advances the cursor, and schedules the next `read`.
+  ///
   /// - Parameter lines: the results as stored, which the cursor is computed from, and as shown after any redaction of
   ///   credentials. Nil if the read failed.
   private func finishFetch(
@@ -131,6 +141,7 @@ final class QueuePage: QueueConsumer {
     if registry.contains(next.segment) { fail(.unreadable) } else { read() }
   }
 
+  /// Appends results to the response body, and adds to each a `batch` member with its segment's ID.
   private func append(_ lines: [ResultLine], of segment: UUIDv7) {
     let opening = Array(#"{"batch":"\#(segment.text)","#.utf8)
     for line in lines {

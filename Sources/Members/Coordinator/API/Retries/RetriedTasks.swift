@@ -31,7 +31,8 @@ final class RetriedTasks: @unchecked Sendable {
   private var corruptTasks: (count: Int, first: Int)?
   /// How many of the results read so far have the status `unknown`, which means that the task may have taken effect.
   private var unknownCount = 0
-  /// Maps the original task indexes to the new ones. Nil once the indexes are too scattered to record.
+  /// Maps the original task indexes to the new ones, so that the coordinator knows which tasks were retried. Nil once
+  /// the indexes are too scattered to record.
   private var links: RetryLink.Builder? = RetryLink.Builder()
   private let checkCapacity: () -> Problem?
   private let done: (Problem?) -> Void
@@ -69,7 +70,8 @@ final class RetriedTasks: @unchecked Sendable {
     }
   }
 
-  /// Reads the next results in task index order instead of completion order, so that the new batch preserves the order.
+  /// Reads the next results in task index order instead of completion order. This serves `?resendable=`, whose client
+  /// matches the new tasks to the old ones by their order.
   private func readByIndex() {
     guard nextIndex < batch.total else { return finish() }
     let end = min(batch.total, nextIndex + batch.journal.resultsPerRead(of: CoordinatorLimits.resultReadBytes))
@@ -86,6 +88,8 @@ final class RetriedTasks: @unchecked Sendable {
     scheduleNextRead()
   }
 
+  /// Copies the next few tasks of `pendingIndexes` into the draft. An explicit list may also amend them, for example
+  /// with a new timeout.
   private func readTasks() {
     let indexes = Array(pendingIndexes.prefix(Self.tasksPerRead(of: batch)))
     pendingIndexes = pendingIndexes.dropFirst(indexes.count)
@@ -132,7 +136,8 @@ final class RetriedTasks: @unchecked Sendable {
     if draft.total > target, links?.add(index, of: batch.id, as: target) == false { links = nil }
   }
 
-  /// Records any lost tasks in the new batch, because the client expects all selected tasks to be retried.
+  /// Ends the copy, with an error if there is nothing to retry. Records any lost tasks in the new batch, because the
+  /// client expects all selected tasks to be retried.
   private func finish() {
     if let corruptTasks {
       batch.journal.onLostTasks(batch.id, corruptTasks.count, corruptTasks.first)
