@@ -35,7 +35,8 @@ package struct SavePath: Sendable {
   /// The file names to try, in order. An explicit path has one. A derived name has the plain name, and then two names
   /// with a short and a long hash suffix. The plain name is omitted if it is ambiguous or unusable.
   package let names: [String]
-  /// The fallback name that an earlier run would have used. A file that exists under this name keeps it.
+  /// The name with the short hash suffix, computed from the hash that an earlier run of this download may have used. A
+  /// file that already exists under this name keeps it.
   package private(set) var formerName: String?
 
   /// Whether the name was derived from the URL, instead of given by the user.
@@ -43,7 +44,9 @@ package struct SavePath: Sendable {
   /// The name without a hash, which other downloads may want too; nil if the name always gets a hash, in which case
   /// `names` has only the two hashed names.
   package var plainName: String? { names.count == 2 ? nil : names[0] }
+  /// Every name under which this download's file may already exist.
   package var knownNames: [String] { formerName.map { names + [$0] } ?? names }
+  /// The paths to try, in order, relative to the store.
   package var candidates: [String] { names.map(path(of:)) }
 
   package func path(of name: String) -> String {
@@ -88,8 +91,9 @@ package struct SavePath: Sendable {
 
   // MARK: Derived names
 
-  /// `/a` and `/a/b` may both be pages. So that no file takes a directory's name, a file without an extension gets a
-  /// suffix, and so does a directory with one.
+  /// Returns the directories that mirror the URL under `layout`. `/a` and `/a/b` may both be pages, so a file could
+  /// take a directory's name. To prevent that, a directory whose name has an extension gets a `_` here, and a file
+  /// without an extension gets a hash in `names(for:)`.
   private static func directories(for url: String, _ layout: Layout) -> [String] {
     guard layout != .flat else { return [] }
     let location = Array(url.utf8).prefix { $0 != UInt8(ascii: "#") && $0 != UInt8(ascii: "?") }
@@ -114,6 +118,7 @@ package struct SavePath: Sendable {
     name.lastIndex(of: dot).map { name[($0 + 1)...].contains { ($0 | 0x20) &- 0x61 < 26 } } ?? false
   }
 
+  /// Derives the file names to try from the URL: the plain name if it is usable, and then the two hashed names.
   private static func names(for url: String, owner: String, _ layout: Layout, isMarkdown: Bool) -> [String] {
     let address = Array(url.utf8).prefix { $0 != UInt8(ascii: "#") }
     let location = address.prefix { $0 != UInt8(ascii: "?") }

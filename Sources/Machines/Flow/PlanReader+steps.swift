@@ -55,6 +55,7 @@ extension PlanReader {
     return verb
   }
 
+  /// Parses a step that contains no nested steps.
   private mutating func readStep(_ field: Field, _ verb: String) throws(FlowRefusal) -> Step {
     let action: Step.Action =
       switch verb {
@@ -82,7 +83,7 @@ extension PlanReader {
   }
 
   private mutating func waitUntil(_ field: Field) throws(FlowRefusal) -> Step.Action {
-    // `concurrentScope` is set inside the body of a concurrent `for_each`.
+    // The iterations of a `for_each` with `at_once` run concurrently, and `concurrentScope` is set inside its body.
     guard concurrentScope == nil else {
       throw refused(field, "cannot be in a for_each with at_once; put it before the loop")
     }
@@ -101,6 +102,7 @@ extension PlanReader {
     return .assert(condition, message: message)
   }
 
+  /// Parses a `poll` step, which repeats a request until a condition holds.
   private mutating func poll(_ field: Field) throws(FlowRefusal) -> Step.Action {
     let fields = try fields(of: field, known: ["poll", "until", "every_s", "for_s"])
     guard let requestField = fields["poll"] else { throw refused(field, "needs a request for poll") }
@@ -136,6 +138,7 @@ extension PlanReader {
 
   // MARK: Variables
 
+  /// Parses a `collect` step, which appends a value to each of the named lists.
   private mutating func collectStep(_ field: Field) throws(FlowRefusal) -> Step.Action {
     var additions: [(name: String, value: Template)] = []
     for (name, member) in try members(of: field) {
@@ -145,6 +148,7 @@ extension PlanReader {
     return .collect(additions)
   }
 
+  /// Parses the name-value pairs of `vars` or a `set` step, and defines the variables.
   private mutating func assignments(_ field: Field) throws(FlowRefusal) -> [(name: String, value: Template)] {
     var assignments: [(name: String, value: Template)] = []
     for (name, member) in try members(of: field) {
@@ -156,6 +160,7 @@ extension PlanReader {
     return assignments
   }
 
+  /// Parses an `extract` step, which defines variables from parts of earlier responses or values.
   private mutating func extractions(_ field: Field) throws(FlowRefusal) -> [Extraction] {
     var extractions: [Extraction] = []
     for (name, member) in try members(of: field) {

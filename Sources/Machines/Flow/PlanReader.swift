@@ -25,7 +25,9 @@ struct PlanReader {
 
   /// The variable scope of a concurrent `for_each` (one with `at_once`), whose rounds cannot change outer variables.
   struct RoundScope {
+    /// The variables that were defined before the loop.
     let outerNames: [String: VariableKind]
+    /// The variables that the loop's body defines.
     var locals: Set<String> = []
   }
 
@@ -35,7 +37,7 @@ struct PlanReader {
   var stepPointer = ""
   /// The variables that are defined at the current step.
   var names: [String: VariableKind] = [:]
-  /// The variables whose values are known already.
+  /// The variables whose values are known before the flow runs.
   var constants = Constants()
   /// The compiled regular expressions, keyed by their UTF-8 bytes, because strings that are canonically equivalent in
   /// Unicode may be different patterns.
@@ -45,14 +47,16 @@ struct PlanReader {
   /// The lists that `collect` steps create. They exist as empty lists from the start, because a loop may run zero
   /// times.
   var lists: Set<String> = []
+  /// How many more steps the flow may contain.
   var stepsLeft = FlowLimits.maxSteps
-  /// The names in `vars`.
+  /// The names of the flow's input variables, which its `vars` field declares.
   var parameters: [String] = []
-  /// Set while the body of a concurrent `for_each` is read.
+  /// The scope of the concurrent `for_each` whose body is being read, for rejecting writes to outer variables. Nil
+  /// outside such a loop.
   var concurrentScope: RoundScope?
   /// For a flow that another flow adds as a task, the number of enclosing blocks and flows.
   private var outerDepth = 0
-  /// The constants outside each open block, innermost last.
+  /// For each block that is being read, the `constants` to restore when the block ends. The innermost block is last.
   private var outerConstants: [Constants] = []
   /// The parts of each response that the flow refers to, by variable name.
   private(set) var neededMembers: [String: Set<ResponseMember>] = [:]
@@ -100,6 +104,7 @@ struct PlanReader {
     return text
   }
 
+  /// Returns the validation error for a field. `reason` continues a sentence that starts with the field's pointer.
   func refused(_ field: Field, _ reason: String) -> FlowRefusal {
     FlowRefusal(
       pointer: stepPointer, message: "\(field.pointer.isEmpty ? "a flow's arguments" : field.pointer) \(reason)")
@@ -133,6 +138,7 @@ struct PlanReader {
     try record(name, as: .value, value: nil)
   }
 
+  /// Registers a variable's kind and constant value, for both `define` and `defineList`.
   private mutating func record(_ name: String, as kind: VariableKind, value: JSONValue?) throws(FlowRefusal) {
     // A block may or may not run, so it must not change whether a variable is a response. Each use must know that,
     // because it determines which parts of the response are stored.
@@ -274,7 +280,8 @@ struct Constants {
     canRender(template) ? try variables.render(template, isURL: isURL) : nil
   }
 
-  /// Renders the template with `1` for every variable that is not known yet.
+  /// Renders the template with `1` for every variable that is not known yet, so that the result's form can be
+  /// validated.
   mutating func sample(of template: Template, isURL: Bool = false) throws(FlowFailure) -> JSONValue {
     variables.dummyValue = "1"
     defer { variables.dummyValue = nil }

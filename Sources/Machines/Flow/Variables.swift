@@ -57,7 +57,8 @@ struct Variables: Sendable {
   }
 
   private(set) var variables: [String: Variable] = [:]
-  /// By name, the origin of each variable that was derived from a response.
+  /// For each variable that was derived from a response, the origin (scheme, host and port) of the server that sent it.
+  /// When a value is inserted into a URL of that same origin, its slashes are accepted as path separators.
   private var provenances: [String: Provenance] = [:]
   /// The total size of all variables in bytes.
   private var size = 0
@@ -82,6 +83,7 @@ struct Variables: Sendable {
     return Provenance(url: (response.members[ResponseMember.url.rawValue]?.string ?? "").utf8)
   }
 
+  /// Returns the combined origin of the variables that the template refers to.
   func provenance(of template: Template) -> Provenance {
     var names: Set<String> = []
     template.forEachReference { names.insert($0.name) }
@@ -188,6 +190,7 @@ extension Variables {
     }
   }
 
+  /// Returns the part of `value` at the path `tokens`, or nil if there is none.
   private mutating func part(of value: JSONValue, at tokens: ArraySlice<String>) throws(FlowFailure) -> ResolvedValue? {
     guard !tokens.isEmpty else { return .value(value) }
     // A lookup scans only part of the value and is fast, so it is charged at a reduced rate.
@@ -195,6 +198,7 @@ extension Variables {
     return value.at(JSONPointer(tokens: Array(tokens))).map { .value($0) }
   }
 
+  /// Returns the response as one JSON object, including its body.
   private static func whole(_ response: StoredResponse) -> JSONValue {
     .object { object in
       response.members.forEachMember { object.member($0.string, $1) }
@@ -232,6 +236,7 @@ extension Variables {
     }
   }
 
+  /// Evaluates an equality condition by comparing `found` with the rendered `operand`. A missing value equals nothing.
   mutating func equal(_ found: ResolvedValue?, _ operand: Template) throws(FlowFailure) -> Bool {
     let wanted = try render(operand)
     guard let found else { return false }
@@ -242,7 +247,7 @@ extension Variables {
     return found.json == wanted
   }
 
-  /// Returns both values as numbers, or nil if either is not a number.
+  /// Returns `found` and the rendered `operand` as numbers for a comparison, or nil if either is not a number.
   mutating func numbers(_ found: ResolvedValue?, _ operand: Template) throws(FlowFailure) -> (Double, Double)? {
     let bound = ResolvedValue.value(try render(operand))
     try spend((found?.size ?? 0) + bound.size)

@@ -118,6 +118,7 @@ struct ListingEnd {
       "\(evidence), but no page has anything at \(rows); check --rows\(missingValueNote.map { ". Also, \($0)" } ?? "")"
   }
 
+  /// Whether any page so far had content or an array of rows. If not, `--rows` is probably wrong.
   private var hasFoundRows: Bool {
     argument.state.rowCount != nil || !content.isEmpty || content.rowCount != nil || !tally.hasNoRows
   }

@@ -32,6 +32,7 @@ struct ListingTally: Sendable {
   var hasAnonymousPage = false
   /// The lowest total that any page announced, because rows may be added or deleted during the listing.
   private var total: Int?
+  /// The lowest page count that any page announced.
   private var totalPages: Int?
   /// Whether more pages follow, according to the latest page's flag or total. Nil if unknown.
   private(set) var expectsMore: Bool?
@@ -105,6 +106,7 @@ struct ListingTally: Sendable {
     expectsMore = claims.more?.value ?? ((meetsRows || meetsPages) && claims.next == nil ? false : nil)
   }
 
+  /// Adds the page's duplicate rows to `repeats`. Stops counting duplicates if IDs turn out not to identify the rows.
   private mutating func countRepeats(in page: JSONValue) {
     guard let pageRepeats = ids?.add(page) else {
       ids = nil
@@ -155,7 +157,7 @@ struct ListingTally: Sendable {
     return "its \(rows) rows have only \(rows - repeats.ids) different ids"
   }
 
-  /// Describes an unmet total.
+  /// Describes by how many rows or pages the listing falls short of the announced totals. Nil if no shortfall is known.
   var shortfall: String? {
     if let missingRows { return missingRows }
     // Missing pages do not matter if the row total was met, unless that total may count only the first page.
@@ -164,6 +166,7 @@ struct ListingTally: Sendable {
   }
 }
 
+/// The JSON form in which one page's task passes the tally to the next.
 extension ListingTally {
   init(json: JSONValue) {
     func count(_ name: String) -> Int? { json[name]?.int.flatMap { PageState.validCounts.contains($0) ? $0 : nil } }

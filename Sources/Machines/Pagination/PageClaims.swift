@@ -7,6 +7,7 @@ import JSON
 /// The search covers only the objects that enclose the array of rows (the listed records), and metadata objects such as
 /// `meta` within them. For example, `/user/total` does not describe the rows in `/orders`.
 struct PageClaims {
+  /// A member of the response's JSON, with its normalized name and its path from the root.
   private typealias Field = (name: String, path: [String], value: JSONValue)
 
   // All names are in the form that `normalized` returns.
@@ -30,6 +31,7 @@ struct PageClaims {
   private static let containerNames: Set = [
     "meta", "metadata", "responsemetadata", "paging", "pagination", "page", "pages", "pageinfo", "info", "links",
   ]
+  // Limits on how much of a response is searched.
   private static let maxFields = 400
   private static let depthLimit = 8
 
@@ -41,9 +43,11 @@ struct PageClaims {
   private(set) var nextText = ""
   /// Whether the response indicates that another page precedes it.
   private(set) var hasPrevious = false
+  /// The announced number of rows on all pages.
   private(set) var total: Int?
   /// Whether `total` may count only this page, because it came from one of `vagueTotalNames`.
   private(set) var isTotalVague = false
+  /// The announced number of pages.
   private(set) var pageCount: Int?
   /// Whether the total or page count came from a header, and so cannot be a data field such as an invoice's total.
   private(set) var hasTotalHeader = false
@@ -96,6 +100,7 @@ struct PageClaims {
     }
   }
 
+  /// Detects `total` and `pageCount`. Headers take precedence over fields of the body.
   private mutating func readTotals(_ fields: [Field], _ headers: HTTPHeaders, _ range: ContentRange?) {
     func find(headers names: [String] = [], _ members: [String]) -> Int? {
       for name in names {
@@ -130,6 +135,7 @@ struct PageClaims {
     (value["href"] ?? value).string.map { !["", "0", "-1"].contains($0) } ?? (value.int ?? 0 > 0)
   }
 
+  /// Parses a total, which may be a number, a numeric string or an Elasticsearch object.
   private static func count(_ value: JSONValue) -> Int? {
     // Elasticsearch reports whether its total is exact.
     let number = value["relation"]?.isString("eq") == true ? value["value"] ?? .null : value

@@ -19,8 +19,10 @@ package struct Paginator: Sendable {
   private static let badRequestStatuses = [400, 422]
   /// The maximum number of consecutive empty pages, unless the arguments set `while` or `max_pages`.
   static let emptyPageLimit = 100
+  /// The maximum size of a next URL or cursor.
   static let positionByteLimit = 64 << 10
   private static let referrerByteLimit = 4 << 10
+  /// The advice for a page that was requested without the first page's credentials.
   static let anonymousPageAdvice =
     "later pages are on another origin, which gets no credentials; if you trust it, start with its URL"
   /// The number of recent positions that are remembered to detect cycles. Longer cycles end because the batch
@@ -75,8 +77,9 @@ package struct Paginator: Sendable {
     argument.state.hasCookies && !request.isForeign && request.url != firstRequest.url ? firstRequest.url : nil
   }
 
-  /// The first page's URL, if the rule is a counter and this is a later page. Requesting the URL again is safe, because
-  /// servers keep no state for a counter, as they may for a cursor.
+  /// The first page's URL, for requesting that page again from a later one. Nil on the first page, and unless the rule
+  /// is a counter. Only then is the extra request safe, because servers keep no state for a counter, as they may for a
+  /// cursor.
   package var countedFirstPage: String? {
     argument.rule.isCounter && request.url != firstRequest.url ? firstRequest.url : nil
   }
@@ -180,7 +183,8 @@ package struct Paginator: Sendable {
     return argument.pageNumber > 1 && range.start == 0 ? nil : range
   }
 
-  /// Nil unless the next page is reached by a link.
+  /// Returns this page's URL in the form that the next page's task stores as its `referrer`. Nil unless the next page
+  /// is reached by a link.
   private func storedReferrer(_ response: PageResponse, _ isSecret: (String) -> Bool) -> String? {
     guard case .url = argument.rule, response.url.utf8.count <= Self.referrerByteLimit else { return nil }
     return try? FirstPageURL(firstRequest.url).stored(response.url, base: response.url, isSecret: isSecret)
@@ -328,7 +332,7 @@ package struct Paginator: Sendable {
 
   // MARK: Positions
 
-  /// Nil if the response names no next page.
+  /// Returns the next page's position, or nil if the response names no next page.
   private func nextPosition(_ response: PageResponse, _ content: PageContent, _ isSecret: (String) -> Bool)
     throws(PagingError) -> JSONValue?
   {
@@ -364,6 +368,7 @@ package struct Paginator: Sendable {
     currentPosition.flatMap { Int(Self.text($0)) } ?? (argument.rule.countsPages ? 1 : 0)
   }
 
+  /// Returns the counter's value for the next page. A nil `step` means that the counter grows by this page's row count.
   private func nextCounterValue(_ step: Int?, _ content: PageContent) throws(PagingError) -> JSONValue {
     guard let increment = step ?? content.rowCount else {
       throw PagingError("the previous page has no array for +rows to count")

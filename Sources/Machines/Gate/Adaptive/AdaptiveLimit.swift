@@ -38,13 +38,15 @@ package struct AdaptiveLimit: Sendable {
   private var traffic = Traffic()
   /// The latest request that succeeded and is safe to repeat, to test whether the host is up.
   private var lastHealthCheck: HealthCheck?
+  /// Whether this node held the host's lease at the last `updateSharedState`.
   private var hasLease = true
+  /// When a request to the host last ended.
   private var lastOutcomeAt = Instant.zero
 
   package init(ceiling: TaskLimit) { self.ceiling = ceiling }
 
-  /// How many requests may be in flight. A trial at a slow host may exceed the learned bounds, but not the user's limit
-  /// or the bound of `spacing`.
+  /// How many requests may be in flight. While a slow host has sent too few responses to judge by, `ramp` may try a
+  /// concurrency above the learned bounds, but not above the user's limit or the bound of `spacing`.
   @inline(__always)
   package var concurrency: Int {
     let learned = breaker.concurrency ?? min(window.size, overload.concurrency ?? .max)
@@ -62,19 +64,22 @@ package struct AdaptiveLimit: Sendable {
 
   /// The earliest time for the next request. It can move in either direction.
   package var notBefore: Instant { max(breaker.nextProbe ?? .zero, quotas.notBefore(traffic), spacing.notBefore) }
+  /// When the host's announced quotas allow the next request.
   var quotaAvailableAt: Instant { quotas.notBefore(traffic) }
   package var isDown: Bool { breaker.nextProbe != nil }
-  /// Until then, retries of an idle host's tasks may still arrive and need this state.
+  /// How long this state must be kept after the host becomes idle, because retries of its tasks may still arrive.
   package var retainUntil: Instant { max(lastOutcomeAt, notBefore) + Self.retention }
 
   /// Whether requests are spaced in time, which only one node at a time can do.
   var isPacing: Bool { overload.ratePerSecond != nil || !quotas.isEmpty || isDown || spacing.isPacing }
 
-  /// Returns a request that has worked before, if only that can show whether the failure of `url` means an outage.
+  /// Returns a health check (a request that has worked before) if one is needed to decide whether the host is down or
+  /// only `url` is broken.
   func healthCheck(after url: UInt64) -> HealthCheck? { breaker.needsHealthCheck(after: url) ? lastHealthCheck : nil }
 
   /// Updates whether this node holds the host's lease (the right to use its limit, which one node has at a time), and
-  /// the other nodes' load. Each node learns by itself, so it must not mistake that load for a weaker host.
+  /// the load that other nodes put on the host. Each node learns the limit by itself, and would underestimate the host
+  /// if it ignored that load.
   ///
   /// - Parameter elsewhere: requests in flight on other nodes.
   mutating func updateSharedState(hasLease: Bool, elsewhere: Int, at now: Instant) {
@@ -86,6 +91,7 @@ package struct AdaptiveLimit: Sendable {
     if elsewhere > 0 { spacing.ruleOut() }
   }
 
+  /// Records that a request was sent, and returns the ticket to pass to `observe`.
   package mutating func didSend(timeoutSeconds: Double = 0, at now: Instant) -> Ticket {
     traffic.sent += 1
     traffic.inFlight += 1
@@ -95,12 +101,14 @@ package struct AdaptiveLimit: Sendable {
     return Ticket(sequence: traffic.sent, inFlight: traffic.load, localInFlight: traffic.inFlight, sentAt: now)
   }
 
-  /// Call once for every admitted request.
+  /// Adjusts the bounds to a request's outcome. Call it once for every request that was admitted (given a concurrency
+  /// slot).
   ///
   /// - Parameters:
   ///   - ticket: nil if the request was never sent.
   ///   - url: identifies the URL or the task, and is the same in all its attempts.
-  /// - Returns: whether the outcome is a failure that does not count as an attempt.
+  /// - Returns: whether the outcome is a failure that is attributed to an outage, and so does not use up one of the
+  ///   task's attempts.
   package mutating func observe(
     _ outcome: HostOutcome, ticket: Ticket?, url: UInt64, admittedAt: Instant, at now: Instant
   ) -> Bool {
@@ -150,6 +158,7 @@ package struct AdaptiveLimit: Sendable {
     return spacing.recordRefusal(refused, at: now)
   }
 
+  /// Passes a successful response's latency to `window`, and lets `ramp` enlarge the window.
   private mutating func recordLatency(_ latency: Duration, _ ticket: Ticket, at now: Instant) {
     window.record(latency, inFlight: ticket.inFlight, sequence: ticket.sequence)
     if window.isCongested { ramp.stop() }
@@ -158,7 +167,7 @@ package struct AdaptiveLimit: Sendable {
     window.raise(to: ramp.recordSuccess(latency: latency, overtaken: ticket.sequence - ended, at: now))
   }
 
-  /// Records a failure, and returns whether it does not count as an attempt.
+  /// Passes a failure to the circuit breaker, and returns whether the failure is attributed to an outage.
   ///
   /// - Parameter isSilent: whether there was no response at all.
   private mutating func recordFailure(_ url: UInt64, _ ticket: Ticket, isSilent: Bool, at now: Instant) -> Bool {
@@ -168,6 +177,7 @@ package struct AdaptiveLimit: Sendable {
       sentAt: ticket.sentAt, at: now)
   }
 
+  /// Reports an overload error to `overload`, which may lower its bounds. `ramp` stops once such a bound applies.
   private mutating func slowDown(_ signal: OverloadLimit.Signal, _ ticket: Ticket, admittedAt: Instant, at now: Instant)
   {
     let load = max(ticket.inFlight, traffic.load + 1)

@@ -30,15 +30,15 @@ struct CircuitBreaker: Sendable {
   private static let urlRetention = Duration.seconds(600)
 
   private var state = State.unreachable(silentFailures: 0)
-  /// The URLs of the consecutive failures while closed, each at most twice.
+  /// The URLs of the consecutive failures while closed, each at most twice. They determine when the breaker opens.
   private var streak: [UInt64] = []
   /// When each URL first failed.
   private var firstFailures: [UInt64: Instant] = [:]
-  /// The newest times in `firstFailures`, at most `urlsToOpen`.
+  /// The newest times in `firstFailures`, at most `urlsToOpen`, for noticing that several URLs began to fail together.
   private var latestFailures: [Instant] = []
-  /// When the newest request that got a response was sent.
+  /// The latest time at which the host is known to have been up: when the newest request that got a response was sent.
   private var healthyAt = Instant.zero
-  /// The URL of the last probe, if that got an error status.
+  /// The URL of the last probe, if the probe got an error status. `needsHealthCheck` uses it.
   private var refusedProbe: UInt64?
   /// The number of URLs that began to fail since the last response, not counting responses to health checks (requests
   /// for a URL that has worked before).
@@ -70,7 +70,8 @@ struct CircuitBreaker: Sendable {
   /// Whether the host has served other requests since this URL first failed.
   private func failsAlone(_ url: UInt64) -> Bool { firstFailures[url].map { $0 <= healthyAt } ?? false }
 
-  /// Returns true if this ends an outage, after which earlier measurements of the host are void.
+  /// Records a response that shows that the host is up, and closes the breaker. Returns true if the host was
+  /// unreachable or had an outage, so that earlier measurements of it no longer apply.
   mutating func recordResponse(sentAt: Instant, isHealthCheck: Bool) -> Bool {
     if !isHealthCheck { newFailures = 0 }
     healthyAt = max(healthyAt, sentAt)
@@ -86,7 +87,7 @@ struct CircuitBreaker: Sendable {
     }
   }
 
-  /// Returns whether the failure is excused.
+  /// Records a failed request, which may open the breaker. Returns whether the failure is excused.
   ///
   /// - Parameter isSilent: there was no response at all.
   mutating func recordFailure(

@@ -25,19 +25,24 @@ struct OverloadLimit: Sendable {
   /// A longer gap between responses is idle time.
   private static let longestGapSeconds = 6.0
 
+  /// Distinguishes overload from the host's normal background errors.
   private var detector = OverloadDetector()
   /// The concurrency that the host accepted before the last errors. It is 0 if the host refused every request.
   private var acceptedConcurrency: Int?
+  /// The rate that the host accepted before the last errors. Nil if no such bound applies.
   private var acceptedRate: Double?
   /// A temporary rate while refusals continue. It halves with each refusal, and is removed when a request succeeds.
   private var backoffRate: Double?
-  /// 0 at a decrease, and 1 when the bounds reach the load that the host accepted. Above 3, the bounds are removed.
+  /// The position on the curve along which the bounds rise. It is 0 at a decrease, and 1 when the bounds reach the load
+  /// that the host accepted. Above 3, the bounds are removed.
   private var progress = 0.0
+  /// When a bound was last lowered. Requests that were admitted (given a slot) earlier do not test the new bound.
   private var decreasedAt: Instant?
   /// Whether a request has succeeded that was admitted after the last decrease.
   private var hasRecovered = true
-  /// Whether recent errors continued down to a concurrency of one.
+  /// Whether recent errors continued down to a concurrency of one. Further errors then lower the rate instead.
   private var hasCollapsed = false
+  /// Decides whether the host's 429 responses limit the rate or the concurrency.
   private var refusals = RefusalClassifier()
   /// Whether the host's 429 responses come from a rate limiter.
   private var limitsRate = false
@@ -58,6 +63,7 @@ struct OverloadLimit: Sendable {
   /// Starts at 90% of the accepted rate, and reaches that rate when `rise` is 1.
   var ratePerSecond: Double? { backoffRate ?? acceptedRate.map { $0 * (0.9 + 0.1 * rise) } }
 
+  /// Records a successful request, which raises the bounds along the curve.
   mutating func recordSuccess(inFlight: Int, admittedAt: Instant, at now: Instant) {
     refusals.recordSuccess(inFlight: inFlight)
     let elapsed = advance(to: now)
@@ -79,7 +85,8 @@ struct OverloadLimit: Sendable {
     if progress > 3 { removeBounds() }
   }
 
-  /// Returns true if the host refused every request in flight, so that slow start should begin again.
+  /// Records an overload error, and lowers a bound unless the error is background noise. Returns true if the host
+  /// refused every request in flight, so that the caller should grow the concurrency from its initial value again.
   mutating func recordError(_ signal: Signal, inFlight: Int, admittedAt: Instant, at now: Instant) -> Bool {
     _ = advance(to: now)
     guard detector.recordError(isExplicit: signal == .tooFast, inFlight: inFlight) else { return false }
@@ -120,6 +127,8 @@ struct OverloadLimit: Sendable {
     return acceptedConcurrency == 0
   }
 
+  /// Lowers the rate to the measured `goodput` at the first error since the host recovered (`isOnset`), and halves it
+  /// at later errors. `isExplicit` means that the signal was `tooFast`.
   private mutating func decreaseRate(isOnset: Bool, isExplicit: Bool, at now: Instant) {
     decreasedAt = now
     let isRefusingAll = goodput == 0 || cycle.seconds > Self.probeSeconds

@@ -17,6 +17,7 @@ struct QuotaFields {
   private static let marker = Array("limit".utf8)
   private static let milliseconds: Set<Substring> = ["ms", "msec", "millis", "milliseconds"]
 
+  /// One entry for each quota.
   private var groups: [Group] = []
 
   var isEmpty: Bool { groups.isEmpty }
@@ -106,6 +107,7 @@ struct QuotaFields {
     }
   }
 
+  /// Changes the quota `name`, and first creates it unless there are too many.
   private mutating func update(_ name: String, _ change: (inout Group) -> Void) {
     if let index = groups.firstIndex(where: { $0.name == name }) { return change(&groups[index]) }
     guard groups.count < Quota.maximumCount else { return }

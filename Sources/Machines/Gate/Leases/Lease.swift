@@ -13,6 +13,7 @@ struct Lease: Sendable {
   typealias Session = LeaseTable.Session
 
   private var holder: Session?
+  /// When the holder was asked to give the lease back. Nil if it has not been asked.
   private var recalledAt: Instant?
   /// The sessions that wait for the lease, in order of arrival.
   private var queue: [Session] = []
@@ -23,14 +24,15 @@ struct Lease: Sendable {
   private var debt: [PaceMark] = []
   /// The time to which the ages in `debt` refer.
   private var releasedAt = Instant.zero
-  /// The longest interval between starts that any node has reported.
+  /// The longest time between two starts that any node's rate limit requires. If the holder is lost, the debt lasts
+  /// this long.
   private var interval = Duration.zero
   /// When the debt is settled.
   private var settledAt = Instant.zero
 
   init() {}
 
-  /// Restores a lease that was compacted.
+  /// Restores a lease from its `Compacted` form.
   init(_ compacted: Compacted) {
     debt = PaceMark.Point.allCases.map { PaceMark(point: $0, rate: nil, age: .zero) }
     releasedAt = compacted.lastStart
@@ -61,6 +63,7 @@ struct Lease: Sendable {
     return (queue.isEmpty ? [] : [(holder, recalledAt)]) + formerHolderUsage.map { ($0.session, nil) }
   }
 
+  /// Queues a session that wants the lease. `interval` is the time between two starts under its rate limit.
   mutating func enqueue(by session: Session, interval: Duration) {
     self.interval = max(self.interval, interval)
     if holder != session, !queue.contains(session) { queue.append(session) }
@@ -78,6 +81,7 @@ struct Lease: Sendable {
     return true
   }
 
+  /// Takes the lease back from its holder, together with the debt that the holder reports.
   mutating func release(by session: Session, debt: [PaceMark], at now: Instant) {
     guard holder == session else { return }
     holder = nil
@@ -100,6 +104,7 @@ struct Lease: Sendable {
     }
   }
 
+  /// Records how many slots a session that no longer holds the lease still uses.
   mutating func setUsage(_ usage: SlotUsage, of session: Session) {
     formerHolderUsage.removeAll { $0.session == session }
     if !usage.isZero, holder != session { formerHolderUsage.append((session, usage)) }
@@ -137,6 +142,7 @@ struct Lease: Sendable {
     }
   }
 
+  /// Returns the debt with its ages advanced to `now`.
   private func agedDebt(at now: Instant) -> [PaceMark] {
     debt.map { PaceMark(point: $0.point, rate: $0.rate, age: $0.age + (now - releasedAt)) }
   }

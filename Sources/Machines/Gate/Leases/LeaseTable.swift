@@ -15,15 +15,17 @@ package struct LeaseTable: Sendable {
   /// An ordered, lossless exchange of reports and orders with one node.
   package struct Session: Hashable, Sendable {
     package let node: Int
+    /// Increases with each new session, so that a node's sessions can be ordered.
     fileprivate let serial: Int
   }
 
   package enum Effect: Equatable, Sendable {
-    /// For the node's `HostGate`, in order. Discard it if the session has been replaced.
+    /// Send the order to the session's node, preserving the sequence of orders. Discard it if the session has been
+    /// replaced.
     case order(Session, LeaseOrder)
     /// The node was silent until its leases expired, so they are free. It needs a new session.
     case expired(Session)
-    /// Call `wake` then. Replaces the previous wakeup.
+    /// Call `wake` at this time. Replaces the previous wakeup.
     case wake(Instant)
   }
 
@@ -45,6 +47,7 @@ package struct LeaseTable: Sendable {
     case compactedLeases
   }
 
+  /// The table's state for one session.
   private struct Peer {
     var lastContactAt: Instant
     /// The keys whose lease the session holds, waits for, or still uses slots of.
@@ -54,8 +57,8 @@ package struct LeaseTable: Sendable {
   private var leases: [TaskKey: Lease] = [:]
   /// Unused leases that still have debt, in compact form. Used once there are too many leases for a timer each.
   private var compactedLeases: [TaskKey: Lease.Compacted] = [:]
-  /// The size of `compactedLeases` at which its settled entries are next removed. While it is 0, no timer is set for
-  /// them.
+  /// The size of `compactedLeases` at which its settled entries are next removed. It is 0 while no `.compactedLeases`
+  /// timer is set.
   private var sweepThreshold = 0
   /// When the debt of all `compactedLeases` is settled.
   private var compactedSettledAt = Instant.zero
@@ -72,7 +75,9 @@ package struct LeaseTable: Sendable {
   /// Whether a node has recently held or wanted the key.
   package func contains(_ key: TaskKey) -> Bool { leases[key] != nil || compactedLeases[key] != nil }
 
-  /// The silent holder whose lease expires last. A healthy node responds to a recall at once, and to a poll in time.
+  /// Returns the unresponsive node that keeps others from using the key, or of several such nodes the one whose leases
+  /// expire last. A healthy node long-polls the coordinator for orders, so it makes contact whenever its poll times
+  /// out, and at once after a recall.
   package func silentHolder(of key: TaskKey, at now: Instant) -> SilentHolder? {
     let holders = leases[key]?.blockingSessions.compactMap { session, recalledAt -> SilentHolder? in
       guard let lastContactAt = peers[session]?.lastContactAt else { return nil }
@@ -177,6 +182,7 @@ package struct LeaseTable: Sendable {
     peers.keys.filter { $0.node == node }.sorted { $0.serial < $1.serial }
   }
 
+  /// Ends a session, and frees its leases and slots.
   private mutating func close(_ session: Session, at now: Instant, into effects: inout [Effect]) {
     guard let peer = peers.removeValue(forKey: session) else { return }
     for key in peer.keys.sorted(by: { $0.hash < $1.hash }) {
@@ -200,6 +206,7 @@ package struct LeaseTable: Sendable {
     leases[key] = lease
   }
 
+  /// Stores an unused lease in `compactedLeases` until its debt is settled.
   private mutating func compact(_ lease: Lease, of key: TaskKey, at now: Instant) {
     compactedSettledAt = max(compactedSettledAt, lease.compacted.settledAt)
     if sweepThreshold == 0 { timers.add(compactedSettledAt, .compactedLeases) }

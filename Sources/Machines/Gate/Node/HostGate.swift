@@ -12,23 +12,26 @@ package import Messages
 package struct HostGate: Sendable {
   package enum Effect: Equatable, Sendable {
     case resume(Claim)
-    /// For the coordinator's `LeaseTable`, in order.
+    /// Send the report to the coordinator's `LeaseTable`, preserving the sequence of reports.
     case report(LeaseReport)
-    /// Call `wake` then. Replaces the previous wakeup.
+    /// Call `wake` at this time. Replaces the previous wakeup.
     case wake(Instant)
   }
 
   /// Timers cannot be cancelled, so this bounds how long a replaced one stays in the heap.
   private static let longestTimer = Duration.seconds(10)
 
+  /// Each key's index in `gates`.
   private var indices: [TaskKey: Int] = [:]
-  /// Outside the dictionary, which would move these large values on every rehash and removal.
+  /// The state of each key. It is stored outside the dictionary, which would move these large values on every rehash
+  /// and removal.
   private var gates: [KeyGate] = []
   /// The unused indices of `gates`.
   private var freeIndices: [Int] = []
   /// Caches the entry of `indices` that was used last, because a task makes five calls with the same key.
   private var latest: (key: TaskKey, index: Int)?
   private var timers = Timers<TaskKey>()
+  /// The ID of the latest claim.
   private var lastID = 0
   /// When all of this node's leases expire, unless they are renewed.
   private var validUntil = Instant.zero
@@ -48,6 +51,8 @@ package struct HostGate: Sendable {
 
   // MARK: Claims
 
+  /// Creates a claim, and queues it for a concurrency slot.
+  ///
   /// - Parameter hasStarted: the task was already running when it got a limit. It takes a slot and is not resumed.
   package mutating func enter(
     _ key: TaskKey, _ scope: Claim.Scope, _ terms: Claim.Terms, hasStarted: Bool = false, at now: Instant,
@@ -59,10 +64,12 @@ package struct HostGate: Sendable {
     return claim
   }
 
+  /// Asks for permission to act, for a claim that has its slot and its connection or process.
   package mutating func start(_ claim: Claim, at now: Instant, into effects: inout [Effect]) {
     update(claim, at: now, into: &effects) { $0.requestStart(claim.id) }
   }
 
+  /// Changes a claim's limit or priority.
   package mutating func change(_ claim: Claim, to terms: Claim.Terms, at now: Instant, into effects: inout [Effect]) {
     update(claim, at: now, into: &effects) { $0.change(claim.id, to: terms) }
   }
@@ -90,7 +97,8 @@ package struct HostGate: Sendable {
     indices[key].map { gates[$0].holdReason(at: now) } ?? .limit
   }
 
-  /// Nil unless the host has asked requests with this limit to wait.
+  /// Returns the wait that the host has demanded of requests with this limit, by `Retry-After` or an exhausted quota.
+  /// Nil if there is none.
   package func hostHold(_ key: TaskKey, under limit: TaskLimit, at now: Instant) -> HostHold? {
     existingIndex(of: key).flatMap { gates[$0].hostHold(under: limit, at: now) }
   }
@@ -175,6 +183,7 @@ package struct HostGate: Sendable {
     update(claim.key, at: now, into: &effects) { $0.withMeter(claim.scope, change) }
   }
 
+  /// Changes the key's state, and then resumes the claims that may proceed.
   private mutating func update<Result>(
     _ key: TaskKey, at now: Instant, into effects: inout [Effect], _ change: (inout KeyGate) -> Result
   ) -> Result {

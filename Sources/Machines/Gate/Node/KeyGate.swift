@@ -8,6 +8,7 @@ import Messages
 /// limit. It passes to the next holder, and is settled when the wait is over.
 struct KeyGate: Sendable {
   private let key: TaskKey
+  // Tasks and requests are queued and counted separately, each by its own `Meter`.
   private var tasks = Meter(.task)
   private var requests = Meter(.request)
   /// Decides when to ask for the lease, and when to give it back.
@@ -16,14 +17,15 @@ struct KeyGate: Sendable {
   private var remoteUsage = SlotUsage()
   /// The slot usage that the coordinator counts for this node while the node does not hold the lease.
   private var reportedUsage = SlotUsage()
-  /// Whether this node may have debt that the coordinator does not know of. Debt that came with the grant is not
-  /// reported back. Debt does not age while it is in a message, so it might never be settled if nodes kept passing it
-  /// on.
+  /// Whether this node may have debt that the coordinator does not know of, and so must report it when releasing the
+  /// lease. Debt that came with the grant is not reported back, because debt does not age while it is in a message, and
+  /// might never be settled if nodes kept passing it on.
   private var hasNewDebt = false
   /// The end of the latest `Retry-After`.
   private(set) var pausedUntil = Instant.zero
+  /// Since when the key has had no claims. Nil while it has any.
   private var idleSince: Instant?
-  /// The earliest timer that is set for this key.
+  /// When the earliest of the timers that `HostGate` has set for this key fires.
   private var alarm = Instant.distantFuture
 
   init(_ key: TaskKey) { self.key = key }
@@ -34,6 +36,7 @@ struct KeyGate: Sendable {
 
   mutating func pause(until end: Instant) { pausedUntil = max(pausedUntil, end) }
 
+  /// Returns why queued claims are waiting.
   func holdReason(at now: Instant) -> HoldReason {
     requests.isHostDown ? .hostDown : pausedUntil > now ? .backoff : .limit
   }
@@ -125,17 +128,20 @@ struct KeyGate: Sendable {
       .roundedUp(toNanoseconds: 500_000_000)
   }
 
+  /// Gives the lease back, if this node holds it, before the key is forgotten.
   mutating func close(at now: Instant, into effects: inout [HostGate.Effect]) {
     if tenure.isHeld { release(at: now, into: &effects) }
   }
 
-  /// - Returns: whether a timer must be set, because none fires by then.
+  /// Records that the key must be woken at `due`. Returns whether the caller must set a timer, because none fires by
+  /// then.
   mutating func setAlarm(_ due: Instant) -> Bool {
     defer { alarm = min(alarm, due) }
     return due < alarm
   }
 
-  /// - Returns: false for a timer that an earlier one has replaced.
+  /// Call when a timer for this key fires. Returns false if the timer is obsolete, because an earlier one has replaced
+  /// it.
   mutating func takeAlarm(at now: Instant) -> Bool {
     guard alarm <= now else { return false }
     alarm = .distantFuture

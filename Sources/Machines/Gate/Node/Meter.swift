@@ -64,7 +64,8 @@ struct Meter: Sendable {
   private var queued = 0
   /// Slots taken by claims that have a limit.
   private(set) var slots = 0
-  /// Admitted claims that have a rate limit and have not asked to start yet. They will need the lease again.
+  /// The number of admitted claims that have a rate limit and are still finding their connection or process. They will
+  /// need the lease again to start.
   private(set) var connecting = 0
 
   init(_ scope: Claim.Scope) {
@@ -80,8 +81,9 @@ struct Meter: Sendable {
   /// The meter must be kept until this time, or pacing state would be lost.
   var retainUntil: Instant { max(admissionPacer.settledAt, startPacer.settledAt, adaptive.retainUntil) }
 
-  /// Returns a request that has worked before and can test whether the host is up. Returns nil if many claims remain,
-  /// because one working page must not cause them all to fail.
+  /// Returns a request that has worked before and can test whether the host is up. If the test succeeds, failures are
+  /// blamed on their URLs and count as attempts. Returns nil if many claims remain, because one working page must not
+  /// cause them all to fail.
   func healthCheck(after url: UInt64) -> HealthCheck? {
     claims.count < GateLimits.maxBrokenURLs ? adaptive.healthCheck(after: url) : nil
   }
@@ -100,7 +102,8 @@ struct Meter: Sendable {
 
   mutating func change(_ id: Int, to terms: Claim.Terms) { update(id) { $0.terms = terms } }
 
-  /// - Returns: whether a failure is due to an outage of the host.
+  /// Removes a claim, and passes its outcome to the adaptive limit. Returns whether a failure is due to an outage of
+  /// the host.
   mutating func leave(_ id: Int, _ outcome: HostOutcome, url: UInt64, at now: Instant) -> Bool {
     guard let state = claims.removeValue(forKey: id) else { return false }
     account(id, state, by: -1)
@@ -133,6 +136,7 @@ struct Meter: Sendable {
     if lanes[lane].isLimited { slots += delta }
   }
 
+  /// Returns the index of the lane for this limit, and creates the lane if needed.
   private mutating func laneIndex(for limit: TaskLimit) -> Int {
     // By index, because passing a lane to a closure retains its queues.
     for index in lanes.indices where lanes[index].limit == limit { return index }
@@ -240,6 +244,7 @@ struct Meter: Sendable {
     return (max(due, adaptive.due(isStart: isStart)), adaptive.ratePerSecond ?? limit.ratePerSecond)
   }
 
+  /// Admits or starts a queued claim, depending on its stage, and counts that step against the rate limit.
   private mutating func grant(_ id: Int, at now: Instant) {
     guard let index = claims.index(forKey: id) else { preconditionFailure("claim \(id) is queued after it left") }
     var state = claims.values[index]

@@ -53,6 +53,7 @@ extension BatchScenario {
     }
   }
 
+  /// Appends the step that `words` describe. Returns false if they are not a valid step.
   private mutating func add(_ words: [String], at time: Duration) -> Bool {
     guard let action = Self.action(words) else { return false }
     steps.append(Step(time: time, action: action, text: words.joined(separator: " ")))
@@ -124,6 +125,7 @@ extension BatchScenario {
     Int(word).flatMap { 0..<coordinatorCounts.upperBound ~= $0 ? $0 : nil }
   }
 
+  /// Parses a step that acts on one node, such as `crash`.
   private static func action(_ word: String, on node: NodeReference) -> Action? {
     switch word {
     case "crash": .crash(node)

@@ -28,6 +28,7 @@ extension BatchWorld {
     refillPoolBatches()
   }
 
+  /// Passes one input to the machine, performs its effects, and updates the checkers.
   private mutating func process(_ input: DispatchMachine.Input) {
     guard let time = coordinator?.clock.reading(at: now) else { return }
     // After a restart, nodes may still have shards from the previous process, so the machine holds restored batches
@@ -104,8 +105,8 @@ extension BatchWorld {
     }
   }
 
-  /// Records that the scheduler has paused a batch on its own initiative. The client resumes the batch once all faults
-  /// have ended.
+  /// Records that the scheduler has paused a batch on its own initiative. The simulated client resumes the batch once
+  /// the simulation stops injecting failures.
   private mutating func batchStopped(_ number: Int, _ id: UUIDv7) {
     trace.line(now, "batch \(number) stops")
     checkers.defects.stopped(number, at: now)
@@ -152,8 +153,8 @@ extension BatchWorld {
     checkers.losses.lost(shard, of: batch)
   }
 
-  /// Simulates reading a shard's tasks from the journal. With the `partial` fault, only some of them or none are read,
-  /// as happens when a read fails or the tasks are too large for one request.
+  /// Simulates reading a shard's tasks from the journal. When the random `partial` failure is injected, only some of
+  /// them or none are read, as happens when a read fails or the tasks are too large for one request.
   private mutating func read(_ shard: Shard) {
     guard let number = coordinator?.batches[shard.batch]?.number else { return }
     statistics.shards += 1
@@ -181,6 +182,8 @@ extension BatchWorld {
   /// How long the coordinator waits for the response of an unreachable node.
   private static let controlRequestTimeout = Duration.seconds(10)
 
+  /// Simulates a request to a node that lists, cancels or discards shards, as opposed to one that streams a shard's
+  /// results.
   private mutating func sendControlRequest(_ effect: DispatchMachine.Effect) {
     guard let life = coordinator?.life else { return }
     func nodeNumber(_ name: String) -> Int { nodes.firstIndex { $0.name == name } ?? 0 }
@@ -192,9 +195,9 @@ extension BatchWorld {
         .cancels(nodeNumber(shard.node), life: life, number: cancellation, wireID, cancelRequest), at: now + delay())
     case .acknowledge(let shard, let wireID):
       guard let request = coordinator?.makeRequest(of: .node(nodeNumber(shard.node), shard: wireID)) else { return }
-      // The journal acknowledges the barrier once all results so far are durable, and the node may then discard the
-      // shard. The barrier is deferred to a later event, because the machine has not yet reported the results of the
-      // current input.
+      // A barrier is a journal request that completes once all results so far are durable, and the node may then
+      // discard the shard. The barrier is deferred to a later event, because the machine has not yet reported the
+      // results of the current input.
       feedJournal(.barrier(shard.batch, request), after: .zero)
     case .forget(let wireID, let name): sendForget(wireID, nodeNumber(name))
     default: break
