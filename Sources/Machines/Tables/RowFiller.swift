@@ -65,6 +65,9 @@ final class RowFiller: Sendable {
       && value["args"]?["url"]?.string.map { $0.hasSuffix("}}") && $0.count { $0 == "{" } == 2 } == true
   }
 
+  /// Compiles a task whose placeholders refer to `rowVariable`.
+  ///
+  /// - Parameter labels: the placeholders as the user wrote them.
   static func compiledTemplate(_ value: JSONValue, labels: [String] = []) throws(TableError) -> TaskTemplate {
     do throws(TaskSpecError) { return try TaskTemplate(value, taking: [rowVariable], labels: labels) } catch {
       let location = error.pointer.tokens.isEmpty ? "" : "\(error.pointer): "
@@ -81,7 +84,8 @@ final class RowFiller: Sendable {
     }
   }
 
-  /// Converts a cell as the placeholder specifies, and writes the result as a JSON value.
+  /// Converts a text cell as the placeholder specifies, and writes the result as a JSON value. `decimals` is the file's
+  /// decimal separator, which the `|number` function needs.
   static func write(
     _ cell: ArraySlice<UInt8>, for placeholder: RowPlaceholder, _ decimals: DecimalMark, into writer: inout JSONWriter
   ) throws(TableError) {
@@ -109,6 +113,10 @@ final class RowFiller: Sendable {
     try write(text, isNumber: value.kind == .number, placeholder, decimals, &writer)
   }
 
+  /// The general path for both kinds of cell: applies the placeholder's functions, such as `|trim`, then escapes or
+  /// parses the result as its position in the task requires.
+  ///
+  /// - Parameter isNumber: whether `text` is already a JSON number, which `|number` leaves unchanged.
   private static func write(
     _ text: [UInt8], isNumber: Bool, _ placeholder: RowPlaceholder, _ decimals: DecimalMark, _ writer: inout JSONWriter
   ) throws(TableError) {
@@ -149,6 +157,7 @@ final class RowFiller: Sendable {
     }
   }
 
+  /// Parses a cell as JSON, accepting `true`, `false` and `null` in any letter case.
   private static func json(of cell: [UInt8], _ placeholder: RowPlaceholder) throws(TableError) -> JSONValue {
     let text = Whitespace.trimmed(cell[...])
     // Spreadsheets write TRUE, Python True, and databases NULL.
@@ -159,7 +168,8 @@ final class RowFiller: Sendable {
         "column '\(placeholder.column)': \(TableError.quoted(text)) is not JSON, such as true, 12.5 or null: "
           + "use |number for a formatted number, and no function for text")
     }
-    // An escape such as \u0024 hides a secret's placeholder from the check of the row's text.
+    // Rows must not refer to secrets (`{{$secret.NAME}}`). The row's raw text was already checked, but a JSON escape
+    // such as \u0024 can hide a reference until the cell is parsed.
     guard SecretPlaceholder.occurrences(in: value) == 0 else {
       throw TableError(.content, SecretPlaceholder.rejectionMessage)
     }

@@ -11,10 +11,10 @@ import Substitution
 struct RowPlaceholder: Hashable, Sendable {
   let column: String
   let functions: [TextFunction]
-  /// Whether it has `|json`, which parses the cell as JSON after `functions`. Nodes also evaluate `TextFunction`s but
-  /// never `|json`, so it is not one of them.
+  /// Whether the placeholder has `|json`, which parses the cell as JSON after `functions`. It is not a `TextFunction`,
+  /// because those are shared with the templates that nodes evaluate, and `|json` exists only for rows.
   private(set) var parsesJSON = false
-  /// Whether it has `|null`, which turns an empty cell into `null`. Nodes never evaluate `|null` either.
+  /// Whether the placeholder has `|null`, which turns an empty cell into `null`. It too exists only for rows.
   private(set) var isNullable = false
   /// Whether the placeholder has `|null` but is only part of a string, which cannot become `null`.
   private(set) var hasMisplacedNull = false
@@ -50,6 +50,7 @@ struct RowPlaceholder: Hashable, Sendable {
   /// The 1-based column number, if the placeholder refers to its column by number.
   var number: Int? { column.utf8.allSatisfy { $0 &- 0x30 < 10 } ? Int(column).flatMap { $0 > 0 ? $0 : nil } : nil }
 
+  /// Whether this is a reference to a secret, `{{$secret.NAME}}`, which is not filled from the row.
   var isSecret: Bool { column.hasPrefix("$secret.") }
 
   /// Whether its cell is parsed as JSON, percent-encoded or escaped after `functions` are applied.
@@ -93,10 +94,14 @@ struct RowPlaceholder: Hashable, Sendable {
   /// A position in a task's JSON, tracked to recognize the URLs, cookies and form fields of its requests. A flow is a
   /// task that makes several requests, called steps.
   private enum Position: Equatable {
+    /// The top level of an HTTP task.
     case http(idIsURL: Bool)
+    /// The top level of a flow, the arguments of an HTTP request, its URL, and any position that needs no special
+    /// handling.
     case flow, httpArguments, url, elsewhere
     /// A request's headers, `Cookie` header, body, form and multipart `files`, and the text of one form field or part.
     case headers, cookies, body, form, parts, field
+    /// A position within a flow's `args`.
     case inFlow(FlowPath)
 
     var isURL: Bool { self == .url || self == .inFlow(.url) }
@@ -124,6 +129,7 @@ struct RowPlaceholder: Hashable, Sendable {
     }
   }
 
+  /// Copies a JSON value to `writer` recursively, replacing the placeholders in its strings.
   private static func write(
     _ value: JSONValue, at position: Position, into writer: inout JSONWriter,
     _ body: (RowPlaceholder) throws(TableError) -> String?

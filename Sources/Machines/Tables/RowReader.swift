@@ -7,6 +7,8 @@
 /// - Text after a closing quote is an error, because the end of the cell is then ambiguous.
 package struct RowReader: Sendable {
   private enum State: Equatable {
+    /// In unquoted text, inside quotes, and after a quote that either closes the cell or is the first of a doubled
+    /// quote.
     case plain, quoted, afterQuote
     /// In the remainder of a line that has text after a closing quote.
     case malformed(isInQuotes: Bool)
@@ -18,8 +20,8 @@ package struct RowReader: Sendable {
   /// Whether line breaks in a quoted cell are kept unchanged and not counted, so that `line` counts rows. This is for
   /// CSV that was converted from a sheet or a sitemap.
   var isVerbatim = false
-  /// Whether text after a closing quote sets the row's `problem` instead of throwing. This applies only if the row
-  /// certainly ends on the same line.
+  /// Whether text after a closing quote only marks the row as invalid (`row.problem`) instead of throwing, so that
+  /// later rows can still be read. This applies only if the row certainly ends on the same line.
   var toleratesTextAfterQuote = false
   private var state = State.plain
   package private(set) var row = TableRow()
@@ -89,6 +91,7 @@ package struct RowReader: Sendable {
     return true
   }
 
+  /// Clears `row` if it still holds the row that the previous call completed.
   private mutating func startRow() {
     guard isRowComplete else { return }
     isRowComplete = false

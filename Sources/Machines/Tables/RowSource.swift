@@ -7,9 +7,11 @@ import Messages
 /// extract its cells for the placeholders, such as `{{url}}`, of the task template.
 struct RowSource: Sendable {
   let kind: FileKind
+  /// The headings by which placeholders find their cells. A URL list has the single column `url`.
   private(set) var columns = Columns(headings: ["url"], hasHeaderRow: true)
   /// The table's separator and headings; nil if the file is not a table.
   private let shape: TableShape?
+  /// Decodes the file's bytes to UTF-8.
   private var textReader: TextReader
   private let encoding: TextEncoding
   /// The decoded chunk that is being parsed, and the read offset in it.
@@ -32,16 +34,17 @@ struct RowSource: Sendable {
   private var isPlainURL = false
   /// The column index for each of the template's placeholders.
   private var columnIndexes: [Int] = []
+  /// The file's decimal separator, for placeholders with the `|number` function.
   private var decimalMark: DecimalMark
   /// Whether the text comes from a text file, or is CSV that was converted from a workbook's sheet or a sitemap.
   private let origin: TextOrigin
-  /// The keys of `allCells`.
+  /// The unique name of each column, used in warnings and as the keys of `allCells`.
   private var cellNames: [String] = []
   /// Whether each line of a list must be a URL. False for a template such as `http://{{1}}/`, which accepts any value.
   private var needsURLs = true
   /// The reason why the current row is invalid regardless of the template.
   private(set) var problem: String?
-  /// Whether the template uses only column numbers, so that a header row is detected by heuristics alone.
+  /// Whether the template refers to columns only by number, so that a header row can be detected only by heuristics.
   private let guessesHeadings: Bool
 
   /// - Parameters:
@@ -91,7 +94,8 @@ struct RowSource: Sendable {
   var isTranscoded: Bool { encoding.name != nil }
   var hasHeading: Bool { shape?.columns.hasHeaderRow ?? (listHeading != nil) }
   /// The first row's cells as headings, if this run treats that row as data but an earlier run on the same file may
-  /// have treated it as headings. A rerun needs them to recognize the rows that the earlier run sent.
+  /// have treated it as headings. A rerun recognizes the rows that were already sent by hashes that include the
+  /// headings.
   var formerColumns: Columns? { shape?.formerColumns }
   /// A heading that resembles the cells below it, and so may be data.
   var doubtfulHeading: ArraySlice<UInt8>? { shape?.doubtfulHeading }
@@ -132,7 +136,8 @@ struct RowSource: Sendable {
     hasInputEnded = true
   }
 
-  /// Returns the next chunk of a JSON file, transcoded to UTF-8; nil if no input is left.
+  /// Returns the next chunk of a JSON file that is passed on without being split into rows, transcoded to UTF-8; nil if
+  /// no input is left.
   mutating func nextText() throws(TableError) -> [UInt8]? {
     defer { text = [] }
     if text.isEmpty { try checkEncoding(line: nil) }
@@ -153,6 +158,8 @@ struct RowSource: Sendable {
     return acceptRecord()
   }
 
+  /// Makes a JSON value the current row, and marks it invalid if it is a data row that refers to a secret. Always
+  /// returns true.
   private mutating func setCurrentRow(_ row: JSONValue) -> Bool {
     value = row
     problem = jsonRows.problem
@@ -251,7 +258,8 @@ struct RowSource: Sendable {
   /// A hash of the row's exact content, by which a rerun recognizes rows that were already sent.
   func contentHash(_ digest: RowDigest) -> OnceKey { isJSON ? digest.exact(value) : digest.exact(rowReader.row) }
 
-  /// A hash of the row that ignores how numbers and dates are formatted.
+  /// A hash of the row that ignores how numbers and dates are formatted, so that a rerun can recognize the row after a
+  /// spreadsheet has saved the file again. `order` collects whether the dates put the day or the month first.
   func normalized(_ digest: RowDigest, _ order: inout DateOrder) -> NormalizedRow {
     if kind == .tasks { return RowDigest.normalized(task: value, &order) }
     return isJSON ? digest.normalized(value, &order) : digest.normalized(rowReader.row, &order)
@@ -363,7 +371,7 @@ extension RowSource {
     }
   }
 
-  /// The first valid rows of JSON.
+  /// Returns the first `count` valid rows of a JSON file, from its beginning `text`, without advancing this source.
   func firstValues(_ count: Int, in text: ArraySlice<UInt8>, _ isWholeFile: Bool) throws(TableError) -> [JSONValue] {
     var lines = jsonRows
     var next = text.startIndex

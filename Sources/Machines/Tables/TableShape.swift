@@ -20,6 +20,7 @@ struct TableShape: Sendable {
   /// A heading that resembles the cells below it, and so may be data.
   private(set) var doubtfulHeading: ArraySlice<UInt8>?
 
+  /// The default candidates for the separator.
   static let separators: [UInt8] = [UInt8(ascii: "\t"), UInt8(ascii: ";"), UInt8(ascii: "|"), UInt8(ascii: ",")]
 
   /// - Parameters:
@@ -97,7 +98,8 @@ struct TableShape: Sendable {
     // If the template names no headings, the candidate may be data, and only its appearance can decide.
     let isData =
       requiredHeadings.isEmpty && (sample.isClearlyData(row) || sample.resemblesDataRows(row) || sample.hasHost(row))
-    // With only numbered placeholders, the row also counts as data if it has an id like the ids below it.
+    // If the template refers to columns only by number, the row also counts as data if one of its cells looks like the
+    // ids in the cells below it.
     let usesOnlyColumnNumbers =
       requiredHeadings.isEmpty && sample.isReadByNumber(row, with: template?.placeholders ?? [])
     func hasID(_ row: Int) -> Bool { usesOnlyColumnNumbers && sample.idColumns(row).contains(where: \.beginsWithID) }
@@ -197,8 +199,8 @@ private struct Sample {
     return Columns(headings: (0..<count).map { Heading.normalized(rows[row][$0]) }, hasHeaderRow: true)
   }
 
-  /// Whether only numbered placeholders read the table. In a flow (a multi-step task), named placeholders are the
-  /// flow's own variables, unless the row has those headings.
+  /// Whether the template refers to columns only by number, and no cell of `row` is a heading for URLs. In a flow (a
+  /// multi-step task), named placeholders are the flow's own variables, unless `row` has those headings.
   func isReadByNumber(_ row: Int, with placeholders: [RowPlaceholder]) -> Bool {
     let headings = rows[row].cells.map { Heading.normalized($0) }
     return placeholders.contains { $0.number != nil }

@@ -30,9 +30,10 @@ package struct TaskMaker: Sendable {
     package var defaults: JSONValue?
     /// A partial task whose fields take precedence over the template or task.
     package var overrides: JSONValue?
-    /// Whether to compute `rowDigests`.
+    /// Whether to hash each row into `rowDigests`, by which a rerun recognizes the rows that were already sent.
     package var digestsRows = false
-    /// Whether the lines of a task file are validated and digested like rows, before defaults and overrides apply.
+    /// Whether the lines of a task file (JSON tasks, not rows for a template) are validated and hashed like rows,
+    /// before defaults and overrides apply.
     package var treatsTasksAsRows = false
     /// The name of a workbook's sheet; nil for the first visible one.
     package var sheet: String?
@@ -65,7 +66,8 @@ package struct TaskMaker: Sendable {
   /// Whether a header row is skipped on heuristics alone, because the template uses only column numbers.
   package var guessesHeading: Bool { source.hasHeading && rowTasks?.usesOnlyColumnNumbers == true }
 
-  /// A cell of the skipped first row that resembles those below it, quoted.
+  /// A cell of the skipped header row that resembles the cells below it, so that the row may really be data. It is
+  /// quoted for use in a warning.
   package var doubtfulHeading: String? { source.doubtfulHeading.map { TableError.quoted($0) } }
 
   /// A warning, with a fix, that the URLs may be in a different column than the detected one.
@@ -87,17 +89,21 @@ package struct TaskMaker: Sendable {
   /// A content hash of the input row of each line that `next` has just returned. A rerun uses these hashes to recognize
   /// rows that were already sent. Empty for a task file, unless `treatsTasksAsRows` is set.
   package private(set) var rowDigests: [OnceKey] = []
-  /// Like `rowDigests`, but independent of number and date formatting. Empty if the template is a plain GET.
+  /// Like `rowDigests`, but independent of number and date formatting, so that rows are still recognized after a
+  /// spreadsheet has saved the file again. Empty if the template is a plain GET, which is safe to repeat.
   package private(set) var normalizedRows: [NormalizedRow] = []
-  /// The digests of `rowDigests` and `normalizedRows`, as an earlier run would have computed them (see
+  /// The hashes in `rowDigests` and `normalizedRows`, as an earlier run would have computed them (see
   /// `hasFormerHeading`). Empty if they would not differ.
   package private(set) var formerRows: [(content: OnceKey, normalized: NormalizedRow)] = []
   /// Whether the dates in the normalized rows so far put the day or the month first.
   package private(set) var dateOrder = DateOrder()
 
+  /// Whether to compute `normalizedRows`.
   private var normalizesRows = false
-  /// Whether the tasks may modify data, because the template is not a plain GET.
+  /// Whether the tasks may modify data, because the template is not a plain GET. If so, cells with formula errors such
+  /// as `#N/A` cause a warning.
   private var mayWrite = false
+  /// Hashes the rows; nil if no hashes are needed.
   private var digest: RowDigest?
   /// Hashes rows with the headings that an earlier run may have used; nil if the hashes would be the same.
   private var formerDigest: RowDigest?
@@ -202,7 +208,8 @@ package struct TaskMaker: Sendable {
     return writer.bytes.isEmpty ? nil : writer.bytes
   }
 
-  /// A JSON document with the defaults and overrides applied to its tasks. Text that is not JSON is returned as it is.
+  /// Applies the defaults and overrides to the tasks of a file that is one JSON document, which `next` returns
+  /// unmerged. Text that is not JSON is returned unchanged.
   package mutating func merged(document text: [UInt8]) throws(TableError) -> [UInt8] {
     guard let taskFile, let document = try? JSONValue.parse(text) else { return text }
     let merged = taskFile.validatedDocument(document, in: text) { task, problem in
@@ -229,12 +236,15 @@ package struct TaskMaker: Sendable {
   /// Whether the file as a whole is rejected, because it has an invalid line that may not be skipped.
   private var isRejected: Bool { invalidLines.count > 0 && !skipsInvalid }
 
+  /// Advances to the next row. If the rest of the file is unreadable, the error also lists the invalid lines found so
+  /// far.
   private mutating func nextRow() throws(TableError) -> Bool {
     do throws(TableError) { return try source.next() } catch {
       throw isRejected ? TableError(invalidLines, fatal: error) : error
     }
   }
 
+  /// Writes the task or item for the current row, or records the row as invalid.
   private mutating func write(_ writer: inout JSONWriter) {
     if let problem = source.problem { return reject(problem, &writer) }
     do throws(TableError) {
@@ -249,7 +259,7 @@ package struct TaskMaker: Sendable {
     } catch { reject(error.text, &writer) }
   }
 
-  /// Records the current row as invalid. With `skipsInvalid`, writes a task that fails in its stead.
+  /// Records the current row as invalid. With `skipsInvalid`, writes a substitute task that fails with the reason.
   private mutating func reject(_ cause: String, _ writer: inout JSONWriter) {
     let problem = TableError(.content, "\(source.position)\(cause.hasPrefix("column ") ? "," : ":") \(cause)").text
     invalidLines.record(problem)

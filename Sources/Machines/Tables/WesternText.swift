@@ -51,6 +51,7 @@ enum WesternText {
 
     private static func isPart(_ byte: UInt8) -> Bool { byte >= 0x80 || (byte | 0x20) &- 0x61 < 26 }
 
+    /// Whether the non-ASCII byte at `index` is plausible in a western word. Also updates the two counts.
     mutating func isWesternByte(at index: Int) -> Bool {
       let byte = text[index]
       nonASCIICount += 1
@@ -64,6 +65,8 @@ enum WesternText {
       return isPlausibleLetter(byte, between: before, next)
     }
 
+    /// Whether all non-ASCII bytes of the word are plausible, and its accented characters belong to one language. Read
+    /// it only once, because it updates the counts.
     var isWestern: Bool {
       mutating get {
         var letters: Set<UInt8> = []
@@ -144,6 +147,7 @@ enum WesternText {
     "äöüßé", "àâæçéèêëîïôœùûüÿ", "áéíñóúü", "áâãàçéêíóôõúü", "àèéìòù", "äöåæøéèüó", "éëïöüèêó", "áâäçéëíîóôöúüýßšž",
   ].map { Set($0.unicodeScalars.map(byte)) }
 
+  /// The Windows-1252 byte for a letter.
   private static func byte(_ letter: Unicode.Scalar) -> UInt8 {
     letter.value < 0x100 ? UInt8(letter.value) : UInt8(0x80 + (scalars.firstIndex(of: letter.value) ?? 0))
   }

@@ -3,12 +3,14 @@ import Clockwork
 import Messages
 
 /// A node in the failover simulation. It starts every task immediately, and uses the production `ClaimTable` for
-/// fencing: it obeys only the coordinator process that holds its claim, until a process with a higher epoch claims it.
+/// fencing: it obeys only the coordinator process that has claimed it (the holder), until a process with a higher epoch
+/// (generation number) claims it.
 struct FailoverNode {
   /// An HTTP request on which a coordinator process reads a shard's results.
   struct Exchange {
     /// The number of the coordinator process.
     let process: Int
+    /// The identity and epoch with which that process signs its requests.
     let sender: ShardSender
     let shard: ShardID
     /// The request's number within that process.
@@ -19,6 +21,7 @@ struct FailoverNode {
   enum Request {
     /// Reads the claim record. With `probes`, the node also checks whether the claim's holder is alive.
     case inspect(Int, probes: Bool)
+    /// Asks to make the sending process the holder.
     case claim(Int, ClaimRequest)
     /// Asks for the node's status report.
     case poll(ShardSender)
@@ -37,7 +40,9 @@ struct FailoverNode {
   struct StoredShard {
     let batch: UUIDv7
     let epoch: Int
+    /// The epoch of the coordinator process that submitted the shard.
     let indexes: [Int]
+    /// The request on which the results are currently streamed.
     var reader: Exchange
     var results: [AttemptResult] = []
   }
@@ -62,6 +67,7 @@ struct FailoverNode {
 
 /// Simulates how nodes serve the coordinators' requests.
 extension FailoverWorld {
+  /// Delivers a request from a coordinator process to a node, after the network latency between them.
   mutating func send(_ request: FailoverNode.Request, to node: Int, _ process: FailoverProcess) {
     heap.plan(.node(node, life: nodes[node].life, from: process.number, request), at: now + process.latencies[node])
   }
@@ -70,6 +76,7 @@ extension FailoverWorld {
     plan(event, process, at: now + process.latencies[node])
   }
 
+  /// Sends an event of a shard's response stream to the process that made the request.
   private mutating func emit(_ event: ShardEvent, on exchange: FailoverNode.Exchange, from node: Int) {
     respond(.shardEvent(exchange.shard, exchange: exchange.number, event), to: processes[exchange.process], from: node)
   }
@@ -156,6 +163,7 @@ extension FailoverWorld {
 
   // MARK: Shards
 
+  /// Accepts a submitted shard, and schedules the start and end of each of its tasks.
   private mutating func run(_ shard: Shard, _ id: UUIDv7, _ exchange: FailoverNode.Exchange, on node: Int) {
     // Each node process has its own history (list of accepted shards). A shard carries the ID of that history to name
     // the process that it is meant for, so a restarted node refuses the shard.
@@ -175,9 +183,10 @@ extension FailoverWorld {
     }
   }
 
+  /// Moves a stored shard's result stream to a new request, and resends the results after the first `count`.
   private mutating func attach(_ id: UUIDv7, _ exchange: FailoverNode.Exchange, after count: Int, on node: Int) {
     guard let stored = nodes[node].shards[id] else {
-      // The proof, if there is one, shows that this process never accepted the shard.
+      // If the history is complete enough, the 404 carries proof that this node process never accepted the shard.
       let proof = nodes[node].history.proof(ofMissing: id)
       let response = ShardRequestOutcome.refused(
         status: 404, reason: "gone", retryAfter: nil, historySpan: nil, neverAcceptedBy: proof)

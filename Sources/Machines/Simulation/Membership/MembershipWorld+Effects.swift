@@ -24,7 +24,8 @@ extension MembershipWorld {
     case .left:
       nodes[number].condition = .left
       trace.line(now, "\(nodes[number].name) is gone")
-      // A member that has left relays no probes, which may change which members can legitimately be declared dead.
+      // A member that has left no longer relays probes. Others may then be too isolated to defend themselves, so
+      // recompute which members may be declared dead without failing a check.
       reviewExcuses()
     }
   }
@@ -43,6 +44,7 @@ extension MembershipWorld {
     for _ in 0..<(fault == .chatter && from == 1 ? 40 : 1) { sendOnce(messages, from: from, to: address) }
   }
 
+  /// Records one datagram, and schedules its deliveries. The network may drop or duplicate it.
   private mutating func sendOnce(_ messages: [Message], from: Int, to address: Swim.Address) {
     let to = VirtualNode.number(of: address)
     let encoded = Packet.encode(messages, within: nodes[from].machine.configuration.payloadBytes)
@@ -97,6 +99,7 @@ extension MembershipWorld {
     }
   }
 
+  /// Sends the response to a stream's request back to the opener, unless the network now blocks either direction.
   private mutating func respond(_ incoming: Swim.IncomingExchange, from number: Int, _ response: StreamResponse) {
     guard let opener = openers.removeValue(forKey: incoming.number) else {
       preconditionFailure("\(nodes[number].name) answered stream \(incoming.number) twice")
@@ -107,6 +110,8 @@ extension MembershipWorld {
     heap.plan(event, at: now + network.transfer(using: &generator))
   }
 
+  /// Passes a stream's response to the member that opened it, unless that member has restarted or canceled the
+  /// exchange.
   mutating func responseReceived(
     _ number: Int, _ life: Int, _ exchange: Swim.OutgoingExchange, _ response: StreamResponse
   ) {
@@ -144,6 +149,7 @@ extension MembershipWorld {
 
   // MARK: - Events
 
+  /// Passes a membership event that member `number` emitted to the trace, the statistics and the checkers.
   private mutating func report(_ event: MemberEvent, to number: Int) {
     if listeners.contains(number) { listenerEvents.append((number, event)) }
     if trace.isEnabled { trace.line(now, "\(nodes[number].name): \(event.summary)") }

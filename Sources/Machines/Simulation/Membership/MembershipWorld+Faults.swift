@@ -9,6 +9,7 @@ import Swim
 extension MembershipWorld {
   // MARK: - Processes
 
+  /// Starts a new process for a member, and makes it join the cluster.
   mutating func start(_ number: Int) {
     nodes[number].condition = .running
     nodes[number].life += 1
@@ -53,8 +54,8 @@ extension MembershipWorld {
 
   /// Which deadline applies to a check that all members have noticed a crash or leave.
   enum CheckDeadline {
-    /// The documented detection time. It applies only if `disturbances` still has the given value, meaning that no
-    /// other fault has occurred since.
+    /// The documented detection time. The integer is the value of `disturbances` (the count of changes to processes and
+    /// the network) when the check was scheduled. The deadline applies only if that count is unchanged.
     case early(Int, isLeave: Bool)
     /// The documented detection time for a crash, plus `grace`.
     case late
@@ -142,7 +143,8 @@ extension MembershipWorld {
     }
   }
 
-  /// Begins one of a member's repeated pauses, unless a later `pausing` step has replaced the one numbered `round`.
+  /// Begins one of a member's repeated pauses. `round` numbers the call of `startRepeatedPauses` that began the series,
+  /// and a later call ends the series.
   mutating func beginRepeatedPause(_ number: Int, _ round: Int) {
     guard let pausing, round == pausingRound else { return }
     pause(number)
@@ -153,12 +155,14 @@ extension MembershipWorld {
     )
   }
 
+  /// Resumes the member, and schedules its next pause.
   mutating func endRepeatedPause(_ number: Int, _ round: Int) {
     resume(number)
     let run = Self.runDurations.randomElement(using: &generator)!
     heap.plan(.beginRepeatedPause(number, round: round), at: now + run)
   }
 
+  /// Changes the metadata that a member gossips about itself. A member that is down uses it at its next start.
   mutating func setMeta(_ number: Int, _ meta: [UInt8]) {
     nodes[number].meta = meta
     guard nodes[number].condition == .running else { return }
@@ -179,6 +183,7 @@ extension MembershipWorld {
 
   // MARK: - Network
 
+  /// Blocks all traffic in one direction between two members.
   mutating func cut(_ from: Int, _ to: Int) { network.setCut(from: from, to: to, true) }
 
   mutating func restoreLink(_ from: Int, _ to: Int) { network.setCut(from: from, to: to, false) }
@@ -197,6 +202,7 @@ extension MembershipWorld {
     for index in nodes.indices { nodes[index].isAfflicted = true }
   }
 
+  /// Ends the partition, if there is one, and excuses all members while the two sides find each other again.
   mutating func heal() {
     guard network.isPartitioned else { return }
     network.heal()

@@ -5,9 +5,11 @@ import Swim
 /// and the invariant checkers.
 ///
 /// A member is identified by its index in `nodes`. Its `life` counts its starts, so that events for an earlier process
-/// can be dropped. An exchange is one request and response over a stream (TCP connection).
+/// can be dropped. Its backlog holds the inputs that arrived while it was paused. An exchange is one request and
+/// response over a stream (TCP connection). An excuse lets others declare a member dead without failing a check.
 struct MembershipWorld {
-  /// The enum is indirect because the heap moves each event many times, and some cases are large.
+  /// A scheduled event. An unlabeled integer is a member's index. The enum is indirect because the heap moves each
+  /// event many times, and some cases are large.
   indirect enum Event {
     case start(Int)
     case wake(Int, life: Int)
@@ -16,6 +18,7 @@ struct MembershipWorld {
     case connected(from: Int, life: Int, Swim.OutgoingExchange, to: Swim.Address, [UInt8])
     /// A response reaches the member that opened the stream.
     case responded(Int, life: Int, Swim.OutgoingExchange, StreamResponse)
+    /// Performs a step of the scenario (the script of faults and changes).
     case step(Scenario.Step)
     /// Checks that the other members have noticed a crash or leave.
     case checkGone(Int, life: Int, CheckDeadline)
@@ -50,15 +53,16 @@ struct MembershipWorld {
   var heap = EventHeap<Event>()
   var now = Instant.zero
   var trace: Trace
-  /// The member that each letter in the scenario refers to.
+  /// A scenario refers to members by letters. This is the member that each letter was assigned.
   var membersByLetter: [Character: Int] = [:]
   /// The member numbers, in the order in which they are assigned to letters.
   var letterCandidates: [Int]
-  /// The settings of the repeated pauses that are in effect, if any.
+  /// The settings for pausing some members repeatedly; nil while the scenario does not ask for that.
   var pausing: Scenario.Pausing?
-  /// The number of `pausing` steps so far. Each replaces the previous one.
+  /// Counts the changes of `pausing`, so that pauses scheduled under earlier settings can be ignored.
   var pausingRound = 0
-  /// The number of changes made to processes or to the network so far.
+  /// The number of changes made to processes or to the network so far. A `checkGone` event uses it to detect that
+  /// another fault has occurred since it was scheduled.
   var disturbances = 0
 
   /// The openers of the streams that await a response, by incoming exchange number.

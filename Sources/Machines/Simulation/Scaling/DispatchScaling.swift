@@ -23,7 +23,7 @@ package struct DispatchScaling {
   /// The number of concurrent tasks that each node advertises.
   static let capacity = 10_000
   static let probeInterval = Duration.milliseconds(20)
-  /// How far the writing of results may lag before the coordinator's event loop waits for it.
+  /// How far the thread that writes results to the journal may fall behind before the event loop waits for it.
   static let writingLag = Duration.milliseconds(50)
 
   enum Event {
@@ -33,7 +33,9 @@ package struct DispatchScaling {
     case report(Int)
     /// Submits the large batch.
     case submitLargeBatch
+    /// Submits a single-task batch, whose latency is measured.
     case probe
+    /// The scheduler's timer, which was set for this time, fires.
     case wake(Instant)
   }
 
@@ -76,6 +78,7 @@ package struct DispatchScaling {
   var results = RecordWriter()
   /// The sequence number of the last result.
   var seq = 0
+  /// Whether the warm-up is over, so that statistics are recorded.
   var isMeasuring = false
   var statistics: ScalingStatistics
 
@@ -135,6 +138,7 @@ package struct DispatchScaling {
     return id
   }
 
+  /// Passes a shard's results that have arrived by `now` to the scheduler, and schedules the next read.
   private mutating func read(_ id: ShardID, at now: Instant) {
     guard let exchange = exchanges[id] else { preconditionFailure("nothing is heard of a shard that has ended") }
     let arrived = exchange.results.prefix { $0.time <= now }

@@ -99,6 +99,7 @@ enum NumberFormat: Equatable {
     return time == 0 && self == .date(showsTime: false) ? date : "\(date)T\(Self.clock(time))"
   }
 
+  /// Formats milliseconds as `hh:mm:ss`, with a fraction only if it is not zero.
   private static func clock(_ milliseconds: Int) -> String {
     let (seconds, fraction) = milliseconds.quotientAndRemainder(dividingBy: 1_000)
     return "\(padded(seconds / 3_600, 2)):\(padded(seconds / 60 % 60, 2)):\(padded(seconds % 60, 2))"
@@ -145,6 +146,7 @@ private struct DecimalDigits {
     while digits.last == 0 { digits.removeLast() }
   }
 
+  /// Rounds half up to `count` significant digits.
   private mutating func round(to count: Int) {
     let carries = digits[count] >= 5
     digits.removeSubrange(count...)

@@ -14,6 +14,7 @@ final class SheetReader {
     /// The content of `<v>`; nil without one.
     var value: [UInt8]?
     var isInValue = false
+    /// The text of an inline string, which is stored in the cell instead of in the workbook's shared strings.
     var inline = RichText()
     var hasFormula = false
     /// The cells that its array formula fills.
@@ -30,6 +31,7 @@ final class SheetReader {
   private var text: [UInt8] = []
   /// The total size of the CSV so far.
   private var byteCount = 0
+  /// Whether the scanner is inside `<sheetData>`, the element that holds the rows.
   private var isInData = false
   /// The current row. Rows and columns count from 1.
   private var row = 1
@@ -41,6 +43,7 @@ final class SheetReader {
   private var cell: Cell?
   /// The columns of the current row that hold a table's totals.
   private var totals: [ClosedRange<Int>] = []
+  /// Recognizes formulas that were never calculated, for which libraries store a placeholder result of 0.
   private var uncomputed = UncomputedCells()
 
   init(_ workbook: Workbook) throws(TableError) {
@@ -70,6 +73,7 @@ final class SheetReader {
     return text
   }
 
+  /// Handles one XML event. `<row>` is a row and `<c>` is a cell, and the `r` attribute gives the position of either.
   private func read(_ event: XMLScanner.Event) throws(TableError) {
     if cell != nil { return try readInCell(event) }
     switch event {
@@ -141,6 +145,7 @@ final class SheetReader {
     TextOrigin.append(cell: value, to: &text)
   }
 
+  /// Returns the cell's text, followed by a `CellMark` if the cell is a total or was never calculated.
   private func markedValue(of cell: Cell) throws(TableError) -> [UInt8] {
     // No task uses a total, so its formula needs no result.
     if totals.contains(where: { $0.contains(cell.column) }) {

@@ -6,6 +6,7 @@ struct Workbook {
   let sheet: ZipArchive.Entry
   /// A description, for the user, of the sheet that is read; nil if there is only one sheet or the user chose it.
   let selectionDescription: String?
+  /// The workbook's table of strings, to which text cells refer by index.
   let strings: SharedStrings
   /// The number formats, indexed by a cell's style index.
   let formats: [NumberFormat]
@@ -13,9 +14,10 @@ struct Workbook {
   let uses1904: Bool
   /// Whether `fullCalcOnLoad` is set. Libraries set it when they store 0 as the result of every formula.
   let needsCalculation: Bool
-  /// The totals rows of the sheet's tables.
+  /// The totals rows of the sheet's tables (ranges that are formatted as an Excel table). These rows are not data.
   let totals: [CellRange]
 
+  /// Limits on the table definitions that are read to find `totals`: their number, and the size of each.
   private static let maxTables = 256
   private static let maxTableBytes = 4 << 20
 
@@ -93,13 +95,15 @@ struct Workbook {
     return ranges
   }
 
-  /// Sheet names are unique regardless of letter case.
+  /// Finds a sheet by name, ignoring letter case as spreadsheets do. Throws an error that lists the names if none
+  /// matches.
   private static func index(of name: String, in names: [String]) throws(TableError) -> Int {
     if let index = names.firstIndex(where: { $0.lowercased() == name.lowercased() }) { return index }
     let list = names.prefix(30).map { TableError.quoted($0.utf8) }.joined(separator: ", ")
     throw TableError(.usage, "the workbook has no sheet \(TableError.quoted(name.utf8)); it has \(list)")
   }
 
+  /// Decompresses an XML file of the archive, up to `limit` bytes, and passes its events to `body`.
   private static func scan(
     _ entry: ZipArchive.Entry, in archive: ZipArchive, limit: Int = TableLimits.maxWorkbookPartBytes,
     _ body: (XMLScanner.Event) throws(TableError) -> Void
@@ -113,7 +117,9 @@ struct Workbook {
     try TableError.convertingXMLError(scanner.end())
   }
 
-  /// - Parameter part: a path in the archive; empty for the package itself.
+  /// Reads the links from a part to other parts, which are stored in the part's `.rels` file.
+  ///
+  /// - Parameter part: a path in the archive; empty for the archive's top-level links.
   private static func relationships(of part: String, in archive: ZipArchive) throws(TableError) -> [Relationship] {
     var directory = part.split(separator: "/")
     let name = directory.popLast() ?? ""
@@ -136,6 +142,8 @@ struct Workbook {
     return links
   }
 
+  /// Reads the number format of each cell style. `<numFmts>` defines custom formats, and `<cellXfs>` lists the cell
+  /// styles.
   private static func formats(_ styles: ZipArchive.Entry, in archive: ZipArchive) throws(TableError) -> [NumberFormat] {
     var custom: [Int: NumberFormat] = [:]
     var formats: [NumberFormat] = []

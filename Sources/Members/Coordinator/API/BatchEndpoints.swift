@@ -34,6 +34,7 @@ final class BatchEndpoints {
     return batch
   }
 
+  /// Responds with a batch's status. An ended batch's logs may be scanned first, so that the status reports corruption.
   func show(_ id: UUIDv7?, _ exchange: HTTPExchange) throws(Problem) {
     let batch = try find(id, exchange)
     batch.journal.checkForCorruption { [renderer] in
@@ -52,7 +53,7 @@ final class BatchEndpoints {
       guard let id = UUIDv7(text) else { throw .badParameter("after", text, "a batch ID") }
       after = id
     }
-    // Segments are the batches that make up a queue.
+    // A queue stores its tasks in a series of batches, called segments. `?segments=false` omits them.
     let includesSegments = try query.choice("segments", of: ["true", "false"]) != "false"
     BatchListing(exchange, registry, renderer, state: state, segments: includesSegments, limit: limit, after: after)
       .scan()
@@ -101,6 +102,7 @@ final class BatchEndpoints {
     cancellation.wait()
   }
 
+  /// Deletes an ended batch, and responds with 204.
   private func purge(_ id: UUIDv7, _ exchange: HTTPExchange) {
     log.audit(.purgeBatch, id.text, by: exchange)
     // If the batch is part of a queue, first copy its failed tasks to the queue's dead-letter list.
@@ -119,6 +121,7 @@ private final class PendingCancellation: BatchFollower {
   private let journal: Journal
   private let renderer: BatchRenderer
   private let loop: EventLoop
+  /// The HTTP request; nil once the response has been sent.
   private var exchange: HTTPExchange?
   private var timer: LoopTimer?
   /// Whether the cancellation is durable in the journal.
@@ -132,6 +135,7 @@ private final class PendingCancellation: BatchFollower {
     loop = exchange.loop
   }
 
+  /// Starts observing the batch and starts the timeout. Responds at once if the batch has already ended.
   func wait() {
     batch.follow(self)
     scheduleTimeout()

@@ -74,7 +74,7 @@ final class BatchRenderer {
       if batch.outcome == nil { batch.change.write(into: &$0) }
       $0.member("total", batch.total)
       BatchDocument.write(counts, into: &$0)
-      // The counts of child tasks that results added to the batch.
+      // The counts of child tasks, which are tasks that finished tasks added to the batch.
       batch.growth.writeCounts(into: &$0)
       batch.warnings.write(into: &$0)
       batch.responses.write(into: &$0)
@@ -110,6 +110,7 @@ final class BatchRenderer {
     }
   }
 
+  /// Writes the most frequent cause among the batch's failed tasks, and the journal's current failure, if any.
   private func writeErrors(
     _ batch: BatchRecord, _ counts: TaskCounts, into writer: inout JSONWriter
   ) {
@@ -129,13 +130,14 @@ final class BatchRenderer {
     let largest = registry.running.max { $0.journal.account.footprint.stored < $1.journal.account.footprint.stored }
     writer.object("storage_full") {
       StorageUsage(registry).write(into: &$0)
-      // The finished batches of queues that retention may not delete.
+      // The bytes of ended batches that belong to queues and that automatic cleanup may not delete.
       if let pinned = registry.queues?.pinnedBytes, pinned > 0 { $0.member("queue_bytes", pinned) }
       $0.member("largest_batch", ifPresent: largest?.id.text)
       $0.member("largest_batch_bytes", ifPresent: largest?.journal.account.footprint.stored)
     }
   }
 
+  /// If tasks are waiting, writes the main reason, the number of tasks for each reason, and hints about the cause.
   private func writeWaiting(
     _ progress: BatchProgress, _ batch: BatchRecord, into writer: inout JSONWriter
   ) {
@@ -181,6 +183,7 @@ final class BatchRenderer {
     }
   }
 
+  /// Writes the throughput, the estimated time left, and when the batch was created and finished.
   private func writeTimes(
     _ batch: BatchRecord, _ progress: BatchProgress, _ now: Instant, into writer: inout JSONWriter
   ) {
@@ -199,6 +202,8 @@ final class BatchRenderer {
     guard !silent.isEmpty,
       let (index, key) = dispatcher.scheduler.exampleTask(of: batch.id, withKey: { silent[$0] != nil })
     else { return }
+    // The scheduler knows a key only by its hash. Start reading the name from the task, so that a later request has it
+    // if it is not cached yet.
     keyNames.load([KeyNames.Example(key: key, batch: batch.id, index: index)])
     silent[key]?.write(name: keyNames[key]?.name, into: &document)
   }
