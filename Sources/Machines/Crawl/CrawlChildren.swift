@@ -11,21 +11,24 @@ package import Messages
 /// `www` variant.
 package struct CrawlChildren: Sendable {
   package private(set) var tasks: [ChildTask] = []
+  /// The deduplication key of each link that gets no task, and the reason.
   package private(set) var skipped: [(key: OnceKey, reason: SkipReason)] = []
-  /// Nil unless the crawl lists its links.
+  /// All URLs that the parent has found, grouped by what happened to them, for its result. Nil unless the crawl lists
+  /// its links.
   package private(set) var report: LinkReport?
-  /// A report of only the skipped URLs; nil unless the crawl checks for dead links.
+  /// The skipped URLs, which a crawl that checks for dead links reports as unchecked. Nil in any other crawl.
   package private(set) var skipReport: LinkReport?
-  /// The children must wait until the batch's earlier tasks have ended.
+  /// Whether the children must wait until the batch's earlier tasks have ended.
   package private(set) var mustWait = false
-  /// These children alone exhaust the quota of a site.
+  /// Whether these children alone use up a site's page quota, in which case reading the site's sitemaps is pointless.
   package private(set) var exhaustsQuota = false
-  /// The sites that have links that `isOmitted` selected. Nil if there are none.
+  /// The sites with links that `isOmitted` has left out. Nil if there are none.
   package private(set) var omissions: OmittedLinks?
-  /// Selects the links that must not count toward one of the user's page quotas. They are reported as skipped because
-  /// of that quota.
+  /// Set in an offline crawl, which reads only from the response cache, to select the links that are not cached. These
+  /// must not use up the user's page quotas, so they get no task, and are reported as skipped because of the quota.
   var isOmitted: (@Sendable (CrawlURL, CrawlStep.Kind) -> Bool)?
-  /// The first link that would be crawled, but is treated as a duplicate only because of a guessed session id.
+  /// For `mergeWarning`: the first link that is treated as a duplicate only because it differs from another link in a
+  /// parameter that looks like a session id.
   private var suspectDuplicate: CrawlURL?
   /// The first few of the skipped action links.
   private var actions: [String] = []
@@ -42,7 +45,9 @@ package struct CrawlChildren: Sendable {
   /// slot instead of counting as a second page. `holder` is the hash of the parent's URL. Nil unless the parent is a
   /// start URL in a crawl with a quota for each site.
   private let parentSlot: (site: OnceKey, holder: OnceKey)?
+  /// Counts the URLs offered for each site, so that no more are sent than the site's quota can accept.
   private var offers = SiteOffers()
+  /// The total size of the JSON of `tasks`.
   private var byteCount = 0
 
   /// - Parameter parent: nil for the crawl's first task.
@@ -72,6 +77,7 @@ package struct CrawlChildren: Sendable {
     skipReport?.add(link.url, to: reason.rawValue)
   }
 
+  /// Adds the link to `skipped`, but not to the reports.
   private mutating func count(_ link: FoundLink, as reason: SkipReason) {
     // Tasks and skipped URLs share one limit, of which `CrawlLimits.links` is reserved for tasks.
     if skipped.count < TaskAdditions.maxCount - CrawlLimits.links { skipped.append((link.key, reason)) }
@@ -89,11 +95,13 @@ package struct CrawlChildren: Sendable {
   /// Records a link that has the same deduplication key as the page that contains it.
   mutating func recordDuplicate(_ link: FoundLink) { recordOffer(of: link) }
 
+  /// Lists the link in `report` as offered to the batch, and updates `suspectDuplicate`.
   private mutating func recordOffer(of link: FoundLink) {
     report?.add(link.url, to: link.isIncluded ? LinkReport.included : LinkReport.offered)
     if link.isDoubtfulDuplicate, suspectDuplicate == nil { suspectDuplicate = link.url }
   }
 
+  /// Records a skipped action link for `actionWarning`.
   mutating func recordAction(_ url: CrawlURL) {
     actionCount += 1
     guard actions.count < CrawlLimits.namedActions, case let name = ActionLink.name(of: url) else { return }
@@ -116,8 +124,10 @@ package struct CrawlChildren: Sendable {
       + "with --max-pages in case the site makes up such values"
   }
 
+  /// Adds a child task for the link, unless a size limit, a quota or `isOmitted` prevents that.
+  ///
   /// - Parameters:
-  ///   - meta: nil keeps the parent's.
+  ///   - meta: the child's `meta` member; nil keeps the parent's.
   ///   - waits: sets `mustWait`, unless the link is skipped.
   mutating func add(_ link: FoundLink, _ step: CrawlStep, meta: JSONValue?, waits: Bool = false) {
     guard !isFull else { return skip(link, .tooManyLinks) }
@@ -143,7 +153,8 @@ package struct CrawlChildren: Sendable {
     if verdict == .exhausting, isInOutput, let siteQuota { markExhausted(siteQuota) }
   }
 
-  /// Nil for a page outside the crawl's origins.
+  /// Returns the per-site quota that the batch must count the URL against. Returns nil if none applies, as for a page
+  /// outside the crawl's origins.
   private func siteQuota(for url: CrawlURL, _ step: CrawlStep) -> SiteQuota? {
     guard let limit = plan.options.maxPagesPerSite, step.kind != .moved else { return nil }
     guard step.kind != .sitemap else {
@@ -217,6 +228,7 @@ package struct CrawlChildren: Sendable {
     }
   }
 
+  /// Returns a child's `meta` member, which holds its link depth and the page that linked to it.
   static func meta(depth: Int, referrer: CrawlURL?) -> JSONValue {
     .object(capacity: 32 + (referrer?.bytes.count ?? 0)) {
       $0.member("depth", depth)

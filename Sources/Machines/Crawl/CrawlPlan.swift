@@ -31,11 +31,12 @@ package final class CrawlPlan: Sendable {
   package let id: Int
   package let options: CrawlOptions
   package let sites: [CrawlSite]
+  /// The URLs at which the redirects of start URLs set cookies.
   package let cookieSources: CookieSources
-  /// Set in a plan that was derived for one row.
+  /// The site of the input row that this plan was derived for. Nil in the batch's own plan.
   package let row: RowSite?
   let requestLimit: RequestLimit
-  /// The year in which the crawl began.
+  /// The year in which the crawl began. The detection of endless calendars compares dates in URLs with it.
   let year: Int
   /// The version of the crawl rules.
   let revision: CrawlRevision
@@ -44,7 +45,8 @@ package final class CrawlPlan: Sendable {
   /// The external origins that a link check no longer requests, each with the reason, such as a 429 or repeated
   /// timeouts.
   package let abandonedOrigins: [String: String]
-  /// The user's prefixes, and the same paths at the aliases of their origins.
+  /// The URL prefixes whose pages the crawl reads: the user's prefixes, and the same paths at the aliases of their
+  /// origins.
   private let scope: [CrawlURL]
 
   package init(
@@ -156,6 +158,7 @@ package final class CrawlPlan: Sendable {
       cookieSources: CookieSources(context: row.json), row: row)
   }
 
+  /// Whether both plans have the same options and request limit, ignoring whether a rerun has amended them.
   package func hasSameOptions(as other: CrawlPlan) -> Bool {
     func encodedOptions(_ plan: CrawlPlan) -> ArraySlice<UInt8> {
       var options = plan.options
@@ -190,7 +193,7 @@ package final class CrawlPlan: Sendable {
 
   package func isInScope(_ url: CrawlURL) -> Bool { scope.contains(where: url.hasPrefix) }
 
-  /// Whether the crawl checks links, and this one leaves its origins.
+  /// Whether this is a link check (a crawl that looks for dead links) and the URL is outside the crawl's origins.
   package func isAtOtherSite(_ url: CrawlURL) -> Bool { options.checksLinks && siteIndex(of: url) == nil }
 
   /// Whether a public page's links to other sites may not lead to private addresses (SSRF protection). For
@@ -203,7 +206,8 @@ package final class CrawlPlan: Sendable {
     options.checksExternal || options.checksLinks && siteIndex(of: url) != nil
   }
 
-  /// The site that the plan must gain if a start URL redirects there.
+  /// Returns a new alias if the URL's origin is not in the plan but is a variant of one of its sites. The plan must
+  /// gain that alias if a start URL redirects there.
   package func unknownAlias(at url: CrawlURL) -> CrawlSite? {
     guard revision != .first, siteIndex(of: url) == nil else { return nil }
     return sites.lazy.compactMap { $0.alias(at: url) }.first
@@ -230,8 +234,8 @@ package final class CrawlPlan: Sendable {
     return .object { $0.member(Self.abandonedPrefix + origin, cause) }
   }
 
-  /// Returns the kind of a queued task under the current filters, which a rerun may have changed. Returns nil if they
-  /// forbid its URL.
+  /// Re-evaluates a queued task, because a rerun may have changed the crawl's scope, depth and exclusions. Returns the
+  /// kind of step that the task should run as, or nil if its URL is no longer allowed.
   ///
   /// - Parameter step: the task's crawl state.
   package func kind(of step: CrawlStep, at url: CrawlURL) -> CrawlStep.Kind? {

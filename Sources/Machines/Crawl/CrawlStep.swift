@@ -21,8 +21,8 @@ package struct CrawlStep: Equatable, Sendable {
     /// The target of a redirect to a possible alias (another origin of the same site). It is not requested, but
     /// evaluated again once the start URLs have shown whether that origin joins the scope.
     case moved
-    /// Checks whether a page was removed, after a link to it has disappeared. Only a crawl with `cache` has probes, so
-    /// every node that gets one knows this kind.
+    /// Checks whether a page was removed, after a link to it has disappeared since an earlier crawl. Only a crawl with
+    /// the `cache` option has probes, and every node that supports that option knows this kind.
     case probe
   }
 
@@ -37,6 +37,7 @@ package struct CrawlStep: Equatable, Sendable {
   package let crawl: Int
   /// The number of links followed from a start URL. For a sitemap, the number of indexes that led to it.
   package internal(set) var depth = 0
+  /// The number of redirects that led to this URL.
   package internal(set) var redirects = 0
   /// Detects endless pagination. `run` counts consecutive pages whose URLs differ only in numbers and whose remaining
   /// links were identical. `digest` is a hash of those links.
@@ -48,6 +49,7 @@ package struct CrawlStep: Equatable, Sendable {
   var firstURL = 0
   /// The 32-bit hash of the exact URL that redirected here.
   var previousURL = 0
+  /// State for detecting an endless calendar (a chain of pages whose URLs differ only in dates).
   var calendar = CalendarChain()
   /// For a sitemap, or a link that is checked at an external site: whether a site with a public address has led to it.
   /// If so, it may not lead to a private address (SSRF protection).
@@ -55,7 +57,8 @@ package struct CrawlStep: Equatable, Sendable {
   /// For a day page of a suspected endless calendar: the link to a further month that was not followed. It is followed
   /// after all if this page has content.
   var withheldLink: CrawlURL?
-  /// The value of `max_pages_per_site` if the links found together with this page exhausted that quota, or else 0.
+  /// Lets the task skip link extraction when its site's page quota is full. This is the value of `max_pages_per_site`
+  /// if the links found together with this page exhausted that quota, or else 0.
   var exhaustedQuota = 0
   /// The site of the task's input row, in a crawl with a separate site for each row.
   package var site: RowSite?

@@ -9,21 +9,26 @@ package import Messages
 /// already has its task. A link's `objection` is a reason to skip it that the caller has already found.
 ///
 /// A `CrawlStep` is a task's crawl state, whereas `steps` is a work budget for pattern matching. An alias is another
-/// origin of a site, such as its `www` variant. A `ChoiceMark` passes language or region cookies on to a child.
+/// origin of a site, such as its `www` variant. A link check is a crawl that looks for dead links.
+///
+/// A choice is a language or region cookie. It is kept out of the crawl's shared cookie jar, and is instead passed to
+/// the task's children in their `meta`, as a mark (`ChoiceMark`).
 package struct LinkFilter: Sendable {
   package private(set) var children: CrawlChildren
   /// Whether the response came from a public address. If so, its links to other sites may not lead to private ones.
   package var isAtPublicAddress = true
-  /// The language or region cookies that the task has kept out of the crawl's cookie jar, and with which it may mark
-  /// its children.
+  /// The choices that this task has received, from which `childMark` is built.
   package var choices: [LocaleChoice] = []
   /// Whether the task has a `ChoiceMark`, which its children inherit.
   package var isMarked = false
+  /// The new mark for the children, or nil if they need none.
   private var childMark: ChoiceMark?
   private var plan: CrawlPlan
   private var resolver: LinkResolver
+  /// The URL of the task whose links are filtered.
   private let url: CrawlURL
   private let step: CrawlStep
+  /// Matchers for the user's secrets. A link that contains a secret is followed only to a start URL's origin.
   private let masks: [SecretMask]
 
   /// - Parameters:
@@ -40,14 +45,16 @@ package struct LinkFilter: Sendable {
 
   package var isOutOfSteps: Bool { resolver.stepsLeft <= 0 }
 
-  /// Prevents matching links from counting toward `max_pages` and `max_pages_per_site`. Start URLs are exempt.
+  /// Gives matching links no task if they would count toward `max_pages` or `max_pages_per_site`. An offline crawl uses
+  /// this for pages that are not in its cache. Start URLs are exempt.
   package mutating func omit(where isOmitted: @escaping @Sendable (CrawlURL, CrawlStep.Kind) -> Bool) {
     children.isOmitted = isOmitted
   }
 
   // MARK: Starting
 
-  /// A start URL gets a task whatever the rules are, so that a refusal shows in its result.
+  /// Adds a task for a start URL. It gets one even if the crawl's rules forbid it, so that its result shows the
+  /// refusal.
   package mutating func start(at url: CrawlURL) {
     children.add(resolver.link(to: url), step, meta: CrawlChildren.meta(depth: 0, referrer: nil))
   }
@@ -155,6 +162,7 @@ package struct LinkFilter: Sendable {
     }
   }
 
+  /// The URL in the page's `<base>` element, if it has one.
   private func declaredBase(of page: PageLinks) -> ParsedURL? {
     page.base.flatMap { ParsedURL($0, base: ParsedURL(url.bytes)) }
   }
@@ -169,7 +177,8 @@ package struct LinkFilter: Sendable {
     return links.filter { plain?.key(of: $0.href).map(isTaken) != true }
   }
 
-  /// Toward another site, `nofollow` only withholds an endorsement, so a link check ignores it.
+  /// Whether the link is skipped because it or its page (`onPage`) is marked `nofollow`. A link check ignores
+  /// `nofollow` on links to other sites, where it only withholds an endorsement.
   private func obeysNofollow(of link: FoundLink, onPage: Bool) -> Bool {
     (onPage || link.isNofollow) && !plan.options.ignoresRobots && !plan.isAtOtherSite(link.url)
   }
@@ -256,8 +265,8 @@ package struct LinkFilter: Sendable {
     childMark = ChoiceMark(unspelled)
   }
 
-  /// Marked children wait for the batch's other tasks, so that an unmarked link to the same page takes precedence. A
-  /// mark is never passed to another site.
+  /// Adds a child with the appropriate mark. Newly marked children wait for the batch's other tasks, so that an
+  /// unmarked link to the same page takes precedence. A mark is never passed to another site.
   private mutating func addChild(_ link: FoundLink, _ step: CrawlStep, meta: JSONValue?) {
     guard isMarked || childMark != nil else { return children.add(link, step, meta: meta) }
     if let site = plan.site(of: link.url), site.key != plan.site(of: url)?.key {
@@ -266,6 +275,9 @@ package struct LinkFilter: Sendable {
     children.add(link, step, meta: childMark?.adding(to: meta) ?? meta, waits: childMark != nil)
   }
 
+  /// Adds a task for a link to a page or an external URL, or records the link as skipped.
+  ///
+  /// - Returns: why the link was skipped, or nil if it was passed on to `children`.
   @discardableResult
   private mutating func add(page link: FoundLink, _ step: CrawlStep, meta: JSONValue?, objection: SkipReason?)
     -> SkipReason?
@@ -274,7 +286,8 @@ package struct LinkFilter: Sendable {
     var link = link
     if !plan.isInScope(link.url) {
       step.kind = .external
-      // The duplicate rules keep a crawl from endless variants of its pages. Elsewhere, they only hide dead links.
+      // Normalizing URLs keeps a crawl from endless variants of its own pages. At other sites, it would only hide dead
+      // links.
       if plan.isAtOtherSite(link.url) {
         link.key = link.exactKey
         link.isDoubtfulDuplicate = false
@@ -299,6 +312,7 @@ package struct LinkFilter: Sendable {
     return reason
   }
 
+  /// Like `add(page:)`, but for a sitemap, to which the scope, `exclude` patterns and marks do not apply.
   @discardableResult
   private mutating func add(
     sitemap link: FoundLink, _ step: CrawlStep, meta: JSONValue?, obeysRobots: Bool, objection: SkipReason? = nil
@@ -323,6 +337,7 @@ package struct LinkFilter: Sendable {
     return isAtPublicAddress && (step.kind != .external || step.isOfPublicSite)
   }
 
+  /// Whether the crawl's exclusions match the link. The matching is charged to the work budget.
   private mutating func isExcluded(_ link: FoundLink) -> Bool {
     guard !isOutOfSteps else { return false }
     var steps = CrawlLimits.stepsPerURL

@@ -29,6 +29,7 @@ package enum CrawlArgument: Sendable {
   package static let userAgent = "\(agent)/\(Release.version) (crawler)"
   /// The members that a crawl adds to a result's value.
   package static let fieldNames = ["content_type", "location", "truncated", "crawl"]
+  /// The argument's JSON Schema. It accepts a seed's object of options, and the array that encodes a step.
   static let schema =
     #"{"type":["object","array","null"],"additionalProperties":false,"properties":{"more_urls":\#(texts),"#
     + #""within":\#(texts),"exclude":\#(texts),"include":\#(texts),"#
@@ -101,6 +102,7 @@ package enum CrawlArgument: Sendable {
     }
   }
 
+  /// Sets the scope of a crawl in which each row of the input file is a site of its own. The prefixes must be paths.
   private static func configureSeparateSites(_ seed: inout Seed, within prefixes: [Argument], _ argument: Argument)
     throws(ArgumentError)
   {
@@ -140,7 +142,8 @@ package enum CrawlArgument: Sendable {
     do { return try Pattern(text) } catch { throw argument.invalid("is not a valid regular expression: \(error)") }
   }
 
-  /// A prefix that is only a path applies to each start URL's origin.
+  /// Resolves the `within` prefixes to the URL prefixes that the crawl may read. A prefix that is only a path applies
+  /// to each of `origins`. Without prefixes, the scope is all of `origins`.
   private static func scope(_ prefixes: [Argument], of origins: [String]) throws(ArgumentError) -> [CrawlURL] {
     var scope = prefixes.isEmpty ? origins.compactMap { CrawlURL($0) } : []
     for prefix in prefixes {

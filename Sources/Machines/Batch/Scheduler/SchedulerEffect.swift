@@ -22,7 +22,8 @@ extension Scheduler {
     case taskEnded(TaskEnd)
     /// An attempt failed, but it was not the task's last attempt.
     indirect case attemptFailed(FailedAttempt)
-    /// Record a `Retry-After` or the interval of a slow rate limit, which a restarted coordinator must still obey.
+    /// Write to the journal that a host or rate limit key is paused (see `KeyPause`), because a restarted coordinator
+    /// must still obey the pause.
     indirect case keyPaused(KeyPause)
     /// Record that a node went down while it had tasks. A restarted coordinator needs this history to find tasks that
     /// crash their nodes.
@@ -127,8 +128,8 @@ package final class TaskEnd: Sendable {
   package let target: TaskTarget
   /// How long after its scheduled time the task ran; nil if it had no scheduled time.
   package let lateMilliseconds: Double?
-  /// Child tasks that this task adds to its batch. If this is set, the batch does not end until `Input.parentsSettled`
-  /// has counted this result.
+  /// Child tasks that this task adds to its batch. If this is set, the batch does not end until the shell reports, with
+  /// `Input.parentsSettled`, that it has handled them.
   package let additions: TaskAdditions?
   /// Details from the worker process that ran the task, if one did.
   package let worker: WorkerReport?
@@ -166,8 +167,8 @@ package final class TaskEnd: Sendable {
   }
 }
 
-/// A pause of a rate limit key (a host or custom name), which applies to all tasks with that key. `index` is the task
-/// that caused the pause.
+/// A period in which no task with a given rate limit key (a host or custom name) may start, because of a server's
+/// `Retry-After` or a slow rate limit. `batch` and `index` identify the task that caused the pause.
 package struct KeyPause: Sendable {
   package let batch: UUIDv7
   package let index: Int

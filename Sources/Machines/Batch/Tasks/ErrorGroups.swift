@@ -61,6 +61,7 @@ package struct ErrorGroups: Sendable, Equatable {
     /// Indexes of the first few tasks.
     package fileprivate(set) var examples: [Int]
 
+    /// Merges the failures of `other` into this group.
     fileprivate mutating func absorb(_ other: Group) {
       count += other.count
       firstAt = min(firstAt, other.firstAt)
@@ -86,6 +87,7 @@ package struct ErrorGroups: Sendable, Equatable {
   private struct Kind: Hashable {
     let source: ErrorSource
     let pattern: [UInt8]
+    /// Whether this identifies a merged group, which covers all hosts.
     var spansHosts = false
 
     /// The identity of the merged group for all hosts. It ignores the message of an HTTP error, because each site words
@@ -118,6 +120,8 @@ package struct ErrorGroups: Sendable, Equatable {
 
   package var largest: Group? { groups.max { $0.count < $1.count } }
 
+  /// Counts a failure of the task `index` in its group, and returns the error's source.
+  ///
   /// - Parameter error: the error object of a result or an attempt.
   @discardableResult
   package mutating func add(_ error: JSONValue, of index: Int, on node: String?, at time: Timestamp) -> ErrorSource {
@@ -162,6 +166,7 @@ package struct ErrorGroups: Sendable, Equatable {
     count += 1
   }
 
+  /// Adds a new group. If the list is full, the group replaces the one with the lowest weight (see `slots`).
   private mutating func insert(_ group: Group, as kind: Kind) {
     func weight(_ index: Int) -> Int { groups[index].count + slots[index].inherited }
     // The counts differ only after sealing or decoding, when no more groups can be added.
@@ -251,6 +256,8 @@ package struct ErrorGroups: Sendable, Equatable {
 // MARK: Journal encoding
 
 extension ErrorGroups {
+  /// Decodes the groups that `write(into:)` encoded.
+  ///
   /// - Parameter ungroupedCount: the number of failures that are not in any group.
   package init(_ json: JSONValue, ungroupedCount: Int) {
     self.ungroupedCount = max(0, ungroupedCount)

@@ -27,6 +27,8 @@ package struct RedactedTask: Sendable {
     document = redact(task)
   }
 
+  /// Returns the task with its credentials masked, and registers them with `redactor`. The task's type decides how its
+  /// `args` are read.
   private mutating func redact(_ task: JSONValue) -> JSONValue {
     let type = task["task"]?.string
     return task.mapChildren { name, value in
@@ -59,6 +61,8 @@ package struct RedactedTask: Sendable {
     value["$python"]?.string == "pickle" ? .string(Redactor.mask) : value.mapChildren { withoutPickles($1) }
   }
 
+  /// Redacts the arguments of an `http` task, a flow, or a step of a flow. Arguments that hold only credentials or
+  /// certificates become null.
   private mutating func redactRequest(_ arguments: JSONValue) -> JSONValue {
     if let string = arguments.string { return .string(redactText(string)) }
     if let (name, list) = FlowMember.loopVariable(of: arguments) { definitions[name, default: []].append(list) }
@@ -85,6 +89,8 @@ package struct RedactedTask: Sendable {
     return part.mapChildren { redactMember($0 == "text" || $0 == "base64" ? field : $0, $1) }
   }
 
+  /// Redacts a member that may belong to a flow's syntax, and records variable assignments in `definitions`. Any other
+  /// member (`kind` is nil) is redacted as request arguments.
   private mutating func redactFlowMember(_ kind: FlowMember?, _ value: JSONValue) -> JSONValue {
     switch kind {
     case .assignments:
@@ -113,6 +119,7 @@ package struct RedactedTask: Sendable {
     return Redactor.masking([credentials], in: bytes)
   }
 
+  /// Masks a header's value, unless the header is known to be public. See `minUnknownSecretLength` for unknown headers.
   private mutating func redactHeader(_ name: String, _ value: JSONValue) -> JSONValue {
     if CredentialName(name.utf8) != .unrelated { return mask(value) }
     if Sensitivity(header: name) == .public { return redactData(value) }
@@ -122,6 +129,7 @@ package struct RedactedTask: Sendable {
     }
   }
 
+  /// Redacts JSON of unknown structure. Masks members whose names suggest a credential, and credentials inside strings.
   private mutating func redactData(_ value: JSONValue) -> JSONValue {
     value.string.map { .string(redactText($0)) } ?? value.mapChildren { redactMember($0, $1) }
   }
@@ -130,6 +138,7 @@ package struct RedactedTask: Sendable {
     CredentialName(name.utf8) == .unrelated ? redactData(value) : mask(value)
   }
 
+  /// Masks the credentials that a scan finds in the text, and copies of those that are already registered.
   private mutating func redactText(_ text: String) -> String {
     let bytes = Array(text.utf8)
     let ranges = CredentialScanner(text: bytes, isRequest: true).ranges
@@ -137,6 +146,7 @@ package struct RedactedTask: Sendable {
     return Redactor.masking(ranges + redactor.rangesOfKnownValues(in: bytes), in: bytes)
   }
 
+  /// Masks a value that is known to be a credential, and registers it.
   private mutating func mask(_ value: JSONValue) -> JSONValue { Redactor.masked(value) { registerCredential($0) } }
 
   /// Registers a credential with the redactor, and marks the flow variables in it as secret.

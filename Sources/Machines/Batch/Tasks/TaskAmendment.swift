@@ -49,6 +49,7 @@ package struct TaskAmendment: Sendable {
     }
   }
 
+  /// The amendment without `args`, in the form that `init(json:args:)` reads.
   package var json: JSONValue {
     .object { object in
       object.member("timeout_s", ifPresent: timeout)
@@ -61,6 +62,8 @@ package struct TaskAmendment: Sendable {
     }
   }
 
+  /// Replaces a credential in those tasks where its old value has this hash.
+  ///
   /// - Parameter name: `auth`, `client_cert`, or `headers.` followed by a lowercase header name.
   package mutating func replaceCredential(_ name: String, hash: UInt64, with value: JSONValue) {
     credentials[Self.key(name, hash)] = value
@@ -70,6 +73,7 @@ package struct TaskAmendment: Sendable {
     args = (args ?? .null).setting(name, to: value)
   }
 
+  /// Returns the amended task. The proxy, arguments and credentials apply only to `http` and `flow` tasks.
   package func applied(to original: JSONValue) -> JSONValue {
     let task = Self.setting("attempts", attempts, in: Self.setting("timeout_s", timeout, in: original))
     guard proxy != nil || self.args != nil || !credentials.isEmpty, let args = task["args"], args.kind == .object else {
@@ -89,6 +93,7 @@ package struct TaskAmendment: Sendable {
     (context?.members ?? []).reduce(original) { Self.setting($1.key.string, $1.value, in: $0) }
   }
 
+  /// Applies the new arguments, proxy and credentials to the arguments of one HTTP request.
   private func applied(toRequest args: JSONValue) -> JSONValue {
     func replaced(_ name: String, _ value: JSONValue) -> JSONValue {
       credentials[Self.key(name, TaskKey(value.bytes).hash)] ?? value
@@ -107,6 +112,7 @@ package struct TaskAmendment: Sendable {
     }
   }
 
+  /// Copies the amendment's `args` into a request's arguments. `next.total` is set only if the request has `next`.
   private func settingArguments(in request: JSONValue) -> JSONValue {
     (args?.members ?? []).reduce(request) { request, member in
       guard member.key == Self.totalName else { return Self.setting(member.key.string, member.value, in: request) }
@@ -117,6 +123,7 @@ package struct TaskAmendment: Sendable {
 
   private static func key(_ name: String, _ hash: UInt64) -> String { "\(name):\(String(hash, radix: 16))" }
 
+  /// Sets a member of `object`. A nil value changes nothing, and a JSON null removes the member.
   private static func setting(_ name: String, _ value: JSONValue?, in object: JSONValue) -> JSONValue {
     value.map { object.setting(name, to: $0.isNull ? nil : $0) } ?? object
   }

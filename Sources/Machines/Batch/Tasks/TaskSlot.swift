@@ -61,9 +61,11 @@ struct TaskSlot: Sendable {
   /// Whether the task is waiting for its first attempt, in the coordinator or on a node. False during a start delay.
   var awaitsFirstAttempt: Bool { (state == .queued || state == .running) && !hasStarted }
 
+  /// Records in `link` that the task is in this shard, at this stage.
   mutating func assign(to shard: ShardID, _ stage: Stage) { link = stage.code << Self.stageShift | shard.slot }
 
   /// Returns a copy of this new task for appending to an existing batch that was accepted `milliseconds` earlier.
+  /// `lane` is the task's lane in that batch.
   func moved(to lane: LaneID, later milliseconds: Int64) -> TaskSlot {
     var slot = TaskSlot(
       lane: lane, attemptsAllowed: attemptsAllowed, isRepeatable: isRepeatable, followsType: followsType)
@@ -133,7 +135,7 @@ struct TaskSlot: Sendable {
     set { self[Self.overdueBit] = newValue }
   }
 
-  /// Whether a node has gone down while it had the task.
+  /// Whether a node has gone down while it had the task. Repeated losses suggest that the task crashes nodes.
   var hasLosses: Bool {
     get { self[Self.lossesBit] }
     set { self[Self.lossesBit] = newValue }

@@ -29,6 +29,7 @@ package struct TaskSpec: Sendable {
   /// type.
   package let followsType: Bool
   package let priority: Int
+  /// The properties that affect scheduling, such as the required type of node, the host, the key and the delay.
   package private(set) var traits: TaskTraits
   /// Whether `bytes` contains coordinator-only members, which `forNodes` removes.
   package let hasCoordinatorFields: Bool
@@ -65,6 +66,7 @@ package struct TaskSpec: Sendable {
     bytes = JSONValue.object { $0.member("task", traits.constraint.type) }.bytes
   }
 
+  /// Applies the defaults, validates the fields, and derives `traits`. Both parsing initializers end here.
   private init(_ fields: consuming TaskFields, defaults: TaskFields?) throws(TaskSpecError) {
     var args = fields.args
     if let defaults {
@@ -132,8 +134,8 @@ package struct TaskSpec: Sendable {
     guard bytes.count <= TaskLimits.maxBytes else { throw Self.tooLarge(bytes.count) }
   }
 
-  /// Turns this task into a variant of itself: a line that `URLVariants` found to differ only in its URL and id. This
-  /// avoids parsing the line in full.
+  /// A fast path for inputs whose lines differ only in URL and id. Turns this parsed task into the task on `line`
+  /// without parsing that line in full. `variant` holds the line's URL and id.
   ///
   /// - Returns: false if the variant's URL has no host, in which case the caller must parse the line.
   @inline(__always)

@@ -22,10 +22,11 @@ package struct TaskTable: Sendable {
   private var startTimes = DueRanges()
   /// When the `Retry-After` of each key ends.
   private(set) var pauses: [TaskKey: Int64] = [:]
-  /// Rate limit state from a previous coordinator, for keys with a low rate. `due` is when the key's next task may
-  /// start, and `interval` is the time between starts.
+  /// Rate limit state from a previous coordinator, so that keys with a low rate keep their spacing across a restart.
+  /// `due` is when the key's next task may start, and `interval` is the time between starts.
   var paces: [(key: TaskKey, due: Int64, interval: Duration)] = []
 
+  // Reverse lookups from a value to its index (its "number") in `constraints`, `kinds` and `lanes`.
   private var constraintNumbers: [NodeConstraint: UInt32] = [:]
   private(set) var kindNumbers: [LaneKind: UInt32] = [:]
   private(set) var laneIndex = NumberIndex()
@@ -100,6 +101,7 @@ package struct TaskTable: Sendable {
     }
   }
 
+  /// Appends a task that has no tags, host, delay or deadline.
   package mutating func append(
     type: String, key: TaskKey? = nil, limit: TaskLimit? = nil, attempts: Int = 1, repeatable: Bool, priority: Int = 0
   ) {
@@ -108,6 +110,7 @@ package struct TaskTable: Sendable {
       repeatable: repeatable)
   }
 
+  /// Puts the task in backoff until `due`.
   private mutating func delay(_ index: Int, until due: Int64) {
     slots[index].state = .backoff
     slots[index].waitsUntil = due

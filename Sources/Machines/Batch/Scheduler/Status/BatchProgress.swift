@@ -13,6 +13,7 @@ package struct BatchProgress: Sendable, Equatable {
   package var isPaused = false
   /// The main reason why tasks wait, or nil if no task waits.
   package var waitingFor: WaitingReason?
+  /// The number of waiting tasks for each reason.
   package var waiting = WaitingCounts()
   /// The task types that waiting tasks need but no node supports.
   package var missingTaskTypes: [String] = []
@@ -29,7 +30,8 @@ package struct BatchProgress: Sendable, Equatable {
     return sum
   }
 
-  /// Reads only counters, so the cost does not depend on the number of tasks or hosts.
+  /// Takes a snapshot of the batch from the ledger (the scheduler's state). Reads only counters, so the cost does not
+  /// depend on the number of tasks or hosts.
   init(_ id: BatchID, in ledger: Ledger) {
     let batch = ledger.batches[id]
     counts = batch.counts
@@ -50,8 +52,8 @@ package struct BatchProgress: Sendable, Equatable {
       .compactMap(\.remedy).first
     needsNewerNode = batch.queued.unroutable > 0 && unserved.isEmpty
 
-    // Each task gets only the first reason that applies, so the order matters. Held tasks wait on a node, and parked
-    // tasks wait on the coordinator.
+    // Each task gets only the first reason that applies, so the order matters. Held tasks wait on a node. Parked tasks
+    // wait on the coordinator until their rate limit or another hold lets them go.
     waiting = WaitingCounts(of: counts.waiting)
     for reason in HoldReason.allCases { waiting.add(batch.held[reason], reason.rawValue) }
     if isPaused { waiting.addRemaining("paused") }
@@ -60,7 +62,8 @@ package struct BatchProgress: Sendable, Equatable {
     waiting.add(delayed, "delay")
     waiting.add(batch.counts.backoff - delayed, "backoff")
     for reason in HoldReason.allCases { waiting.add(batch.queued.parked[reason], reason.rawValue) }
-    // Any unroutable tasks that are left need a node that can enforce their limit.
+    // Unroutable tasks are those that no available node can take. Any that are left here need a node that can enforce
+    // their limit.
     waiting.add(batch.queued.unroutable, "limit")
     waiting.addRemaining("capacity")
     waitingFor = mainReason(of: batch, unserved: unserved.map(\.reason))

@@ -39,6 +39,7 @@ extension Scheduler {
     batch(id, with: index).map { TaskProgress(index, in: $0, ledger) }
   }
 
+  /// Returns the batch's internal ID, or nil if the batch is unknown or has no task with this index.
   func batch(_ id: UUIDv7, with index: Int) -> BatchID? {
     ledger.batches.id(of: id).flatMap { ledger.batches[$0].tasks.indices.contains(index) ? $0 : nil }
   }
@@ -53,9 +54,9 @@ extension Scheduler {
     }
   }
 
-  /// The size of the batch's backlog: the number of queued tasks, but at least one sixteenth of all waiting tasks.
-  /// Tasks in backoff are discounted because they keep no node busy, but still count so that they cannot accumulate
-  /// without bound.
+  /// The size of the batch's backlog, which decides how many more tasks the batch may create. It is the number of
+  /// queued tasks, but at least one sixteenth of all waiting tasks. Tasks in backoff are discounted because they keep
+  /// no node busy, but still count so that they cannot accumulate without bound.
   package func waitingTasks(of id: UUIDv7) -> Int? {
     ledger.batches.id(of: id).map { max(ledger.batches[$0].counts.queued, ledger.batches[$0].counts.waiting / 16) }
   }
@@ -127,8 +128,10 @@ extension Scheduler {
     ledger.nodes.id(of: node).map { ledger.nodes[$0].openShards > 0 } ?? false
   }
 
+  /// The nodes that are out of service because they cannot reach hosts that other nodes can reach.
   package var ejectedNodes: [EjectedNode] { ledger.outliers.ejections.map { EjectedNode($0.node, ledger) } }
 
+  /// The nodes that have a problem but are still in service.
   package var impairedNodes: [ImpairedNode] {
     ledger.nodes.ids.lazy.map { ImpairedNode($0, ledger) }.filter { !$0.problem.isEmpty }
   }
@@ -136,6 +139,8 @@ extension Scheduler {
   /// Warnings by node name, for nodes that cannot load the uploaded Python program of a running batch. A program that
   /// fails to load on every node causes no warning.
   package var declinedPrograms: [String: String] {
+    // A suspension with a batch keeps that batch's tasks off a node that cannot load its program. It is unanimous if no
+    // node is left that might load the program.
     let declines = ledger.suspensions.all { $0.scope.batch != nil && !ledger.suspensions.isUnanimous($0.scope) }
     return Dictionary(grouping: declines) { ledger.nodes[$0.node].name }.compactMapValues { declines in
       guard let first = declines.first, let batch = first.scope.batch else { return nil }
@@ -165,7 +170,8 @@ extension Scheduler {
     ledger.shards.contains(shard) && ledger.isOutstanding(index, in: shard)
   }
 
-  /// Returns the index of the shard's only unfinished task, or nil unless there is exactly one.
+  /// Returns the index of the shard's only unfinished task, or nil unless there is exactly one. The dispatcher uses
+  /// this to attribute a result whose index is unreadable.
   func onlyTask(of shard: ShardID) -> Int? {
     ledger.shards.contains(shard) && ledger.shards[shard].remaining == 1 ? ledger.outstanding(in: shard).first : nil
   }
@@ -174,6 +180,7 @@ extension Scheduler {
   /// rejected.
   func isDecisiveTrial(_ shard: ShardID) -> Bool { Quarantine.isDecisive(shard, ledger) }
 
+  /// The earliest deadline among the shard's tasks, or nil if none has a deadline.
   func firstDeadline(of shard: Shard) -> Instant? { Deadlines.earliest(of: shard, ledger) }
 
   /// Whether the scheduler's counters match a full recount of the tasks. For tests.

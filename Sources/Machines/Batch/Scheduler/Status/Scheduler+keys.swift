@@ -45,6 +45,7 @@ extension Scheduler {
     return status(ofTask: index, in: ledger.batches[batch].id)
   }
 
+  /// The status of the key that the task uses. The task serves as the example.
   package func status(ofTask index: Int, in id: UUIDv7) -> KeyStatus? {
     guard let batch = batch(id, with: index) else { return nil }
     let profile = ledger.profile(of: ledger.lane(of: index, in: batch))
@@ -86,7 +87,8 @@ extension Scheduler {
     return QueuePosition(limit: limit, running: activity.running, ahead: activity.occupancy.held + own + others)
   }
 
-  /// The last task of the longest lane that waits for a limit, among a sample of the batch's lanes.
+  /// Returns a task at the end of a long queue for a limit, which the batch's status shows as `last_in_line`. This is
+  /// the last task of the longest parked lane, among a sample of the batch's lanes.
   package func lastThrottledTask(of id: UUIDv7) -> Int? {
     guard let batch = ledger.batches.id(of: id) else { return nil }
     let lanes = ledger.batches[batch].lanes
@@ -113,6 +115,8 @@ extension Scheduler {
     return unmatched.values.sorted()
   }
 
+  /// Returns the batch and index of some task with this key: the recorded example, or else the first task of a parked
+  /// lane.
   private func example(of key: KeyID) -> (BatchID, Int)? {
     let activity = ledger.keys.activity(of: key)
     if ledger.batches.contains(activity.exampleBatch) { return (activity.exampleBatch, Int(activity.exampleIndex)) }
@@ -121,6 +125,8 @@ extension Scheduler {
     }
   }
 
+  /// Counts the tasks that the key's limit holds back, in parked lanes and at nodes' gates. Returns nil if there are
+  /// none.
   private func throttled(_ key: KeyID) -> ThrottledKey? {
     let activity = ledger.keys.activity(of: key)
     let lanes = throttledLanes(of: key)
@@ -136,6 +142,7 @@ extension Scheduler {
     return ThrottledKey(key: activity.key, limit: limit, tasks: tasks, batch: ledger.batches[batch].id, example: index)
   }
 
+  /// The lanes that are parked because of the key's limit, among a bounded sample of the lanes that wait for the key.
   private func throttledLanes(of key: KeyID) -> [LaneRef] {
     ledger.keys[key].waiters.lanes(upTo: SchedulerLimits.maxLanesSampled).filter {
       ledger.batches.isActive($0.batch) && ledger.batches[$0.batch].lanes[$0.lane.offset].state == .parked(.limit)

@@ -13,18 +13,25 @@ import Messages
 /// `NodePreference` then keeps those tasks off the node, and `Prober` occasionally sends it one as a test (a probe). A
 /// success restores the node. So does a task that runs much longer than the failed ones did, because a healthy task may
 /// take hours to finish. At most half of the nodes are suspended for one `type` or `http` scope.
+///
+/// The suspensions themselves are stored in the ledger (the scheduler's state). A streak is a run of consecutive
+/// failures on one node.
 struct Suspender: Sendable {
+  /// If false, the feature is off and no node is ever suspended.
   private let suspendsNodes: Bool
-  /// An entry is created at the first failure, so that a cluster without failures tracks nothing.
+  /// Each node's recent outcomes, by task type and tags, for comparing a node with its peers. An entry is created at
+  /// the first failure, so that a cluster without failures tracks nothing.
   private var rates: [NodeConstraint: FailureRates] = [:]
-  /// Suspended nodes for which no peer has succeeded since the suspension began.
+  /// Suspended nodes for which no peer has succeeded since the suspension began, by task type and tags. Until a peer
+  /// succeeds, the tasks may be to blame instead of the node.
   private var awaitingPeerSuccess: [NodeConstraint: Set<NodeID>] = [:]
 
   init(suspendsNodes: Bool) { self.suspendsNodes = suspendsNodes }
 
   // MARK: Evidence
 
-  /// Returns nil if the attempt cannot affect any suspension.
+  /// Classifies a finished attempt as a success, failure or decline of its node, for `record`. Returns nil if the
+  /// attempt cannot affect any suspension.
   @inline(__always) func evidence(in result: AttemptResult, of shard: ShardID, _ ledger: borrowing Ledger)
     -> TypedAttempt?
   {
@@ -68,6 +75,8 @@ struct Suspender: Sendable {
     restore(node, for: scope, &ledger)
   }
 
+  /// Records a success in the suspensions that were waiting for a peer to succeed, and reports each node that is
+  /// thereby proven broken.
   private mutating func recordPeerSuccess(_ success: TypedAttempt, _ ledger: inout Ledger) {
     let sentAt = ledger.shards[success.shard].sentAt
     for node in awaitingPeerSuccess.removeValue(forKey: success.constraint)?.sorted(by: { $0.slot < $1.slot }) ?? [] {
@@ -113,6 +122,8 @@ struct Suspender: Sendable {
     suspend(Suspension(of: node, for: .http, among: .anyHTTP, hangs, watchedSince: firstProbe, at: ledger.now), &ledger)
   }
 
+  /// Whether the node is not yet suspended for the scope, and suspending it would leave at least half of `nodes` in
+  /// service.
   private func maySuspend(_ node: NodeID, for scope: SuspensionScope, among nodes: Int, _ ledger: borrowing Ledger)
     -> Bool
   {
@@ -121,7 +132,8 @@ struct Suspender: Sendable {
 
   // MARK: Running tasks
 
-  /// Restores the node if one of its tasks has run long enough to count as a success.
+  /// Handles the timer that reviews a suspended node's running tasks. Restores the node if one of them has run long
+  /// enough to count as a success. Otherwise schedules another review while such a task or a probe is outstanding.
   mutating func timerFired(for node: NodeID, _ ledger: inout Ledger) {
     let now = ledger.now
     for suspension in ledger.suspensions.all(where: { $0.node == node && $0.reviewAt ?? .distantFuture <= now }) {
@@ -157,8 +169,9 @@ struct Suspender: Sendable {
     }
   }
 
-  /// Discards the failure rates for `constraint`, so that failures from a job with bad input do not hide a broken node
-  /// in the next job. A streak is kept if the batch had few errors, so that the failures of small batches add up.
+  /// Called when the last batch that uses `constraint` has ended with `errors` errors. Discards the constraint's
+  /// failure rates, so that failures from a job with bad input do not hide a broken node in the next job. A streak is
+  /// kept if the batch had few errors, so that the failures of small batches add up.
   mutating func lastBatchEnded(with constraint: NodeConstraint, errors: Int, _ ledger: borrowing Ledger) {
     // Discard the rates if no node has a streak of failures, if the batch had many errors, or if too many entries are
     // stored. Never discard them while a node is suspended on their basis.

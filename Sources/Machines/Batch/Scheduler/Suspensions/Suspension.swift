@@ -14,9 +14,11 @@ struct Suspension: Sendable {
   /// The type and tags of the tasks that failed. Only nodes that meet this constraint count as peers.
   let constraint: NodeConstraint
   /// When the node began to fail. A long-running task counts as a sign of recovery only if it started at or after this
-  /// time, because the node may still have been working before. For hangs, this is when the first probe is due.
+  /// time, because the node may still have been working before. If the node was suspended because its HTTP requests
+  /// hang, this is when the first probe is due.
   let watchedSince: Instant
   private(set) var failure: FailureSummary
+  /// When the next probe may be sent.
   private(set) var nextProbe: Instant
   /// The shard of the latest probe, which may have ended.
   private(set) var probe: ShardID?
