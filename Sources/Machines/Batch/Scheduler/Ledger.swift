@@ -23,6 +23,7 @@ struct Ledger: Sendable {
   var outliers: OutlierDetector
   /// The nodes that are barred from some kinds of task, because they keep failing them.
   var suspensions = SuspensionTable()
+  /// The stores that have failed on each node. Tasks that save to such a store avoid that node.
   var failedStores = FailedStores()
   /// Work that is deferred until the end of the current input.
   var agenda = Agenda()
@@ -66,7 +67,8 @@ struct Ledger: Sendable {
     !failedStores.isEmpty(at: now) && failedStores.contains(anyOf: nodes[type].stores, on: node, at: now)
   }
 
-  /// The narrowest suspension that keeps tasks of this type, target and batch off the node, if there is one.
+  /// Returns the narrowest suspension that keeps tasks of this type, target and batch off the node, if there is one. A
+  /// suspension bars a node from a class of tasks (its scope) that the node keeps failing.
   @inline(__always) func suspension(of node: NodeID, for type: TypeID, _ target: TaskTarget, in batch: BatchID)
     -> SuspensionScope?
   {
@@ -120,7 +122,8 @@ struct Ledger: Sendable {
     }
   }
 
-  /// Schedules a lane for routing, or marks it idle if it is empty. The lane must not be in a run queue or wait queue.
+  /// Asks `Router` to decide where the lane waits next, or marks the lane idle if it is empty. The lane must not be in
+  /// a run queue (waiting for a node) or in a key's wait queue.
   mutating func reroute(_ ref: LaneRef) {
     let isEmpty = batches[ref.batch].lanes[ref.lane.offset].count == 0
     batches[ref.batch].setState(isEmpty ? .idle : .pending, of: ref.lane)
@@ -177,6 +180,7 @@ struct Ledger: Sendable {
     return entry
   }
 
+  /// Adds a copy of a running task to a shard. The copy counts as started immediately.
   mutating func assign(copyOf entry: Shard.Entry, to shard: ShardID) {
     let batch = shards[shard].batch
     batches[batch].addCopy(of: Int(entry.index), in: shard)
@@ -248,6 +252,7 @@ struct Ledger: Sendable {
 
   // MARK: On the node
 
+  /// Records a task's progress on its node (sent, waiting there, or started). Ignored while the task has a copy.
   mutating func setStage(_ stage: Stage, of index: Int, in shard: ShardID) {
     let batch = shards[shard].batch
     let task = batches[batch].tasks[index]
@@ -309,6 +314,7 @@ struct Ledger: Sendable {
 
   // MARK: Failed attempts
 
+  /// Emits an effect that reports a failed attempt. This does not change the task's state.
   mutating func reportFailure(
     _ index: Int, of shard: ShardID, _ attemptResult: AttemptResult?, _ error: ArraySlice<UInt8>
   ) {
@@ -382,6 +388,7 @@ struct Ledger: Sendable {
           queuedMilliseconds: (now - batches[batch].instant(arrival)).inMilliseconds)))
   }
 
+  /// Reports the end of the batch and removes it, if every task has a result and no more tasks can be added.
   mutating func endIfDone(_ batch: BatchID) {
     guard batches.contains(batch) else { return }
     if batches[batch].hasOnlyDeniedTasksLeft { finishDenied(in: batch) }
@@ -402,6 +409,7 @@ struct Ledger: Sendable {
     agenda.touch(node)
   }
 
+  /// Stops sending shards to the node for a while, after a shard broke or was refused.
   mutating func backOff(_ node: NodeID, atLeast minimum: Duration = .zero) {
     nodes[node].backOff(atLeast: minimum, at: now)
     timers.add(nodes[node].backoffUntil, .node(node))
@@ -409,6 +417,7 @@ struct Ledger: Sendable {
     agenda.touchAllNodes()
   }
 
+  /// Sets a timer to check again, at `due`, the lanes that are blocked on the key.
   mutating func wake(_ key: KeyID, at due: Instant) {
     if keys[key].setAlarm(due, at: now) { timers.add(due, .key(key)) }
   }

@@ -42,7 +42,8 @@ package struct Scheduler: Sendable {
   /// The total number of duplicates that were sent for slow tasks.
   package var hedgedTotal: Int { hedger.total }
 
-  /// Effects are appended in the order in which they must be performed.
+  /// Handles one input, then sends the shards that have become possible. Effects are appended in the order in which
+  /// they must be performed.
   package mutating func handle(_ input: consuming Input, at now: Instant, into effects: inout [Effect]) {
     swap(&effects, &ledger.effects)
     defer { swap(&effects, &ledger.effects) }
@@ -153,6 +154,8 @@ package struct Scheduler: Sendable {
     ledger.keys.expireDebts(at: ledger.now)
   }
 
+  /// Delivers the events that components have left for each other in the ledger's `agenda`. A retired batch is one that
+  /// has ended or was canceled.
   private mutating func handleEvents() {
     let events = ledger.agenda.drainEvents()
     // Handle retired batches first, so that no other event sees their queues.
@@ -213,6 +216,7 @@ package struct Scheduler: Sendable {
     ledger.endIfDone(batch)
   }
 
+  /// Lets the batch send tasks again, unless it is still suspended for another reason.
   private mutating func resume(_ batch: BatchID) {
     guard !ledger.batches[batch].isSuspended else { return }
     ledger.agenda.add(.resumed(batch))
@@ -222,6 +226,7 @@ package struct Scheduler: Sendable {
 
   // MARK: Nodes
 
+  /// Applies a node's status report, and adds the node if it is new.
   private mutating func update(_ report: NodeReport) {
     if let process = report.process { quarantine.retractLosses(report.name, ProcessTag(process: process), &ledger) }
     hedger.unblock(&ledger)
@@ -256,6 +261,7 @@ package struct Scheduler: Sendable {
     ledger.agenda.add(.nodesChanged(opened: false))
   }
 
+  /// Acts on the decisions of `OutlierDetector`. To evacuate a node is to take back waiting tasks that should avoid it.
   private mutating func applyOutlierChanges() {
     var nodesToEvacuate: Set<NodeID> = []
     for change in ledger.outliers.drainChanges() {
@@ -282,6 +288,7 @@ package struct Scheduler: Sendable {
 
   // MARK: Shards
 
+  /// Applies a node's report of which of a shard's tasks are still held there.
   private mutating func applyStartReport(_ held: [HeldTask], of shard: ShardID) {
     guard ledger.shards.contains(shard) else { return }
     starts.apply(held, to: shard, &ledger)
@@ -289,6 +296,7 @@ package struct Scheduler: Sendable {
     hedger.watch(ledger.shards[shard].batch, &ledger)
   }
 
+  /// Applies the results of finished attempts. Pauses the batch if `Settlement` finds a reason to.
   private mutating func settle(_ results: [AttemptResult], of shard: ShardID) {
     guard ledger.shards.contains(shard) else { return ledger.effects.append(.ignored(.unknownShard)) }
     let batch = ledger.shards[shard].batch
@@ -305,6 +313,8 @@ package struct Scheduler: Sendable {
     ledger.endIfDone(batch)
   }
 
+  /// Handles the end of a shard's request. Backs off from the node if the shard failed there, and leaves the shard's
+  /// unfinished tasks to `Settlement`.
   private mutating func close(_ shard: ShardID, _ end: ShardEnd) {
     guard ledger.shards.contains(shard) else { return ledger.effects.append(.ignored(.unknownShard)) }
     let batch = ledger.shards[shard].batch

@@ -56,8 +56,8 @@ enum BatchControl {
       return ledger.nodes.retain(constraint)
     }
     ledger.batches[batch].append(newTasks, types: types, at: ledger.now)
-    // A canceled batch can still get children from a task that finished before the cancellation. Cancel the children
-    // too, so that they have results and a retry of the batch can run them.
+    // A running task can add more tasks (its children) to its batch. Children can still arrive after the batch was
+    // canceled. Cancel them too, so that they have results and a retry of the batch can run them.
     guard !ledger.batches[batch].isCancelled else { return cancelSlice(of: batch, &ledger) }
     for kind in BatchSchedule.Kind.allCases { ledger.arm(kind, of: batch) }
     for index in first..<ledger.batches[batch].tasks.count where ledger.batches[batch].tasks[index].state == .queued {
@@ -110,6 +110,7 @@ enum BatchControl {
 
   // MARK: Cancelling
 
+  /// Cancels a batch: empties its lanes, asks the nodes to cancel its shards, and starts to end its waiting tasks.
   static func cancel(_ batch: BatchID, _ ledger: inout Ledger) {
     for lane in ledger.batches[batch].lanes.indices.prefix(SchedulerLimits.maxLanesCounted) {
       ledger.countQueued(-Int(ledger.batches[batch].lanes[lane].count), in: LaneRef(batch: batch, lane: LaneID(lane)))

@@ -30,10 +30,12 @@ struct BatchState: Sendable {
   private(set) var lanes: [Lane]
   /// The type, priority and limit of lanes, stored once because many lanes share them.
   private(set) var kinds: [LaneKind]
+  /// The counts for each task type that the batch uses. `LaneKind.type` is an index into this array.
   private(set) var types: [TypeUse]
-  /// Whether more tasks may still be added, by clients or from pools of input items.
+  /// Whether more tasks may still be added, by clients or from a pool (a stored list of items that become tasks).
   private(set) var isOpen: Bool
-  /// The number of results whose child tasks have not been added yet.
+  /// The number of finished tasks (parents) whose results create more tasks (children) that have not been added yet.
+  /// The batch cannot end before those children are added.
   private(set) var pendingParents: Int
   /// The lookup tables for adding tasks. Nil for a closed batch until one of its results adds child tasks.
   private var laneLookup: LaneLookup?
@@ -44,6 +46,7 @@ struct BatchState: Sendable {
   private(set) var held = ReasonCounts()
   /// The number of retries so far.
   private(set) var retried = 0
+  /// Whether any task is known to be repeatable. If none is, the batch has nothing to hedge.
   private var hasRepeatable = false
 
   private(set) var isPaused = false
@@ -53,20 +56,23 @@ struct BatchState: Sendable {
   private var cancelCursor: Int?
   /// Running tasks that a client has asked to cancel.
   private var cancellations: [Int: TaskCancellation.Condition] = [:]
-  /// By task index, how many failed attempts were not counted because the node was ejected or could not load the task's
-  /// code. Only unfinished tasks have entries.
+  /// By task index, the number of refunds. A refund is a failed attempt that does not count toward the task's limit,
+  /// because the node was ejected (found unable to reach hosts) or could not load the task's code. Only unfinished
+  /// tasks have entries.
   private var refunds: [Int: Int] = [:]
   /// Overrides from a client's changes to the running batch.
   private var changedPriority: Int8?
   private var changedLimits: [TaskKey: TaskLimit] = [:]
 
+  /// The times at which delayed tasks, retries and deadlines are due.
   var schedule = BatchSchedule()
   /// Finds the oldest task that still waits for its first attempt.
   var oldestWaitingCursor = OldestWaitingCursor()
   /// Attempt durations and second copies, for hedging.
   var stragglers = StragglerWatch()
   var losses = LossHistory()
-  /// Consecutive responses that denied access, and their withheld results.
+  /// Detects wrong credentials by counting consecutive responses that denied access. The error results of those tasks
+  /// are withheld meanwhile, so that the tasks can run again.
   var denials = DenialStreak()
   /// Set if an operator chose to abandon the non-repeatable tasks that another coordinator may have run.
   var abandonment: Abandonment?
@@ -107,6 +113,7 @@ struct BatchState: Sendable {
   /// Whether sending the batch's tasks is temporarily stopped.
   var isSuspended: Bool { isPaused || isWithheld || abandonment?.isUnderWay(tasks: tasks.count) == true }
   var hasEnded: Bool { !mayGrow && counts.ended == tasks.count }
+  /// Whether the only unfinished tasks are those whose results `denials` withholds.
   var hasOnlyDeniedTasksLeft: Bool {
     denials.withheldCount > 0 && !isCancelled && counts.ended + denials.withheldCount >= tasks.count
   }
@@ -228,6 +235,7 @@ struct BatchState: Sendable {
     }
   }
 
+  /// Adds a new task to the counts.
   private mutating func count(_ task: TaskSlot) {
     counts.add(task.state)
     hasRepeatable = hasRepeatable || task.isRepeatable
@@ -273,7 +281,7 @@ struct BatchState: Sendable {
     losses.forget(index)
   }
 
-  /// Marks a task as running. The task must not be queued in a lane.
+  /// Marks a task as running, and returns its entry for the shard. The task must not be queued in a lane.
   mutating func start(_ index: Int, in shard: ShardID, _ stage: Stage, typeIsRepeatable: Bool) -> Shard.Entry {
     move(index, to: .running)
     var task = tasks[index]
@@ -285,6 +293,7 @@ struct BatchState: Sendable {
     return Shard.Entry(index: UInt32(index), attempt: task.attempts + 1, isRepeatable: task.isRepeatable)
   }
 
+  /// Records a running task's progress on its node: sent, held (waiting there for some reason), or started.
   mutating func setStage(_ stage: Stage, of index: Int) {
     if let reason = tasks[index].stage.holdReason { held[reason] -= 1 }
     if let reason = stage.holdReason { held[reason] += 1 }
@@ -292,6 +301,7 @@ struct BatchState: Sendable {
     if stage == .started, cancellation(of: index) == .ifQueued { cancellations[index] = nil }
   }
 
+  /// Makes a task wait until `due` before it is retried.
   mutating func backOff(_ index: Int, until due: Instant) {
     move(index, to: .backoff)
     // Round up to a full millisecond.
@@ -330,6 +340,7 @@ struct BatchState: Sendable {
     cancellations[index] = condition
   }
 
+  /// Records that a node went down while it had the task.
   mutating func recordLoss(of index: Int, _ loss: NodeLoss, survivedSeconds: UInt32, trialSize: Int?) {
     tasks[index].hasLosses = true
     losses.record(index, loss, survivedSeconds: survivedSeconds, trialSize: trialSize)
@@ -344,6 +355,7 @@ struct BatchState: Sendable {
     return affected
   }
 
+  /// Records that a second copy of a slow task was sent in `shard`.
   mutating func addCopy(of index: Int, in shard: ShardID) {
     tasks[index].isHedged = true
     tasks[index].wasHedged = true
@@ -408,6 +420,8 @@ struct BatchState: Sendable {
     countLinked(-number, in: lane.offset)
   }
 
+  /// Changes a lane's state, and moves its tasks to the counts for the new state.
+  ///
   /// - Parameter pauseEnd: when the pause ends, if the lane waits for a `Retry-After`.
   mutating func setState(_ state: Lane.State, of id: LaneID, pauseEnd: Instant? = nil) {
     let lane = lanes[id.offset]
@@ -447,6 +461,7 @@ struct BatchState: Sendable {
     losses.clearQueue()
   }
 
+  /// Returns the indexes of the next tasks to cancel, and advances `cancelCursor` past them.
   mutating func nextCancelSlice() -> Range<Int> {
     let first = cancelCursor ?? tasks.count
     let end = min(first + SchedulerLimits.cancelSlice, tasks.count)

@@ -52,7 +52,8 @@ struct KeyLimiter: Sendable {
   private var limitStates: [LimitState] = []
   /// The scheduled start of the last task that was sent, across all limits.
   private(set) var lastStart: Instant?
-  /// The time until which `lastStart` still matters because of limits that are no longer in `limitStates`.
+  /// The time until which `lastStart` must be remembered for limits that have no entry in `limitStates`, because the
+  /// entry was evicted or the state was restored by `inherit`.
   private var inheritedUntil = Instant.zero
 
   /// The time from which every rate allows another start.

@@ -17,14 +17,14 @@ struct KeyState: Sendable {
 
   /// Enforces the key's rate and concurrency limits.
   var limiter = KeyLimiter()
-  /// The lanes that are blocked on this key.
+  /// The lanes that cannot be sent until this key's limit, pause or connections allow it.
   var waiters = WaitQueue()
   /// When the current `Retry-After` pause ends.
   private(set) var pausedUntil = Instant.zero
-  /// The latest reason why a node held tasks of this key, if it was a DNS lookup or an outage of the host; otherwise
-  /// nil.
+  /// A problem with the host (a DNS lookup or an outage) that a node gave as its latest reason for holding this key's
+  /// tasks. Blocked lanes report it as their reason for waiting. Nil if the latest reason was anything else.
   private(set) var hostProblem: HoldReason?
-  /// Sorted by `address`.
+  /// The task counts for each node and port, sorted by `address` for binary search.
   private var connections: [Connections] = []
   /// The number of outstanding tasks that request this host, across all of `connections`.
   private var hostTaskCount: Int32 = 0
@@ -33,12 +33,12 @@ struct KeyState: Sendable {
   /// The node that was most recently sent tasks with a limit. Its gate is the one that currently enforces the key's
   /// limit.
   private(set) var leaseHolder = NodeID.none
-  /// When the key's wakeup timer is due.
+  /// When the timer fires that makes the scheduler check `waiters` again.
   private var wakeupAt = Instant.distantFuture
   /// Whether the key is in `KeyTable`'s list of changed keys.
   private var isChanged = false
-  /// Time is divided into periods of `SchedulerLimits.refillInterval`. This is the number of the period in which
-  /// sending more tasks to the gate was postponed, or nil if nothing is postponed. It is truncated to 16 bits to fit
+  /// The period in which `postponeRefill` last put off sending more tasks to the gate, or nil if nothing is postponed.
+  /// Periods are consecutive intervals of `SchedulerLimits.refillInterval`. The number is truncated to 16 bits to fit
   /// into the struct's padding.
   private var refillPeriod: UInt16?
 
@@ -78,7 +78,7 @@ struct KeyState: Sendable {
     return index < connections.count && connections[index].address == address ? connections[index].backlog : Backlog()
   }
 
-  /// Whether all of the key's outstanding tasks are on `node` and request this host.
+  /// Whether all of the key's outstanding tasks, which number `outstanding`, are on `node` and request this host.
   func isConfined(to node: NodeID, outstanding: Int) -> Bool {
     connections.lazy.filter { $0.address >> 16 == node.slot }.reduce(0) { $0 + $1.backlog.occupancy.outstanding }
       == outstanding
@@ -92,6 +92,7 @@ struct KeyState: Sendable {
     withBacklog(on: node, port: port) { $0.apply(transition) }
   }
 
+  /// Calls `body` with the counts of the node's tasks for this port, and creates the entry if it is missing.
   mutating func withBacklog<Result>(on node: NodeID, port: UInt16, _ body: (inout Backlog) -> Result) -> Result {
     var (address, index) = search(node, port)
     if index == connections.count || connections[index].address != address {
@@ -119,15 +120,18 @@ struct KeyState: Sendable {
 
   // MARK: Wakeups
 
-  /// - Returns: true if the key was not already marked as changed.
+  /// Marks the key as changed, so that its `waiters` are checked again.
+  ///
+  /// - Returns: true if the key was not already marked.
   mutating func markChanged() -> Bool { !exchange(&isChanged, with: true) }
 
   mutating func clearChanged() { isChanged = false }
 
-  /// Postpones refilling the gate's queue until the end of the current period, if the gate has enough tasks. A refill
-  /// is never postponed into a second period, so the wakeup at the end of the period always refills the queue.
+  /// Postpones sending more tasks to the gate (a refill) until the end of the current period, if the gate has enough
+  /// queued tasks to last that long. One shard can then refill many keys. A refill is never postponed into a second
+  /// period.
   ///
-  /// - Returns: the time until which rate-limited lanes can wait; nil if they must be woken now.
+  /// - Returns: the time until which the rate-limited lanes in `waiters` can wait; nil if they must be checked now.
   mutating func postponeRefill(at now: Instant) -> Instant? {
     let interval = SchedulerLimits.refillInterval.inNanoseconds
     let period = UInt16(truncatingIfNeeded: now.nanoseconds / interval)
@@ -139,6 +143,8 @@ struct KeyState: Sendable {
     return canPostpone ? due : nil
   }
 
+  /// Records that `waiters` must be checked again at `due`.
+  ///
   /// - Returns: whether the caller must set a timer, because no pending timer fires by `due`.
   mutating func setAlarm(_ due: Instant, at now: Instant) -> Bool {
     guard due < wakeupAt || wakeupAt <= now else { return false }
@@ -161,6 +167,7 @@ struct WaitQueue: Sendable {
 
   var isEmpty: Bool { groups.isEmpty }
 
+  /// Returns a sample of the waiting lanes, for status reports.
   func lanes(upTo number: Int) -> [LaneRef] {
     Array(
       groups.lazy.flatMap { group in group.lanes.prefix(number).map { LaneRef(batch: group.batch, lane: $0) } }.prefix(
@@ -176,6 +183,7 @@ struct WaitQueue: Sendable {
     groups[match ?? groups.count - 1].lanes.append(ref.lane)
   }
 
+  /// Puts a group from `removeFirst` back at the end of the queue, unless the group is empty.
   mutating func append(_ group: Group) { if !group.lanes.isEmpty { groups.append(group) } }
 
   /// Removes the groups that have waited longest.

@@ -29,7 +29,7 @@ package struct KeyActivity: Sendable {
 struct KeyTable: Sendable {
   private var states = SlotTable<KeyID, KeyState>(vacant: KeyState())
   private var byKey: [TaskKey: KeyID] = [:]
-  /// Indexed by `KeyID.slot`. The entries of unused slots are idle.
+  /// The task counts of each key, indexed by `KeyID.slot`. The entries of unused slots are idle.
   private(set) var activity: [KeyActivity] = []
   /// Keys whose waiting tasks may have become sendable, or that may have become unused.
   private var changed: [KeyID] = []
@@ -102,6 +102,7 @@ struct KeyTable: Sendable {
     activity[Int(id.slot)].queued += Int32(truncatingIfNeeded: tasks)
   }
 
+  /// Remembers a task that has the key, so that the key's name can be read from that task.
   mutating func setExample(_ index: Int, in batch: BatchID, of id: KeyID) {
     activity[Int(id.slot)].exampleBatch = batch
     activity[Int(id.slot)].exampleIndex = UInt32(index)
@@ -121,6 +122,7 @@ struct KeyTable: Sendable {
     return ids
   }
 
+  /// Removes the key if no task or pause depends on it, and leaves a debt if its rate limit requires one.
   mutating func forgetIfUnused(_ id: KeyID, at now: Instant) {
     let entry = activity(of: id)
     guard entry.isIdle, states[id].isUnused(at: now) else { return }

@@ -10,7 +10,9 @@ struct NodeState: Sendable {
   /// The node's worker processes for one task type.
   private struct Worker: Sendable {
     let type: TaskKey
+    /// How many tasks the processes can run at once.
     var slots: Int
+    /// The counts of the tasks that were sent for these processes, which determine how many more may be sent.
     var backlog = Backlog()
   }
 
@@ -38,6 +40,7 @@ struct NodeState: Sendable {
 
   /// The node gets no shards until this time, after a shard broke or was refused.
   private(set) var backoffUntil = Instant.zero
+  /// The latest backoff delay. It doubles with each failure, and is reset when attempts end.
   private var backoff = Duration.zero
 
   /// Attempts per second; nil before the first measurement.
@@ -88,6 +91,7 @@ struct NodeState: Sendable {
   /// Whether a large batch has to wait for more credit.
   var isSaturated: Bool { credit < minShardSize + reserve }
 
+  /// Whether the node reports that it takes work, and is not in backoff. This is unrelated to `openShards`.
   func isOpen(at now: Instant) -> Bool { report.availability == .open && backoffUntil <= now }
 
   func acceptsShards(at now: Instant) -> Bool {
@@ -163,6 +167,8 @@ struct NodeState: Sendable {
     window.add(tasks)
   }
 
+  /// Frees the part of the send window that a shard used, and adapts the window's size.
+  ///
   /// - Parameter sample: how long the acknowledgment took, and how many tasks were unacknowledged when the shard was
   ///   sent. Nil if the acknowledgment says nothing about the node's speed.
   mutating func shardAcknowledged(tasks: Int, sample: (delay: Duration, backlog: Int)?) {
@@ -177,6 +183,7 @@ struct NodeState: Sendable {
     if !wasAcknowledged { window.add(-1) }
   }
 
+  /// Updates the throughput estimate after `number` attempts have ended, and resets the backoff delay.
   mutating func attemptsEnded(_ number: Int, roundTrip: Duration?, at now: Instant) {
     if let roundTrip { window.observe(roundTrip: roundTrip) }
     endedSince = endedSince + number
@@ -209,21 +216,27 @@ struct NodeState: Sendable {
     workerIndex(type).map { workers[$0].slots - workers[$0].backlog.active } ?? .max
   }
 
+  /// Updates a worker type's counts for tasks that enter the node, change their stage on it, or leave it.
   mutating func apply(_ transition: Transition, toWorker type: TaskKey) {
     guard let index = workerIndex(type) else { return }
     workers[index].backlog.apply(transition)
     if transition.from != nil { linger.recheck() }
   }
 
+  /// Returns how many queued tasks of the type to take back from the node, given that tasks have waited there for
+  /// `wait`, which is far longer than intended.
   mutating func shedSurplus(ofWorker type: TaskKey, after wait: Duration) -> Int {
     guard let index = workerIndex(type), case let slots = workers[index].slots else { return 0 }
     return workers[index].backlog.shedSurplus(slots: slots, initialQueue: slots, after: wait)
   }
 
+  /// Discards an idle worker type's average task duration if its last attempt failed, because quick failures would give
+  /// a broken node a long queue.
   mutating func resumeAfterIdle(onWorker type: TaskKey) {
     if let index = workerIndex(type) { workers[index].backlog.resumeAfterIdle() }
   }
 
+  /// Limits the worker type to its free slots, with no queue on the node, until one of its attempts ends.
   mutating func refuseQueue(ofWorker type: TaskKey) {
     if let index = workerIndex(type) { workers[index].backlog.refuseQueue() }
   }
@@ -231,6 +244,7 @@ struct NodeState: Sendable {
   @inline(__always)
   private func workerIndex(_ type: TaskKey) -> Int? { workers.firstIndex { $0.type == type } }
 
+  /// Rebuilds `workers` from the latest report, and keeps the task counts of the types that remain.
   private mutating func updateWorkers() {
     workers = report.workerSlots.map { name, slots in
       let type = TaskKey(name.utf8)
@@ -246,6 +260,8 @@ struct Linger: Sendable {
   /// When the wait began; nil if the scheduler is not waiting.
   private(set) var since: Instant?
 
+  /// Starts or continues to wait until the node has `credit`.
+  ///
   /// - Returns: whether the wait begins now, and so needs a timer.
   mutating func wait(for credit: Int, at now: Instant) -> Bool {
     defer {

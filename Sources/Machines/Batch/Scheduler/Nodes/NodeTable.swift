@@ -14,6 +14,7 @@ struct TypeState: Sendable {
   let isHTTP: Bool
   /// The names of the stores (download destinations) that the type's tasks save to.
   let stores: [String]
+  /// The nodes that satisfy the constraint, prepared for rendezvous hashing, which picks a preferred node for a host.
   fileprivate(set) var ranking = NodeRanking()
   /// Whether all of the type's nodes declare that its tasks are safe to run more than once. Nodes of the first release
   /// never declare this.
@@ -43,8 +44,8 @@ struct NodeTable: Sendable {
   private var byConstraint: [NodeConstraint: TypeID] = [:]
   /// The types that each node can run, indexed by `NodeID.slot`.
   private var typesOfNode: [[TypeID]] = []
-  /// The last incarnation number that was assigned. A node gets a new number when it joins or is found to have
-  /// restarted.
+  /// The last incarnation number that was assigned. An incarnation identifies one run of a node's process, so that
+  /// crashes can be distinguished. A node gets a new number when it joins or is found to have restarted.
   private var lastIncarnation: UInt64
 
   /// Incarnation numbers start at a random value, so that new ones do not collide with those in the journal.
@@ -92,7 +93,9 @@ struct NodeTable: Sendable {
     return node
   }
 
-  /// - Returns: whether anything changed that routing depends on. Most reports change only the load.
+  /// Applies a node's status report.
+  ///
+  /// - Returns: whether anything changed that affects which tasks the node may get. Most reports change only the load.
   mutating func update(_ node: NodeID, _ report: NodeReport, at now: Instant) -> Bool {
     let old = states[node].report
     states[node].update(report, at: now)

@@ -14,6 +14,7 @@ import Messages
 ///
 /// This is a pure state machine. `Settlement` reports finished attempts to it, and task placement reads its decisions.
 struct OutlierDetector: Sendable {
+  /// A decision for the scheduler to act on, which it collects with `drainChanges`.
   enum Change: Sendable {
     case moved(HostAddress, from: NodeID)
     case ejected(NodeID)
@@ -24,7 +25,7 @@ struct OutlierDetector: Sendable {
   }
 
   /// Overrides whether a failure counts against the task's attempts. Normally the node's gate (its per-host rate
-  /// limiter) decides, and excuses the failures that it attributes to an outage of the host.
+  /// limiter) decides. The gate excuses (does not count) the failures that it attributes to an outage of the host.
   enum AttemptOverride {
     /// The failure does not count, because the gate on the host's previous node would have excused it.
     case hostOutage
@@ -51,6 +52,7 @@ struct OutlierDetector: Sendable {
   /// Indexed by `NodeID.slot`.
   private var health: [Health] = []
   private var nodeCount = 0
+  /// One record (an incident) for each host that has recently failed: the nodes that it failed on, and its move.
   private var incidents = HostIncidents()
   /// When any node last received a response.
   private var respondedAt: Instant?
@@ -135,6 +137,9 @@ struct OutlierDetector: Sendable {
 
   // MARK: Evidence
 
+  /// Takes a finished attempt as evidence about its node and host.
+  ///
+  /// - Returns: nil if the node's own decision on whether a failure counts stands.
   mutating func record(_ attempt: RequestAttempt, at now: Instant) -> AttemptOverride? {
     guard let failure = attempt.failure else {
       recordResponse(attempt, at: now)
@@ -157,8 +162,8 @@ struct OutlierDetector: Sendable {
     return isEjected(attempt.node) && attempt.isUnsent ? .ejectedNode : nil
   }
 
-  /// A hang does not add the node to the incident's failed nodes. Otherwise one slow URL could make the host look down,
-  /// which would hide a node that cannot connect.
+  /// Handles a hang. Unlike other failures, a hang does not add the node to the incident's failed nodes. Otherwise one
+  /// slow URL could make the host look down, which would hide a node that cannot connect.
   private mutating func recordHang(_ attempt: RequestAttempt, _ failure: AttemptError, at now: Instant)
     -> AttemptOverride?
   {
@@ -216,6 +221,8 @@ struct OutlierDetector: Sendable {
     if !suspects.contains(node), self[node].streak.awaitsPeerSuccess { suspects.append(node) }
   }
 
+  /// Handles an attempt that got a response. This restores its node, and may show whether earlier failures on the same
+  /// host were caused by the host or by the nodes.
   private mutating func recordResponse(_ attempt: RequestAttempt, at now: Instant) {
     let node = attempt.node
     self[node].respondedAt = max(self[node].respondedAt ?? .zero, attempt.endedAt)
@@ -268,6 +275,7 @@ struct OutlierDetector: Sendable {
     if self[node].streak.peersFailedOnAllHosts { restore(node, at: now) }
   }
 
+  /// Clears the node's failure streak, and ends its ejection if it has one.
   private mutating func restore(_ node: NodeID, at now: Instant) {
     if !self[node].streak.isEmpty { self[node].streak = FailureStreak() }
     guard let index = ejectionIndex(of: node) else { return }

@@ -28,6 +28,7 @@ struct Admission {
     var credit: Int { if case .send(let credit) = self { credit } else { 0 } }
   }
 
+  /// The lane's task type, target (key and host) and limit.
   let profile: LaneProfile
   /// Which nodes the tasks should avoid because of known problems.
   let preference: NodePreference
@@ -78,16 +79,18 @@ struct Admission {
       ? ledger.keys[effectiveKeyID].leaseHolder : nil
   }
 
+  /// Whether the node can enforce the tasks' limit, and need not be avoided because of known problems.
   func permits(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     supportsLimit(node, ledger) && preference.permits(node, ledger)
   }
 
+  /// Whether the node can enforce the tasks' limit. An adaptive limit needs a gate, which older nodes lack.
   func supportsLimit(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     !profile.needsGate || ledger.nodes[node].report.enforcesLimits
   }
 
-  /// Whether a single task may be sent directly to the node. This bypasses the scheduler's run queues, so it also
-  /// repeats their checks of the task type and of worker capacity.
+  /// Whether a single task may be sent directly to the node. Tasks normally go through the scheduler's run queues,
+  /// which check the task type and the capacity of worker processes, so this method repeats those checks.
   func admitsOne(on node: NodeID, sendsAhead: Bool, _ ledger: borrowing Ledger) -> Bool {
     preference.permits(node, ledger) && canStart(on: node, sendsAhead: sendsAhead, ledger)
   }
@@ -102,12 +105,16 @@ struct Admission {
     return key.score(ofNodeWithSeed: ledger.nodes[node].seed) >= key.score(ofNodeWithSeed: ledger.nodes[home].seed)
   }
 
+  /// Whether the node runs the task type, and its worker processes and the tasks' limits allow one more task.
   private func canStart(on node: NodeID, sendsAhead: Bool, _ ledger: borrowing Ledger) -> Bool {
     ledger.nodes.node(node, runs: profile.type) && supportsLimit(node, ledger)
       && ledger.nodes[node].workerCredit(for: ledger.nodes[profile.type].name) > 0
       && verdict(on: node, sendsAhead: sendsAhead, ledger).credit > 0
   }
 
+  /// Decides how many tasks may be sent to the node now. This checks the key's pause, then its limit, then the node's
+  /// connections to the host.
+  ///
   /// - Parameter sendsAhead: whether the task may wait on the node. Pass false if it is useful only when it starts
   ///   immediately.
   func verdict(on node: NodeID, sendsAhead: Bool = true, _ ledger: borrowing Ledger) -> Verdict {
@@ -125,7 +132,7 @@ struct Admission {
     }
     guard let host = profile.target.host else { return .send(byLimit) }
     let backlog = hostID.map { ledger.keys[$0].backlog(on: node, port: profile.port) } ?? Backlog()
-    // The host was rerouted during an outage, so it gets one task at a time until `end`.
+    // The host's tasks were moved to another node during an outage, so the host gets one task at a time until `end`.
     if let end = preference.trialEnd {
       return backlog.occupancy.outstanding == 0 ? .send(1) : .wait(Obstacle(key: host, reason: .hostDown, until: end))
     }
@@ -133,8 +140,9 @@ struct Admission {
     let byHost = connectionCredit(backlog, slots: slots, hasGate: ledger.nodes[node].report.enforcesLimits)
     guard byHost <= 0 else { return .send(min(byLimit, byHost)) }
     let hostHoldReason = holdReason(of: hostID, ledger)
-    // Spilling to a second node would make a limited key's lease alternate between the nodes. So tasks with a limit may
-    // spill only if started tasks occupy at least half of this node's connections to the host.
+    // `isLocal` lets the tasks spill (overflow) to a second node, which would make a limited key's lease alternate
+    // between the nodes. So tasks with a limit may spill only if started tasks occupy at least half of this node's
+    // connections to the host.
     let isBusy = profile.limit == nil || (backlog.occupancy.outstanding - backlog.occupancy.unstarted) * 2 >= slots
     return .wait(Obstacle(key: host, reason: hostHoldReason ?? .connection, isLocal: hostHoldReason == nil && isBusy))
   }
@@ -143,6 +151,8 @@ struct Admission {
     key.flatMap { ledger.keys[$0].hostProblem }
   }
 
+  /// Returns how many tasks the key's rate and concurrency limit allows now. If the rate allows none, `retryAt` is when
+  /// to try again.
   private func limitCredit(
     of effectiveKey: TaskKey, on node: NodeID, sendsAhead: Bool, _ ledger: borrowing Ledger
   ) -> (Int, retryAt: Instant?) {

@@ -10,6 +10,7 @@ import Messages
 /// spills to the next node when the home's connections are all in use. Both choices skip the nodes that the lane's
 /// `NodePreference` excludes.
 struct Router: Sendable {
+  /// Where a lane should wait.
   private enum Route {
     /// `credit` is the number of tasks that the lane's key and host allow to be sent now.
     case queue(QueueID, credit: Int)
@@ -17,11 +18,17 @@ struct Router: Sendable {
     case unroutable
   }
 
+  /// The run queues, from which `ShardPlanner` fills shards. Each task type has one queue per home, and one shared
+  /// queue whose home is `.none`.
   var queues = RunQueues()
-  /// Lanes that wait to be routed, because there were too many to route in one step (a slice).
+  /// Lanes that still have to be routed. A large number of lanes is routed in slices, one per timer tick, so that the
+  /// event loop is not blocked.
   private var backlog = RoutingBacklog()
+  /// Whether the backlog's timer has fired, so that `run` must route the next slice.
   private var isSliceDue = false
   private var homes = HomeCache()
+  /// Each batch's lanes that no node can run. They are routed again when a node becomes available or the batch's limits
+  /// change.
   private var unroutable: [BatchID: [LaneID]] = [:]
 
   /// Updates the queues after a change to the nodes or to a batch. The ledger is the scheduler's shared state, and its
@@ -34,7 +41,7 @@ struct Router: Sendable {
     case .retired(let batch):
       queues.remove(batch)
       unroutable[batch] = nil
-    // A batch that was paused takes turns in its run queues again.
+    // A batch that was paused can be served from its run queues again.
     case .resumed(let batch): queues.resume(batch)
     case .reprioritized(let batch):
       guard ledger.batches.isActive(batch), !ledger.batches[batch].lanes.isEmpty else { return }
@@ -45,7 +52,8 @@ struct Router: Sendable {
     }
   }
 
-  /// Routes the lanes that await routing, and the parked lanes whose key has changed state.
+  /// Routes the lanes that await routing, and the parked lanes whose key has changed state (for example, because one of
+  /// its tasks ended). Also removes the keys that are no longer in use.
   mutating func run(_ ledger: inout Ledger) {
     let lanes = ledger.agenda.drainLanes()
     if exchange(&isSliceDue, with: false) { routeSlice(backlog.nextSlice(&ledger)[...], &ledger) }
@@ -65,6 +73,8 @@ struct Router: Sendable {
   /// Makes the next call to `run` route another slice of the backlog.
   mutating func resumeBacklog() { isSliceDue = true }
 
+  /// Routes one slice of a large number of lanes. Unlike `apply`, this does not trigger sending to each home at once.
+  /// The backlog defers that until several slices have queued enough tasks, which avoids tiny shards.
   private mutating func routeSlice(_ lanes: ArraySlice<LaneRef>, _ ledger: inout Ledger) {
     for ref in lanes where ledger.batches.isActive(ref.batch) {
       let route = route(ref, ledger)
@@ -80,6 +90,7 @@ struct Router: Sendable {
 
   // MARK: Choosing
 
+  /// Decides where the lane should wait, without moving it. `Admission` checks the limits of the lane's key and host.
   /// Returns nil if the lane is empty.
   private mutating func route(_ ref: LaneRef, _ ledger: borrowing Ledger) -> Route? {
     guard let admission = Admission(ref, ledger) else { return nil }
@@ -109,11 +120,11 @@ struct Router: Sendable {
     }
   }
 
-  /// Handles a lane for which no permitted node currently accepts tasks. Usually the lane is then unroutable.
+  /// Handles a lane for which no permitted node is open (accepting tasks). Usually the lane is then unroutable.
   ///
-  /// The exception is a lane that avoids an available node because of that node's failures. Such a lane is queued for a
-  /// permitted node, although that node is unavailable. `Prober` takes tasks only from run queues, and can then use one
-  /// to test whether the avoided node has recovered.
+  /// The exception is a lane that avoids an open node because of that node's failures. `Prober` tests whether the
+  /// avoided node has recovered by sending it a task, but takes tasks only from run queues. So the lane is queued for a
+  /// permitted node, although that node is not open.
   private func routeWithoutOpenNode(_ admission: Admission, _ ledger: borrowing Ledger) -> Route {
     let type = admission.profile.type
     let nodes = ledger.nodes[type].nodes.filter {
@@ -125,6 +136,7 @@ struct Router: Sendable {
     return .queue(QueueID(type: type, home: peer), credit: .max)
   }
 
+  /// Puts the lane where `route` says. A nil route means that the lane is empty, so the lane becomes idle.
   private mutating func apply(_ route: Route?, _ ref: LaneRef, _ ledger: inout Ledger) {
     switch route {
     case nil: ledger.batches[ref.batch].setState(.idle, of: ref.lane)
@@ -143,6 +155,7 @@ struct Router: Sendable {
     }
   }
 
+  /// Adds the lane to a run queue. The caller must trigger sending to the queue's home.
   private mutating func append(_ ref: LaneRef, to queue: QueueID, _ ledger: inout Ledger) {
     let hasCustomKey = ledger.batches[ref.batch].lanes[ref.lane.offset].target.hasCustomKey
     ledger.batches[ref.batch].setState(.ready, of: ref.lane)
@@ -152,6 +165,8 @@ struct Router: Sendable {
 
   // MARK: Waiting for a key
 
+  /// Records why a lane in the key's wait queue is blocked. If the obstacle ends at a known time, this sets a timer
+  /// (`ledger.wake`) to check the key's parked lanes again at that time.
   private func keepParked(_ ref: LaneRef, at key: KeyID, _ obstacle: Admission.Obstacle, _ ledger: inout Ledger) {
     ledger.batches[ref.batch].setState(.parked(obstacle.reason), of: ref.lane, pauseEnd: obstacle.until)
     guard let until = obstacle.until else { return }
@@ -159,12 +174,15 @@ struct Router: Sendable {
     ledger.wake(key, at: until)
   }
 
-  /// Routes the lanes that are parked on the key again. Each group of waiters gets some lanes into the run queues,
-  /// which then share the key's credit fairly.
+  /// Wakes the lanes that are parked on the key, which means routing them again. The wait queue groups its lanes by
+  /// batch, task type, priority, limit and port. Every group may move lanes to the run queues, so that the groups share
+  /// the key's credit (the number of tasks that may be sent now) fairly.
   private mutating func wakeWaiters(of key: KeyID, _ ledger: inout Ledger) {
-    // Non-nil if the node has enough rate-limited tasks queued, so that such lanes can stay parked until then.
+    // Rate-limited tasks are sent early and queue on the node that enforces the limit. If that queue is still long
+    // enough, `refillAt` is the time at which to top it up, and lanes with a rate limit stay parked until that time.
     let refillAt = ledger.keys[key].postponeRefill(at: ledger.now)
     let groups = ledger.keys[key].waiters.removeFirst(SchedulerLimits.maxGroupsPerWake)
+    // Whether some lanes were not examined, because there were too many groups or the credit ran out.
     var isIncomplete = !ledger.keys[key].waiters.isEmpty
     for var group in groups where ledger.batches.isActive(group.batch) {
       if let refillAt, let lane = group.lanes.first,
@@ -180,7 +198,8 @@ struct Router: Sendable {
     if isIncomplete { ledger.wake(key, at: ledger.now + SchedulerLimits.linger) }
   }
 
-  /// Routes the group's lanes until the key blocks one of them, or until they cover the key's credit.
+  /// Routes the group's lanes until the key blocks one of them, or until the routed lanes hold as many tasks as the
+  /// key's credit allows.
   ///
   /// - Returns: whether the credit ran out before all of the group's lanes were examined.
   private mutating func wake(_ group: inout WaitQueue.Group, at key: KeyID, _ ledger: inout Ledger) -> Bool {
@@ -204,10 +223,11 @@ struct Router: Sendable {
 
   // MARK: Changes
 
-  /// Reroutes queued lanes after the nodes have changed. Lanes without a custom key move only if they must, because a
-  /// batch may have millions of them, and idle nodes take work from busy ones anyway.
+  /// Reroutes queued lanes after the nodes have changed. A lane with a custom key follows the key to its new home.
+  /// Other lanes move only if their home is unusable, because a batch may have millions of them, and idle nodes take
+  /// work from busy ones anyway.
   ///
-  /// - Parameter opened: whether some node may now rank higher for some keys.
+  /// - Parameter opened: whether a node may have become usable, and so may be the new home of some keys.
   private mutating func rehome(opened: Bool, _ ledger: inout Ledger) {
     for queue in queues.homeQueues {
       let isOrphaned = !ledger.nodes.contains(queue.home) || !ledger.nodes.node(queue.home, runs: queue.type)

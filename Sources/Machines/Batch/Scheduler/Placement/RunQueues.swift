@@ -15,7 +15,8 @@ struct QueueID: Hashable, Sendable {
 /// `LaneStream` holds the batch's lanes in that queue.
 struct RunQueues: Sendable {
   private struct Queue: Sendable {
-    /// An entry is stale if its pass is lower than its batch's current pass, or if the batch has no stream here.
+    /// The batches in the order in which they are served. Entries are updated lazily by `next`. An entry is stale if
+    /// its pass is lower than its batch's current pass, or if the batch has no stream here.
     var turns = MinHeap<Turn>()
     var streams: [BatchID: LaneStream] = [:]
     /// Batches with an entry in `turns`. A suspended batch (such as a paused one) loses its entry and keeps its stream.
@@ -37,7 +38,8 @@ struct RunQueues: Sendable {
   private var byHome: [NodeID: [QueueID]] = [:]
   private var accounts: [BatchID: Account] = [:]
   private var lastOrder: UInt64 = 0
-  /// The highest pass that was served. A batch that becomes ready starts from here.
+  /// The scheduler's virtual time, which is the highest pass that was served. A batch that becomes ready starts from
+  /// this pass, so that it gains no advantage from having been idle.
   private var latestPass = 0.0
 
   var isEmpty: Bool { queues.isEmpty }
@@ -115,13 +117,14 @@ struct RunQueues: Sendable {
   /// The current turns of all batches in a queue, suspended ones included, in no order.
   func turns(in queue: QueueID) -> [Turn] { queues[queue]?.streams.keys.compactMap { turn(of: $0, in: queue) } ?? [] }
 
-  /// Advances the virtual time, and limits how far the batch may lag, so that a batch that was blocked for a long time
-  /// cannot monopolize the nodes.
+  /// Call this before sending tasks for the turn. It advances `latestPass`, and limits how far the batch's pass may lag
+  /// it, so that a batch that was blocked for a long time cannot monopolize the nodes.
   mutating func beginServing(_ turn: Turn) {
     latestPass = max(latestPass, turn.pass)
     catchUp(turn.batch, to: latestPass - SchedulerLimits.maxFairShareLag)
   }
 
+  /// Advances the batch's pass for tasks that were sent. A higher priority advances it less.
   mutating func charge(_ batch: BatchID, tasks: Int, priority: Int8) {
     accounts[batch]?.pass += Double(tasks) / Turn.weight(ofPriority: priority)
   }
@@ -148,11 +151,13 @@ struct RunQueues: Sendable {
     for queue in accounts.removeValue(forKey: batch)?.queues ?? [] { removeStream(of: batch, from: queue) }
   }
 
+  /// Gives a batch that is no longer suspended its turns back.
   mutating func resume(_ batch: BatchID) {
     catchUp(batch, to: latestPass)
     for queue in accounts[batch]?.queues ?? [] { addTurn(of: batch, to: queue) }
   }
 
+  /// Gives all of the batch's queued lanes the same priority, and rebuilds the heaps that are ordered by it.
   mutating func setPriority(_ priority: Int8, of batch: BatchID) {
     for queue in accounts[batch]?.queues ?? [] {
       queues[queue]?.streams[batch]?.merge(into: priority)

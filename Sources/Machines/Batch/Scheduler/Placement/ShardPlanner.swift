@@ -23,7 +23,9 @@ struct ShardPlanner: Sendable {
     }
   }
 
+  /// Owns the run queues, and decides in which of them each lane waits.
   private var router = Router()
+  /// The homes that may need relief, and the nodes that may be able to provide it.
   private var relief = ReliefCandidates()
   /// How each batch's tasks are divided among the nodes in the current round (one pass over the nodes). A round spans
   /// several scheduler inputs if it needs more than `maxShardsPerInput` shards.
@@ -34,7 +36,7 @@ struct ShardPlanner: Sendable {
   private var shardsLeft = 0
   /// The batches for which the current input has sent a shard.
   private var servedBatches: [BatchID] = []
-  /// Caches whether the cluster has the spare capacity that `loadBound` requires. Reset to nil after each shard.
+  /// Caches the result of the static `isBelowLoadBound`, which scans all nodes. Reset to nil after each shard.
   private var isBelowLoadBound: Bool?
 
   /// Whether a round is unfinished, so that nodes may have unused credit only because they have not been served yet.
@@ -88,6 +90,7 @@ struct ShardPlanner: Sendable {
     }
   }
 
+  /// Sends shards to the nodes, always to the one with the most credit, until none can be served or `shardsLeft` is 0.
   private mutating func serve(_ nodes: [NodeID], _ ledger: inout Ledger) {
     var candidates = MinHeap<Candidate>()
     for (order, node) in nodes.enumerated() where ledger.nodes[node].acceptsShards(at: ledger.now) {
@@ -102,9 +105,9 @@ struct ShardPlanner: Sendable {
     }
   }
 
-  /// Sends the node one shard.
+  /// Sends the node one shard from the batch whose turn it is, or makes the node linger.
   ///
-  /// - Returns: whether a shard was sent or a lane was moved.
+  /// - Returns: whether a shard was sent, or a blocked or empty lane was removed from its run queue.
   private mutating func serve(_ node: NodeID, _ ledger: inout Ledger) -> Bool {
     guard ledger.nodes[node].acceptsShards(at: ledger.now) else { return false }
     let queues = (router.queues.queues(at: .none) + router.queues.queues(at: node)).filter { canRun($0, node, ledger) }
@@ -138,17 +141,17 @@ struct ShardPlanner: Sendable {
       node, from: permitted, of: turn.batch, size: min(credit, (share + shardCount - 1) / shardCount), &ledger)
   }
 
-  /// Whether the node supports the queue's task type, has worker capacity for it, and need not be avoided. If any node
-  /// has failed to load a batch's program (`declineCount > 0`), the last check is left to `mayServe`, which knows the
-  /// batch.
+  /// Whether the node supports the queue's task type, has worker capacity for it, and passes `permits`. While any node
+  /// has declined (failed to load) a batch's uploaded program, `permits` depends on the batch, so that check is left to
+  /// `mayServe`.
   private func canRun(_ queue: QueueID, _ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     ledger.nodes.node(node, runs: queue.type) && ledger.nodes[node].workerCredit(for: ledger.nodes[queue.type].name) > 0
       && (ledger.suspensions.declineCount > 0 || permits(queue, .none, node, ledger))
   }
 
-  /// Whether `NodePreference` lets the node serve the queue. A home's queue always passes, because its lanes are
-  /// checked individually later. A shared queue is checked once for all batches (`batch` is `.none`), unless some node
-  /// has declined (failed to load) a batch's program, in which case it is checked per batch.
+  /// Whether `NodePreference`, which steers tasks away from failing nodes, lets the node serve the queue. A home's
+  /// queue always passes, because `fill` checks its lanes individually. Pass `.none` as `batch` to check a shared queue
+  /// for all batches at once, which is valid unless some node has declined a batch's program.
   private func permits(_ queue: QueueID, _ batch: BatchID, _ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     queue.home != .none || NodePreference(queue.type, of: batch, ledger).permits(node, ledger)
   }
@@ -221,7 +224,10 @@ struct ShardPlanner: Sendable {
     }
   }
 
-  /// - Parameter helpers: the nodes that may take the queue's tasks. A helper is removed once it becomes a bottleneck.
+  /// Sends tasks from one of an overloaded home's queues to other nodes.
+  ///
+  /// - Parameter helpers: the nodes that may take the queue's tasks. A helper is removed once it cannot take a full
+  ///   shard.
   private mutating func relieve(_ queue: QueueID, by helpers: inout [NodeID], _ ledger: inout Ledger) {
     var next = 0
     while next < helpers.count, shardsLeft > 0, let turn = router.queues.next(in: queue, ledger.batches),
@@ -277,9 +283,9 @@ struct ShardPlanner: Sendable {
 
   // MARK: Filling a shard
 
-  /// Builds and sends one shard of up to `size` tasks.
+  /// Builds and sends one shard of up to `size` tasks. `Admission` decides how many tasks each lane's limits allow.
   ///
-  /// - Returns: whether a shard was sent or a lane was moved.
+  /// - Returns: whether a shard was sent, or a blocked or empty lane was removed from its run queue.
   private mutating func fill(
     _ node: NodeID, from queues: [QueueID], of batch: BatchID, size: Int, _ ledger: inout Ledger
   ) -> Bool {
