@@ -140,6 +140,7 @@ enum SimulateCommand {
     return (report, ExpectedRecord(lines: record, path: name, skipReason: usesRecordedSettings ? nil : mismatchReason))
   }
 
+  /// Runs one simulation of a coordinator with its nodes and clients. `run` is added to the seed.
   static func batch(_ flags: ScannedFlags, run: UInt64 = 0) throws -> BatchReport {
     try rejectFlags(["members", "lifeguard"], of: "membership", flags)
     if flags.has("beside") { throw flags.error("beside", "applies only to scenario \(DispatchScaling.scenario)") }
@@ -154,6 +155,7 @@ enum SimulateCommand {
     return BatchSimulation.run(seed: seed, nodes: nodes, scenario: scenario)
   }
 
+  /// Runs one simulation of two coordinators that take over from each other. `run` is added to the seed.
   static func failover(_ flags: ScannedFlags, run: UInt64) throws -> FailoverReport {
     try rejectFlags(["members", "lifeguard"], of: "membership", flags)
     try rejectFlags(["beside"], of: "batch", flags)
@@ -167,6 +169,7 @@ enum SimulateCommand {
     for name in names where flags.has(name) { throw flags.error(name, "applies only to `simulate \(simulation)`") }
   }
 
+  /// Writes the run's events to the `--trace` file, one per line.
   static func write(_ report: some SimulationReport, to path: String) throws {
     let file = try OutputFile(path, flag: "trace")
     file.begin()
@@ -175,8 +178,10 @@ enum SimulateCommand {
     if let failure = file.failure { throw failure }
   }
 
+  /// The seed of the first run if neither `--seed` nor a scenario file gives one.
   private static let randomSeed = UInt64.random(in: 0..<1_000_000)
 
+  /// Parses `--seed`; nil without the flag.
   static func seed(_ flags: ScannedFlags) throws(UsageError) -> UInt64? {
     guard let text = flags.text("seed") else { return nil }
     guard let seed = UInt64(text) else {

@@ -146,7 +146,8 @@ enum WhyCommand {
     return groups.prefix(3).map { "\($0.members.count == 1 ? "Node" : "Nodes") \($0.names): \($0.text)." }
   }
 
-  /// Describes the most frequent cause of retries and the most frequent cause of final errors.
+  /// Describes the most frequent cause of retries and the most frequent cause of final errors, given the response to
+  /// `GET /batches/{id}/errors`.
   static func failures(_ errors: JSONValue) -> [String] {
     [("failing", "Attempts are failing and being retried"), ("groups", "Tasks have failed")].compactMap {
       member, lead in
@@ -155,6 +156,8 @@ enum WhyCommand {
   }
 
   /// Describes the state and the attempts of one task.
+  ///
+  /// - Parameter showsReason: false if the caller explains why the task is waiting.
   static func task(_ response: JSONValue, showsReason: Bool = true) -> [String] {
     var lines = ["Task \(response["index"]?.int ?? 0) is \(response["state"]?.string ?? "?")."]
     if let lease = response["silent_lease"] {

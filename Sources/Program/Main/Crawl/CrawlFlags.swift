@@ -6,7 +6,8 @@ import Job
 import Tables
 
 /// Defines the flags of `ignareo crawl`, and translates them into the flags of an equivalent `ignareo run`. That run
-/// starts with one task, or with one task for each row of a file of sites.
+/// starts with one task, or with one task for each row of a file of sites. It builds these tasks from a template, which
+/// is a task with `{{placeholders}}`.
 enum CrawlFlags {
   private static let crawlOnlyFlags = [
     Flag(
@@ -100,8 +101,8 @@ enum CrawlFlags {
     return sites + actions
   }
 
-  /// Builds the `http` arguments of the crawl's initial tasks. They include a URL only if `--arg` names the column that
-  /// holds it.
+  /// Builds the `http` arguments of the crawl's initial tasks. They include `url` only in a crawl of a file of sites,
+  /// where `--url` or `--arg` can say which column holds each site's URL.
   private static func arguments(_ flags: ScannedFlags, _ start: CrawlStart) throws(UsageError) -> JSONValue {
     let (urls, credentials): ([String], [String]?) =
       if case .urls(let urls, let credentials) = start { (urls, credentials) } else { ([], nil) }

@@ -27,9 +27,13 @@ final class ProgressFollower: @unchecked Sendable {
   private let client: ClusterClient
   private let id: String
   private let view: any JobView
+  /// Turns each polled status into a progress bar.
   private var tracker: ProgressTracker
+  /// Decides whether to keep waiting while the journal cannot store results, such as on a full disk.
   private var journal: JournalWatch
+  /// Whether `adviseOnTimeouts` has fetched the batch's errors, which it does only once.
   private var hasCheckedTimeouts = false
+  /// Whether the user was notified that the results cannot be written to the output.
   private var hasReportedOutput = false
   private var log = ProgressLog(from: MonotonicClock.now)
   /// When a poll first showed that no node provides a task type that the batch needs.
@@ -38,9 +42,13 @@ final class ProgressFollower: @unchecked Sendable {
   private var hasReportedUnreachable = false
   /// The last reported reason why tasks cannot run, kept to avoid repeating it.
   private var reportedDetail: String?
+  /// The codes of the batch's warnings that were already shown.
   private var reportedWarnings: Set<String> = []
+  /// The sleep between two polls, which `wake()` cancels.
   private var sleeper: Task<Void, any Error>?
+  /// Set by `wake()`, so that a call during a poll skips the next sleep.
   private var isWoken = false
+  /// The reason passed to `stop(because:)`, which `follow` throws after its next poll.
   private var stopReason: String?
 
   /// - Parameter waitsForDisk: whether an embedded run waits on a full disk instead of ending.
@@ -143,6 +151,7 @@ final class ProgressFollower: @unchecked Sendable {
     await MissingTypes.report(batch.missingTypes, client, say: view.alert)
   }
 
+  /// Suggests a remedy, such as a higher `--timeout`, the first time that timeouts are the batch's most frequent error.
   private func adviseOnTimeouts(_ batch: BatchStatus) async {
     guard [batch.failing?.code, batch.leadingError?.code].contains("timeout"),
       !exchange(&hasCheckedTimeouts, with: true),
@@ -151,6 +160,7 @@ final class ProgressFollower: @unchecked Sendable {
     view.alert(advice)
   }
 
+  /// Sleeps in a separate Swift task, so that `wake()` can end the sleep without canceling the caller.
   private func sleep(_ duration: Duration) async throws(Failure) {
     let sleeper = client.loop.spawn { [client] () async throws in try await client.loop.sleep(for: duration) }
     self.sleeper = sleeper
@@ -163,6 +173,8 @@ final class ProgressFollower: @unchecked Sendable {
 /// the log.
 struct ProgressLog {
   static let maxInterval = Duration.seconds(600)
+  /// The number of distinct topics (error codes and hosts that are down) after which a new one no longer triggers a
+  /// line.
   private static let maxTopics = 20
   /// Nothing is logged during this initial period, because the final summary is enough for a shorter batch.
   private static let quietStart = Duration.seconds(2)

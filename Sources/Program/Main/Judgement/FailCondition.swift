@@ -40,6 +40,7 @@ struct FailCondition: Equatable {
     case tasks, percent, milliseconds, perSecond
   }
 
+  /// The condition as the user wrote it, without spaces.
   let text: String
   let measure: Measure
   let comparison: Comparison
@@ -86,6 +87,7 @@ struct FailCondition: Equatable {
 // MARK: Parsing
 
 extension FailCondition {
+  /// Returns the error for a condition without an operator, which an unquoted `>` or `<` in a shell can cause.
   private static func withoutComparison(_ text: String) -> ParseError {
     guard Measure(rawValue: text.lowercased()) != nil else {
       return ParseError("'\(text)' is not a valid condition, such as 'error>1%', 'p99>500ms' or 'rate<100/s'")
@@ -94,6 +96,7 @@ extension FailCondition {
       "'\(text)' has no comparison. The shell treats > and < as redirections: use quotes, as in '\(text)>…'")
   }
 
+  /// Returns the error for an unknown metric, with the closest valid name if there is one.
   private static func unknown(_ name: String) -> ParseError {
     let all = Measure.allCases.map(\.rawValue)
     // The coordinator records only p50, p90, p99 and the maximum.
@@ -105,6 +108,7 @@ extension FailCondition {
     return ParseError("unknown metric '\(name)'; \(hint)")
   }
 
+  /// Parses the threshold that follows the operator. Converts durations to milliseconds, and rates to tasks per second.
   private static func limit(
     _ text: Substring, of measure: Measure, _ comparison: Comparison
   ) throws(ParseError) -> (Double, Unit) {
@@ -141,6 +145,7 @@ extension FailCondition {
 
 extension FailCondition {
   struct Verdict: Equatable {
+    /// Whether the condition holds or could not be measured. Either fails the command.
     let hasFailed: Bool
     /// The measured value, formatted with enough precision to show why the condition did or did not hold.
     let measured: String
@@ -162,6 +167,7 @@ extension FailCondition {
     return Verdict(hasFailed: comparison.holds(value, limit), measured: formatted(value, batch))
   }
 
+  /// Returns the batch's value of the metric in `unit`; nil if it was not measured.
   private func value(in batch: BatchStatus) -> Double? {
     if let count = count(in: batch) {
       guard unit == .percent else { return Double(count) }
@@ -177,6 +183,7 @@ extension FailCondition {
     }
   }
 
+  /// Returns the batch's value of a metric that is a count; nil for durations and rates.
   private func count(in batch: BatchStatus) -> Int? {
     switch measure {
     case .ok: batch.ok

@@ -70,10 +70,14 @@ struct RequestFlags: Sendable {
   let defaults: JSONValue?
   /// The task template built from `--curl`.
   let template: JSONValue?
+  /// The earliest start time of the tasks, from `--at`.
   let startAt: Timestamp?
+  /// Where `--save` writes response bodies; nil without the flag.
   let save: SavePattern?
+  /// Whether each task follows a response's next pages (`--next`).
   let paginates: Bool
-  /// The error message to show if the input contains only flows; nil if all given flags apply to flows.
+  /// The error message to show if the input contains only flows, which names a given flag that flows do not support.
+  /// Nil if there is no such flag.
   let flowConflict: String?
   /// The files that the embedded node may upload; nil on a cluster.
   let files: ReadableFiles?
@@ -89,7 +93,8 @@ struct RequestFlags: Sendable {
     if timeout == .zero { throw flags.error("timeout", "must be more than 0") }
     ignoredChecks = try Self.ignoredChecks(flags)
     let headers = try Self.headers(flags)
-    // The preflight checks run in this command, so the tasks need not list them.
+    // Preflight checks inspect the tasks in this command before it submits them, so the nodes need not know that they
+    // are ignored.
     let ignoredOnNodes = ignoredChecks.subtracting(Check.preflight)
     let curl = try CurlFlags(
       flags, contentType: headers.first { $0.name.lowercased() == "content-type" }?.values.last,
@@ -173,6 +178,7 @@ struct RequestFlags: Sendable {
     return (task ?? .null).setting("args", to: implied.appending(membersOf: task?["args"] ?? .null))
   }
 
+  /// Validates the `--ok-if` conditions, and returns them as a task argument; nil without the flag.
   private static func successCondition(_ flags: ScannedFlags) throws(UsageError) -> JSONValue? {
     guard flags.has("ok-if") else { return nil }
     let list = JSONValue.writing { $0.array { list in for text in flags.values("ok-if") { list.string(text) } } }

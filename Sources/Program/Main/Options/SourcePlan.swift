@@ -20,8 +20,10 @@ struct SourcePlan: Sendable {
   /// The options for converting the input into tasks.
   private(set) var conversionOptions: TaskMaker.Options
   let isDryRun: Bool
+  /// Converts the file from its `--encoding`; nil if the encoding is detected automatically.
   private let decoder: CharsetStream?
 
+  /// The flags that control how an input file is read.
   static let fileFlags = [
     Flag("format", .value("F"), "input format: auto (default), tasks, urls, csv, tsv or rows (JSON)"),
     Flag(
@@ -123,6 +125,7 @@ struct SourcePlan: Sendable {
   /// Treats each input row as a site to crawl, for `crawl FILE`.
   mutating func listSites() { conversionOptions.listsSites = true }
 
+  /// Opens the input: the URL operands as lines, or else the file, or else the single task that the flags define.
   func input() throws(UsageError) -> InputFile {
     if !urls.isEmpty { return InputFile(holding: urls.map { $0 + "\n" }.joined().utf8, name: "the command line") }
     if let file { return try InputFile(file, decoder: decoder) }
@@ -142,6 +145,8 @@ struct SourcePlan: Sendable {
     throw flags.error("encoding", "this system lacks the C library's table for \(name) (libc-gconv-modules-extra)")
   }
 
+  /// Builds the template from `--curl`, from `--template`, or from `--url`, `--task` and `--arg`. Returns nil if the
+  /// flags define no task.
   private static func template(_ flags: ScannedFlags, curl: JSONValue?) throws(UsageError) -> RowTemplate? {
     if let curl {
       for flag in ["template", "task"] where flags.has(flag) {
@@ -189,6 +194,7 @@ struct SourcePlan: Sendable {
     return "http"
   }
 
+  /// Parses `value` as a template, and attributes any error to `flag`.
   private static func template(
     _ value: JSONValue, _ flag: String, _ flags: ScannedFlags
   ) throws(UsageError) -> RowTemplate {

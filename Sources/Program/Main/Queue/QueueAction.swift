@@ -12,8 +12,9 @@ enum QueueAction: Sendable {
   case create(options: JSONValue)
   case add(AddPlan)
   case results(QueueReader.Options)
-  /// The body of a `PATCH`.
+  /// Pauses, resumes or reconfigures the queue. The value is the body of the `PATCH` request.
   case change(JSONValue)
+  /// The subcommands `errors`, `retry` and `discard`.
   case deadLetters(DeadLetterPlan)
   case purge(PurgePlan)
 
@@ -76,6 +77,7 @@ enum QueueAction: Sendable {
     }
   }
 
+  /// Parses `--defaults`, the fields that apply to all of the queue's tasks.
   private static func defaults(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     guard let defaults = try? JSONValue.parse(flags.text("defaults") ?? "{}"), defaults.kind == .object else {
       throw flags.error("defaults", "must be a JSON object, such as {\"attempts\":3}")
@@ -83,6 +85,7 @@ enum QueueAction: Sendable {
     return defaults
   }
 
+  /// Builds the request body of the `change` subcommand.
   private static func change(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     var body = try ChangeCommand.body(flags)
     for flag in ["producer", "consumer"] where flags.has(flag) {
@@ -101,6 +104,7 @@ enum QueueAction: Sendable {
     return body
   }
 
+  /// Builds the request body of the `create` subcommand.
   private static func options(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     var defaults = try defaults(flags)
     let limits = try LimitText.values(flags.values("limit"), flags)

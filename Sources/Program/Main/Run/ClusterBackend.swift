@@ -9,16 +9,18 @@ import Net
 import Role
 
 /// Runs the batches of a job (`ignareo run` or `crawl`) through the coordinator's HTTP API, either on a remote cluster
-/// or on one embedded in this process.
+/// or on one embedded in this process. `JobBackend` documents the non-private methods.
 ///
-/// A job is "remembered" if it has a state directory, from which a later run can resume it.
-/// With `--events` (`emitsResults`), another program reads the results from standard output.
-/// A batch is "in doubt" if its coordinator was restored from a backup, and cannot know which tasks were sent.
+/// A job is "remembered" if it has a state directory, from which a later run can resume it. With `--events`
+/// (`emitsResults`), another program reads the results from standard output. A batch is "in doubt" if its coordinator
+/// was restored from a backup, and cannot know which tasks were sent. Ctrl-C interrupts only the waits that are wrapped
+/// in `interruption.allowed`.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class ClusterBackend: JobBackend, @unchecked Sendable {
   /// The default of `max_body_bytes`, used to estimate how much memory a result needs.
   private static let resultBytes = 1 << 20
+  /// The timeout of an attempt if no task sets one.
   private static let defaultTimeout = Duration.seconds(60)
   /// Extra time for a result to reach the journal after its request has ended.
   private static let drainMargin = Duration.seconds(5)
@@ -29,6 +31,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   /// After a batch with more tasks than this, an embedded cluster returns freed memory to the operating system, because
   /// processing the results needs a lot of memory.
   private static let largeBatchThreshold = 100_000
+  /// How long `cancel` waits for the batch to end.
   private static let cancelTimeout = Duration.seconds(300)
 
   private let plan: RunPlan
@@ -37,8 +40,12 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   private let client: ClusterClient
   private let interruption: Interruption
   private let view: any JobView
+  /// Stops the job after too many consecutive failures (`--stop-after-failures`).
   private let failures: FailureWatch?
+  /// A file in which the embedded node records each request before sending it, so that a run after a crash knows which
+  /// tasks may have been sent.
   private let attemptLog = AttemptLog()
+  /// The embedded cluster, once `open` has started it. Always nil with a remote cluster.
   private var cluster: EmbeddedCluster?
   /// Whether the embedded node is connected to its coordinator. No task is dispatched until it is.
   private var isConnected = false
@@ -50,9 +57,11 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   private var scratchDirectory: String?
   /// The batch that this command last submitted, and when the submission began.
   private var submitted: (batch: String, at: Instant)?
-  /// When this command resumed each batch, and how many results the batch had by then. Keyed by batch id.
+  /// When this command resumed each batch, and how many results the batch had by then, for the final summary. Keyed by
+  /// batch id.
   private(set) var resumptions: [String: Resumption] = [:]
-  /// The last batch that was followed to its end, and how long it took if this command submitted it.
+  /// The last batch that was followed to its end, for the final summary. `took` is nil unless this command submitted
+  /// it.
   private(set) var ended: (document: JSONValue, status: BatchStatus, took: Duration?)?
 
   init(
@@ -99,6 +108,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
 
   func logAttempts(to path: String) { attemptLog.open(path) }
 
+  /// Connects the embedded node, if any, to its coordinator, which lets tasks start. Idempotent.
   private func connect() { if !exchange(&isConnected, with: true) { cluster?.connect() } }
 
   func close() async {
@@ -145,6 +155,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     return batch.id
   }
 
+  /// Creates the batch, either by uploading its tasks or by asking the coordinator to retry tasks of an earlier batch.
   private func post(_ request: BatchRequest) async throws -> Upload.Response {
     let submit = plan.submit
     var retry: HTTPClientRequest
@@ -192,6 +203,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     return (try await client.fetchJSON(retry), true)
   }
 
+  /// Adds advice to a `no_batch` failure, and returns any other failure unchanged.
   private static func explained(_ failure: Failure) -> Failure {
     guard failure.code == "no_batch" else { return failure }
     return Failure("the batch that has this job's tasks no longer exists; \(JobError.freshAdvice)")
@@ -256,6 +268,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     try await apply(change, to: id)
   }
 
+  /// Changes the batch's settings. It is not an error if the batch has already ended.
   private func apply(_ change: JSONValue, to id: String) async throws(Failure) {
     do { _ = try await client.change(id, change) } catch { if error.code != "batch_ended" { throw error } }
   }
@@ -277,6 +290,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     try await wait(for: id, within: Self.cancelTimeout) { $0.hasEnded && $0.finishedAt != nil }
   }
 
+  /// Like `poll`, but first lets the embedded node run tasks, and can be interrupted by Ctrl-C.
   private func wait(for id: String, within timeout: Duration, until isDone: @escaping @Sendable (BatchStatus) -> Bool)
     async throws
   {
@@ -284,6 +298,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     try await interruption.allowed { [self] in try await poll(id, within: timeout, until: isDone) }
   }
 
+  /// Polls the batch's status until `isDone` returns true. Throws after `timeout`.
   private func poll(_ id: String, within timeout: Duration, until isDone: (BatchStatus) -> Bool) async throws {
     let deadline = MonotonicClock.now + timeout
     while case let batch = try await status(of: id), !isDone(batch) {
@@ -329,6 +344,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     try? await reader.read(follow: true)
   }
 
+  /// Passes results to `sink` until the batch ends. If the job is interrupted or stopped first, pauses or deletes the
+  /// batch and returns `.suspended`.
   private func follow(_ id: String, into sink: (any ResultSink)?) async throws -> BatchEnding {
     connect()
     guard !plan.submit.detach else { return .detached(batch: id) }
@@ -372,6 +389,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     }
   }
 
+  /// Pauses the batch of a job that stops early, and records whether any request is still in flight. Idempotent.
   private func suspend(_ id: String) async {
     guard !exchange(&isSuspended, with: true) else { return }
     isDrained = await pause(id, waits: cluster != nil || plan.job.stateDirectory == nil)

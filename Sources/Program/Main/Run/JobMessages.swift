@@ -33,10 +33,12 @@ struct JobMessages: Sendable {
 
   private func rows(_ count: Int) -> String { Quantity.counted(count, mayGrow ? "task" : "row") }
 
+  /// The message for a run that should resend failed tasks, but finds none.
   var nothingToResend: String {
     "no failed tasks are recorded for \(output), so nothing was sent; --fresh runs everything again"
   }
 
+  /// Returns everything to show for an event: its messages, followed by its warnings.
   func notices(for event: JobEvent) -> [Notice] {
     let lines = information(for: event)
     let warnings = warnings(for: event).map { Notice.warning(code: $0, $1) }
@@ -47,6 +49,7 @@ struct JobMessages: Sendable {
     }
   }
 
+  /// Returns the event's messages other than warnings.
   private func information(for event: JobEvent) -> [String] {
     switch event {
     case .result, .caughtUp, .outputWithoutState, .retriesUnknown: return []
@@ -106,6 +109,8 @@ struct JobMessages: Sendable {
     }
   }
 
+  /// Returns the warnings about stored results that a rerun keeps or drops. `summary` is the rerun's plan, which counts
+  /// the rows to send and to keep.
   private func warnings(about summary: RerunSummary) -> [Warning] {
     var warnings: [Warning] = []
     if let text = stalenessWarning(summary) { warnings.append(("stale_results", text)) }
@@ -166,6 +171,7 @@ struct JobMessages: Sendable {
       + restartAdvice
   }
 
+  /// The end of a staleness warning, which says how to get fresh results.
   private var restartAdvice: String {
     guard job.isRepeatable else {
       return
@@ -177,6 +183,7 @@ struct JobMessages: Sendable {
       : "; with --repeatable, the next run starts over\(withoutResend)"
   }
 
+  /// A reminder to omit the flags that resend selected rows; empty if the run has none of them.
   private var withoutResend: String { job.resend.isEmpty ? "" : " (without --retry-failed and --resend)" }
 
   /// The informational notes about a rerun, and a warning if it keeps the results of changed requests.
@@ -192,6 +199,7 @@ struct JobMessages: Sendable {
     return details(summary).map(Notice.info) + [.caution(code: "request_changed", text)]
   }
 
+  /// Returns a note for each way in which changed flags or input affect a rerun.
   private func details(_ summary: RerunSummary) -> [String] {
     var notes: [String] = []
     if !summary.changedSettings.isEmpty {
@@ -231,6 +239,7 @@ struct JobMessages: Sendable {
     return notes
   }
 
+  /// Returns the messages of `--dry-run`. `shown` is the number of sample tasks that were printed.
   func dryRun(_ summary: RerunSummary, shown: Int) -> [Notice] {
     let sample = shown > 0 && summary.toSend > shown ? ", the first \(shown) of them above" : ""
     let kept = summary.kept > 0 ? ", skip \(Quantity.count(summary.kept)) with a result" : ""
@@ -240,6 +249,7 @@ struct JobMessages: Sendable {
     ]
   }
 
+  /// Says how many results a job that stopped early has written so far.
   func progress(_ totals: JobTotals) -> String {
     let total = Quantity.counted(totals.results + totals.pending, "result") + (mayGrow ? " known so far" : "")
     return "\(Quantity.count(totals.results)) of \(total) are in \(output)."

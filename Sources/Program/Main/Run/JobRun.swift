@@ -17,12 +17,17 @@ struct JobRun: Sendable {
   private let plan: RunPlan
   private let tasks: JobInput
   private let client: ClusterClient
+  /// Restricts Ctrl-C to the waits that are wrapped in `allowed`, so that an interrupted job can still store its
+  /// results.
   private let interruption: Interruption
   private let backend: ClusterBackend
   private let messages: JobMessages
+  /// The warnings that came up while the input was read.
   private let inputWarnings: WarningCounts
   private let output: OutputFile?
+  /// The writer of `--events`; nil without the flag.
   private let events: EventWriter?
+  /// Shows results and notices: `events` if that is set, or else the terminal.
   private let view: any JobView
   /// Counts how responses differ from the cached ones. Nil without `--cache`.
   private let changes: ChangeTally?
@@ -88,6 +93,7 @@ struct JobRun: Sendable {
 
   private var stateless: StatelessJob { StatelessJob(tasks, on: backend, emit: show) }
 
+  /// Shows the notices that precede the job, and routes the client's connection messages to the view.
   private func announce() {
     client.group.notify = view.alert
     events?.start(rows: tasks.count)
@@ -115,6 +121,7 @@ struct JobRun: Sendable {
     }
   }
 
+  /// Performs a dry run: prints the first tasks, and what a real run would send.
   private func preview(_ runner: JobRunner?) async throws -> ExitCode {
     let (summary, first) =
       try await runner?.preview(tasks: Self.previewTaskCount) ?? stateless.preview(tasks: Self.previewTaskCount)
@@ -123,6 +130,7 @@ struct JobRun: Sendable {
     return .success
   }
 
+  /// Runs a job without a state directory as one batch, and outputs its results as they arrive.
   private func runStateless() async throws -> ExitCode {
     let job = stateless
     let flag = events != nil ? "--resume" : plan.writesResults ? "--output FILE" : "--report FILE"
@@ -157,6 +165,9 @@ struct JobRun: Sendable {
     return try judge(status, findings.links)
   }
 
+  /// Runs a job that has a state directory, and reports on all of its results, including those of earlier runs.
+  ///
+  /// - Parameter planWarnings: returns the warnings collected so far from the input and from the job's events.
   private func run(_ runner: JobRunner, planWarnings: () -> WarningCounts) async throws -> ExitCode {
     let statistics = ResultStatistics(for: plan.submit.conditions)
     let observers: [(any ResultObserver)?] = [plan.coverage, plan.audit, statistics, changes]
@@ -226,6 +237,7 @@ struct JobRun: Sendable {
     return (warnings, links)
   }
 
+  /// Prints the id of a batch that keeps running after the command exits (`--detach`).
   private static func detach(from batch: String) -> ExitCode {
     Terminal.write(batch + "\n", orSay: "batch \(batch) was accepted and continues")
     return .success
@@ -241,6 +253,10 @@ struct JobRun: Sendable {
   }
 
   /// Prints the summary of the last batch and returns its status. Returns nil if this run sent nothing.
+  ///
+  /// - Parameters:
+  ///   - totals: the counts across all of the job's batches; nil for a stateless job.
+  ///   - outputIndexes: maps each task index in the last batch to its index in the output; empty if they are the same.
   private func printSummary(
     totals: JobTotals?, _ warnings: WarningCounts, _ links: LinkSummary?,
     outputIndexes: [Int32] = []
@@ -286,6 +302,7 @@ struct JobRun: Sendable {
     ).batch
   }
 
+  /// Returns a batch's JSON status with its counts replaced by the whole job's.
   private static func document(_ batch: JSONValue, with totals: JobTotals) -> JSONValue {
     [("total", totals.results), ("ok", totals.ok), ("error", totals.failed), ("unknown", totals.unknown)]
       .reduce(batch) { $0.setting($1.0, to: .int($1.1)) }

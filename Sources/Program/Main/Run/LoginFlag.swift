@@ -25,6 +25,7 @@ struct LoginFlag: Sendable {
   private static let secretName = "IGNAREO_LOGIN"
   private static let defaultTimeout = JSONValue.int(60)
 
+  /// The login flow, with the job's request settings applied.
   private let task: JSONValue
   /// A hash of the login flow without its passwords, which identifies the user across logins.
   private let account: String
@@ -32,9 +33,10 @@ struct LoginFlag: Sendable {
   private let ignoresLoginFormCheck: Bool
   /// Whether the user has disabled the check that detects a lost login during the job.
   private let ignoresLoginPageCheck: Bool
+  /// The secrets that the user passed, such as the password.
   private let secrets: Secrets
-  /// The text of `--template`. `secrets(with:for:used:)` does not make a secret of a cookie value that appears in this
-  /// text, unless the value looks like a credential. Jobs from earlier releases rely on that.
+  /// The text of `--template`. A cookie value that the user wrote into this text is not masked as a secret, unless it
+  /// looks like a credential. Jobs from earlier releases rely on that.
   private let template: ArraySlice<UInt8>
 
   /// Nil without the flag.
@@ -61,6 +63,7 @@ struct LoginFlag: Sendable {
     template = ArraySlice((flags.text("template") ?? "").utf8)
   }
 
+  /// Parses the `--login` file, which must hold exactly one flow: as a task, or in an array or a batch document.
   private static func flow(in text: [UInt8]) throws(Failure) -> JSONValue {
     // Skip a UTF-8 byte order mark.
     let text = text.dropFirst(text.starts(with: [0xef, 0xbb, 0xbf]) ? 3 : 0)
@@ -120,8 +123,11 @@ struct LoginFlag: Sendable {
 
   /// Runs the login flow and returns its cookies.
   ///
-  /// - Parameter needsSessionCheckPage: true if the job may count a 404 as a success. Such a job cannot notice a lost
-  ///   login from its own responses, so it needs a page that is known to work while logged in (the landing page).
+  /// - Parameters:
+  ///   - needsSessionCheckPage: true if the job may count a 404 as a success. Such a job cannot notice a lost login
+  ///     from its own responses, so it needs a page that is known to work while logged in (the landing page).
+  ///   - node: the embedded node's configuration, if any, whose rules on allowed target addresses also apply to the
+  ///     login.
   func logIn(
     needsSessionCheckPage: Bool, on loop: EventLoop, like node: NodeConfiguration?,
     warnings allWarnings: inout WarningCounts

@@ -17,11 +17,12 @@ final class Upload: @unchecked Sendable {
   typealias Response = (document: JSONValue, isNew: Bool)
 
   private let client: ClusterClient
+  /// The upload's settings: its target, its idempotency key, and how the input is converted.
   private let submission: Submission
   private let view: any NoticeView
   /// Whether the input is a stream, such as a pipe, instead of a regular file.
   private var isStream = false
-  /// An error in reading the input, which takes precedence over the failure of the request that it cancels.
+  /// An error in reading the input. It cancels the request, and `sendOnce` throws it instead of the cancellation.
   private var inputFailure: Failure?
   /// Whether a request may have reached a coordinator.
   private(set) var hasSent = false
@@ -32,6 +33,7 @@ final class Upload: @unchecked Sendable {
     self.view = view
   }
 
+  /// Reads the input, converts it, and sends it as one JSON document or as a stream of lines.
   func send(_ input: InputFile) async throws(Failure) -> Response {
     isStream = input.isStream
     let source = try await submission.open(input, on: client.loop)
@@ -63,6 +65,7 @@ final class Upload: @unchecked Sendable {
     try await send(ReplayableBody(lines), from: inputName, isGzip: false, checksFirstTask: checksFirstTask)
   }
 
+  /// Sends a JSON document that is entirely in memory.
   private func send(document: [UInt8], isGzip: Bool) async throws(Failure) -> Response {
     try submission.preflight?.check(document[...])
     try await submission.preflight?.checkCoordinator()
@@ -71,6 +74,8 @@ final class Upload: @unchecked Sendable {
     return try await submit(request) { await $0.fetch() }
   }
 
+  /// Streams NDJSON lines. Reads the first chunk ahead, so that the first task can be validated before anything is
+  /// sent.
   private func send(_ chunks: ReplayableBody, from inputName: String, isGzip: Bool, checksFirstTask: Bool)
     async throws(Failure) -> Response
   {
@@ -120,7 +125,7 @@ final class Upload: @unchecked Sendable {
     }
   }
 
-  /// Sends the request once, while a second task feeds its body.
+  /// Sends the request once, while a separate Swift task feeds its body.
   private func sendOnce(
     _ chunks: ReplayableBody, _ call: CoordinatorCall
   ) async throws(Failure) -> CoordinatorCall.Outcome {

@@ -5,6 +5,7 @@ import JSON
 struct TopPage {
   private static let maxNodesShown = 5
 
+  /// The cluster's latest state, as streamed by the coordinator.
   let snapshot: ClusterSnapshot
   /// A warning that the data may be stale. Nil while updates are arriving.
   var staleWarning: String?
@@ -67,6 +68,7 @@ struct TopPage {
 
   // MARK: Totals
 
+  /// Three lines: the task counts by state, the throughput, and the node counts.
   private var totals: [String] {
     let tasks = snapshot["tasks"]
     let states = ["ok", "error", "cancelled", "unknown", "running", "queued"].compactMap { state in

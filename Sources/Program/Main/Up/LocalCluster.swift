@@ -31,12 +31,15 @@ final class LocalCluster: @unchecked Sendable {
   private let loop: EventLoop
   private var coordinator: MemberProcess?
   private var nodes: [MemberProcess] = []
+  /// Distinguishes a first stop signal from a duplicate of it and from a deliberate second one.
   private var signals = StopSignals()
+  /// Set by the first signal, which starts a graceful shutdown.
   private var mustStop = false
   /// Set by a second signal, which kills the members without waiting for them to drain.
   private var mustStopAtOnce = false
   /// The suspended `waitForChange` call, if any.
   private var waiter: UnsafeContinuation<Void, Never>?
+  /// Whether a child has changed state or a signal has arrived since `waitForChange` last returned.
   private var hasChanged = false
 
   init(_ plan: Plan, on loop: EventLoop) {
@@ -103,6 +106,7 @@ final class LocalCluster: @unchecked Sendable {
     Terminal.say(UpMessages.greeting(coordinator: contact, nodes: members.count))
   }
 
+  /// Starts a member as a child process. `role` is its subcommand, `coordinator` or `node`.
   private func startChild(_ role: String, number: Int? = nil, _ arguments: [String]) throws(Failure) -> MemberProcess {
     let name = number.map { "\(role)-\($0)" } ?? role
     // Set every per-member option explicitly, because flags override the inherited environment variables.
@@ -171,6 +175,7 @@ final class LocalCluster: @unchecked Sendable {
     }
   }
 
+  /// Asks the children to drain, and waits until they exit. Kills them after a timeout or a second signal.
   private func stop(_ children: [MemberProcess]) async {
     for child in children { child.send(SIGTERM) }
     let timer = loop.schedule(after: plan.drainTimeout + Self.graceAfterDrain) {

@@ -19,15 +19,18 @@ final class EventWriter: JobView, @unchecked Sendable {
 
   private let output: OutputFile
   private let isCrawl: Bool
+  /// Picks the members of a result's value that go into an event's `fields`.
   private let fields: ResultFields
   private let onClose: () -> Void
   /// Extracts the rows from each response, if the output is split into rows.
   private var pages: PageReader?
   /// Detects extraction selectors that match nothing.
   private var selectors: SelectorWatch
+  /// The warnings found in the results so far, kept to detect the first occurrence of each code.
   private var resultWarnings = WarningCounts()
+  /// The warning codes already written, because a `.warning` notice is written only once per code.
   private var reportedCodes: Set<String> = []
-  /// Whether every result so far was a 401, 402 or 403 error. Nil before the first result.
+  /// Whether every result so far was a 401, 402 or 403 error, which `end` reports. Nil before the first result.
   private var isAllDenied: Bool?
   /// Detects that the reader has closed standard output.
   private var watch: Watch?
@@ -61,6 +64,7 @@ final class EventWriter: JobView, @unchecked Sendable {
 
   var failure: JobError? { output.failure }
 
+  /// Stops watching standard output.
   func close() { watch.take()?.cancel() }
 
   func start(rows: Int) { write("start") { $0.member("rows", rows) } }
@@ -87,6 +91,7 @@ final class EventWriter: JobView, @unchecked Sendable {
     }
   }
 
+  /// Writes a `result` event for one result, preceded by any new warnings that the result causes.
   func add(_ line: ArraySlice<UInt8>) {
     guard failure == nil else { return onClose() }
     let result = JSONValue(trusted: line)
@@ -118,6 +123,7 @@ final class EventWriter: JobView, @unchecked Sendable {
     if failure != nil { onClose() }
   }
 
+  /// Writes and returns the warnings that need all results, such as for a selector that never matched.
   @discardableResult func endResults() -> WarningCounts {
     var counts = WarningCounts()
     for text in selectors.unreported { warn("no_match", text) }
@@ -144,6 +150,7 @@ final class EventWriter: JobView, @unchecked Sendable {
     }
   }
 
+  /// Writes an event of the type `name`, and flushes it at once.
   private func write(_ name: String, _ members: (inout JSONWriter) -> Void) {
     let event = JSONValue.object {
       $0.member("event", name)
