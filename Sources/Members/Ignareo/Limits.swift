@@ -103,6 +103,7 @@ package enum Limits {
   static func capacity(within memory: Int) -> Int { max(1, memory / 2 / (16 << 10)) }
   /// The measured size of one parsed step of a flow.
   static let flowStepBytes = 600
+  /// The largest values that `--capacity` and `--loops` accept.
   package static let maxCapacity = 10_000_000
   package static let maxLoops = 256
   /// The default of `--connections-per-host`: the maximum number of concurrent requests to one host and port. It avoids
@@ -141,6 +142,7 @@ package enum Limits {
   /// A worker process that has left its input unread for this long gets no rate-limited task. The node checks such a
   /// process again at the same interval.
   static let workerReadDelay: Duration = .milliseconds(20)
+  /// The largest value that `--connections-per-host` accepts.
   package static let maxConnectionsPerHost = 1_000_000
   /// The arguments of all queued and running tasks are normally limited to a quarter of the memory budget. A single
   /// shard may raise their total size beyond that quarter, but not beyond this limit.
@@ -159,6 +161,7 @@ package enum Limits {
   package static let listedTasksByDefault = 100
   /// The longest time for which `?wait=` delays a response. A larger value is clamped.
   package static let maxWait = Duration.seconds(3600)
+  /// The timeout of a task that transfers a file, which relies on the request's idle timeout instead.
   package static let maxTimeout = Duration.seconds(30 * 86_400)
 
   /// How long a canceled task's cleanup may take. After this time its result is reported, but its slot stays occupied

@@ -16,7 +16,9 @@ internal import Net
 struct ChangeStep: PageStep {
   /// The new response, with as much of the body as the cache keeps, even if the steps read no body.
   let received: CacheEntry.Version
+  /// The task's other steps, which are run again on the baseline.
   let steps: [any PageStep]
+  /// Decides how much of a body the steps get, so that the baseline is truncated like a new response.
   let sink: BufferSink
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
@@ -32,9 +34,9 @@ struct ChangeStep: PageStep {
       try addProbes(from: baselineOutput, like: page, to: &output)
       try warnOfNofollow(since: baselineOutput, like: page, &output)
     }
+    // Keeps the baseline's Markdown only if it differs from the new Markdown.
     output.baselineMarkdown = baselineOutput?.markdown.flatMap {
       $0 == output.markdown ? nil : MarkdownFile.content(of: $0)
-    // Keeps the baseline's Markdown only if it differs from the new Markdown.
     }
     guard received.response.kind == .content, baseline.response.kind == .content, !received.body.isEmpty else { return }
     // Compares the extracted fields and Markdown if there are any, and otherwise the pages' text.
@@ -124,6 +126,7 @@ struct ChangeStep: PageStep {
     output.warnings.append((.nofollowLink, "\(cause), and was not followed; for your own site, use --ignore-robots"))
   }
 
+  /// Whether the cache shows that the URL of `child` existed before this job.
   private func hasExisted(_ child: ChildTask, like page: Page) throws -> Bool {
     guard let url = child.json["args"]?["url"], let target = try? URLRules.client.target(Argument(url)) else {
       return false

@@ -105,6 +105,7 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     return probe
   }
 
+  /// Makes this task send the reserved cookies, in place of any choices of its own.
   func addReserved() {
     overrides.jar = CookieJar()
     for cookie in jar.reserved.cookies {
@@ -113,6 +114,8 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     }
   }
 
+  /// Records a probe's result, from which `reservedNeed` is estimated for later tasks.
+  ///
   /// - Parameter helped: whether the page loaded with the reserved cookies.
   func recordProbe(helped: Bool) { jar.reserved.recordProbe(helped: helped, isMarked: isMarked) }
 
@@ -127,6 +130,8 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     return next
   }
 
+  /// Stores a response's cookies. Choices and cookies that this task overrides go to `overrides` and the reserved
+  /// cookies. All others go to the shared jar.
   func storeCookies(_ headers: HTTPHeaders, from origin: @autoclosure () -> CookieOrigin) {
     guard headers.contains("set-cookie"), !isWithheld else { return }
     hasReceived = true
@@ -152,6 +157,7 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     !sharesLocale && LocaleChoice.isMade(by: url, name: name, value: value)
   }
 
+  /// Adds the choices that `headers` set to `choicesForChildren`, and records their values with the reserved cookies.
   private func recordChoices(in headers: HTTPHeaders, from origin: CookieOrigin) {
     // A temporary jar filters out cookies that have expired or belong to another domain.
     let accepted = CookieJar()

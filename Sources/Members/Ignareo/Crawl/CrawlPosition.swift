@@ -16,7 +16,8 @@ struct CrawlPosition: Sendable {
   private(set) var step: CrawlStep
   private(set) var url: CrawlURL
   private(set) var crawl: CrawlPlan
-  /// The deduplication keys of the batch's tasks that this node has already received.
+  /// The deduplication keys of the batch's tasks that this node has already received. A link with such a key needs no
+  /// new task.
   let receivedKeys: ReceivedKeys.Scope?
   /// Nil if the request does not use the crawl's cookie jar.
   var cookies: CrawlCookies?
@@ -26,6 +27,7 @@ struct CrawlPosition: Sendable {
   private var mayTestCookies = true
   /// The robots.txt of the row's site. Set only for a start URL that adds that site's sitemaps.
   private var robots: RobotsFetch?
+  /// Whether the crawl is logged in, which means that its requests use credentials or a secret.
   private let hasCredentials: Bool
   /// Records whether the request went to a private address. Nil unless `crawl.guardsAddresses` is true.
   private let addresses: AddressLog?
@@ -104,6 +106,8 @@ struct CrawlPosition: Sendable {
       .rejected, "\(url.origin)/robots.txt \(cause); for your own site, use --ignore-robots", isRetryable: false)
   }
 
+  /// The variant for a row that is crawled as a separate site. It adds an alias only to this task's copy of the plan,
+  /// and gets the site's robots.txt for `addSitemaps`.
   private mutating func prepareStartURL(atRowWith planner: RowPlanner) async throws {
     if var alias = crawl.unknownAlias(at: url) {
       try await planner.addRules(to: &alias)
@@ -221,7 +225,8 @@ struct CrawlPosition: Sendable {
     let skipReason = target.map { filter.redirect(to: $0) } ?? .scope
     let text = target?.text ?? head.headers.texts("location")[0]
     output.add(filter.children)
-    // `evidence` is this page's contribution to a link check.
+    // A link check validates `#fragment` links, so its record of this page (`evidence`) notes whether the redirect has
+    // a fragment of its own.
     output.evidence?.replacesFragment = parsed?.fragment != nil
     // For another site, `LinkJudge` evaluates the whole redirect chain later. Any response in the chain may have set
     // the cookie that ends a loop.
@@ -259,6 +264,7 @@ struct CrawlPosition: Sendable {
     return text
   }
 
+  /// Returns the end of the error message for a redirect that is not followed: the reason, and what the user can do.
   private func explanation(_ reason: SkipReason, _ target: CrawlURL?) -> String {
     guard let target else { return "which is not an http or https URL" }
     let isKnown = crawl.site(of: target) != nil || crawl.unknownAlias(at: target) != nil

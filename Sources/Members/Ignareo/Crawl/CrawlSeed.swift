@@ -18,7 +18,9 @@ struct CrawlSeed: Sendable {
   /// options.
   static let maxRulesBytes = TaskAdditions.maxContextBytes * 3 / 4
 
+  /// The start URLs and options that the user submitted.
   private let seed: CrawlArgument.Seed
+  /// The request for the crawl's pages, whose settings the requests for robots.txt copy.
   private let request: FetchRequest
   private let context: TaskContext
 
@@ -106,6 +108,7 @@ struct CrawlSeed: Sendable {
     return resultValue(plan.sites).appending(membersOf: output.reports ?? .null)
   }
 
+  /// The version of the message format that the batch's coordinator uses.
   private var coordinatorVersion: Int { context.run.shared.batch?.version ?? 1 }
 
   /// The version of the crawl rules, chosen for the options and for what the coordinator supports.
@@ -190,6 +193,7 @@ struct CrawlSeed: Sendable {
     throw failure
   }
 
+  /// Creates a plan with this task's rate and concurrency limit and the current year.
   private func plan(_ options: CrawlOptions, sites: [CrawlSite]) -> CrawlPlan {
     let task = context.run.shared.pass?.task
     let pace = CrawlPlan.RequestLimit(task?.limit ?? TaskLimit(), hasCustomKey: task?.hasCustomKey == true)
@@ -197,6 +201,7 @@ struct CrawlSeed: Sendable {
     return CrawlPlan(id: seed.id, options: options, sites: sites, requestLimit: pace, year: year, revision: revision)
   }
 
+  /// The seed task's result, which lists each origin with its crawl delay or the reason why it is unreachable.
   private func resultValue(_ sites: [CrawlSite]) -> JSONValue {
     .object { value in
       value.member("crawl", "robots")

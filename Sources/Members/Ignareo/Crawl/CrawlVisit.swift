@@ -18,7 +18,9 @@ final class CrawlVisit {
   /// it.
   struct CookieTest: Error { let target: CrawlURL }
 
+  /// The task's compiled arguments.
   private let template: HTTPTask.Template
+  /// The user's `follow` selectors, which choose the links to follow. If nil, all links are followed.
   private let selectors: LinkSelectors?
   private let context: TaskContext
   private let referrer: String?
@@ -88,6 +90,7 @@ final class CrawlVisit {
       && failure.answer.map { $0.status / 100 } == 2
   }
 
+  /// Warns that a link to a private address was not requested, and returns the result value of a skipped task.
   @inline(never)
   private func skipPrivateLink() -> JSONValue {
     context.run.shared.begin()
@@ -100,6 +103,7 @@ final class CrawlVisit {
     }
   }
 
+  /// Requests the URL in the way that its kind requires. `value()` adds the handling of failures.
   private func fetch() async throws -> JSONValue {
     guard position.step.kind != .moved else { return try position.reevaluate(context) }
     if position.step.kind == .start { try await prepareStartURL() }
@@ -118,7 +122,8 @@ final class CrawlVisit {
         jar, at: position.url, allowsActionCookies: position.allowsActionCookies, sharesLocale: isChosenByUser,
         role: role)
       var pipeline = try firstPipeline(cookies, jar, site: site, batch)
-      // The loop terminates. A retry after `MissingCookies` cannot throw that error again, and a retry after
+      // The cache throws `MissingCookies` if the request needs cookies that a start URL's 304 omitted. The loop
+      // terminates, because a retry after `MissingCookies` cannot throw that error again, and a retry after
       // `CookieTest` throws neither error.
       while true {
         do {
@@ -196,6 +201,7 @@ final class CrawlVisit {
       at: first, Visit(cookies: cookies, refill: refill, referrer: referrer, traversal: .crawl(jar.openedPages)))
   }
 
+  /// Builds the pipeline that requests the target of a `CookieTest`, with the cookies that the site has just set.
   @inline(never)
   private func pipeline(after test: CookieTest, _ cookies: CrawlCookies, _ jar: SharedCookieJar) throws -> FetchPipeline
   {

@@ -52,6 +52,7 @@ struct LinkStep: PageStep {
     }
   }
 
+  /// Returns the links that each selector matches, or nil if there are no selectors.
   private func selectedLinks(of page: Page) throws -> [[PageLinks.Link]]? {
     guard let selectors else { return nil }
     let document = try page.document(for: nil)

@@ -8,8 +8,8 @@ internal import Net
 
 /// The outcome of the request for a site's robots.txt.
 struct RobotsFetch: Sendable {
-  /// Shorter than an attempt's default timeout, so that one unresponsive origin does not fail the crawl of the other
-  /// origins.
+  /// The default timeout of the request. It is shorter than an attempt's default timeout, so that one unresponsive
+  /// origin does not fail the crawl of the other origins.
   private static let timeout = Duration.seconds(30)
   /// A larger file is parsed off the event loop.
   private static let maxBytesParsedOnLoop = 2 << 10
@@ -18,7 +18,8 @@ struct RobotsFetch: Sendable {
   private(set) var file: RobotsFile?
   /// The robots.txt URL of another origin, if the request was redirected there.
   private(set) var movedTo: CrawlURL?
-  /// True unless all of the site's IP addresses are known to be private.
+  /// True unless all of the site's IP addresses are known to be private. The sitemaps of a public site must not lead to
+  /// a private address.
   private(set) var isPublic = true
   /// Whether the crawl reads only from the cache. It then sends no requests, so the site's `Crawl-delay` does not
   /// apply.

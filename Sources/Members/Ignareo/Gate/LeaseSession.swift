@@ -27,7 +27,8 @@ final class LeaseSession {
   private var heldPoll: (exchange: HTTPExchange, timer: LoopTimer)?
   /// When this node last responded to a poll. Nil if the coordinator has closed its connection since then.
   private var respondedAt: Instant?
-  /// The liveness check in progress: the timestamp that the coordinator must echo, the timeout, and the callbacks.
+  /// The `probe` in progress, which checks that the coordinator is alive: the timestamp that the coordinator must echo,
+  /// the timeout, and the callbacks.
   private var pendingProbe: (stamp: Int, timer: LoopTimer, waiting: [(Bool) -> Void])?
 
   init(_ gate: SharedGate, on loop: EventLoop) {
@@ -59,7 +60,8 @@ final class LeaseSession {
     }
     collectReports()
     if let probe = pendingProbe, message.nodeTimestamp >= probe.stamp { endProbe(isActive: true) }
-    // Hold the poll only if neither side is waiting for a response.
+    // Hold the poll only if neither side is waiting for a response. The coordinator waits for the confirmation of
+    // `overrides`, its changes to the limits and priority of batches.
     guard pendingProbe == nil, stream.isEmpty, message.overrides.isEmpty,
       message.orders.count < Self.immediateAckThreshold
     else {
@@ -93,6 +95,7 @@ final class LeaseSession {
   /// Ends the session of a coordinator that is gone, so that the gate can discard the state of its rate-limit keys.
   func abandon() { reset(to: 0) }
 
+  /// Switches to another session, and makes the gate report its complete state again.
   private func reset(to session: Int) {
     endPoll()
     id = session
@@ -100,10 +103,12 @@ final class LeaseSession {
     gate.resync()
   }
 
+  /// Moves the gate's new reports to `stream`. Without a session, they are dropped.
   private func collectReports() {
     for report in gate.takeReports() where id != 0 { stream.append(report) }
   }
 
+  /// Responds to the held poll, if there is one and its connection is still open.
   private func endPoll() {
     guard let (exchange, timer) = heldPoll.take() else { return }
     timer.cancel()

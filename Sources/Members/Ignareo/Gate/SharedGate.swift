@@ -6,7 +6,8 @@ internal import Messages
 /// The thread-safe shell around the `HostGate` state machine, which enforces one coordinator's rate and concurrency
 /// limits on this node. All event loops share it.
 ///
-/// A claim is the gate's entry for one task or request. It passes in two steps, admission and start. A lease is the
+/// A claim is the gate's entry for one task or request, which holds it through a `GateTicket`. A claim passes in two
+/// steps: admission to a concurrency slot, and then the start, which the rate limit allows. A lease is the
 /// coordinator's permission to start tasks for one rate-limit key, such as a host.
 ///
 /// A step that need not wait costs one lock acquisition and no wakeup. Timers run on the node's first event loop
@@ -27,10 +28,13 @@ final class SharedGate: @unchecked Sendable {
 
   /// The work that a call must do after it releases the lock.
   private struct DeferredWork {
+    /// Whether the step that this call requested was granted immediately.
     var isGranted = false
+    /// The waiting tickets whose steps this call has granted.
     var resumed: [GateTicket] = []
     /// Whether `reports` was empty before this call added to it, so that `onReports` must be called.
     var hasFirstReport = false
+    /// When the state machine wants its timer to fire.
     var wakeup: Instant?
   }
 
@@ -58,6 +62,7 @@ final class SharedGate: @unchecked Sendable {
 
   func read<Value>(_ body: (borrowing HostGate) -> Value) -> Value { state.withLock { body($0.gate) } }
 
+  /// Passes an input to the state machine, and performs the resulting effects.
   func update(_ body: (inout HostGate, Instant, inout Effects) -> Void) {
     perform { state, now in
       body(&state.gate, now, &state.effects)

@@ -21,6 +21,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   static let runningBoost = 1_000
   private static let reasons = HoldReason.allCases
 
+  /// The task's own rate-limit key, limit and priority.
   let task: TaskPolicy
   private let loop: EventLoop
   /// The queue position among tasks of equal priority. Lower values go first.
@@ -39,10 +40,13 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   private var healthCheckCandidate: HealthCheck?
   /// Whether the current request is for a page of a paginated listing, which may advance a cursor on the server.
   private var isListingPage = false
+  /// The gate, and the limits and priority that apply to the task's batch. A user may change them while the task runs.
   private var policy: ShardPolicy
   /// The task's own ticket. Nil if the task has no key or has left the gate.
   private var ticket: GateTicket?
   /// The tickets of the task's unfinished requests.
+  /// Whether the gate has granted the task's start. The attempt begins (`noteBegun`) later, once it also has a
+  /// connection or worker process.
   @exclusivity(unchecked) private var hops = TicketSet()
   private var hasStarted = false
   private var hasLeftGate = false
@@ -56,14 +60,16 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   /// Whether responses are reported to an adaptive limit on the task's custom key. If not, a 429 or an outage does not
   /// pause that key.
   var feedsAdaptiveLimit = true
-  /// Whether the current request is being cancelled, so that it does not occupy a connection slot while its key is
-  /// paused.
+  /// Set if a `Retry-After` pause began while the current request was queued for a connection. The request is then
+  /// canceled and sent again after the pause, so that it does not occupy a connection slot.
   var isWithdrawn = false
+  /// Whether the attempt was canceled by its timeout. An interrupted request then counts as a failure of its host.
   var hasTimedOut = false
   /// Whether the last request failed because of an outage of its host. Such a failure does not use up an attempt.
   private(set) var isExcused = false
   /// The URL to request as a health check, if the gate asked for one after the last request.
   var healthCheckURL: String?
+  /// Whether the current request is the health check, whose outcome must not change `isExcused`.
   var isCheckingHealth = false
   /// Called with the new `context` after a user changes the batch's limits or priority.
   var onChange: ((GateContext) -> Void)?
@@ -93,6 +99,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     if holdReason != nil { holdReasonIndex.store(Self.reasons.firstIndex(of: reason) ?? 0, ordering: .relaxed) }
   }
 
+  /// Records that the attempt has stopped waiting and has begun to run.
   func noteBegun() { holdReasonIndex.store(-1, ordering: .sequentiallyConsistent) }
 
   var isLimited: Bool { policy.limit(of: task) != TaskLimit() }
@@ -139,6 +146,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     ticket?.countRunningTask()
   }
 
+  /// Releases the task's own ticket, and with it the task's concurrency slot.
   func leave() {
     hasLeftGate = true
     ticket.take()?.leave()
@@ -151,6 +159,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
 
   // MARK: The task's requests
 
+  /// Like `terms`, but for one hop to `host`.
   private func terms(at host: TaskKey) -> Claim.Terms {
     Claim.Terms(
       limit: policy.limit(of: task, at: host),

@@ -25,6 +25,7 @@ struct LoginVerifier {
     case doubtful
   }
 
+  /// A page to probe.
   private struct Page: Equatable {
     let url: String
     /// Whether the page can be opened repeatedly. A login may end on a single-use page, so a 404 from such a page
@@ -40,7 +41,8 @@ struct LoginVerifier {
   /// A page that this job has already read: either the referrer of the request, or the first page of its paginated
   /// listing.
   let earlierPage: String?
-  /// Other pages that the crawl has recently read on this node.
+  /// Other pages that the crawl has recently read on this node. They are probed after a 404, if the landing page and
+  /// `earlierPage` prove nothing.
   let openedPages: OpenedPages?
   let context: TaskContext
   /// The remaining middleware, through which probes are sent.
@@ -154,6 +156,8 @@ struct LoginVerifier {
     let text = ([page.url] + probe.headers.all.flatMap { [$0.name, $0.value] }).joined(separator: "\n")
     let key = LoginProbes.Key(login: login.identity, request: OnceKey(text.utf8), isGuest: asGuest)
     let probes = context.run.shared.batch?.caches.cookieJars.loginProbes ?? LoginProbes()
+    // Waits while another task is sending the same probe. This task then either shares that outcome or sends the probe
+    // itself.
     let claim = try await context.poll {
       let claim = probes.claim(key, since: suspectedAt)
       return claim == .inFlight ? nil : claim
@@ -167,6 +171,7 @@ struct LoginVerifier {
     return result?.outcome
   }
 
+  /// Reduces a probe's response to the facts that `check` compares. Returns nil for a 429 or 5xx.
   private func outcome(of response: HTTPClientResponse, to probe: HTTPClientRequest) -> ProbeOutcome? {
     guard !CookieLayer.isTransient(response.status) else { return nil }
     // A password field is evidence only on the landing page, the only page that is known to have none while logged in.

@@ -11,6 +11,7 @@ internal import Synchronization
 final class TokenSource: Sendable {
   private typealias Renewal = Task<BearerToken?, Never>
 
+  /// What a task that needs a token must do next: use the current token, await a token request, back off, or fail.
   private enum Next {
     case use(BearerToken)
     case join(Renewal)
@@ -28,7 +29,9 @@ final class TokenSource: Sendable {
     var isOnProbation = false
     /// When a token was last discarded because the API rejected it.
     var discardedAt: Instant?
+    /// The token request in flight.
     var renewal: Renewal?
+    /// Decides when to renew a token, and when to retry or give up after a failed token request.
     var schedule = TokenSchedule()
     /// Whether the endpoint takes the client credentials in the body rather than in a header. Nil until it issues a
     /// token.
@@ -121,6 +124,7 @@ final class TokenSource: Sendable {
     }
   }
 
+  /// Starts a token request, or returns the request that is already in flight.
   private func renew(_ state: inout State, like apiRequest: HTTPClientRequest, on runner: LoopRunner) -> Renewal {
     if let renewal = state.renewal { return renewal }
     let inBody = state.sendsCredentialsInBody
@@ -135,6 +139,8 @@ final class TokenSource: Sendable {
     return renewal
   }
 
+  /// Records the outcome of a token request.
+  ///
   /// - Returns: the new token, if it may be used.
   private func store(_ result: Result<BearerToken, TaskFailure>) -> BearerToken? {
     state.withLock { state in

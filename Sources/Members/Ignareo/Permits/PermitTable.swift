@@ -15,6 +15,7 @@ final class PermitTable {
     /// The task's ID. If nil, the permit is held until its outcome is reported or the process ends.
     var task: Int?
     var batch: String?
+    /// The gate, and the limits and priority that apply to the task.
     var context: GateContext
     /// Called with true when a permit begins to wait, and with false when it stops waiting.
     var noteWait: ((Bool) -> Void)?
@@ -40,6 +41,7 @@ final class PermitTable {
   private let loop: EventLoop
   private let capacity: Int
   private let noticeDelay: Duration
+  /// Sends the process a message about the permit with the given number.
   private let reply: (Int, PermitReply) -> Void
   private var permits: [Int: Permit] = [:]
   private var numbersByTask: [Int: Set<Int>] = [:]
@@ -80,6 +82,7 @@ final class PermitTable {
     }
   }
 
+  /// Releases the permits of a task that has ended, and notifies the process of those that were still waiting.
   func release(task: Int) {
     guard !numbersByTask.isEmpty, let numbers = numbersByTask[task] else { return }
     for number in numbers where permits[number]?.isWaiting == true { reply(number, .taskEnded) }
@@ -113,6 +116,7 @@ final class PermitTable {
     }
   }
 
+  /// Marks the permit as waiting, and watches for a long delay if the process asked to be notified of one.
   private func wait(_ number: Int, _ permit: Permit) {
     permit.isWaiting = true
     guard permit.request.wantsNotice, permit.watch == nil else { return }

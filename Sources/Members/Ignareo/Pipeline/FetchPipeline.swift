@@ -51,6 +51,7 @@ final class FetchPipeline {
   }
 
   private var context: TaskContext { fetcher.context }
+  /// The sink that keeps in memory as much of the body as the result value and the steps need.
   private var buffer: BufferSink {
     BufferSink(
       wants: plan.wants, reading: plan.condition == nil ? reading : .everything, isLoggedIn: plan.request.login != nil)
@@ -91,6 +92,7 @@ final class FetchPipeline {
     return value
   }
 
+  /// Runs the steps on a response that is not saved as a file, and returns the result value.
   @inline(never)
   private func processedValue(_ response: HTTPClientResponse) async throws -> JSONValue {
     // Reserve 7 times the body's size, because JSON escapes a control character as 6 bytes and the body itself is still
@@ -99,6 +101,7 @@ final class FetchPipeline {
     return try await retaining(finish(response, store: nil))
   }
 
+  /// A processed response, with the steps' output and the task's result value.
   struct Fetched {
     let response: HTTPClientResponse
     let output: PageOutput
@@ -121,6 +124,8 @@ final class FetchPipeline {
     }
   }
 
+  /// Fetches the response into the file store and processes it. On a failure, a partial file is kept only if a retry on
+  /// this node may resume it.
   private func download(_ save: SaveArgument) async throws -> Fetched {
     let store = try StoreSink(plan.request, save, placement, buffer, fetcher)
     do { return try await finish(store.fetch(), store: store) } catch {

@@ -57,12 +57,14 @@ struct Fetcher {
     return try await FileUpload.attach(body, to: &outgoing, context)
   }
 
+  /// Converts an error of the HTTP client into a task failure. Other errors are returned unchanged.
   @inline(never)
   private func failure(of request: FetchRequest, _ error: any Error, _ upload: FileUpload?) -> any Error {
     guard let error = error as? HTTPClientError else { return error }
     return upload?.cause(of: error) ?? FetchFailure.of(error, request, hasTimedOut: context.cancellation == .timeout)
   }
 
+  /// Returns the failure for a status that the request does not expect, after informing the cache and the rate limiter.
   @inline(never)
   private func failure(of request: FetchRequest, unexpected response: HTTPClientResponse) async -> any Error {
     await cache?.saveFailure()
@@ -71,6 +73,7 @@ struct Fetcher {
     return FetchFailure.unexpected(response, request)
   }
 
+  /// Fails or warns if the request was redirected to a login page.
   @inline(never)
   private func checkLoginRedirect(of request: FetchRequest, _ response: HTTPClientResponse) throws {
     // A flow may follow a redirect to a login page on purpose, but the login page must never be saved as the file.

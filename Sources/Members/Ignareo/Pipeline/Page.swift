@@ -186,6 +186,7 @@ final class Page: @unchecked Sendable {
 
   func links() throws -> PageLinks { try cachedDocument?.links ?? PageLinks(text() ?? [], isXHTML: isXHTML) }
 
+  /// The page's links, assets and element IDs, which a search for dead links needs.
   func references() throws -> PageReferences { try PageReferences(text() ?? [], isXHTML: isXHTML) }
 
   private var isXHTML: Bool { response.head.mediaType == "application/xhtml+xml" }

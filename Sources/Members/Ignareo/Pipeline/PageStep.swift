@@ -4,28 +4,33 @@ internal import JSON
 internal import Messages
 
 /// One stage in processing an HTTP response, such as extracting fields or following links. A step reads the page and
-/// writes fields, new tasks and warnings to the output. It must have no other side effects, because `Page` may run it
-/// twice.
+/// writes fields, new tasks and warnings to the output. It must have no other side effects, because steps that turn out
+/// to be too slow for the event loop are run again on a background thread.
 protocol PageStep: Sendable {
   func apply(to page: Page, _ output: inout PageOutput) throws
 }
 
 /// The accumulated output of all steps for one page. Parts of it become the task's result value, a JSON object.
 struct PageOutput: Sendable {
+  // The parts of the result value.
   /// A JSON object whose members appear in the result value before the response's headers and body.
   var fields: JSONValue?
   /// A JSON object whose members appear in the result value after the response's headers and body.
   var trailingFields: JSONValue?
+  /// The page as Markdown, if the task asked for that.
   var markdown: String?
   /// Whether `markdown` was converted from HTML. If so, it is saved instead of the HTML.
   var isConverted = false
-  /// A hash of the repeated items that the `each` argument extracted, or nil if there are none.
+  /// A hash of the items (such as the rows of a listing) that the task's `each` selector extracted, or nil if there are
+  /// none. It identifies the content of a listing's page when the page's links are followed.
   var itemsHash: UInt64?
+  // What a crawl reports about the page's links. `reports` combines these three values.
   /// A crawl's `LinkReport`, which lists the URLs that the page links to and how each was handled.
   private var linkReport: JSONValue?
-  /// The links of an offline crawl that were omitted because they are not in the cache.
+  /// The links that an offline crawl (one that reads only from the response cache) omitted because they are not cached.
   private var omissions: OmittedLinks?
-  /// This page's contribution to a broken-link check.
+  /// The facts that a search for dead links needs from this page, such as its links and element IDs. The facts of all
+  /// pages are evaluated together later.
   var evidence: LinkEvidence?
   /// Replaces the usual result value. Set by a step whose result does not describe the response.
   var value: JSONValue?
@@ -34,20 +39,23 @@ struct PageOutput: Sendable {
   var hasBody = true
   /// The tasks to add to the batch.
   var children: [ChildTask] = []
-  /// Whether the content equals the baseline, the version that was cached before this job. Set by `ChangeStep`.
+  /// Whether the page is unchanged from its baseline, the version that was cached before this job. `ChangeStep`
+  /// compares the two, and the cache uses the result to report a change. Nil if they were not compared.
   var hasSameContent: Bool?
-  /// Identifies the Markdown that the baseline produces, if that differs from `markdown`. Set by `ChangeStep`.
+  /// The size and hash of the baseline's Markdown, if that differs from `markdown`. It identifies the earlier saved
+  /// file that the new Markdown replaces.
   var baselineMarkdown: FileContent?
-  /// Tasks that check whether pages were removed after their links disappeared from this page. Set by `ChangeStep`.
-  /// They are added to `children` unless the comparison with the baseline is unreliable.
+  /// Tasks that check whether the targets of links that the baseline had, and this page lacks, were removed. The cache
+  /// adds them to `children`, unless the page may only look changed because a login has expired.
   var probes: [ChildTask] = []
-  /// The tasks that were not added, each with its deduplication key and the reason.
+  /// The links that did not become tasks, each with the deduplication key of its URL and the reason.
   var skipped: [(key: OnceKey, reason: String)] = []
   /// Whether the page forbids following any of its links.
   var isNofollow = false
-  /// Whether `children` must wait until the batch's earlier tasks have ended.
+  /// Whether `children` must wait until the batch's earlier tasks have ended. A crawl with a depth limit needs this to
+  /// reach each page through its shortest chain of links.
   var isBreadthFirst = false
-  /// Whether `children` alone use up a site's page quota.
+  /// Whether `children` alone reach the crawl's page limit for their site, in which case its sitemaps are not read.
   private(set) var exhaustsQuota = false
   var warnings: [(code: TaskWarnings.Code, message: String)] = []
   /// The decoded body, from which a flow (a multi-request task) sets its variables.
@@ -55,6 +63,7 @@ struct PageOutput: Sendable {
   /// Like `text`, but decoded by the charset rules of JSON.
   var jsonText: [UInt8]?
 
+  /// `fields` plus a member for the Markdown, which is null if there is none or `hasBody` is false.
   var fieldsWithMarkdown: JSONValue {
     .object { object in
       fields?.forEachMember { object.member($0, $1) }
@@ -66,7 +75,8 @@ struct PageOutput: Sendable {
     }
   }
 
-  /// A JSON object with the last members of a crawl task's value. Only the command-line client reads them.
+  /// The crawl's reports about this page's links, as a JSON object whose members end the result value. Only the
+  /// command-line client reads them.
   var reports: JSONValue? {
     guard linkReport != nil || evidence != nil || omissions != nil else { return nil }
     return .object {

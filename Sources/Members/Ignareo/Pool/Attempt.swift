@@ -73,8 +73,10 @@ final class Attempt: @unchecked Sendable {
     case finished
   }
 
+  /// The pool's entry for the task, which all of its attempts share.
   let record: TaskRecord
   let typeName: String
+  /// The task's parsed arguments, ready to run.
   let prepared: PreparedTask
   /// The number of this attempt, starting at 1.
   let number: Int
@@ -118,7 +120,8 @@ final class Attempt: @unchecked Sendable {
   var bodyReservation: BodyReservation?
   var remarks = AttemptRemarks()
 
-  /// Whether the pool currently records this attempt as waiting rather than running.
+  /// Whether the pool currently lists this attempt as waiting rather than running. If so, the runner must notify the
+  /// pool when the attempt begins.
   var isReportedAsWaiting: Bool
   /// When the attempt began to wait for a limit, a connection or a worker process. Nil if it never waited.
   var heldSince: Instant?

@@ -124,5 +124,6 @@ struct CookieLayer: FetchLayer {
     return fillError
   }
 
+  /// Whether a later request may get a better response than this status.
   static func isTransient(_ status: Int) -> Bool { status >= 500 || status == 429 }
 }

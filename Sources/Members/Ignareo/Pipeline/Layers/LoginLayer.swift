@@ -11,6 +11,7 @@ struct LoginLayer: FetchLayer {
   let login: LoginCookies
   /// The task's own request.
   let originalRequest: FetchRequest
+  /// The state that this request shares with related requests, such as its referrer and its crawl or paginated listing.
   let visit: Visit?
   let context: TaskContext
   let next: any FetchLayer
@@ -49,7 +50,8 @@ struct LoginLayer: FetchLayer {
     let event = "\(request.method) \(URLTarget.forDisplay(request.url)) \(denial.cause)"
     // The verdict is the state of the login: `alive`, `lost`, `unknown` (the other pages proved nothing), `unavailable`
     // (they gave no usable response) or `doubtful` (only one page suggests an expired login).
-    // // The denial's kind describes this response: `conventional` (a 401 or a redirect to a login page), `suspicious`
+    //
+    // The denial's kind describes this response: `conventional` (a 401 or a redirect to a login page), `suspicious`
     // (possibly not the requested page), `ordinary` (a 403, or a write that leads to the home page) or `missing` (a
     // 404).
     switch (try await verifier.verdict(on: denial, to: request), denial.kind) {
