@@ -3,8 +3,9 @@ import Clockwork
 import Loop
 import Net
 
-/// All queues of the coordinator. A queue is a chain of batches (segments), and a rotation replaces its open segment
-/// with a new one. Its failed tasks are copied to separate logs as dead letters.
+/// All queues of the coordinator. A queue is a chain of batches (segments). Only the newest segment accepts tasks, and
+/// a rotation replaces it with a new one. A failed task is copied to a separate log as a dead letter, which is pending
+/// until a retry resolves it. Retention is the automatic deletion of old batches.
 ///
 /// The journal stores only the segments, so this registry learns of queues from the `BatchRegistry`, both at startup
 /// and while running.
@@ -27,6 +28,7 @@ final class QueueRegistry {
   private var segments: [UUIDv7: (queue: QueueRecord, number: Int)] = [:]
   /// The requests that wait for a queue's first segment to be created, by queue name.
   private var creations: [String: WaitList] = [:]
+  /// The removals in progress, by queue ID.
   private var removals: [UUIDv7: QueueRemoval] = [:]
 
   init(
@@ -68,7 +70,9 @@ final class QueueRegistry {
 
   /// Creates a queue. If another request is already creating it, only waits for that request.
   ///
-  /// - Parameter holds: whether the queue keeps results until a consumer acknowledges them.
+  /// - Parameters:
+  ///   - holds: whether the queue keeps results until a consumer acknowledges them.
+  ///   - options: a digest of the options with which the queue is created.
   /// - Precondition: no queue has the name.
   func create(
     _ name: String, holds: Bool, options: String, _ configuration: SegmentFactory.Configuration,
@@ -114,6 +118,7 @@ final class QueueRegistry {
 
   // MARK: Segments
 
+  /// Adds a new or restored segment to its queue, and creates the queue's record if there is none yet.
   func segmentAdded(_ id: UUIDv7, _ record: SegmentRecord) {
     let membership = record.membership
     let number = record.membership.number
@@ -158,7 +163,8 @@ final class QueueRegistry {
 
   // MARK: Dead letters
 
-  /// The newest segment that has dead letters, even if the segment itself was deleted.
+  /// The newest segment that has dead letters, even if the segment itself was deleted. At startup, it marks the data
+  /// whose failed tasks another coordinator may already have retried.
   var lastSegmentWithDeadLetters: UUIDv7? {
     queuesByID.values.compactMap { $0.deadLetters.segments(in: $0.chain).last?.id }.max()
   }
@@ -174,8 +180,8 @@ final class QueueRegistry {
     locate(batch)?.queue ?? deadLetters[batch].flatMap { queuesByID[$0.name.queue] }
   }
 
-  /// Call this once all batches are restored, and before retention can delete a batch that has retried a segment's
-  /// tasks.
+  /// Resumes tracking which batches retry dead letters. Call this once all batches are restored, and before retention
+  /// can delete such a batch.
   func restoreDeadLetters() {
     for queue in queuesByID.values {
       for segment in queue.deadLetters.segments(in: queue.chain) {
@@ -195,6 +201,7 @@ final class QueueRegistry {
     copier.update(batch, through: locate(batch)?.segment.resultCount ?? 0) { _ in then() }
   }
 
+  /// Counts and logs dead letters that were discarded while they were still pending.
   private func reportDropped(_ count: Int, of name: DeadLetterLogName, _ cause: String) {
     guard count > 0, let queue = queuesByID[name.queue] else { return }
     queue.deadLetters.recordDropped(count)
@@ -243,7 +250,8 @@ final class QueueRegistry {
     deadLetters.close()
   }
 
-  /// Runs periodic maintenance on all queues.
+  /// Runs periodic maintenance on all queues, and releases the segments that they no longer need (deletes them, or
+  /// leaves them to retention).
   ///
   /// - Returns: whether there may be more segments to release.
   func sweep() -> Bool {

@@ -14,6 +14,7 @@ import Net
 final class ClusterView: @unchecked Sendable {
   let service: CoordinatorService
   let membership: Membership
+  /// The metrics of the failover group (the coordinators that share a PostgreSQL journal).
   var groupMetrics = GroupMetrics()
   let resources = ResourceMonitor()
   private let poller: LoadPoller
@@ -64,7 +65,7 @@ final class ClusterView: @unchecked Sendable {
       })
     gossipKeys = KeysEndpoint(membership: membership)
     startedAt = service.loop.now
-    // Nil means that no live node is known.
+    // Gives the node registry the names of the live nodes, or nil while none is known.
     service.nodes.expectedNodes = { [weak watch] in
       let nodes = watch?.liveNames ?? []
       return nodes.isEmpty ? nil : nodes
@@ -73,7 +74,8 @@ final class ClusterView: @unchecked Sendable {
     recordLag()
   }
 
-  /// When any node last responded to a poll, or the start time if none has.
+  /// The time since which no node has responded to a poll: the last response, or this view's creation if there was
+  /// none.
   var nodesSilentSince: Instant { poller.lastResponse ?? startedAt }
 
   func close() {

@@ -6,7 +6,7 @@ import Net
 import Role
 
 /// The core of a coordinator, without cluster membership. It creates and connects the HTTP API, the registries and the
-/// dispatcher, and starts and stops them.
+/// dispatcher (which runs the scheduler), and starts and stops them.
 ///
 /// Guarded by: the loop's thread; each entry point either asserts this, or is async and hops to the loop.
 final class CoordinatorService: @unchecked Sendable {
@@ -23,12 +23,15 @@ final class CoordinatorService: @unchecked Sendable {
   let fencing: Fencing
   /// Enforces cluster-wide rate and concurrency limits by leasing each limit to one node at a time.
   let leases: LeaseBroker
+  /// Cancels, pauses and changes running batches.
   let controller: BatchController
   let transport: ShardTransport
   let dispatcher: Dispatcher
+  /// Describes the status of batches for clients.
   let renderer: BatchRenderer
   let creator: BatchCreator
   let requestBuilder: MemberRequestBuilder
+  /// Passes tasks to the scheduler, and results to their readers, once the journal has made them durable.
   private let journalEffects: JournalEffects
   /// The client for short requests, such as load polls and cancellations. Shards use a separate client, so that they
   /// cannot delay these requests.
@@ -36,8 +39,11 @@ final class CoordinatorService: @unchecked Sendable {
   private let shardClient: HTTPClient
   let log: Log
   let journal: Journal
+  /// Sends the webhooks of batches.
   let callbacks: Callbacks
+  /// The pools, which are named collections of items that tasks use.
   let pools: PoolRegistry
+  /// The queues. Each is a chain of batches (segments), whose failed tasks are kept as dead letters.
   let queues: QueueRegistry
   private var retentionTimer: LoopTimer?
   /// Lazy only because the endpoints need the other parts. `connectEvents` creates it during initialization.
@@ -52,6 +58,7 @@ final class CoordinatorService: @unchecked Sendable {
   /// Whether the coordinator runs inside another command's process, with a single node.
   private let isEmbedded: Bool
   private var server: HTTPServer?
+  /// Schedules the next check of whether `drain` may return.
   private var drainTimer: LoopTimer?
   /// Called when a node has rejected this coordinator because another coordinator has taken over.
   var onDeposed: () -> Void = {}
@@ -115,6 +122,7 @@ final class CoordinatorService: @unchecked Sendable {
     connectEvents()
   }
 
+  /// Installs the callbacks through which the parts notify each other.
   private func connectEvents() {
     keeper.onEnded = { [secrets, registry] in
       secrets.erase($0.id)
@@ -243,11 +251,12 @@ final class CoordinatorService: @unchecked Sendable {
 
   private var isDrainCancelled = false
 
+  /// Polls until the conditions of `drain` are met or the drain is cancelled, and then calls `done`.
   private func waitForBatches(_ done: @escaping () -> Void) {
     let isBusy = dispatcher.busyBatches > 0 || keeper.openStreamCount > 0 || callbacks.callsInFlight > 0
     guard isBusy, !isDrainCancelled else { return done() }
-    // The last node may have left since the drain began. Notify the clients that stream results again, so that they do
-    // not delay the shutdown.
+    // The dispatcher's `drain` notifies the clients that stream results. It is repeated because the last node may have
+    // left since the drain began, and those clients must not delay the shutdown.
     if keeper.openStreamCount > 0, dispatcher.busyBatches == 0 { dispatcher.drain() }
     drainTimer = loop.schedule(after: .milliseconds(20)) { [weak self] in self?.waitForBatches(done) }
   }

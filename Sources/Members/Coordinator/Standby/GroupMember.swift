@@ -21,6 +21,7 @@ final class GroupMember: @unchecked Sendable {
   private let database: JournalDatabase
   /// Holds the lock on the cache directory.
   private let opening: JournalOpening
+  /// Replays the shared journal into the local cache.
   private let follower: JournalFollower
   private let api = StandbyAPI()
   /// The standby's HTTP server. Nil while the active service uses the port.
@@ -28,7 +29,8 @@ final class GroupMember: @unchecked Sendable {
   /// Set once the coordinator is active, or knows that it must stand by. Startup waits for this.
   private var hasInitialRole = false
   private var stepDownPolicy = StepDownPolicy()
-  /// The ID of the group's key for encrypting secrets, as of the last comparison with this coordinator's key.
+  /// The ID of the group's key for encrypting secrets, as `compareKey` last saw it. It prevents logging the same
+  /// mismatch after every poll.
   private var comparedKeyID: String?
 
   private var loop: EventLoop { lifecycle.loop }
@@ -102,6 +104,8 @@ final class GroupMember: @unchecked Sendable {
     }
   }
 
+  /// Logs warnings about risky setups: secret files that anyone can access, a database without a synchronous replica,
+  /// and local batches that will be ignored.
   private func checkSetup() async throws {
     for case let path? in [options.keyFile, options.url.passwordFile] {
       SecretFile.warnIfWorldAccessible(path, log: log)
@@ -137,6 +141,7 @@ final class GroupMember: @unchecked Sendable {
       ])
   }
 
+  /// Starts the standby's HTTP server, and returns the bound address.
   @discardableResult private func listen(_ address: SocketAddress) throws(LoopError) -> SocketAddress {
     let server = try HTTPServer(
       loop: loop, address: address, hostNames: configuration.cluster.hostNames,
@@ -183,6 +188,8 @@ final class GroupMember: @unchecked Sendable {
     }
   }
 
+  /// Records why this standby is failing, and logs the cause if it is new. Also lets startup finish, because the
+  /// election loop keeps retrying.
   private func reportFailure(_ cause: String) {
     if cause != api.failure { log.warning("standby_failing", ["cause": cause, "effect": "it keeps trying"]) }
     api.failure = cause
@@ -192,6 +199,9 @@ final class GroupMember: @unchecked Sendable {
   // MARK: Serving
 
   /// Serves as the active coordinator. Returns, with the lease released, when the term ends or the task is cancelled.
+  ///
+  /// - Parameter mandate: the result of the election. Its `head` is the journal's row in the database, which identifies
+  ///   the latest commit.
   private func serve(_ mandate: Candidate.Mandate, _ membership: Membership, at http: SocketAddress)
     async throws
   {

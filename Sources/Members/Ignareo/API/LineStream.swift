@@ -46,6 +46,7 @@ final class LineStream {
   /// Received bytes that have not been split into lines yet.
   private var unparsed: ArraySlice<UInt8> = []
   private var bodyHasEnded = false
+  /// Whether the end of the body was processed, including a final line without a line break.
   private var isLastLineConsumed = false
 
   init(_ exchange: HTTPExchange, limit: Int, consumer: any LineConsumer) {
@@ -83,6 +84,7 @@ final class LineStream {
     finish(problem)
   }
 
+  /// Passes complete lines to the consumer until the received bytes are used up, or the consumer pauses or refuses.
   private func processBufferedBytes() {
     guard case .reading = state, let consumer else { return }
     var verdict = Verdict.next

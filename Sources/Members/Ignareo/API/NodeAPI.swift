@@ -95,7 +95,8 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
   /// The number of coordinators that have unfinished shards on this node.
   var coordinatorCount: Int { shards.coordinatorCount }
 
-  /// The ID of this process's `ShardHistory`, its record of the shards that it has accepted.
+  /// The ID of this process's record of accepted shards (`ShardHistory`). It is reported with the node's load, so that
+  /// coordinators can address a shard to this process and not to a restarted one.
   var shardHistoryID: UInt64 { shards.historyID }
 
   /// Whether any shard has lost its connection and is waiting for its coordinator to reconnect.

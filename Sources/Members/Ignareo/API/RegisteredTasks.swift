@@ -42,6 +42,7 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
   private var sweepThreshold = Limits.identifiersBeforeSweep
   /// Whether the results were dropped because the shared limit was exceeded.
   private var hasDroppedResults = false
+  /// The callback that each task in `records` calls when it finishes. All of them share this closure.
   private lazy var whenEnded: (TaskRecord) -> Void = { [weak self] in self?.taskEnded($0) }
 
   /// - Parameter wait: how long to wait for results after the last task is registered, or nil to respond without
@@ -64,6 +65,8 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
     register(tasks[...], reservation)
   }
 
+  /// Registers the next part of the tasks, and schedules itself for the remainder. `reservation` holds the pool's
+  /// capacity for the tasks that are not registered yet.
   private func register(_ tasks: ArraySlice<CheckedTask>, _ reservation: Reservation) {
     // A draining node exits when its last task finishes, so all remaining tasks must be registered at once.
     let part = pool.isDraining ? tasks : tasks.prefix(Limits.tasksPerTurn)
@@ -143,6 +146,7 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
     "The results of this request exceed the buffer that all clients of this node share; the retained ones are "
     + "at GET /tasks/{id}. Wait for fewer tasks at a time, or stream results from /socket."
 
+  /// Streams the response: the JSON members that `members` writes, and the list of results or IDs.
   private func send(_ status: Int, _ headers: HTTPHeaders, _ members: (inout JSONWriter) -> Void) {
     if case .waiting(let timer) = stage { timer?.cancel() }
     stage = .responding
@@ -155,6 +159,7 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
     response.send(status, headers) { [self] in finish {} }
   }
 
+  /// Removes the next task from `records`, and returns its JSON for the response.
   private func nextResult() -> [ArraySlice<UInt8>]? {
     guard let record = records?.popFirst() else { return nil }
     record.whenEnded = nil

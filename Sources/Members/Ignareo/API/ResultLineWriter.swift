@@ -26,6 +26,7 @@ final class ResultLineWriter: @unchecked Sendable {
   private let receivedAt: Instant
   /// Receives each group of lines. Nil once the writer is closed.
   private var deliver: ((Lines) -> Void)?
+  /// The serialized lines that are not delivered yet.
   /// The `largeValueBytes` of the lines in `pending`.
   @exclusivity(unchecked) private var pending = JSONWriter()
   private var pendingLargeBytes = 0
@@ -49,7 +50,8 @@ final class ResultLineWriter: @unchecked Sendable {
     self.deliver = deliver
   }
 
-  /// Returns the indexes of the unsuccessful tasks in the lines up to and including `line`.
+  /// Returns the indexes of the unsuccessful tasks in the lines up to and including `line`. The shard omits these tasks
+  /// from its listing once the coordinator has acknowledged their lines.
   func failedIndexes(through line: Int) -> Set<Int> { Set(failures.prefix { $0.line <= line }.map(\.index)) }
 
   func write(_ result: AttemptResult) {

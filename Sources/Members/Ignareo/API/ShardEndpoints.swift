@@ -13,6 +13,7 @@ internal import Net
 /// - A claim records which process currently acts as a coordinator, so that a replaced process is rejected.
 /// - A shard is denied if its coordinator asked about it before it arrived. The coordinator may then send the tasks
 ///   elsewhere, so the node must reject the shard if it still arrives.
+/// - To hand back a task is to return it to the coordinator unstarted, so that it can be sent elsewhere.
 ///
 /// Guarded by: the task pool's event loop.
 final class ShardEndpoints {
@@ -62,6 +63,7 @@ final class ShardEndpoints {
 
   func releaseLeases() { for gate in gates.values { gate.drain() } }
 
+  /// Discards every shard, which cancels its tasks and drops its results.
   func abandonAll() {
     for shard in Array(registry.shards.values) { shard.discard(isReleased: false) }
   }
@@ -152,6 +154,7 @@ final class ShardEndpoints {
     do throws(PoolRefusal) { try pool.checkCapacity(tasks: tasks, bytes: bytes) } catch { throw Problem(error) }
   }
 
+  /// Discards a finished shard whose results its coordinator has acknowledged.
   private func discardFinishedShard(_ id: UUIDv7, of coordinator: String) {
     guard let shard = registry[id], shard.hasEnded, shard.sender.name == coordinator else { return }
     shard.discard(isReleased: true)
@@ -181,6 +184,8 @@ final class ShardEndpoints {
 
   func inspectClaim(_ exchange: HTTPExchange) { claims.inspect(exchange) { gates[$0] } }
 
+  /// Handles a coordinator's long poll about leases: applies the batch changes that it carries, and passes it to that
+  /// coordinator's gate.
   func pollLeases(_ exchange: HTTPExchange) {
     exchange.collectBody(upTo: LeaseMessage.maxBytes) { [self] result in
       do throws(Problem) {
@@ -259,10 +264,10 @@ final class ShardEndpoints {
 
   /// Responds with 404 for an unknown shard, and rejects that shard if it arrives later.
   ///
-  /// The coordinator may resend non-repeatable tasks only if they never started. A 404 alone does not show that,
-  /// because the node may have run the shard and then forgotten it. Two headers can prove that it never did:
-  /// - `historyWindow` is the number of milliseconds for which the node has lost no shard. An unknown shard that was
-  ///   sent within that time was never accepted.
+  /// The coordinator may resend tasks that are unsafe to repeat only if they never started. A 404 alone does not show
+  /// that, because the node may have run the shard and then forgotten it. Two headers can prove that it never did:
+  /// - `historyWindow` is the number of milliseconds for which the node has forgotten no shard that a coordinator still
+  ///   needed. An unknown shard that was sent within that time was never accepted.
   /// - `neverAccepted` is this process's `historyID`. It is proof if the shard was sent to the process with that ID.
   private func deny(_ id: String, _ exchange: HTTPExchange) {
     let completePeriod = MonotonicClock.now - registry.completeSince
@@ -293,8 +298,8 @@ final class ShardEndpoints {
     }
   }
 
-  /// Cancels a shard's unfinished tasks. If the shard has already finished, a plain `DELETE` discards it, because the
-  /// caller has its results.
+  /// Cancels a shard's unfinished tasks, or hands back the unstarted ones if the query asks for that. If the shard has
+  /// already finished, a plain `DELETE` discards it, because the caller has its results.
   func cancel(_ id: String, _ exchange: HTTPExchange) {
     guard let id = UUIDv7(id), let shard = registry[id] else {
       return exchange.respond(.notFound(exchange.request.path))
@@ -304,14 +309,15 @@ final class ShardEndpoints {
       cancellation = try TaskQuery.read { () throws(QueryParameterError) in
         try ShardCancellation(exchange.request.query)
       }
-      // Older coordinators send no process token with this request, so their claim cannot be checked.
+      // The token identifies the coordinator's process. Older coordinators send none with this request, so their claim
+      // cannot be checked.
       let sender = try TaskQuery.read { () throws(QueryParameterError) in try ShardSender(exchange.request.query) }
       if sender.token != nil { try claims.admit(sender) }
     } catch {
       return exchange.respond(error)
     }
-    // Only token holders are audited, because coordinators cancel shards routinely and log their clients' requests
-    // themselves.
+    // Only callers that authenticated with an access token are audited, because coordinators cancel shards routinely
+    // and log their clients' requests themselves.
     if exchange.caller?.hasToken == true { pool.log.audit(.cancelShard, id.text, by: exchange) }
     let hadEnded = shard.hasEnded
     if !hadEnded, !cancellation.returnsUnstarted { handBackTasksAboutToBeCancelled(with: shard, cancellation) }

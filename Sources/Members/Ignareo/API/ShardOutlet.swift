@@ -25,7 +25,7 @@ final class ShardOutlet {
 
   private enum ReaderState {
     /// No exchange is attached. The associated value is the memory footprint of the lines that were retained when the
-    /// exchange broke.
+    /// exchange broke. `isCongested` measures the backlog from that value.
     case detached(footprintBefore: Int)
     case reading(Attachment)
     /// All lines were written, including the end marker.
@@ -136,6 +136,8 @@ final class ShardOutlet {
     onEvent(.disconnected)
   }
 
+  /// Writes lines until the exchange is congested. Once all are written, reports `drained`, or ends the response if
+  /// `close()` was called.
   private func writePendingLines() {
     while case .reading(let reading) = reader, !reading.exchange.isCongested, let next = lines.next(after: lastSentLine)
     {

@@ -20,7 +20,8 @@ final class ShardReader: LineConsumer {
   /// Whether the memory budget is exhausted, so that all further tasks are returned to the coordinator.
   private var isFull = false
   private weak var stream: LineStream?
-  /// `taskReader.expandedBytes` at the last pause.
+  /// `taskReader.expandedBytes` (the size of the abbreviated tasks after expansion) when `consume` last yielded to the
+  /// event loop.
   private var expandedBytesAtLastPause = 0
   /// The batch's changed priority and rate limits, if the shard includes them.
   private(set) var override: BatchOverride?
@@ -72,6 +73,7 @@ final class ShardReader: LineConsumer {
     return .pause
   }
 
+  /// Parses one line, and reserves capacity for its task or marks the task to be returned.
   private func add(_ line: ArraySlice<UInt8>, number: Int) -> LineStream.Verdict {
     // The first task may be preceded by one line each for changed limits, secrets and the batch's shared value.
     if lines.isEmpty, override == nil, let first = BatchOverride(line: line) {

@@ -41,6 +41,7 @@ final class ShardRegistry {
   /// The shards that were reported to a coordinator as unknown. Their requests may still be unread in the buffer of a
   /// broken connection, and must be rejected if they arrive.
   private var denied: Set<UUIDv7> = []
+  /// The IDs in `denied`, oldest first, so that the set can be bounded.
   private var deniedInOrder = FIFO<UUIDv7>()
   /// A record of the IDs of the shards that this process has accepted.
   private(set) var history = ShardHistory(id: .random(in: .min ... .max))
@@ -73,6 +74,7 @@ final class ShardRegistry {
     dequeue(shard)
   }
 
+  /// Clears the shard's idle flag, and removes the shard from its eviction queue.
   private func dequeue(_ shard: ShardRun) {
     shard.isIdle = false
     if shard.isRepeatable { idleRepeatable.remove(shard) } else { idleNonRepeatable.remove(shard) }

@@ -33,7 +33,7 @@ final class ShardRun: @unchecked Sendable {
   let isRepeatable: Bool
   /// The queue in which the shard's tasks wait to start.
   let startGroup: StartGroup
-  /// A hash of the batch ID, shared by all shards of the batch.
+  /// A hash of the batch ID, by which the rate limiter groups the tasks of all shards of the batch.
   let batchHash: Int
   /// The priority and rate limits under which the shard's tasks start.
   private(set) var policy: ShardPolicy
@@ -55,13 +55,13 @@ final class ShardRun: @unchecked Sendable {
   private var durableLines = 0
   /// Charges the unsent results to the node's memory budget for response bodies.
   private lazy var bodyReservation = pool.bodyBudget.map { BodyReservation(of: $0) }
-  /// Starts when the exchange breaks, and ends the grace period.
+  /// Ends the grace period. It is set when the exchange breaks.
   private var graceTimer: LoopTimer?
   /// Runs while the shard is finished and has no reader. Discards the shard when it fires.
   private var retentionTimer: LoopTimer?
   /// The coordinator's `MessageVersion`, which determines the messages that it understands.
   private var version: Int
-  /// Reports to the coordinator which tasks are held (have not started yet).
+  /// Reports to the coordinator which tasks have not started yet. The report calls these tasks "held".
   private lazy var startReporter = StartReporter(
     startGroup, on: pool.loop, scan: { [weak self] in self?.heldTasks }, send: { [weak self] in self?.send($0) ?? true }
   )
@@ -127,7 +127,8 @@ final class ShardRun: @unchecked Sendable {
       }
     }
     pool.fillSlots()
-    // `acknowledges` sends a first report even if no task is held. Older coordinators get it only if it is urgent.
+    // `acknowledges` sends a first report even if no task is held, which confirms that the shard was accepted. Older
+    // coordinators get that report only if the shard has non-repeatable tasks.
     startReporter.begin(acknowledges: version >= MessageVersion.leases || startReporter.isUrgent)
     endIfDone()
   }
@@ -188,7 +189,8 @@ final class ShardRun: @unchecked Sendable {
     indexes.map { $0.compactMap { records[$0] } } ?? Array(records.values)
   }
 
-  /// Reports the node's load on the response stream, and stops counting overdue results toward flow control.
+  /// Reports the node's load on the response stream. Also removes from `window` the results whose acknowledgment is
+  /// overdue.
   func reportLoad(_ load: NodeLoad) {
     window?.releaseOverdue(at: pool.loop.now)
     guard case .running = phase, isAttached else { return }
@@ -215,6 +217,7 @@ final class ShardRun: @unchecked Sendable {
 
   // MARK: Start reports
 
+  /// Called when the node's event loops have picked up or started tasks of this shard, so that a report may be due.
   func tasksProgressed() { if !hasEnded { startReporter.tasksProgressed() } }
 
   /// The tasks that have not started, each with the reason; nil if they cannot be reported to the coordinator.
@@ -231,6 +234,7 @@ final class ShardRun: @unchecked Sendable {
     }
   }
 
+  /// Sends a report of the unstarted tasks, after any buffered results. Returns whether the report was written.
   private func send(_ held: [HeldTask]) -> Bool {
     flush()
     var line = JSONWriter()
@@ -243,7 +247,7 @@ final class ShardRun: @unchecked Sendable {
   var hasEnded: Bool { if case .running = phase { false } else { true } }
   var endedCount: Int { indexes.count - records.count }
   var isAttached: Bool { outlet.isReading }
-  /// Whether the shard is detached and within the grace period.
+  /// Whether the exchange broke and the grace period is still running, so that the coordinator may re-attach.
   var isAwaitingCoordinator: Bool { isDetached && graceTimer != nil }
   /// Whether the exchange broke before all results were sent.
   var isDetached: Bool { if case .discarded = phase { false } else { outlet.isDetached } }
@@ -297,6 +301,7 @@ final class ShardRun: @unchecked Sendable {
     startReporter.begin(acknowledges: true)
   }
 
+  /// Charges the results that are being serialized or are unsent to the node's budget for response bodies.
   private func updateBodyReservation() { bodyReservation?.resize(writer.serializingBytes + outlet.unsentBytes) }
 
   private func handle(_ event: ShardOutlet.Event) {
@@ -344,6 +349,7 @@ final class ShardRun: @unchecked Sendable {
     retentionTimer.take()?.cancel()
   }
 
+  /// Returns the tasks in `heldForBackpressure` to the pool's queue.
   private func requeueHeld() {
     guard !heldForBackpressure.isEmpty else { return }
     let waiting = heldForBackpressure
@@ -354,6 +360,8 @@ final class ShardRun: @unchecked Sendable {
 
   // MARK: Writing
 
+  /// Passes a task's result to `writer`. A large result is serialized off the event loop.
+  ///
   /// - Parameter hasBegun: false if the task never started on this node. The result line includes this flag only when
   ///   it is false.
   private func write(
@@ -374,6 +382,7 @@ final class ShardRun: @unchecked Sendable {
     updateBodyReservation()
   }
 
+  /// Ends the shard once every task has finished and every result is serialized.
   private func endIfDone() {
     guard records.isEmpty, writer.serializingBytes == 0, case .running = phase else { return }
     flush()
@@ -385,6 +394,7 @@ final class ShardRun: @unchecked Sendable {
 
   private func flush() { writer.flush() }
 
+  /// Passes serialized lines from `writer` to `outlet`, and accounts for their memory.
   private func append(_ lines: ResultLineWriter.Lines) {
     // Only an attached coordinator that is new enough acknowledges lines, so only then do they count in `window`.
     if lines.largeValueBytes > 0, isAttached, version >= ShardReceipt.version {

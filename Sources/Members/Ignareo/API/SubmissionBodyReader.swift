@@ -38,6 +38,7 @@ final class SubmissionBodyReader: @unchecked Sendable {
     submission = TaskSubmission(types: pool.types)
   }
 
+  /// Parses the next slice, off the event loop if the document is large.
   func read() {
     guard isClientConnected() else { return reservation.release() }
     let parse: @Sendable () -> Slice = { [elements, bytes, types = pool.types] in
@@ -51,6 +52,7 @@ final class SubmissionBodyReader: @unchecked Sendable {
     completion(result)
   }
 
+  /// Adds a parsed slice to the submission, and then finishes or schedules the next slice.
   private func process(_ slice: Slice) {
     if slice.isTooLarge { submission.refuse(line: nil, CheckedTask.tooLarge) }
     for task in slice.tasks {

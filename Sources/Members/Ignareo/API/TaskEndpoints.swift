@@ -12,6 +12,7 @@ final class TaskEndpoints {
   private let pool: TaskPool
   /// The shared memory budget for result values that are buffered for clients.
   private let valueBudget: WaitingValues
+  /// The open NDJSON submission streams.
   private var streams: [ObjectIdentifier: TaskStream] = [:]
 
   private let streamLimit: Int
@@ -44,6 +45,7 @@ final class TaskEndpoints {
     }
   }
 
+  /// Reads a JSON body in full. Its tasks are registered only if all of them are valid.
   private func readDocument(_ exchange: HTTPExchange, _ wait: Duration?) {
     exchange.collectBody(upTo: Limits.maxRequestBodyBytes) { [self] result in
       switch result {
@@ -64,6 +66,7 @@ final class TaskEndpoints {
     }
   }
 
+  /// Reads an NDJSON body, and registers each task as its line arrives.
   private func readStream(_ exchange: HTTPExchange, _ wait: Duration?) {
     guard streams.count < streamLimit else { return exchange.respond(.tooManyStreams(streamLimit)) }
     let registered = RegisteredTasks(exchange, pool, valueBudget, wait: wait)

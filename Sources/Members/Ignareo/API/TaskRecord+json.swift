@@ -104,6 +104,7 @@ extension TaskRecord {
     remarks.warnings?.write(into: &object)
   }
 
+  /// Writes what an unfinished task is waiting for, if anything.
   private func writeProgress(into object: inout JSONWriter) {
     switch state {
     case .backingOff:

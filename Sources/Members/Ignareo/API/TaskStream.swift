@@ -104,6 +104,7 @@ final class TaskStream: LineConsumer, CapacityWaiter, @unchecked Sendable {
     return .pause
   }
 
+  /// Called by the pool when it is this stream's turn. Retries the blocked task, and resumes reading if it fits.
   func capacityMayBeAvailable() {
     guard let task = blockedTask else { return }
     blockedTask = nil

@@ -57,6 +57,7 @@ struct ChildSanitizer: Sendable {
       isBreadthFirst: additions.isBreadthFirst)
   }
 
+  /// Sanitizes one child task. Returns it unchanged if it contains neither a secret nor a placeholder.
   private func sanitized(task: JSONValue) -> JSONValue {
     // The check includes JSON-escaped placeholders, which would become active if the string were serialized again.
     let mayHavePlaceholder = SecretPlaceholder.occurrences(in: task) > 0

@@ -11,9 +11,12 @@ internal import Net
 ///
 /// Each layer wraps the `next` one, like middleware, and a sink receives the response body. This is the outermost
 /// layer, so requests that other layers make on their own bypass the cache.
+///
+/// A slot is a permit under the node's limit on concurrent replays and comparisons with earlier versions of a page.
 struct CacheLayer: FetchLayer {
   /// Thrown when a response differs from the cached one, possibly only because the request lacked cookies. A crawl gets
-  /// its cookies from its start URLs, and lacks them if those URLs returned a 304 without `Set-Cookie`.
+  /// its cookies from its start URLs, and lacks them if those URLs returned a 304 without `Set-Cookie`. The task
+  /// catches this error, obtains the cookies and repeats the request.
   struct MissingCookies: Error {}
 
   /// The request's cache entry, and the response that is recorded for it.
@@ -35,7 +38,7 @@ struct CacheLayer: FetchLayer {
       return try await next.send(&request, into: sink)
     }
     if fetch.isOffline {
-      // Only a limited number of replays run at a time. `begin()` starts the attempt's timeout after that wait.
+      // `begin()` starts the attempt's timeout, so the wait for a slot does not count toward it.
       try await fetch.acquireSlot()
       context.run.shared.begin()
       if let response = try await replay(after: nil, into: sink) { return response }

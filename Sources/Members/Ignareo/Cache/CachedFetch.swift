@@ -36,11 +36,12 @@ final class CachedFetch {
   /// The latest stored version, which the request may revalidate. In offline mode, a version from the request's own
   /// source is preferred.
   private(set) var stored: CachedResponse?
-  /// The sizes and hashes of the bodies of all stored versions.
+  /// The sizes and hashes of the bodies of all stored versions, for comparison with a file that the task saves.
   private(set) var storedContents: [FileContent] = []
   /// Whether a 404 or 410 counts as a success, because the resource existed earlier.
   private(set) var acceptsRemoval = false
-  /// Whether a 304 omitted the cookies that the full response sets.
+  /// Whether a 304 omitted the cookies that the full response sets. A crawl uses this to record that the URL must be
+  /// downloaded in full to obtain them.
   private(set) var lacksCookies = false
 
   private let request: FetchRequest
@@ -52,14 +53,16 @@ final class CachedFetch {
   private let context: TaskContext
   /// The hash of this request's source.
   private let source: String
-  /// The sources that have received or confirmed `stored`.
+  /// The sources that have received `stored`, or have confirmed it with a 304.
   private var storedSources = SourceList()
   /// Whether `stored` may be the version of another source, and so differ from what this request would receive.
   private var mayReplayOtherSource = false
   private var baseline: CachedResponse?
   /// The response that this request got, either from the network or as a replay of `stored`.
   private var received: CacheEntry.Version?
+  /// Whether `received` is a replay.
   private var isReplayed = false
+  /// This request's permit from `slots`, while it holds one.
   private var slot: FairSemaphore.Permit?
 
   /// Returns nil if the request has no `cache` argument.
@@ -83,6 +86,7 @@ final class CachedFetch {
     if let entry = try await onCacheThread({ cache, key in try cache.entry(for: key)?.withoutBodies }) { load(entry) }
   }
 
+  /// Chooses `stored` and the baseline among the versions in the request's cache entry.
   private func load(_ entry: CacheEntry) {
     let (version, mayBeOtherSource) = isOffline ? entry.replay(for: source) : (entry.current, false)
     stored = ifComparable(version.response)
@@ -116,8 +120,8 @@ final class CachedFetch {
     try await store.onCacheThread(context) { [cache, key] in try work(cache, key) }
   }
 
-  /// Waits for one of `slots`, and holds it until the task ends. Call this before reserving memory, because other slot
-  /// holders may be waiting for that memory.
+  /// Waits for one of `slots`, and holds it until `releaseSlot` is called or the task ends. Call this before reserving
+  /// memory, because other slot holders may be waiting for that memory.
   func acquireSlot() async throws {
     guard slot == nil else { return }
     // The wait does not count toward the attempt's timeout.
@@ -198,8 +202,8 @@ final class CachedFetch {
     response.wasRedirected ? redactor.url(response.url) : nil
   }
 
-  /// The size and hash of the received body if they match the stored version. In that case a saved file may already
-  /// contain the body.
+  /// The size and hash of the received body, or nil unless they match the stored version. A task that saves the body
+  /// uses them to find a file that already has this content.
   var knownContent: FileContent? {
     stored.flatMap { $0.sha256 == received?.response.sha256 ? FileContent($0) : nil }
   }
@@ -208,11 +212,13 @@ final class CachedFetch {
   /// cause a cache miss for an offline job.
   func saveRefusal() async { try? await onCacheThread { cache, key in try cache.addRefusal(for: key) } }
 
+  /// Whether `saveRefusal` was called for this request in an earlier run.
   func wasRefused() async throws -> Bool { try await onCacheThread { cache, key in cache.hasRefusal(for: key) } }
 
   // MARK: Comparing
 
-  /// Whether the response differs from a baseline that has a body or a redirect to compare.
+  /// Whether the task must compare the response's content with the baseline. That is the case if they differ, and the
+  /// baseline is a redirect or has a stored body.
   var needsComparison: Bool {
     guard purpose == .content, let version = received?.response, let baseline, baseline.exists else { return false }
     return (baseline.kind == .redirect || baseline.storedBytes > 0) && version.kind != .error
@@ -258,6 +264,7 @@ final class CachedFetch {
     output.trailingFields = member.appending(membersOf: output.trailingFields ?? .null)
   }
 
+  /// Whether the task has warned that the response looks like a login page.
   private func mayHaveLostLogin(_ output: PageOutput) -> Bool {
     output.warnings.contains { $0.code == .check(.loginPage) }
       || context.run.shared.remarks.warnings?.all.contains { $0.code == Check.loginPage.rawValue } == true
@@ -272,6 +279,7 @@ final class CachedFetch {
     if received?.response.kind == .missing, stored?.exists != true { try? await saveResponse() }
   }
 
+  /// Adds the version to the cache. For a replay, only records the confirmation.
   private func save(_ version: CacheEntry.Version) async throws {
     guard !isReplayed else { return await saveConfirmation() }
     // A transient error is not stored, because it should not be replayed.
