@@ -28,9 +28,10 @@ enum CoordinatorLimits {
   /// The bytes of tasks or items that one request may add to an open batch, a queue or a pool. They are buffered in
   /// memory until the request is complete.
   static let maxAdditionBytes = 64 << 20
-  /// The bytes that all such requests may buffer together.
+  /// The bytes that all concurrent requests that add tasks or items may buffer together.
   static let maxBufferedAdditionBytes = 256 << 20
-  /// The overhead that is counted for each buffered task or item, in addition to its own size.
+  /// The overhead that `maxAdditionBytes` and `maxBufferedAdditionBytes` count for each task or item, in addition to
+  /// its own size.
   static let bufferedTaskOverheadBytes = 256
   /// The number of idempotency keys remembered for the requests that add to one batch.
   static let maxAdditionKeys = 100_000
@@ -100,7 +101,7 @@ enum CoordinatorLimits {
   static let resultsPerTurn = 2_000
   /// The number of distinct values that a result summary counts separately.
   static let maxSummaryGroups = 1_000
-  /// The number of earlier attempts that are remembered for a batch, in addition to its results.
+  /// The number of failed attempts that are remembered for a batch, in addition to the final results of its tasks.
   static let maxRecordedAttempts = 100_000
   /// A shard request is abandoned after its response has been idle this long. A healthy node writes to each response
   /// once a second.

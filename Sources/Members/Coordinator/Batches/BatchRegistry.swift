@@ -58,13 +58,17 @@ final class BatchRegistry {
   private var staleIDCount = 0
   /// Decides which ended batches to delete next.
   private var retention: RetentionQueue
-  /// Batches that stay out of `retention` when they have ended.
+  /// Batches that retention must not delete, even after they have ended. A queue pins its segments while it needs them.
   private var pinned: Set<UUIDv7> = []
+  /// The state of each idempotency key in use, by which a repeated submission is recognized.
   private var keys: [ScopedKey: KeyUse] = [:]
+  /// The idempotency key of each batch that has one, so that deleting the batch can update `keys`.
   private var keyOfBatch: [UUIDv7: ScopedKey] = [:]
   /// Idempotency keys of accepted requests that were lost in a database failover.
   var lostKeys = LostKeys()
+  /// Records which batches rerun the failed tasks of other batches.
   var retries = RetryRegistry()
+  /// The registry of queues, which is notified when a batch is added, ends or is deleted.
   weak var queues: QueueRegistry?
   /// Limits the memory that the activity charts of ended batches use.
   private(set) var activity = ActivityBudget(CoordinatorLimits.activityBytes)
@@ -72,7 +76,7 @@ final class BatchRegistry {
   private var deletedBatchKeys = FIFO<(until: Int64, key: ScopedKey, batch: UUIDv7)>()
   /// The directories of batches and pools that could not be read at startup.
   var unreadablePaths: [String] = []
-  /// Pools that are not served, because a batch that may use their items is unreadable.
+  /// Pools that are not served, because a batch that may use their items is unreadable. Backups read this list.
   var withheldPools: [UUIDv7] = []
   /// Deletes one pool whose items are all used up, to free space. Returns false if there is none.
   var dropUsedUpPool: () -> Bool = { false }
@@ -119,6 +123,7 @@ final class BatchRegistry {
     running.reduce(0) { $0 + ($1.manifest.owner == owner ? 1 : 0) }
   }
 
+  /// Adds a batch that is in memory: a new one, or one that was restored from the journal.
   func add(_ batch: BatchRecord) {
     batches[batch.id] = batch
     retries.register(batch.id, RetryRecord(batch.manifest))
@@ -133,7 +138,8 @@ final class BatchRegistry {
     }
   }
 
-  /// Adds a batch that ended before this process started, without loading it into memory.
+  /// Adds a batch that ended before this process started, without loading it into memory. `retry` names the tasks of
+  /// other batches that it reran, and `segment` describes its position in a queue.
   func add(_ batch: EvictedBatch, _ id: UUIDv7, _ retry: RetryRecord? = nil, _ segment: SegmentRecord? = nil) {
     if let retry { retries.register(id, retry) }
     evicted[id] = batch
@@ -215,6 +221,7 @@ final class BatchRegistry {
     }
   }
 
+  /// Moves a batch from the running batches to the ended ones, which may be evicted and deleted.
   func batchDidEnd(_ batch: BatchRecord) {
     unended[batch.id] = nil
     if !pinned.contains(batch.id) { retention.recordEnd(of: batch.id, at: endTime(of: batch.id) ?? uptime.now) }
@@ -231,7 +238,7 @@ final class BatchRegistry {
     if pinned.remove(id) != nil, let time = endTime(of: id) { retention.recordEnd(of: id, at: time) }
   }
 
-  /// Keeps a finished batch in memory, and evicts the least recently used ones.
+  /// Keeps an ended batch in memory, and evicts the least recently used ones.
   private func cache(_ batch: BatchRecord) {
     for id in activity.add(batch.id, batch.statistics.activityBytes) { batches[id]?.forgetActivity() }
     // A journal that exists only in memory could not load an evicted batch again.
@@ -309,7 +316,7 @@ final class BatchRegistry {
     staleIDCount = 0
   }
 
-  /// Deletes finished batches as needed, and returns whether another batch or result fits.
+  /// Deletes used-up pools and ended batches as needed, and returns whether another batch or result fits.
   func freeSpace() -> Bool {
     var dropped = 0
     defer { logDropped(dropped, "the size limit of --keep was reached") }
@@ -348,6 +355,8 @@ final class BatchRegistry {
 
   func storedBytes(of id: UUIDv7) -> Int { usage(of: id)?.bytes ?? 0 }
 
+  /// What retention needs to know about a batch: its stored size, its readers, and whether its webhook is still
+  /// pending.
   private func usage(of id: UUIDv7) -> RetentionQueue.Usage? {
     guard let batch = batches[id] else {
       return evicted[id].map { RetentionQueue.Usage(bytes: $0.byteCount + CoordinatorLimits.batchOverheadBytes) }
@@ -386,7 +395,9 @@ final class BatchRegistry {
 
   // MARK: Idempotency keys
 
+  /// Returns the key's state, or nil if it is unused. A key that was stored without an owner matches every client.
   func use(ofKey key: ScopedKey) -> KeyUse? { keys[key] ?? keys[key.unowned] }
+  /// Marks the key as in use while its submission is being read.
   func reserve(key: ScopedKey) { keys[key] = .inProgress }
   func release(key: ScopedKey) { keys[key] = nil }
 

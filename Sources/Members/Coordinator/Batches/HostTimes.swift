@@ -28,6 +28,7 @@ struct HostTimes {
     var p90: Double { CoarseHistogram.midpoint(of: Int(p90Bucket)) }
   }
 
+  /// The statistics of one host.
   struct Row {
     /// The hash of the host's name.
     let host: UInt64
@@ -50,10 +51,11 @@ struct HostTimes {
   private var rowHints = Self.emptyRowHints
   /// The histograms of the current column: the `CoarseHistogram` buckets of each row, concatenated.
   private var currentBuckets: [UInt32] = []
+  /// The number of the current column, counted from the clock's zero.
   private(set) var column = 0
   /// Attempts at hosts without a row.
   private(set) var otherHostAttempts = 0
-  /// Attempts at hosts without a row in the current column.
+  /// Attempts in the current column at hosts without a row. If there are any, `advance` frees rows for such hosts.
   private var othersInCurrentColumn = 0
 
   /// Makes `column` the current column. Call it before recording the attempts of that column.
@@ -69,17 +71,22 @@ struct HostTimes {
 
   private static let emptyRowHints = [UInt8](repeating: .max, count: 256)
 
+  /// The index into `rowHints` for a host's hash.
   private static func bits(of host: UInt64) -> Int { Int(host >> 8 & 255) }
 
-  /// This is a hot path, because it runs for every result in the cluster.
+  /// Returns the index of the host's row, if it has one. This is a hot path, because it runs for every result in the
+  /// cluster.
   private func row(of host: UInt64) -> Int? {
     let hint = Int(rowHints[Self.bits(of: host)])
     guard hint < hosts.count else { return nil }
     return hosts[hint] == host ? hint : hosts.firstIndex(of: host)
   }
 
+  /// Records one attempt in the current column.
+  ///
   /// - Parameters:
   ///   - bucket: the `CoarseHistogram` bucket of the attempt's duration.
+  ///   - host: the hash of the host's name.
   ///   - index: the task's index.
   mutating func record(inBucket bucket: Int, at host: UInt64, by index: Int) {
     guard let row = row(of: host) ?? addRow(host, index) else {

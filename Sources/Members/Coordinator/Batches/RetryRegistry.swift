@@ -16,6 +16,7 @@ struct RetryRecord: Sendable {
   /// The client that created the retry.
   let owner: String?
 
+  /// The IDs of the batches whose tasks are retried.
   var sources: Set<UUIDv7> { Set(links.map(\.source) + (selection.map { [$0.of] } ?? [])) }
 }
 
@@ -36,7 +37,7 @@ struct RetryRegistry {
   /// The source batches of each retry.
   private var sources: [UUIDv7: Set<UUIDv7>] = [:]
 
-  /// Replaces an earlier record of the same batch.
+  /// Indexes the retry `id` under each of its sources. Replaces an earlier record of the same retry.
   mutating func register(_ id: UUIDv7, _ record: RetryRecord) {
     forget(id)
     let links = Dictionary(grouping: record.links, by: \.source)
@@ -65,7 +66,7 @@ struct RetryRegistry {
     (entries[source] ?? []).filter { $0.record.selection != nil || $0.record.owner == owner }
   }
 
-  /// Returns another batch that already retries one of the same tasks.
+  /// Returns a retry other than `id` that already covers one of the source tasks in `links`.
   func overlappingRetry(of id: UUIDv7, _ links: [RetryLink], for owner: String?) -> UUIDv7? {
     for link in links {
       let overlapping = retries(of: link.source, for: owner).first {
@@ -100,6 +101,7 @@ struct RetriedFailures: Sendable {
   /// For each kind, how many results the batch had when that kind was last retried. For example, 100 means that
   /// matching failures among results 1 to 100 were retried, and later ones were not.
   private var results: [Kind: Int] = [:]
+  /// The links whose source tasks count as retried.
   private let links: [RetryLink]
   /// If the batch belongs to a queue, the indexes of the tasks that the queue itself has retried.
   var byQueue: Set<Int> = []
@@ -133,6 +135,7 @@ struct RetriedFailures: Sendable {
 
   private static func valuesOrWildcard(_ words: [String]) -> [String?] { words.isEmpty ? [nil] : words }
 
+  /// Whether a link or the batch's queue lists this task as retried. Filters are not checked.
   func contains(index: Int) -> Bool { byQueue.contains(index) || links.contains { $0.target(of: index) != nil } }
 
   /// Whether a dead letter (a failed task of a queue) has been retried.
@@ -142,6 +145,8 @@ struct RetriedFailures: Sendable {
       || contains(letter.status.name, code: source?.code, host: source?.host, seq: letter.seq)
   }
 
+  /// Whether the filter of a retry matches this failure. Links are not checked.
+  ///
   /// - Parameter seq: the result's sequence number in the batch.
   func contains(_ status: String, code: String?, host: String?, seq: Int) -> Bool {
     // Check the wildcard (nil) too. A failure without a code or a host matches only the wildcard.

@@ -5,7 +5,7 @@ import Loop
 import Net
 
 /// Delivers callbacks (webhooks). When a batch ends, its status is posted to its callback URL, with retries until the
-/// receiver responds with 2xx or the retry period expires.
+/// receiver responds with 2xx or the retry period expires. A call is one HTTP request of a callback.
 ///
 /// Delivery is at-least-once. The outcome is recorded in the journal, and a coordinator that stops before then calls
 /// again after its restart. Receivers can detect duplicates by the batch ID.
@@ -34,6 +34,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     case ending
   }
 
+  /// Produces the batch's status as JSON, which is the body of a call.
   private let renderer: BatchRenderer
   /// Knows which batches' callbacks another coordinator may already have sent. Those callbacks are held back.
   private let fencing: Fencing
@@ -43,7 +44,9 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   private let rules: CallbackRules
   private let client: HTTPClient
   private var random = SystemRandomNumberGenerator()
+  /// The pending callbacks of ended batches, by batch ID.
   private var callbacks: [UUIDv7: Callback] = [:]
+  /// The callbacks that are due, and wait for a concurrency limit or for permission to call.
   private var queue: [Callback] = []
   /// The number of calls in flight to each server.
   private var callsInFlightByServer: [String: Int] = [:]
@@ -53,7 +56,8 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   var mayCall = false {
     didSet { callNext() }
   }
-  /// The newest batch that has had a pending webhook.
+  /// The newest batch that has had a pending callback. At startup, `Fencing` uses it as the upper bound of the batches
+  /// whose callbacks another coordinator may already have sent.
   private(set) var newestBatch: UUIDv7?
   /// Counters for the metrics.
   private(set) var deliveredTotal = 0
@@ -121,6 +125,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     client.close()
   }
 
+  /// Queues the first call for a batch that has ended.
   private func begin(_ batch: BatchRecord) {
     guard !isClosed, callbacks[batch.id] == nil, let text = batch.manifest.callbackURL else { return }
     do throws(URLParseError) {
@@ -141,6 +146,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     callNext()
   }
 
+  /// Starts as many queued calls as the concurrency limits allow.
   private func callNext() {
     // Covers the batches whose callbacks another coordinator may already have sent.
     let heldBack = fencing.dataDoubt
@@ -215,6 +221,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     retry(callback, error: error, retryAfter: retryAfter)
   }
 
+  /// Schedules another call after a backoff, or gives up if the retry period would be over by then.
   private func retry(_ callback: Callback, error: String, retryAfter: Duration) {
     let delay = max(rules.backoff(after: callback.calls, using: &random), min(retryAfter, rules.maxBackoff))
     let ended = callback.batch.outcome?.finishedAt ?? WallClock.now
@@ -236,6 +243,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     end(callback.batch, calls: callback.calls, error: error)
   }
 
+  /// Records the final outcome of the batch's callback in the journal. `error` is nil if the callback was delivered.
   private func end(_ batch: BatchRecord, calls: Int, error: String?) {
     let end = CallbackEnd(at: WallClock.now, calls: calls, error: error)
     if let error {

@@ -11,9 +11,11 @@ import Messages
 /// Totals come from counters that are updated incrementally and from the running batches, never from a scan of all
 /// batches. A segment is a batch that belongs to a queue.
 struct DashboardFrame {
+  /// The cluster's current problems, as shown on the dashboard.
   struct Problems {
     /// A JSON array of the most severe cluster problems.
     var json = Array("[]".utf8)
+    /// The number of further problems that are not in `json`.
     var omitted = 0
   }
 
@@ -23,15 +25,19 @@ struct DashboardFrame {
   private let fencing: Fencing
   /// The top-level JSON members that are sent in full whenever they change.
   private var parts: [(name: String, json: [UInt8])] = []
+  /// The JSON of each part as it was last sent, by name.
   private var sentParts: [String: [UInt8]] = [:]
+  /// The encoded rows of the batch list, and which of them have changed since they were sent.
   private var batches = DeltaRows<UUIDv7>()
   private var batchCount = 0
   private var sentBatchCount = 0
   /// The encoded `cluster` member of the frame.
   private var cluster: [UInt8] = []
+  /// The per-node data of the dashboard, and which of it has changed since it was sent.
   private var nodes = NodeCells()
   /// Results per second over the last five minutes, oldest first.
   private var rates: [Double] = []
+  /// The time of the latest `update`, in RFC 3339 format.
   private var time = ""
 
   init(dispatcher: Dispatcher, registry: BatchRegistry, keeper: ResultKeeper, fencing: Fencing) {
@@ -98,6 +104,8 @@ struct DashboardFrame {
     }
   }
 
+  /// Encodes two parts: the task counts of running and recently ended batches (`tasks`), and the reasons for waiting
+  /// (`waiting`).
   private func totals(at now: Instant) -> [(name: String, json: [UInt8])] {
     let running = RunningTotals(of: registry.running, dispatcher)
     var counts = keeper.tally.recentlyEnded(at: now)

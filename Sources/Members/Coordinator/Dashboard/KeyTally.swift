@@ -8,11 +8,14 @@ import Messages
 struct KeyTally {
   /// The maximum number of tracked keys. Each takes about 1.5 KB. Attempts with other keys are not counted.
   private static let maxKeys = 4_096
+  /// The minimum time between two evictions, each of which scans all keys.
   private static let minSweepInterval: Duration = .seconds(5)
 
   private var rows: [TaskKey: Row] = [:]
+  /// The time of the latest eviction.
   private var sweptAt = Instant.zero
 
+  /// The statistics of one key.
   struct Row {
     /// The batch and the index of the task whose attempt ended most recently. That task is a sample for the key.
     fileprivate(set) var batch: UUIDv7

@@ -35,13 +35,16 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   private let loop: EventLoop
   private let log: Log
   private var machine = DispatchMachine(seed: .random(in: 0 ... .max))
+  /// The inputs that wait for `feed` to pass them to the machine. `isFeeding` is true while `feed` processes them.
   @exclusivity(unchecked) private var inputs: [DispatchMachine.Input] = []
   private var isFeeding = false
+  /// Fires at the time at which the machine asked to be woken.
   private var timer: LoopTimer?
   /// The reason why each node last refused a shard. A reason is not logged again until the node finishes a shard.
   private var refusals: [String: String] = [:]
   /// Whether the journal cannot take more results. Dispatch is paused while this is true.
   private var isFull = false
+  /// Repeats `checkCapacity` while `isFull` is true.
   private var capacityTimer: LoopTimer?
 
   init(
@@ -102,6 +105,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     pauseIfSecretsAreMissing(batch)
   }
 
+  /// Pauses a batch whose tasks need secrets that this coordinator does not have, so that the client can supply them.
   func pauseIfSecretsAreMissing(_ batch: BatchRecord) {
     guard case let missing = secrets.missingNames(for: batch), !missing.isEmpty else { return }
     controller.recordStop(
@@ -109,6 +113,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     feed(.pause(batch.id, true))
   }
 
+  /// Pauses the batch and applies `change`, on behalf of `Fencing`. Calls `then` once both are durable.
   func pause(_ batch: BatchRecord, _ change: BatchChange, _ then: @escaping () -> Void) {
     controller.change(batch, isPaused: true, change, then)
   }
@@ -153,8 +158,8 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   /// Adds an annotation to the dashboard's charts.
   private func mark(_ kind: Mark.Kind, _ node: String) { nodes.mark(kind, node: node, at: loop.now) }
 
-  /// Called when gossip declares a node dead. The node's address is retained until the machine stops waiting for the
-  /// node to return.
+  /// Called when gossip declares a node dead. The machine may wait a grace period for the node to return with its
+  /// non-repeatable tasks, and the node's address is retained during that period.
   func nodeUnreachable(_ name: String) {
     guard fencing.isAdmitted(name) else { return nodeGone(name) }
     mark(.nodeDied, name)
@@ -181,7 +186,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
 
   // MARK: Queries
 
-  /// A copy for read-only queries.
+  /// A copy of the machine's scheduler, for read-only queries.
   var scheduler: Scheduler { machine.scheduler }
 
   /// The number of restored batches whose tasks may still be running on nodes that have not reported their shards yet.
@@ -265,11 +270,13 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     }
   }
 
+  /// Polls until the nodes have confirmed receiving all non-repeatable tasks that were sent, or until the deadline.
   private func awaitTransit(until deadline: Instant, _ done: @escaping () -> Void) {
     guard machine.hasTasksInTransit, loop.now < deadline else { return done() }
     loop.schedule(after: .milliseconds(5)) { [self] in awaitTransit(until: deadline, done) }
   }
 
+  /// Sets `isDraining`, and notifies the readers of each batch so that idle result streams end.
   func drain() {
     isDraining = true
     for batch in Array(registry.all) { batch.notifyFollowers() }

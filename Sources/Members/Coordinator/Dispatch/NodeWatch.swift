@@ -14,6 +14,7 @@ import Messages
 ///
 /// Guarded by: the loop's thread.
 final class NodeWatch: @unchecked Sendable {
+  /// What the latest poll revealed about a node. `authority` is the host and port of its HTTP server.
   private struct KnownNode {
     var report: NodeReport
     let authority: Authority
@@ -32,8 +33,10 @@ final class NodeWatch: @unchecked Sendable {
   private var polledNodes: [String: KnownNode] = [:]
   /// A cache of the names of `liveNodes`; nil when invalidated.
   private var cachedNames: [String]?
+  /// The state machine that decides when an accusation takes effect.
   private var review: AccusationReview
   private var pendingEffects = FIFO<AccusationReview.Effect>()
+  /// Fires at the time at which `review` asked to be woken.
   private var timer: LoopTimer?
   private var isClosed = false
 
@@ -99,6 +102,7 @@ final class NodeWatch: @unchecked Sendable {
 
   // MARK: Polls
 
+  /// Handles a successful poll, and reports the node's load to the dispatcher unless `review` considers the node dead.
   private func handleLoad(_ load: MemberLoad, of member: ClusterMember) {
     guard let authority = member.meta.http else { return }
     // `process` identifies the node's current process. Older releases omit it from the poll response, so fall back to
@@ -127,6 +131,7 @@ final class NodeWatch: @unchecked Sendable {
     dispatcher.nodeSeen(report, at: authority)
   }
 
+  /// Determines whether the node can take tasks. `load` is the poll response, or nil to use only gossip's metadata.
   private func availability(of member: ClusterMember, _ load: MemberLoad?) -> NodeReport.Availability {
     if review.state(of: member.name) != .alive { return .suspect }
     if member.meta.isDraining || load?.isDraining == true { return .draining }
@@ -196,6 +201,7 @@ final class NodeWatch: @unchecked Sendable {
     }
   }
 
+  /// Reports to the dispatcher the liveness that `review` has decided on for a node.
   private func apply(_ state: AccusationReview.State, to name: String) {
     guard let node = polledNodes[name] else { return }
     switch state {

@@ -24,6 +24,7 @@ final class ResultKeeper {
   /// The number of open result streams.
   var openStreamCount = 0
   private let uptime: () -> Int64
+  /// Statistics about the results of all batches, for the cluster's status.
   private(set) var tally: ResultTally
   /// Statistics by host or custom rate limit key.
   private(set) var keys = KeyTally()
@@ -58,6 +59,7 @@ final class ResultKeeper {
 
   // MARK: Inputs
 
+  /// Passes new results to the journal. They count as unpublished (invisible to clients) until they are durable.
   func store(_ ends: [TaskEnd], of batch: BatchRecord) {
     let group = ResultGroup(ends)
     batch.addUnpublished(group.counts)
@@ -75,7 +77,7 @@ final class ResultKeeper {
     writer.feed(.barrier(batch.id, writer.request { _ in then() }))
   }
 
-  /// Called when all of the batch's tasks have ended. The journal's machine later requests `conclude`.
+  /// Called when all of the batch's tasks have ended. The `JournalMachine` later causes a call to `conclude`.
   func end(_ batch: BatchRecord, _ progress: BatchProgress) {
     endingBatches += 1
     writer.feed(.batchEnded(batch.id, progress))
@@ -103,14 +105,15 @@ final class ResultKeeper {
 
   /// Flushes the batch's results, after a short delay if more results may share the commit.
   func coalesce(_ batch: BatchRecord) {
-    // `workSince` is when the newest task among these results was added. The coalescer derives the allowed delay from
-    // it.
+    // `workSince` is the time at which the newest task among the pending results was added to the batch. The coalescer
+    // derives the allowed delay from that time.
     let isPostponed = coalescer.postpone(for: batch, workSince: batch.createdInstant + batch.latestArrival) {
       [weak self, id = batch.id] in self?.writer.feed(.flush(id))
     }
     if !isPostponed { flush(batch) }
   }
 
+  /// Encodes results as journal records. Their echoes come from the cache if possible, and otherwise from the journal.
   func encode(_ records: ResultRecords, of batch: BatchRecord) {
     // `remove` returns nil unless all echoes are cached. A batch without IDs has no echoes.
     guard let echoes = batch.hasIDs ? ids.remove(records.group.ends, of: batch.id) : [] else {
@@ -130,6 +133,7 @@ final class ResultKeeper {
     }
   }
 
+  /// Encodes results whose echoes are available, inline or on another thread, and passes them to the `JournalMachine`.
   private func encode(_ records: ResultRecords, _ echoes: [TaskEcho], of batch: BatchRecord) {
     let work: @Sendable () -> (ResultRecords.Encoded, ResultSummary) = {
       let encoded = records.encode(echoes)
@@ -162,11 +166,13 @@ final class ResultKeeper {
     }
   }
 
+  /// Makes results that have become durable visible to clients.
   func publish(_ results: JournalMachine.PublishedResults, of batch: BatchRecord) {
     tally.count(results.counts, at: loop.now)
     if batch.isFollowed { recent.add(results.lines, bytes: results.byteCount, of: batch.id) }
     batch.publish(results.through, results.counts, at: loop.now)
-    // Report to the feeder, which builds tasks from pool items, what becomes of the items that these tasks took.
+    // A batch may build its tasks from the items of a pool (a stored collection of inputs). Its feeder, which does
+    // that, must learn the outcome for each item that these tasks used.
     if !results.itemOutcomes.isEmpty { batch.feeder?.tasksEnded(results.itemOutcomes) }
   }
 
@@ -181,6 +187,7 @@ final class ResultKeeper {
     if let delivery = batch.delivery { delivery.finish(conclude) } else { conclude() }
   }
 
+  /// Makes the batch's end visible to clients, once the outcome is durable.
   func publish(_ outcome: BatchOutcome, of batch: BatchRecord) {
     endingBatches -= 1
     ids.forget(batch.id)

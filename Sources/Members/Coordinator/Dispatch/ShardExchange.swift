@@ -15,14 +15,18 @@ final class ShardExchange: @unchecked Sendable {
   private let onEvent: (ShardEvent) -> Void
   private let loop: EventLoop
   private var transfer: HTTPTransfer?
+  /// Whether the request has ended or was dropped, after which no events are reported.
   private var isOver = false
+  /// The response's HTTP status, or 0 until the response head arrives.
   private var status = 0
   private var headers = HTTPHeaders()
   /// The start of the body of a non-200 response.
   private var errorBody: [UInt8] = []
   private var retryAfter: Duration?
-  /// From a 404 response: how far back in time the node remembers every shard that it accepted.
+  /// How far back in time the node remembers every shard that it accepted. A node reports this with a 404 for an
+  /// unknown shard, so that the dispatcher can judge whether the shard ever arrived.
   private var historyWindow: Duration?
+  /// Splits the response body into lines and parses them.
   private let lines = ShardLines()
   private let budget: TurnBudget
   private let reader: BackgroundThread?
@@ -90,6 +94,7 @@ final class ShardExchange: @unchecked Sendable {
     if bufferedCount + bytes.count > CoordinatorLimits.maxUnparsedResultBytes { transfer?.pause() }
   }
 
+  /// Parses a chunk of the response body, inline or on another thread.
   private func read(_ bytes: [UInt8]) {
     if lines.endsLongLine(with: bytes) {
       // Avoid the shared `reader` thread, where this long line would delay the results of other shards.
@@ -175,6 +180,7 @@ final class ShardExchange: @unchecked Sendable {
     }
   }
 
+  /// The `detail` member of a JSON error response.
   private var detail: String? { (try? JSONValue.parse(errorBody))?["detail"]?.string }
 
   private var refusalText: String { "it responded with \(status)" + (detail.map { ": \($0)" } ?? "") }

@@ -34,7 +34,9 @@ final class ShardTransport: @unchecked Sendable {
   private let client: HTTPClient
   /// The client for short control requests, which must not wait for a connection behind shard requests.
   private let control: HTTPClient
+  /// Queues and sends acknowledgements, which notify a node that all results of a shard are durable.
   private let acknowledgements: Acknowledgements
+  /// Provides nodes with the uploaded code that their tasks need.
   private let distributor: CodeDistributor
   private lazy var receipts = makeReceipts()
   /// Limits the result bytes that all exchanges together read in one iteration of the event loop.
@@ -93,6 +95,8 @@ final class ShardTransport: @unchecked Sendable {
 
   // MARK: Reading a shard's tasks
 
+  /// Reads the shard's tasks from the journal and builds its request body. If the tasks run uploaded code, that code is
+  /// provided to the node before the machine is notified.
   func read(_ shard: Shard) {
     guard let dispatcher, let batch = registry[shard.batch] else { return }
     let entries = shard.entries
@@ -154,6 +158,8 @@ final class ShardTransport: @unchecked Sendable {
     ShardRequest(node: node, authority: authority, requestBuilder: requestBuilder)
   }
 
+  /// Sends a shard whose body `read` has built. The node hands back any task that it has not started within
+  /// `beginWithin`.
   func post(_ shard: Shard, _ wireID: UUIDv7, beginWithin: Duration?) {
     guard let dispatcher else { return }
     guard let authority = nodes.authorities[shard.node], let body = bodies.removeValue(forKey: shard.id) else {
@@ -199,6 +205,11 @@ final class ShardTransport: @unchecked Sendable {
     begin(makeRequests(shard.node, at: authority).attach(wireID, after: count, from: sender), at: cursor) { _ in }
   }
 
+  /// Starts an exchange for `post` or `attach`, and forwards its events to the machine.
+  ///
+  /// - Parameters:
+  ///   - cursor: the shard and the position in its result stream.
+  ///   - chosenAt: when the shard's node was chosen, for `dispatchTimes`. Nil for a resumed shard.
   private func begin(
     _ request: HTTPClientRequest, at cursor: ResultReceipts.Cursor, since chosenAt: Instant? = nil,
     _ onOutcome: @escaping (ShardRequestOutcome) -> Void
@@ -222,7 +233,8 @@ final class ShardTransport: @unchecked Sendable {
     exchange.start(request, on: client)
   }
 
-  /// The durable length of the batch's results log. A successor with an intact journal never finds a shorter log.
+  /// The durable length of the batch's results log. Nodes remember it, so that a later coordinator whose log is shorter
+  /// can detect that its journal is stale.
   private func durableBytes(of batch: UUIDv7) -> Int {
     let engine = registry.journal.engine
     let log = LogID(batch, .results)
@@ -258,7 +270,8 @@ final class ShardTransport: @unchecked Sendable {
     }
   }
 
-  /// A receipt lets a node free large results that are durable while their shard is still running.
+  /// Creates the sender of receipts. A receipt notifies a node that some results of a running shard are durable, so
+  /// that the node can free large results early.
   private func makeReceipts() -> ResultReceipts {
     ResultReceipts(on: loop) { [registry, keeper] id, then in
       guard let batch = registry[id] else { return then() }

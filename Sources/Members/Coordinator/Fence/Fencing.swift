@@ -40,11 +40,13 @@ final class Fencing: @unchecked Sendable {
   /// Durably stores a changed term (the identity of this run of the coordinator, with an increasing epoch number). Nil
   /// before `begin` and after `close`.
   private var raiseEpoch: RaiseEpoch?
+  /// Nil before `begin`.
   private var machine: Fence?
-  /// The length of the results log of each batch that an earlier process left unfinished.
+  /// The length of the results log of each batch that an earlier process left unfinished. Nodes remember the lengths
+  /// that they were sent, so a shorter log here reveals that this copy of the data is stale.
   private var inheritedResultBytes: [UUIDv7: Int] = [:]
-  /// The queues that those batches belong to. A queue consists of a series of batches, and a doubt covers its later
-  /// batches too.
+  /// The queues that the unfinished batches belong to. A queue is a series of batches, and if one is in doubt, the
+  /// later ones are too.
   private var inheritedQueues: Set<UUIDv7> = []
   /// The webhooks and pools that an earlier process left. Set this before `begin`.
   var inheritedData = DataDoubt()
@@ -54,11 +56,12 @@ final class Fencing: @unchecked Sendable {
   private var holdsTasks = false
   /// The latest report of each node that is not admitted.
   private var unadmitted: [String: (report: NodeReport, authority: Authority)] = [:]
-  /// The admitted nodes, each with its process ID if known.
+  /// The admitted nodes, each with its process ID if known. A changed ID reveals that the node has restarted.
   private var admitted: [String: UInt64?] = [:]
   private var inputs = FIFO<Fence.Input>()
   private var isFeeding = false
   private var timer: LoopTimer?
+  /// The values at the latest log message, so that only changes are logged.
   private var loggedStanding = Fence.Standing.checking
   private var loggedDoubt = DataDoubt()
   /// The cause of the latest failure to store the term, so that a repeated failure is logged only once.
@@ -83,6 +86,7 @@ final class Fencing: @unchecked Sendable {
   var sendsWebhooks: Bool { machine?.sendsWebhooks ?? false }
   /// The webhooks and pools that are in doubt.
   var dataDoubt: DataDoubt { machine?.dataDoubt ?? DataDoubt() }
+  /// A user-facing explanation of `standing`, if there is anything to explain.
   var standingDetail: String? { standing.detail(isElected: isElected) }
   /// The error response to writes while `isFenced`.
   var refusal: Problem? { standing.refusal(isElected: isElected) }
@@ -100,6 +104,7 @@ final class Fencing: @unchecked Sendable {
     if let queue = batch.queue?.queue { inheritedQueues.insert(queue) }
   }
 
+  /// Creates the machine, and passes it the nodes that have been reported so far.
   func begin(_ term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
     machine = Fence(term: term, durableBytes: inheritedResultBytes, inherited: inheritedData, at: loop.now)
     self.raiseEpoch = raiseEpoch
@@ -192,11 +197,14 @@ final class Fencing: @unchecked Sendable {
     }
   }
 
+  /// Suspends or resumes dispatch.
   private func hold(_ holdsTasks: Bool) {
     self.holdsTasks = holdsTasks
     delegate?.feed(.held(holdsTasks))
   }
 
+  /// Sends a request to a node that is not admitted yet.
+  ///
   /// - Parameter input: converts the response into a machine input. The status is 0 if no complete response arrived.
   private func send(
     _ request: (ShardRequest) -> HTTPClientRequest, to node: String,
@@ -251,6 +259,8 @@ final class Fencing: @unchecked Sendable {
     feed(.stored(isDurable: failure == nil))
   }
 
+  /// Handles a change of `standing`, `sendsWebhooks` or `dataDoubt`. A superseded (deposed) process loses all its
+  /// nodes.
   private func handleChange() {
     if standing.isDeposed { admitted = [:] }
     let before = exchange(&loggedStanding, with: standing)

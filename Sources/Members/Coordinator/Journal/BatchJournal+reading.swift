@@ -14,6 +14,8 @@ extension BatchJournal {
     readTasks(indexes, make: { $0 }, then)
   }
 
+  /// Reads the tasks with these indexes, and converts them.
+  ///
   /// - Parameter make: transforms the tasks into the value for `then`. It runs off the event loop if the read is large.
   func readTasks<Value: Sendable>(
     _ indexes: [Int], make: @escaping @Sendable (JournalTasks) -> Value, _ then: @escaping (ReadResult<Value>) -> Void
@@ -229,6 +231,8 @@ extension BatchJournal {
     }
   }
 
+  /// Installs the rebuilt index, reports any lost records, and resumes the waiting reads. `builder` is nil if a scan
+  /// failed.
   private func finishRebuild(_ builder: IndexBuilder?) {
     guard case .unknown(let waiting) = index else { return }
     index = .unknown(waiting: [])
@@ -263,6 +267,7 @@ private final class IndexBuilder {
   /// The `seq` of each task's result, by task index; 0 if none was found.
   var seqs: [UInt32]
   private(set) var foundTasks = 0
+  /// The task index that the next task record should have.
   private var nextTask = 0
   /// The first task index that the log skips.
   private var gap: Int?

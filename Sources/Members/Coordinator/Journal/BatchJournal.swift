@@ -57,6 +57,7 @@ final class BatchJournal: LogIndex {
     case unknown(waiting: [() -> Void])
   }
 
+  /// Creates the empty logs of a new batch.
   init(_ id: UUIDv7, _ engine: any JournalEngine) {
     self.id = id
     self.engine = engine
@@ -99,7 +100,9 @@ final class BatchJournal: LogIndex {
 
   // MARK: During submission
 
-  /// - Returns: false for a duplicate.
+  /// Adds a task of the initial submission.
+  ///
+  /// - Returns: false if the task was dropped as a duplicate of an earlier one.
   @discardableResult
   func appendTask(_ spec: TaskSpec) -> Bool {
     let duplicates = draft.duplicates
@@ -163,12 +166,14 @@ final class BatchJournal: LogIndex {
     updateAccount(storing: -bytes)
   }
 
+  /// Adds `bytes` to the batch's stored size, and updates the storage reserved for its future results.
   private func updateAccount(storing bytes: Int) {
     account.footprint = Footprint(stored: account.footprint.stored + bytes, reserved: expectedResults.bytes)
   }
 
   // MARK: After the batch has ended
 
+  /// Called once the batch's end is durable. Releases the batch's share of the storage quota.
   func ended() {
     hasEnded = true
     expectedResults = ExpectedResults()

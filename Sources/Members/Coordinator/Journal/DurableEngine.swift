@@ -32,6 +32,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   private let directory: JournalDirectory
   /// Indexed by the raw value of `CommitLane`.
   private var lanes = CommitLane.allCases.map { _ in Lane() }
+  /// The thread that reads from the logs' files.
   private let reader: BackgroundThread
   /// Processes reads that are served from memory, which must not wait for a hung disk.
   private let memoryReader: BackgroundThread
@@ -39,17 +40,21 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   private var tails: [LogID: Tail] = [:]
   /// The logs that are waiting for a commit, in order.
   private var commitQueue: [Tail] = []
-  /// The last generation issued. A log gets a new one when it is created or truncated, which marks earlier writes as
-  /// stale.
+  /// The last generation issued. A generation is a version number that a log gets when it is created or truncated. A
+  /// commit that finishes for an older generation is ignored.
   private var lastGeneration: UInt64 = 0
   private var isCommitScheduled = false
+  /// Set while the engine waits to retry a failed commit. No commit is scheduled during that time.
   private var retryTimer: LoopTimer?
   /// The completion handler of `close`, until it is called.
   private var closeCompletion: (() -> Void)?
   /// From `close` on, a failed commit is not retried.
   private var isClosed = false
+  /// The total length of the logs in `tails`.
   private(set) var byteCount = 0
+  /// The number of appended bytes that are not durable yet.
   private(set) var pendingBytes = 0
+  /// Why the journal cannot be written at the moment; nil if it is healthy.
   private(set) var failure: JournalFailure?
   private(set) var commitTimes = DurationHistogram()
   var onFailureChanged: () -> Void = {}
@@ -102,6 +107,8 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     return tail.end
   }
 
+  /// Queues the log for a commit if it has bytes that are not durable, unless it is queued, committing or being
+  /// truncated.
   private func enqueue(_ tail: Tail) {
     guard tail.commitState == .idle, tail.truncations == 0, !tail.isDurable else { return }
     tail.commitState = .queued
@@ -132,6 +139,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     }
   }
 
+  /// Starts a commit in each idle lane.
   private func commit() {
     for kind in CommitLane.allCases where !lanes[kind.rawValue].isCommitting { commit(kind) }
     updateFailure()
@@ -184,6 +192,8 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     return writes
   }
 
+  /// Handles the end of a commit, and then starts the next one or schedules a retry. `failures` has one element per
+  /// write.
   private func committed(_ kind: CommitLane, _ writes: [JournalWrite], _ failures: [JournalFailure?]) {
     lanes[kind.rawValue].isCommitting = false
     var ready: [Waiter] = []
@@ -276,6 +286,9 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
 
   // MARK: Reading
 
+  /// Frees the in-memory state of a batch's logs, which stay on disk.
+  ///
+  /// - Returns: the length of each log; nil if a log is in use or is not entirely on disk.
   func release(_ batch: UUIDv7) -> [LogID.Kind: Int]? {
     loop.assertCurrent()
     var bytes: [LogID.Kind: Int] = [:]
@@ -339,6 +352,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     finishClosing()
   }
 
+  /// Completes a pending `close` once no commit is in progress.
   private func finishClosing() {
     guard let closeCompletion, !isCommitting else { return }
     self.closeCompletion = nil
