@@ -19,14 +19,15 @@ struct RerunPlan {
     case changed(number: Int, position: Int, count: Int)
     /// Rows that may have taken effect vanished, and others appeared.
     case edited(number: Int, position: Int, count: Int)
-    /// A new row may be another spelling of one that vanished.
+    /// A new row may be a vanished row whose cells a spreadsheet has reformatted.
     case ambiguous(number: Int, position: Int)
     /// A new row's id is another spelling of a vanished row's id, but its other cells differ.
     case reformattedID(ReformattedIDs.Match)
     /// Resending the row would repeat the tasks that it added.
     case hasAddedTasks(position: Int)
-    /// Rows whose later pages the job has are no longer in the input.
+    /// Rows have left the input, but the later pages of their paginated requests would stay in the output.
     case lostFirstPage(count: Int)
+    /// The job has used more id columns than `StoredRow.idColumn` can number.
     case tooManyIDColumns
   }
 
@@ -38,6 +39,7 @@ struct RerunPlan {
     var chosenAddedTasks: Set<Int> = []
     /// The checks (built-in tests, such as for a login page) that caused each stored failure.
     var failedChecks: [Int: CheckSet] = [:]
+    /// Detects new rows whose id is a reformatted id of a stored row.
     var reformattedIDs = ReformattedIDs()
     /// The crawled pages whose rows were removed from the input; nil if this kind of job does not drop such pages.
     var orphans: [Int: SiteRows.Fate]?
@@ -48,16 +50,16 @@ struct RerunPlan {
   private let old: JobRecord
   private let findings: Findings
   private let now: Timestamp
-  /// The user's choice of rows to resend. If this run continues an interrupted run with the same choice, those rows are
-  /// already queued, so only `safeFailures` is kept.
+  /// The user's choice of rows to resend. If this run continues an interrupted run with the same choice, the chosen
+  /// rows are already queued, so only the option to retry failures that had no effect (`safeFailures`) is kept.
   private let resend: JobDescription.Resend
   /// Whether this run repeats the `--resend` selection of an interrupted run.
   private let continuesResend: Bool
   private let hasNewCredentials: Bool
   /// Whether a setting that may fix a failure, such as `verify_tls`, has changed.
   private let hasNewRemedies: Bool
-  /// The traits shared by all input rows that may add tasks: whether they are all reads, and which checks they all
-  /// ignore. These apply to every added task, because an added task does not know its own row.
+  /// Decides how to treat added tasks, which do not record the input row that led to them. It holds what is true of all
+  /// input rows that may add tasks: whether they are all reads, and which checks they all ignore.
   private let parents: (areReads: Bool, waived: CheckSet)
   /// Whether this run uses the same idempotency header as the last one, so that the rows' keys stay valid.
   private let keepsIdempotencyKeys: Bool
@@ -65,6 +67,7 @@ struct RerunPlan {
   private let idColumns: [String]
   /// The 1-based index of this run's id column in `idColumns`; 0 for none.
   private let idColumn: UInt8
+  /// Maps each input position to the number of the stored row that it matches, if any.
   private let matching: RowMatching
 
   /// Whether the job's stored state is discarded before this run. A finished job without side effects starts over,
@@ -122,6 +125,7 @@ struct RerunPlan {
 
   // MARK: Refusing
 
+  /// Throws if the rerun could repeat a side effect, or mix the results of different jobs in one output.
   private func check(_ ledger: JobLedger) throws(Refusal) {
     let rows = ledger.rows
     let hasAddedTasks = rows.contains { $0.flags[.added] }
@@ -178,13 +182,21 @@ struct RerunPlan {
 
   // MARK: Choosing
 
+  /// Updates stored rows if this run adds or removes `--repeatable`, which declares that the tasks are safe to run
+  /// twice.
   private var repeatability: Repeatability { Repeatability(old, input.job) }
 
+  /// Whether the user's flags select this input row for a resend, which includes selecting it because its uploaded
+  /// files have changed.
   private func isExplicitlyResent(_ stored: StoredRow, as row: InputRow) -> Bool {
     input.job.resend.changedFiles && !stored.hasFiles(of: row)
       || isExplicitlyResent(stored, isChosen: row.isListedForResend)
   }
 
+  /// Whether the user's flags select the row by its outcome or id. This overload also serves added tasks, which have no
+  /// input row.
+  ///
+  /// - Parameter isChosen: whether `--resend` lists the row's id.
   private func isExplicitlyResent(_ stored: StoredRow, isChosen: Bool) -> Bool {
     if continuesResend { return stored.flags[.queued] }
     return switch stored.outcome {
@@ -195,9 +207,9 @@ struct RerunPlan {
     }
   }
 
-  /// Whether the row is resent without an explicit request, because doing so cannot repeat a side effect. That covers a
-  /// download whose file is missing, and a failure without effect that new settings may fix or that the command asks to
-  /// retry. A request that may have taken effect is resent only while its idempotency key is valid.
+  /// Whether the row is resent although the user has not selected it, because doing so cannot repeat a side effect.
+  /// That covers a download whose file is missing, and a failure without effect that new settings may fix or that the
+  /// command asks to retry. A request that may have taken effect is resent only while its idempotency key is valid.
   private func isSafelyResent(_ stored: StoredRow, _ number: Int, isRead: Bool) -> Bool {
     switch stored.outcome {
     case .pending: false
@@ -371,6 +383,7 @@ struct RerunPlan {
     }
   }
 
+  /// Stores this run's digests and flags in the job's record, for the next run to compare with.
   private func update(_ record: inout JobRecord) {
     let job = input.job
     record.requests = input.requests

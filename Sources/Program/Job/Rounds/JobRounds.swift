@@ -11,22 +11,26 @@ import Loop
 /// Added tasks are child tasks that results created. They are stored only in the batches of earlier rounds, called
 /// source rounds. An embedded run uses an in-process coordinator.
 struct JobRounds {
-  /// For this long after a submission, a coordinator that does not know its idempotency key is assumed never to have
-  /// received it.
+  /// For this long after a submission, a coordinator that does not know the submission's idempotency key is assumed
+  /// never to have received the submission.
   private static let assumedKeyRetention = Duration.seconds(86_400)
 
   let input: JobInput
   let store: JobStore
+  /// Runs the batches, on a cluster or on the in-process coordinator.
   let backend: any JobBackend
   let emit: (JobEvent) -> Void
 
   private var job: JobDescription { input.job }
 
+  /// Generates an idempotency key for a submission.
   static func uniqueID() -> String {
     var random = SystemRandomNumberGenerator()
     return "run-\(UUIDv7(at: WallClock.now, using: &random).text)"
   }
 
+  /// Opens the backend. Refuses to continue if the job still needs batches that it submitted to a different
+  /// coordinator.
   private func openBackend(for record: JobRecord) async throws {
     guard record.round == nil && record.sourceRounds.isEmpty || backend.isAt(record.coordinator) else {
       let flag = record.coordinator.map { "with --coordinator \($0)" } ?? "without --coordinator"
@@ -43,7 +47,8 @@ struct JobRounds {
   /// Recovers the round that an earlier run left open. If that run ended during the submission, this finds the batch,
   /// or closes the round if there is none.
   ///
-  /// - Throws: `Restart` or `LostTasks` if a batch with added tasks is missing.
+  /// - Throws: `Restart` (the job can safely start over) or `LostTasks` (it cannot) if the batch is missing and may
+  ///   have had added tasks.
   func recover(_ ledger: inout JobLedger, isDryRun: Bool) async throws {
     guard let round = ledger.record.round else { return }
     try await openBackend(for: ledger.record)
@@ -130,7 +135,8 @@ struct JobRounds {
     try ReceivedResults(at: store.received(of: record), creates: job.coordinator != nil && input.hasWrites)
   }
 
-  /// Checks that the earlier batches that the next round copies from or inherits from still exist.
+  /// Checks that the coordinator still has the earlier batches that the next round needs. That round copies added tasks
+  /// from them, and inherits the last one's deduplication keys and context.
   ///
   /// - Throws: `Restart` if the coordinator has deleted one of them.
   func checkSourceRounds(of ledger: JobLedger) async throws {
@@ -154,8 +160,9 @@ struct JobRounds {
   /// all tasks and of the flags that select them.
   func canResume(_ ledger: JobLedger) async throws -> Bool {
     guard let round = ledger.record.round, let batch = round.batch, !round.isSuperseded else { return false }
-    // An embedded batch with side effects is not resumed after a crash (it was not drained), because its results need
-    // correcting. Nor is it resumed with idempotency keys, which may have expired since.
+    // An embedded batch with side effects is not resumed after a crash (it was not drained, that is, suspended with no
+    // task in flight), because the node's log must first show which tasks were sent. Nor is it resumed if its requests
+    // have idempotency keys, which may have expired since.
     let needsReview = ledger.hasSideEffects && (!round.isDrained || job.idempotencyHeader != nil)
     if round.fingerprint == input.fingerprint { return job.coordinator != nil || !needsReview }
     let isSameWork = input.requests == ledger.record.requests && job.first == nil

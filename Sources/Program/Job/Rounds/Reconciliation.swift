@@ -15,7 +15,8 @@ struct Reconciliation {
   let waits: Bool
   let emit: (JobEvent) -> Void
 
-  /// Each step can be repeated, so a crash before the ledger is committed loses nothing.
+  /// Merges the results of restored batches and of retries into the ledger. Each step can be repeated, so a crash
+  /// before the ledger is committed loses nothing.
   func update(_ ledger: inout JobLedger) async throws {
     for round in ledger.record.missingRounds {
       guard let batch = round.batch, try await backend.exists(batch) else { continue }
@@ -28,9 +29,9 @@ struct Reconciliation {
     try await adoptSecondRetries(into: &ledger)
   }
 
-  /// Handles tasks that were retried twice. Suppose that a task of batch A was retried in batch B, which its row
-  /// tracks. `retry --again` can still rerun A's task in a batch C. If that rerun takes effect, the row must adopt its
-  /// result.
+  /// Handles tasks that were retried twice. Suppose that a task of batch A was retried in batch B, so its row points to
+  /// B. `retry --again` can still rerun A's task in a batch C, which following B's retries does not find. If that rerun
+  /// takes effect, the row must adopt its result.
   private func adoptSecondRetries(into ledger: inout JobLedger) async throws {
     // Maps batch and task index to a row number, for the rows' current tasks and the tasks that those retried.
     var lineage = ledger.trackedTasks
@@ -59,6 +60,7 @@ struct Reconciliation {
     var unvisited = [(batch: batch, tasks: tasks)]
     while let source = unvisited.popLast() {
       for retry in try await backend.retries(of: source.batch) {
+        // A retry's `links` map task indexes of the source batch to task indexes of the retry batch.
         if retry.links.isEmpty { markPossiblyRetried(source.tasks.values, retriedBy: retry.batch, in: &ledger) }
         var retried: [Int: Int] = [:]
         for (index, number) in source.tasks where ledger.rows[number].outcome != .ok {
@@ -101,11 +103,12 @@ struct Reconciliation {
     return true
   }
 
-  /// The tasks whose results in the retry batch replace those of their rows.
+  /// Returns the subset of `tasks` whose results in the retry batch should replace their rows' stored results.
   private func settledTasks(among tasks: [Int: Int], of batch: String, onlyEffects: Bool, in ledger: JobLedger)
     async throws -> [Int: Int]
   {
-    // A failed retry does not show whether the attempt in a missing batch took effect, so its row keeps waiting.
+    // A row flagged `awaitsBatch` had an attempt in a batch that the coordinator has lost. A failed retry does not show
+    // whether that attempt took effect, so the row keeps waiting for the lost batch.
     var settled = tasks.filter { !onlyEffects && !ledger.rows[$0.value].flags[.awaitsBatch] }
     guard settled.count < tasks.count else { return tasks }
     try await backend.readResults(of: batch) { line in

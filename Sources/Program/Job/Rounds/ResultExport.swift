@@ -10,12 +10,14 @@ struct ResultExport {
 
   private let input: JobInput
   private let results: LineFile.Reader
+  /// Reads the current input's tasks, for their `id` and `meta`.
   private let tasks: LineFile.Reader
   /// The response parts that the output shows for added tasks. Only the pages of a paginated request or a crawl inherit
   /// `want`.
   private let shownByAdded: Wants
-  /// Nil unless crawled pages include the cells of their input row.
+  /// Finds the input row that led to a crawled page. Nil unless the output gives each page the cells of that row.
   private let sites: SiteRows?
+  /// How many lines `tasks` has consumed.
   private var tasksRead = 0
   private var totals = JobTotals()
 
@@ -27,6 +29,7 @@ struct ResultExport {
     sites = input.job.keepsSiteCells ? try SiteRows(input) : nil
   }
 
+  /// Writes every stored result, and returns the number of rows with each outcome.
   mutating func write(_ ledger: JobLedger, to output: any JobOutput) throws(JobError) -> JobTotals {
     for (index, number) in ledger.outputOrder.enumerated() {
       if let result = try exportedResult(ledger.rows[number], at: index) {
@@ -49,13 +52,17 @@ struct ResultExport {
     // The stored result may have an outdated `id` or `meta`.
     if row.flags[.staleIDOrMeta], !row.flags[.added] { result = Self.withIDAndMeta(try task(at: index), in: result) }
     result = try withCells(result, of: row)
-    // A later `--ok-if` or `--ignore-check` may have changed the row's outcome. Rewrite the result to match.
+    // A later run may have changed the row's outcome with `--ok-if` (a custom success condition) or `--ignore-check`
+    // (which disables a built-in test of the response). `Reassessment` and `Waiver`, respectively, rewrite the result
+    // to match.
     if row.outcome != .unknown {
       result = Reassessment.applied(to: result, isOK: row.outcome == .ok, wants: row.fetched)
     }
     if row.outcome == .ok {
       result = Waiver.applied(to: result)
     } else if let failure = Waiver.failure(in: result) {
+      // The user has ignored the failed checks, but the row stays failed if no response was stored for `--ok-if` to
+      // test. Its error message then says so.
       if !row.flags[.added], input.rows[index].needsResponse,
         failure.checks.isSubset(of: input.rows[index].ignoredChecks)
       {

@@ -73,8 +73,8 @@ struct RoundBuilder {
     return request
   }
 
-  /// Links each row to the earlier task that it retries. If one batch cannot record all links, the remaining rows are
-  /// removed from `due` and left for a later round.
+  /// Returns the links that record on the coordinator which earlier task each row retries. If one batch cannot record
+  /// all links, the remaining rows are removed from `due` and left for a later round.
   private func link(_ due: inout [Int], in ledger: JobLedger) -> [RetryLink] {
     guard job.coordinator != nil else { return [] }
     let batches = ledger.record.batches.compactMapValues { UUIDv7($0) }
@@ -164,7 +164,9 @@ struct RoundBuilder {
 
   // MARK: Tasks
 
-  /// The tasks of the input's rows that are in the round.
+  /// Returns the tasks to submit, one per line, for the input's rows that are in the round.
+  ///
+  /// - Parameter results: the job's results file, which has the file names of earlier downloads.
   func lines(of ledger: JobLedger, results: LineFile? = nil) throws(JobError) -> LineFile {
     let order = ledger.inputOrder
     let record = ledger.record
@@ -185,7 +187,8 @@ struct RoundBuilder {
     }
   }
 
-  /// Returns the input's tasks with their start time, contested file names, cache time and idempotency key applied.
+  /// Returns the input's tasks with their start time, cache time and idempotency key applied. A download whose file
+  /// name another download also uses is marked with `save.shared_names`.
   ///
   /// - Parameters:
   ///   - since: when the job began or started over, in RFC 3339.

@@ -18,15 +18,17 @@ final class RoundFold {
   private var hasResult: [Bool]
   /// The initial state of an added task's row.
   private let addedRow: StoredRow
+  /// The job's results file, to which merged results are appended; nil to record only outcomes.
   private let results: LineFile?
-  /// The results that the job copied while the batch ran.
+  /// The local copy of the results that the job received while the batch ran, in case the coordinator loses them.
   private let received: ReceivedResults?
   /// The path of the in-process node's log, which shows which tasks were actually sent.
   private let attemptLog: String?
+  /// The parsed attempt log; nil if there is no usable log.
   private lazy var history = attemptLog.flatMap { AttemptHistory(at: $0, of: round) }
 
   /// - Parameters:
-  ///   - members: nil to use the rows of the job's current round.
+  ///   - members: the row number for each task index in the batch; nil to use the rows of the job's current round.
   ///   - results: the job's results file; nil to record only outcomes.
   init(
     _ ledger: consuming JobLedger, _ round: JobRecord.Round, members: [Int]? = nil, results: LineFile?,
@@ -73,6 +75,9 @@ final class RoundFold {
     return try finish(BatchState(submitted: 0, added: 0, ok: 0, hasEnded: true))
   }
 
+  /// Handles the tasks for which `merge` got no result, and returns the updated ledger. Call it once, after the last
+  /// `merge`.
+  ///
   /// - Parameter batch: the batch's state before its results were read. The round is closed if the batch had ended.
   func finish(_ batch: BatchState) throws(JobError) -> JobLedger {
     extend(to: batch.submitted + batch.added)
@@ -107,6 +112,7 @@ final class RoundFold {
     return exchange(&ledger, with: empty)
   }
 
+  /// Merges the locally copied results of the tasks that still have no result.
   private func mergeReceived() throws(JobError) {
     guard let received else { return }
     extend(to: received.endIndex)
@@ -124,6 +130,7 @@ final class RoundFold {
     }
   }
 
+  /// Appends the result to the results file, and updates the task's row with it.
   private func record(_ result: JSONValue, at index: Int) throws(JobError) {
     let number = rowNumbers[index]
     let offset = results?.byteCount ?? StoredRow.absent
@@ -174,6 +181,7 @@ final class RoundFold {
     return hasAttempts && result["node"] != nil ? Self.unknown(result) : nil
   }
 
+  /// Returns the result with the status `unknown`, and an error that explains it.
   private static func unknown(_ result: JSONValue) -> JSONValue {
     let error = JSONValue.object {
       $0.member("code", "lost")

@@ -1,6 +1,7 @@
 import JSON
 
-/// The contents of `job.json`: a job's stored state, apart from its rows (one for each task).
+/// The contents of `job.json`: a job's stored state, apart from its rows (one for each task). A job is a resumable
+/// command that sends a task for each row of an input file.
 ///
 /// An added task is a child task that a result created.
 struct JobRecord: Equatable, Sendable {
@@ -18,8 +19,8 @@ struct JobRecord: Equatable, Sendable {
     var settings = JobSettings()
     /// Whether the tasks are copies from an earlier batch, in the order that they had there.
     var isCopied = false
-    /// The kernel's boot id when the in-process node last wrote its attempt log. The log is not synced, so it is
-    /// unreliable after a reboot.
+    /// The kernel's boot id when the in-process node last wrote its attempt log, which records the tasks that it has
+    /// sent. The log is not synced, so it is unreliable if the boot id has changed since.
     var boot: String?
     /// Whether the batch was suspended with no task in flight and its attempt log synced.
     var isDrained = false
@@ -36,7 +37,7 @@ struct JobRecord: Equatable, Sendable {
   }
 
   var id: String
-  /// RFC 3339.
+  /// When the job began or started over, in RFC 3339.
   var startedAt: String
   /// The cluster's address; nil if the job runs in process.
   var coordinator: String?
@@ -49,6 +50,7 @@ struct JobRecord: Equatable, Sendable {
   var isRepeatable = false
   /// Whether the output file is empty, or has a successful result for every row of the run that wrote it.
   var isOutputComplete = false
+  // What the latest run sent. A rerun compares these fields with its own input to find what has changed.
   /// The digest of all requests and their credentials in the latest run's input.
   var requests = Digest()
   /// The digest of the first task's type, method and URL origin.
@@ -57,7 +59,9 @@ struct JobRecord: Equatable, Sendable {
   var template: Digest?
   /// Digests of the settings that all tasks share, such as the timeout.
   var settings = JobSettings()
+  /// The lowercased names of all input columns that the job has used for row ids.
   var idColumns: [String] = []
+  /// The lowercased name of the HTTP header that carries each request's idempotency key, if any.
   var idempotencyHeader: String?
   /// The `--at` flag as it was typed, and the time that it means in RFC 3339.
   var startText: String?
@@ -65,20 +69,24 @@ struct JobRecord: Equatable, Sendable {
   /// A digest of the `--resend` selection whose rows are queued. Repeating an interrupted command must not queue them
   /// again.
   var resend: Digest?
+  /// How many rounds the job has opened. It also numbers the files of the current round.
   var roundCount = 0
   /// The round whose results are not stored yet.
   var round: Round?
   /// The rounds that have ended since results first added tasks. An added task exists only in its batch, so a retry
   /// copies it from one of these rounds.
   var sourceRounds: [Round] = []
-  /// The ids of the cluster's batches that hold the tasks of unsuccessful rows, keyed by `StoredRow.batch`.
+  /// The ids of the cluster's batches that hold the tasks of unsuccessful rows, keyed by `StoredRow.batch`. A rerun
+  /// checks whether another client has retried those tasks.
   var batches: [UInt32: String] = [:]
-  /// The ids of batches that had such tasks before a retry, oldest first. An operator can still retry those.
+  /// The ids of batches that held tasks of unsuccessful rows before a retry moved the tasks to another batch, oldest
+  /// first. An operator can still retry these older batches.
   var formerBatches: [String] = []
   /// For each row whose cells a spreadsheet has reformatted, the original request, from which its idempotency key
   /// derives. The dictionary's key is a digest of the row's number and its new request.
   private(set) var keyRequests: [Digest: Digest] = [:]
-  /// The rounds whose batches the coordinator lacked. Each run looks for them again.
+  /// The rounds whose batches the coordinator has lost. Each run looks for those batches again, in case they were
+  /// restored.
   var missingRounds: [Round] = []
   /// The settings that an older release included in some rows' request digests; nil until `LegacyRequestDigests` has
   /// looked for them.

@@ -16,6 +16,7 @@ final class JobStore {
   private static let format = 3
   /// The format of an older release (commit 6bb1acf2), whose rows are shorter.
   private static let shortRowFormat = 2
+  /// The name prefixes of the files that this type manages. `prune` deletes no other files.
   private static let prefixes = ["job.json", "rows-", "results-", "attempts-", "received-", "journal-"]
   /// The number of rows that are read or written at once. They fit into one chunk of a `LineFile`.
   private static let rowsPerPiece = 2_048
@@ -35,6 +36,7 @@ final class JobStore {
 
   init(path: String) { self.path = path }
 
+  // The paths of the embedded coordinator's journal, and of the current round's attempt log and local copy of results.
   func journal(of record: JobRecord) -> String { "\(path)/\(record.journal)" }
   func attempts(of record: JobRecord) -> String { "\(path)/attempts-\(record.roundCount)" }
   func received(of record: JobRecord) -> String { "\(path)/received-\(record.roundCount)" }
@@ -43,6 +45,7 @@ final class JobStore {
 
   private var corruption: JobError { JobError("\(path) is corrupt or of a newer version; \(JobError.freshAdvice)") }
 
+  /// Returns the results file. The first call opens it, and creates the state directory if necessary.
   func results() throws(JobError) -> LineFile {
     if let openResults { return openResults }
     do { try Directory.create(path) } catch { throw JobError(FileError("create \(path)", code: error.code)) }
@@ -56,6 +59,7 @@ final class JobStore {
 
   // MARK: Reading
 
+  /// The parsed `job.json`; nil if the file does not exist.
   private func manifest() throws(JobError) -> JSONValue? {
     do {
       return try File.contentsIfExists(at: "\(path)/job.json", limit: 64 << 20).map { try JSONValue.parse($0) }
@@ -92,7 +96,11 @@ final class JobStore {
     return ledger
   }
 
-  /// - Parameter spareCapacity: capacity for new rows, which takes no memory until it is used.
+  /// Reads the rows file and verifies its checksum.
+  ///
+  /// - Parameters:
+  ///   - areShort: whether the file has `shortRowFormat`.
+  ///   - spareCapacity: capacity for new rows, which takes no memory until it is used.
   private func readRows(areShort: Bool, spareCapacity: Int) throws(JobError) -> [StoredRow] {
     let file = try LineFile(path: rowsPath)
     let rowBytes = areShort ? MemoryLayout<SIMD8<UInt64>>.size : MemoryLayout<StoredRow.Words>.size
@@ -143,7 +151,8 @@ final class JobStore {
     try? Directory.removeFile(oldRows)
   }
 
-  /// Commits only the record, if possible. The ledger's rows must be unchanged since the last load or commit.
+  /// Commits the record without rewriting the rows, unless the state on disk is missing or has an older format. The
+  /// ledger's rows must be unchanged since the last load or commit.
   func commitRecord(of ledger: JobLedger) throws(JobError) {
     if neededFiles == nil { try commit(ledger) } else { try write(ledger.record) }
   }

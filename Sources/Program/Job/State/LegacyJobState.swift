@@ -11,12 +11,14 @@ struct LegacyJobState {
   let resultsNumber: Int?
   /// The digest of all tasks.
   private let digest: String
-  /// The digest of the tasks that succeeded.
+  /// The digest of the tasks that succeeded, with which `isCorrection` verifies that only failed rows were edited.
   private let succeeded: String?
+  /// Whether the job's tasks are safe to run twice.
   private let isRepeatable: Bool
   /// Whether results have added child tasks.
   private let hasAddedTasks: Bool
 
+  /// Parses `job.json`. Returns nil unless it is a valid file of format 1.
   init?(_ json: JSONValue) {
     guard json["format"]?.int == 1, let digest = json["input"]?.string, let key = json["idempotency_key"]?.string,
       let number = json["round"]?.integer(as: UInt16.self).map(Int.init), let startedAt = json["started_at"]?.string
@@ -45,6 +47,8 @@ struct LegacyJobState {
     if hasAddedTasks, failed != 0 { record.sourceRounds = [round] }
   }
 
+  /// Builds the job's stored state in the current format, with rows from the input and their outcomes from `results`.
+  /// Throws if the input does not have the job's tasks.
   func ledger(for input: JobInput, results: LineFile?) throws(JobError) -> JobLedger {
     var ledger = JobLedger(record: record)
     // A finished job of repeatable tasks starts over, so it needs no rows.
@@ -74,6 +78,7 @@ struct LegacyJobState {
     return ledger
   }
 
+  /// Records each stored result in its row. Results beyond the input's rows belong to child tasks, which get new rows.
   private func read(_ results: LineFile, into ledger: inout JobLedger) throws(JobError) {
     let reader = LineFile.Reader(results)
     let corruption = JobError("the job's stored results are corrupt; \(JobError.freshAdvice)")
@@ -100,7 +105,7 @@ struct LegacyJobState {
     guard number == ledger.rows.count else { throw corruption }
   }
 
-  /// The positions of the input's rows that the job has.
+  /// The positions of the input's rows that belong to the stored job; nil if the input does not match the job.
   private func matchingRows(of input: JobInput, _ results: LineFile?) throws(JobError) -> Range<Int>? {
     // Also try without the first row, if the earlier run may have read it as headings.
     for start in 0...(input.hasFormerHeading ? 1 : 0) {

@@ -6,11 +6,14 @@ import Net
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 package final class LineFile: @unchecked Sendable {
+  /// The size of one read, and of the write buffer once the file is on disk. "Piece" and "chunk" mean the same here.
   private static let pieceBytes = 256 << 10
   /// A temporary `LineFile` stays in memory until it exceeds this size.
   private static let memoryBytes = 8 << 20
 
+  /// The path or a description of the file, for error messages.
   private let name: String
+  /// Nil while a temporary `LineFile` is entirely in memory.
   private var file: File?
   private var fileBytes = 0
   /// Appended bytes that are not written to the file yet.
@@ -102,7 +105,8 @@ package final class LineFile: @unchecked Sendable {
     private var offset: Int
     private let end: Int
     @exclusivity(unchecked) private var unread: ArraySlice<UInt8> = []
-    /// Small after a seek, so that reading in random order stays cheap.
+    /// How many bytes the next read fetches. It is small after a seek, so that reading in random order stays cheap, and
+    /// doubles with each read.
     private var readAhead = LineFile.pieceBytes
 
     package init(_ file: LineFile, bytes: Range<Int> = 0..<Int.max) {

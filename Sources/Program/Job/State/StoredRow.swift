@@ -73,7 +73,8 @@ struct StoredRow: Equatable, Sendable {
   var position = Int32(Self.absent)
   /// The task's index in the batch that `sourceRound` and `batch` identify.
   var index = Int32(Self.absent)
-  /// Identifies the batch from which a retry copies an added task, as an index into `JobRecord.sourceRounds`.
+  /// Identifies the batch from which a retry copies an added task, as an index into `JobRecord.sourceRounds` (the job's
+  /// earlier batches).
   var sourceRound: UInt32 = 0
   /// Identifies the cluster's batch in which another client may retry this row's task, as a key of `JobRecord.batches`.
   /// 0 if there is none.
@@ -95,6 +96,7 @@ struct StoredRow: Equatable, Sendable {
   /// Whether the row succeeded or may have taken effect. Only an explicit `--resend` sends another request for such a
   /// row.
   var isBoundToRequest: Bool { outcome == .ok || flags[.mayHaveActed] }
+  /// Whether the row still has to be sent, in this run or a later one.
   var isUnfinished: Bool { isInOutput && (outcome == .pending || flags[.queued]) }
 
   /// Whether the input row uploads the same files. A file whose content is unknown counts as unchanged.
@@ -111,6 +113,7 @@ struct StoredRow: Equatable, Sendable {
     flags[.keyed] = false
   }
 
+  /// Discards the row's result, once a lost batch has reappeared and can show whether the row was really sent.
   mutating func resetToUnsent() {
     outcome = .pending
     resultOffset = Self.absent

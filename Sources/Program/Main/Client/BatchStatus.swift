@@ -15,6 +15,7 @@ struct BatchStatus {
   var total = 0
   /// How many of `total` were added by the results of other tasks, such as links found by a crawl.
   var added = 0
+  // Counts of tasks by state.
   /// The number of follow-up tasks that were skipped instead of added, by reason, most frequent first.
   var skipped: [(reason: String, count: Int)] = []
   var ok = 0
@@ -27,11 +28,13 @@ struct BatchStatus {
   var retried = 0
   /// The number of hedges: duplicate attempts that are started for slow tasks.
   var hedged = 0
-  /// After a coordinator restart, these counts start again from zero. Only the batch's summary has the complete counts.
+  /// The warnings that the coordinator has counted. After a coordinator restart, these counts start again from zero.
+  /// Only the batch's summary has the complete counts.
   var warnings = WarningCounts()
   /// Warnings that this command produced while writing the results.
   var outputWarnings = WarningCounts()
-  /// Set only in an embedded run (one that runs in this process, without a cluster).
+  /// The number of bytes downloaded so far. Set only in an embedded run (one that runs in this process, without a
+  /// cluster).
   var downloadedBytes = 0
   var ratePerSecond: Double?
   /// The estimated time remaining. Nil once results have added tasks, because the estimate covers only the tasks known
@@ -71,6 +74,7 @@ struct BatchStatus {
   var missingTypes: [String] = []
   /// Nodes that may have the missing types or tags, but that the coordinator cannot reach.
   var unreachableNodes: [(name: String, cause: String)] = []
+  /// How many of the batch's tasks each node has run.
   var nodes: [NodeShare] = []
   var duration: Percentiles?
   /// The coordinator's description of any corruption in the batch's journal.

@@ -19,7 +19,9 @@ struct ClusterClient: Sendable {
 
   let loop: EventLoop
   let http: HTTPClient
+  /// The coordinators' URLs, and the failover state that all of the command's requests share.
   let group: CoordinatorGroup
+  /// The access token and the CA certificates for a secured cluster.
   var access = ClusterAccess()
   /// Whether the coordinator runs inside this process.
   var isEmbedded = false
@@ -151,8 +153,8 @@ struct ClusterClient: Sendable {
     return value
   }
 
-  /// Streams the body of a response to `onChunk`, until the body ends or `onChunk` returns false. `idleTimeout` is the
-  /// idle timeout.
+  /// Streams the body of a response to `onChunk`, until the body ends or `onChunk` returns false. The stream fails
+  /// after `idleTimeout` without data.
   /// - Throws: a `Failure`. If the coordinator rejects the request, `onChunk` is never called.
   func follow(
     _ path: String, idleTimeout: Duration? = Self.streamIdleTimeout, while onChunk: @escaping ([UInt8]) -> Bool

@@ -36,7 +36,7 @@ struct Failover {
   private var isWorthWaiting: Bool
   /// Whether an attempt that got no response may have reached a coordinator.
   private(set) var mayHaveArrived = false
-  /// False as long as every connection attempt for this request has been refused.
+  /// Whether any connection attempt was not refused. If false, the caller knows that none of the request was sent.
   private(set) var hasConnected = false
 
   init(_ request: HTTPClientRequest, _ client: ClusterClient) {
@@ -155,6 +155,8 @@ struct Failover {
     return false
   }
 
+  /// Follows a standby's redirect by adding its target to the current round. A target that is neither listed nor safe
+  /// to send the credentials to is not followed, and the error message then explains how to allow it.
   private mutating func redirect(to location: String, from url: CoordinatorURL) throws(Failure) {
     guard let target = CoordinatorURL(location: location, of: request.url) else {
       let shown = Table.printable(String(location.prefix { $0 != "?" }.prefix(200)))
@@ -195,11 +197,13 @@ struct Failover {
     return Failure((causes + [advice].compactMap(\.self)).joined(separator: "\n"), status: .unreachable)
   }
 
+  /// The error when `sendsOnce` forbids resending a request that may have arrived.
   private var responseLost: Failure {
     let cause = "The request may have taken effect, wholly or in part, so it was not sent again."
     return Failure((causes + [cause]).joined(separator: "\n"), status: .unreachable)
   }
 
+  /// The error when another attempt is needed, but the request body cannot be rewound.
   private var notResent: Failure {
     guard !client.isEmbedded else { return .stalled }
     let cause = "The input was too large to keep for another attempt; repeat the command."

@@ -69,7 +69,7 @@ private enum ResourceColumn: CaseIterable {
 enum NodesCommand {
   /// A table with more rows than this gets a summary line.
   private static let maxRowsWithoutSummary = 10
-  /// How many dead or departed members an abridged table shows.
+  /// How many dead or departed members the table shows on a terminal, unless `--state` is given.
   private static let maxDepartedShown = 5
   private static let maxProblemsShown = 10
   /// The maximum width, in characters, of the list of members that suspect a member of having failed.

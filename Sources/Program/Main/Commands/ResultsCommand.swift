@@ -93,11 +93,13 @@ struct ResultsPlan {
     }
   }
 
+  /// Returns a writer that shows a table on a terminal, or else writes the format that the user chose.
   private func writer(_ output: OutputFile) -> ResultWriter {
     guard mayBeTable, Terminal.outputIsTerminal else { return ResultWriter(outputChoice, output, emit: Terminal.show) }
     return ResultWriter(ResultTable(names: outputChoice.columns, width: Terminal.outputColumns), output)
   }
 
+  /// Prints the batch's results from a coordinator.
   func run(_ client: ClusterClient, _ output: OutputFile) async throws(Failure) -> ExitCode {
     // Fail immediately if the coordinator is unreachable from the start. `ResultReader` would treat that as a dropped
     // connection and keep retrying.

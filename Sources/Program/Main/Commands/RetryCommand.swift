@@ -45,6 +45,7 @@ struct RetryPlan: Sendable {
   /// The filter and the new batch's name as query parameters, each preceded by `&`.
   private let query: String
   private let filter: RetryFilter
+  /// The secrets that are sent with the retry request, for the new batch's tasks.
   private let secrets: Secrets
   /// Whether to include tasks that were already retried (`--again`).
   private let includesRetried: Bool
@@ -53,6 +54,7 @@ struct RetryPlan: Sendable {
   private let detach: Bool
   private let wantsJSON: Bool
   let output: OutputChoice
+  /// The `--fail-if` conditions, which determine the exit code.
   let conditions: FailConditions
 
   init(_ flags: ScannedFlags) throws(UsageError) {
@@ -162,7 +164,8 @@ struct RetryPlan: Sendable {
     return ["y", "yes"].contains(readLine()?.lowercased())
   }
 
-  /// Returns the latest batch that has already retried some of these tasks, or nil if there is none.
+  /// Returns the latest batch that has already retried some of the tasks that this command selects, or nil if there is
+  /// none.
   private func findEarlierRetry(_ client: ClusterClient) async throws(Failure) -> JSONValue? {
     for _ in 0..<Self.maxPolls {
       let original = try await client.fetchJSON("/batches/\(id)")

@@ -24,6 +24,8 @@ extension SimulateCommand {
     }
   }
 
+  /// Reads a scenario for the batch simulation: timed submissions and faults. Unlike `read`, this does not look for an
+  /// expected record.
   static func readBatches(_ path: String, _ flags: ScannedFlags) throws(UsageError) -> BatchScenario {
     let text = String(decoding: try bytes(path, flags), as: UTF8.self)
     do throws(ScenarioError) {
