@@ -10,6 +10,7 @@ internal import Messages
 /// after the task ends, must stay small.
 package final class CheckedTask: Sendable {
   package let type: TaskType
+  /// The task's parsed arguments, together with the code that runs them.
   package let prepared: PreparedTask
   /// The task's `id`, which the submitter chose.
   package let name: String?
@@ -17,6 +18,7 @@ package final class CheckedTask: Sendable {
   let meta: JSONValue?
   /// The rate-limit key, as submitted.
   package let key: String?
+  /// The task's priority, and the rate and concurrency limits that it shares with other tasks of the same key or host.
   let policy: TaskPolicy
   /// The time limit of each attempt.
   package let timeout: Duration
@@ -26,6 +28,7 @@ package final class CheckedTask: Sendable {
   package let delay: Duration
   /// The maximum number of attempts.
   package let attempts: Int
+  /// Whether the task may be retried even if a failed attempt may have taken effect.
   package let isRepeatable: Bool
   /// The task's repeatability (idempotency) as its submitter declared it, or nil if the task type decides.
   package let declaredRepeatable: Bool?
@@ -43,7 +46,11 @@ package final class CheckedTask: Sendable {
     try self.init(fields, bytes: value.bytes.count, types: types)
   }
 
+  /// Validates a task whose JSON object has already been split into fields.
+  ///
   /// - Parameter bytes: the size of the JSON text from which the fields were read.
+  /// - Parameter secrets: the values for the `{{$secret.NAME}}` placeholders in the arguments.
+  /// - Parameter compiler: compiles the arguments of HTTP tasks, and reuses the parts that tasks have in common.
   init(_ fields: TaskFields, bytes: Int, types: TaskTypes, secrets: ShardSecrets? = nil, compiler: FetchCompiler? = nil)
     throws(TaskFailure)
   {
@@ -60,7 +67,7 @@ package final class CheckedTask: Sendable {
     var prepared: PreparedTask
     if let arguments = fields.args, Secrets.areUsed(in: arguments.bytes) {
       guard let secrets else { throw Self.noSecrets }
-      // A flow's arguments are a template with placeholders of its own.
+      // The arguments of a flow (a multi-step task) are a template with placeholders of its own.
       prepared = try secrets.prepare(arguments, isTemplate: typeName == FlowTask.type.name) {
         filledArguments throws(TaskFailure) in try Self.prepare(type, filledArguments, compiler)
       }

@@ -5,20 +5,23 @@ internal import Synchronization
 
 /// Identifies a group of tasks that wait to start in FIFO order, and holds the data that those tasks share. Each shard
 /// is one group, and the tasks that clients register directly with this node form another.
+///
+/// A node reports to the coordinator which tasks of a shard have not begun. The group tracks the two events that
+/// trigger such a report: the event loops have picked up all attempts, or a task has begun.
 final class StartGroup: Sendable {
   /// The name of the coordinator that sent the shard. Nil for directly registered tasks.
   let sender: String?
   let batchID: String?
   /// W3C trace context, propagated to outgoing requests.
   let trace: TraceParent?
-  /// Nil unless the tasks belong to a batch to which running tasks can add more tasks.
+  /// The batch-wide state with which a running task adds more tasks to its batch. Nil if additions are not supported.
   let batch: ShardBatch?
   /// Whether another node would take over a download if this node's store (its destination for downloads) fails.
   let hasStorePeer: Bool
   /// The number of attempts that were sent to event loops, and that the loops have not yet started or queued for a rate
   /// or concurrency limit.
   private let inTransit = Atomic<Int>(0)
-  /// Whether `watchStarts()` has requested a report that is still outstanding.
+  /// Whether `watchStarts()` has been called, and no task has begun since.
   private let isWatched = Atomic<Bool>(false)
 
   init(
@@ -41,10 +44,10 @@ final class StartGroup: Sendable {
   /// Records that a loop has picked up an attempt, and returns whether that was the last attempt in transit.
   func notePickedUp() -> Bool { inTransit.subtract(1, ordering: .acquiringAndReleasing).newValue == 0 }
 
-  /// Requests a report when the next task begins.
+  /// Requests that the event loop notify the node's `TaskPool` when the next task of this group begins.
   func watchStarts() { isWatched.store(true, ordering: .sequentiallyConsistent) }
 
-  /// Records that a task has begun, and returns whether `watchStarts()` has requested a report of that.
+  /// Records that a task has begun, and returns whether `watchStarts()` has requested a notification of that.
   func noteStart() -> Bool {
     isWatched.load(ordering: .sequentiallyConsistent) && isWatched.exchange(false, ordering: .relaxed)
   }
@@ -87,6 +90,7 @@ struct FairStartQueue<Element> {
   /// The senders that have queued elements. The first sender is being served.
   private var senders = FIFO<Sender>()
   private var byName: [String?: Sender] = [:]
+  /// The queue of each group that has queued elements, keyed by the identity of the `StartGroup`.
   private var queues: [ObjectIdentifier: GroupQueue] = [:]
   /// The queue of the most recently appended element, cached because the next element usually joins the same queue.
   private var latestQueue: GroupQueue?
@@ -106,6 +110,7 @@ struct FairStartQueue<Element> {
     latestQueue = queue
   }
 
+  /// Creates the queue of a group that has none, and adds it to its sender's new queues.
   private mutating func open(_ group: StartGroup) -> GroupQueue {
     let queue = GroupQueue(group)
     queues[ObjectIdentifier(group)] = queue
@@ -137,6 +142,7 @@ struct FairStartQueue<Element> {
     return element
   }
 
+  /// Returns the queue that supplies the sender's next element, and starts that queue's turn if none is in progress.
   private mutating func nextQueue(of sender: Sender) -> GroupQueue {
     if let queue = sender.currentQueue { return queue }
     // Take a new queue if there is no old one, or if the previous turn went to an old queue and a new one is waiting.

@@ -9,8 +9,9 @@ internal import Net
 /// to the node's `TaskPool`, and delivers all reports of one loop iteration together.
 ///
 /// Before an attempt begins, it may wait for the gate, which enforces the node's rate and concurrency limits. The
-/// attempt's `pass` is its ticket for the gate. The attempt may then be held, which means that it waits for a
-/// connection or a worker process. Neither wait counts toward the attempt's timeout.
+/// attempt's `pass` is its ticket for the gate. The attempt is then launched, which means that it is submitted to the
+/// loop's executor. Finally it may be held, which means that it waits for a connection or a worker process. The attempt
+/// begins, and its timeout starts, only after these waits.
 ///
 /// Guarded by: the loop's thread. Each entry point asserts that it runs there, or hops there.
 package final class LoopRunner: @unchecked Sendable {
@@ -18,6 +19,7 @@ package final class LoopRunner: @unchecked Sendable {
   let types: TaskTypes
   let log: Log
   private let http: HTTPClientConfiguration
+  /// The external processes that run the task types that are not built into the node.
   let workers: WorkerPools
   /// The directories and S3 buckets for downloads and uploads.
   let stores: Stores
@@ -25,25 +27,28 @@ package final class LoopRunner: @unchecked Sendable {
   let tokens: TokenCache
   /// The node's circuit breakers, which stop a crawl's link checks to external sites that keep failing.
   let breakers: CircuitBreakers
+  /// Records the start and end of each attempt. Set only for a node that is embedded in another command.
   private let attemptLog: AttemptLog?
   /// How long a cancelled task may clean up before its result is reported anyway.
   private let cleanupTimeout: Duration
 
   /// Limits the CPU time that tasks use in one loop iteration.
   private(set) lazy var computeBudget = ComputeBudget(loop)
+  /// Turns the arguments of the steps of flows (multi-request tasks) into HTTP requests.
   private(set) lazy var compiler = LoopCompiler(loop)
   /// The background thread that processes large responses and values, so that the loop is not blocked. Nil if the
   /// thread cannot be created, in which case the loop does that work.
   private(set) lazy var backgroundThread = try? BackgroundThread("answers")
   /// Limits how many large pages are searched for links concurrently.
   private(set) lazy var linkSlots = FairSemaphore(Limits.maxConcurrentPageSearches)
-  /// Attempts that have not been submitted to the loop's executor yet.
-  /// The number of attempts that have been submitted to the executor but have not started running.
+  /// Attempts that the gate has admitted, and that have not been launched yet.
+  /// The number of attempts that have been launched, but that the executor has not run yet.
   @exclusivity(unchecked) private var waiting = FairStartQueue<AttemptRun>()
   private var startingCount = 0
+  /// The reports of the current loop iteration, which have yet to be delivered to the pool.
   @exclusivity(unchecked) private var reports: [AttemptReport] = []
-  /// Attempts that may still be held, in the order in which they started to wait, each with the callback for its
-  /// reports.
+  /// Attempts that may still be held, oldest first, each with the callback for its reports. When `holdTimer` fires, the
+  /// long waits among them are reported to the pool.
   @exclusivity(unchecked) private var heldAttempts = FIFO<(Attempt, @Sendable ([AttemptReport]) -> Void)>()
   private var holdTimer: LoopTimer?
   private var openClient: HTTPClient?
@@ -114,8 +119,9 @@ package final class LoopRunner: @unchecked Sendable {
     return false
   }
 
-  /// Records that this loop has picked up a shard's attempt, by starting it or queuing it at the gate. Notifies the
-  /// pool once the loops have picked up all attempts that they received from that shard.
+  /// Records that this loop has picked up a shard's attempt, by running it or queuing it at the gate. Notifies the pool
+  /// once the loops have picked up all attempts that they received from that shard, so that the node can report to the
+  /// coordinator which tasks still wait.
   private func notePickedUp(_ attempt: Attempt, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) {
     guard attempt.pass != nil, !attempt.isPickedUp else { return }
     attempt.isPickedUp = true
@@ -201,8 +207,8 @@ package final class LoopRunner: @unchecked Sendable {
       begin(attempt, run, reportTo: delivery)
       return true
     }
-    // A task that is not `http` or `flow` runs in a worker process. Log its start early, because another loop may hand
-    // it to the process before this loop is notified.
+    // A task that is not `http` or `flow` runs in a worker process. Log its start early, because the loop that manages
+    // the process may hand the task over before this loop is notified.
     if let attemptLog, FetchKind(type: attempt.typeName) == nil { attemptLog.recordStart(of: attempt) }
     attempt.phase = .held(run)
     attempt.heldSince = attempt.heldSince ?? MonotonicClock.now
@@ -228,6 +234,7 @@ package final class LoopRunner: @unchecked Sendable {
     return true
   }
 
+  /// Marks the attempt as begun: starts its timeout, and notifies the gate and, if needed, the pool.
   private func begin(
     _ attempt: Attempt, _ run: TaskRun, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void
   ) {
@@ -296,6 +303,8 @@ package final class LoopRunner: @unchecked Sendable {
     }
   }
 
+  /// Cancels an attempt whose body is executing. If the body has not returned after `cleanupTimeout`, the attempt is
+  /// abandoned: its outcome is reported, but it keeps its slot in the pool's capacity until the body returns.
   private func cancel(
     _ run: TaskRun, of attempt: Attempt, startedAt: Instant?, _ reason: TaskRun.Cancellation,
     reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void
@@ -324,6 +333,8 @@ package final class LoopRunner: @unchecked Sendable {
     }
   }
 
+  /// Reports the outcome after the attempt's body has returned. For an abandoned attempt, whose outcome was already
+  /// reported, only releases its slot.
   private func finish(
     _ attempt: Attempt, _ outcome: TaskOutcome, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void
   ) {
@@ -360,6 +371,8 @@ package final class LoopRunner: @unchecked Sendable {
     }
   }
 
+  /// Converts the result of the attempt's body into an outcome. A body that fails after a cancellation is reported as
+  /// timed out or cancelled, depending on the reason.
   private static func outcome(
     of result: Result<JSONValue, any Error>, _ cancellation: TaskRun.Cancellation?, _ attempt: Attempt
   ) -> TaskOutcome {

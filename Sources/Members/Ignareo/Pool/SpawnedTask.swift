@@ -47,6 +47,7 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
     } catch { await fail(error) }
   }
 
+  /// Marks the task as running and returns its body.
   private final func takeOperation() -> Operation {
     guard phase == .waiting, let operation else { preconditionFailure("a task is begun twice") }
     phase = .running
@@ -129,7 +130,8 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
     }
   }
 
-  /// Notifies `wait` on this task's loop when the task ends, or immediately if the task has already ended.
+  /// Adds `tag` to the queue `wait` when the task ends, or immediately if the task has already ended. The caller
+  /// chooses the tag to identify this task. The queue is notified on this task's loop.
   final func whenEnded(notify wait: CompletionQueue, tag: Int) { onLoop { $0.add(wait, tag: tag) } }
 
   private final func add(_ wait: AnyTaskWait, tag: Int = 0) {
@@ -144,6 +146,7 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
     return content.map { Unmanaged<TaskWaits>.fromOpaque($0).takeUnretainedValue() }
   }
 
+  /// Transfers ownership of the waiters from `content` to the caller. Call this only before the result is stored.
   private final func takeWaits() -> TaskWaits? {
     defer { content = nil }
     return content.map { Unmanaged<TaskWaits>.fromOpaque($0).takeRetainedValue() }

@@ -16,6 +16,7 @@ package final class TaskPool: @unchecked Sendable {
   package let loop: EventLoop
   package let capacity: Int
   package let types: TaskTypes
+  /// One runner for each event loop. A runner executes the attempts that the pool assigns to its loop.
   let runners: [LoopRunner]
   let log: Log
 
@@ -23,9 +24,12 @@ package final class TaskPool: @unchecked Sendable {
   // while they are mutated. The checks would account for an eighth of the cost of a task.
   @exclusivity(unchecked) var registry = TaskRegistry()
   /// The queued tasks, in the order in which they start. The queue may also contain stale entries for cancelled tasks.
+  /// Whether the pool has stopped accepting tasks, because the node is shutting down.
   @exclusivity(unchecked) private var startQueue = FairStartQueue<TaskRecord>()
   private(set) var isDraining = false
+  /// Measures the node's recent throughput.
   @exclusivity(unchecked) var meter: LoadMeter
+  /// The metrics of each task type.
   @exclusivity(unchecked) private(set) var counts: PoolCounts
   /// The total size of the JSON text of all unfinished tasks, in bytes.
   private(set) var heldBytes = 0
@@ -42,7 +46,9 @@ package final class TaskPool: @unchecked Sendable {
   @exclusivity(unchecked) private var generator: SplitMix64
   /// The number of tasks ever registered, which provides each task's serial number.
   private var registeredCount = 0
+  /// The callbacks of `drain(idle:)`, which are called once all tasks have ended.
   private var idleCallbacks: [() -> Void] = []
+  /// The state of admission control: the byte budget, the reserved capacity, and the submitters that wait for capacity.
   @exclusivity(unchecked) var admission = AdmissionState()
 
   /// - Parameter runners: one runner for each event loop. The pool runs on the loop of the first runner.
@@ -72,6 +78,8 @@ package final class TaskPool: @unchecked Sendable {
   }
 
   /// Registers one task without starting it. Call `fillSlots` after a series of inserts.
+  ///
+  /// - Parameter attemptsBefore: the number of attempts that the task used in earlier shards.
   func insert(_ task: CheckedTask, owner: TaskRecord.Owner, attemptsBefore: Int) -> TaskRecord {
     loop.assertCurrent()
     let time = WallClock.now
@@ -170,6 +178,8 @@ package final class TaskPool: @unchecked Sendable {
     startQueue.append(record, to: record.startGroup)
   }
 
+  /// Creates the task's next attempt, which occupies a slot on the given loop. The caller sends the attempt to that
+  /// loop.
   private func begin(_ record: TaskRecord, at loopIndex: Int) -> Attempt {
     guard let task = record.checkedTask else { preconditionFailure("task \(record.id.text) runs after its end") }
     record.attemptsBegun += 1
@@ -248,6 +258,8 @@ package final class TaskPool: @unchecked Sendable {
     if isDraining { notifyIfIdle() }
   }
 
+  /// Updates a task's state after its attempt has started or stopped waiting, for example for a connection. Ignores a
+  /// report that arrives after the attempt was cancelled or replaced.
   private func updateState(_ attempt: Attempt, isWaiting: Bool) {
     let record = attempt.record
     switch record.state {
@@ -259,6 +271,7 @@ package final class TaskPool: @unchecked Sendable {
     }
   }
 
+  /// Handles the end of an attempt, by either scheduling a retry or ending the task.
   private func conclude(_ record: TaskRecord, _ outcome: TaskOutcome, _ span: AttemptSpan?, at now: Instant) {
     if let span { recordSpan(span, of: record) }
     switch (record.state, outcome) {
@@ -269,6 +282,7 @@ package final class TaskPool: @unchecked Sendable {
     }
   }
 
+  /// Adds an attempt's timing and remarks (such as warnings) to the task's record and to the metrics.
   private func recordSpan(_ span: AttemptSpan, of record: TaskRecord) {
     record.type.record(run: span.duration)
     record.remarks = span.remarks
@@ -306,6 +320,8 @@ package final class TaskPool: @unchecked Sendable {
 
   // MARK: Ending
 
+  /// Ends a task and notifies its waiters. The pool retains the result of a directly registered task, and passes the
+  /// result of a shard's task to the shard.
   private func end(_ record: TaskRecord, _ outcome: TaskOutcome, span: AttemptSpan?, at now: Instant) {
     let result = TaskEnding(
       outcome: outcome, endedAt: now, finishedAt: WallClock.now,

@@ -37,6 +37,7 @@ package final class TaskRecord: @unchecked Sendable {
   let type: TaskTypeCounts
   /// The task's `id`, which the submitter chose.
   let name: String?
+  /// The submitter's metadata, which is echoed in the result.
   let meta: JSONValue?
   /// The size that the task counts toward the pool's byte budget until it ends.
   let bytes: Int
@@ -50,6 +51,7 @@ package final class TaskRecord: @unchecked Sendable {
   var state = State.queued
   /// The number of attempts that have begun. For a shard's task, this includes the attempts before this shard.
   var attemptsBegun: Int
+  /// When the task's first attempt on this node began. Nil if none has begun.
   var firstStart: Instant?
   /// How long the task had waited for a limit, a connection or a worker process before `firstStart`.
   var heldDuration = Duration.zero
@@ -58,12 +60,13 @@ package final class TaskRecord: @unchecked Sendable {
   /// Whether the task is to be returned to its coordinator unless it has begun, for example because the node is
   /// draining.
   var isHandedBack = false
+  /// The failure that caused the latest retry. The task's status shows it during the backoff.
   var lastFailure: TaskFailure?
   /// Cancels the task when its `deadline_s` expires.
   var deadlineTimer: LoopTimer?
   /// Whether `deadlineTimer` has fired.
   var isOverdue = false
-  /// The waits that include this task.
+  /// The pending waits for a set of tasks that includes this task. Each is notified when this task ends.
   @exclusivity(unchecked) var joins: [Join] = []
   /// Called once, when the task ends.
   var whenEnded: ((TaskRecord) -> Void)?
@@ -95,7 +98,8 @@ package final class TaskRecord: @unchecked Sendable {
     if case .shard(let shard, _) = owner { shard.startGroup } else { Self.directTaskGroup }
   }
 
-  /// The reason why a shard's task has not begun. Nil once the task has begun.
+  /// The reason why a shard's task has not begun, which the node reports to the coordinator. Nil once the task has
+  /// begun.
   var holdReason: HoldReason? {
     switch state {
     case .queued, .heldBack: .capacity

@@ -23,8 +23,13 @@ class TaskRun: PooledJob, @unchecked Sendable {
 
   /// The state that an attempt shares with all the tasks that it spawns.
   ///
+  /// An attempt that needs a connection or a worker process begins only when it has acquired one, although its code is
+  /// already running. Before it begins, its timeout does not run, and the node may hand it back: cancel it, so that the
+  /// coordinator can send the task to another node.
+  ///
   /// Guarded by: the thread of the loop.
   final class Shared: @unchecked Sendable {
+    /// The runner of the attempt's event loop, which provides the loop and its HTTP client.
     let runner: LoopRunner
     /// The number of the attempt, starting at 1.
     let attempt: Int
@@ -32,27 +37,29 @@ class TaskRun: PooledJob, @unchecked Sendable {
     /// reported as possibly having taken effect.
     var hasActed = false
 
-    /// Starts the attempt's timeout. Set only while the attempt waits for its first connection or worker process.
+    /// The runner's callback for `begin()`, which schedules the timeout. Non-nil only until the attempt begins.
     @exclusivity(unchecked) var whenBegun: (() -> Void)?
-    /// Resolves the race between starting the attempt and returning it to its coordinator. Set only if another event
-    /// loop starts the attempt, in which case `begin()` is called some time after the actual start.
+    /// An atomic flag that keeps an attempt from being both begun and handed back. Set only for a task that runs in a
+    /// worker process. Another event loop may manage that process and give it the task before this loop calls
+    /// `begin()`, so each loop must win the flag before it acts.
     var startClaim: StartClaim?
 
-    /// Starts the attempt's timeout, because the attempt has acquired the connection or process that it waited for.
+    /// Begins the attempt, which has acquired the connection or process that it waited for. Later calls do nothing.
     func begin() {
       guard let whenBegun else { return }
-      // Waits before the start must not extend the timeout.
+      // Waits before the attempt began must not extend the timeout.
       self.whenBegun = nil
       pausedBefore = .zero
       pausedSince = MonotonicClock.now
       whenBegun()
     }
 
-    /// The number of active waits that do not count toward the timeout, such as responses that wait for memory.
+    /// The number of waits in progress that pause the timeout. A wait pauses it if the task is not at fault, as when a
+    /// response waits for memory on this node.
     private var activeWaitCount = 0
     /// When `activeWaitCount` last changed.
     private var pausedSince = Instant.zero
-    /// The total duration of such waits up to `pausedSince`.
+    /// The total time for which the timeout was paused before `pausedSince`.
     private var pausedBefore = Duration.zero
 
     /// Pauses the timeout (true) or resumes it (false). Calls can be nested, and must be balanced.
@@ -68,27 +75,31 @@ class TaskRun: PooledJob, @unchecked Sendable {
       activeWaitCount > 0 ? pausedBefore + (now - pausedSince) : pausedBefore
     }
 
-    /// The scheduled start time, from `start_at` or `wait_until`. The attempt's next request is not sent before it.
+    /// The earliest time at which the attempt's next request may be sent, if the task scheduled one with `start_at` or
+    /// `wait_until`. Unrelated to `begin()`.
     @exclusivity(unchecked) var startTime: Instant?
     /// The details, such as warnings, that the attempt reports in addition to its outcome.
     @exclusivity(unchecked) var remarks = AttemptRemarks()
-    /// The number of attempts that remain after this one.
+    /// The number of attempts that remain after this one. A task uses it to decide whether to fail and be retried, or
+    /// to accept a partial result.
     var attemptsLeft = 0
     /// Masks for the secrets and tokens that must not appear in the attempt's result or in the log.
     @exclusivity(unchecked) var masks: [SecretMask] = []
-    /// Whether the request's own URL contains a secret. If so, redacting the result's `url` causes no warning.
+    /// Whether the request's own URL contains a secret. Masking a secret in a result normally adds a warning that data
+    /// was altered. If this is true, masking the result's `url` does not.
     var hasSecretInURL = false
 
+    /// Adds a warning to the attempt's result, with secrets masked.
     func warn(_ code: TaskWarnings.Code, _ message: String) {
       var warnings = remarks.warnings ?? TaskWarnings()
       warnings.add(code, masks.reduce(message) { $1.text($0, mayBeTruncated: true) })
       remarks.warnings = warnings
     }
 
-    /// The group (the shard) that the task belongs to, and the task's index in its batch. Nil for a task that no
-    /// coordinator sent.
+    /// Where the task came from. `line` holds the data that the tasks of its shard share, and `index` is the task's
+    /// index in its batch. Nil for a task that no coordinator sent.
     var origin: (line: StartGroup, index: UInt32)?
-    /// Nil unless the task belongs to a batch to which running tasks can add more tasks.
+    /// The batch-wide state with which a running task adds more tasks to its batch. Nil if additions are not supported.
     var batch: ShardBatch?
     /// The tasks that this attempt adds to its batch. Nil until the attempt adds one.
     var additions: AdditionBuffer?
@@ -129,6 +140,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
 
   let shared: Shared
   private var suspension = Suspension.none
+  /// The reason for the cancellation. Nil if the task has not been cancelled.
   private(set) var cancellation: Cancellation?
   /// Whether the task's body has returned or thrown. Any remaining children are cancelled at that point.
   private(set) final var hasBodyEnded = false
@@ -153,6 +165,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
   /// The `meta` field of the submitted task. Nil for a child task.
   var meta: JSONValue? { nil }
 
+  /// Called by the loop's pool before `run`. Stores the carrier so that `cancel` can reach it.
   final func willRun(on carrier: PooledTask) {
     self.carrier = carrier
     if cancellation != nil { carrier.cancel() }
@@ -160,8 +173,11 @@ class TaskRun: PooledJob, @unchecked Sendable {
 
   final func didRun() { carrier = nil }
 
+  /// The task's body. Subclasses must override it.
   func run(_ isolation: isolated LoopIsolation) async { preconditionFailure("a task that does nothing") }
 
+  /// Suspends the task for the given duration.
+  ///
   /// - Throws: `CancellationError` as soon as the task is cancelled.
   final func sleep(_ duration: Duration) async throws {
     guard isCarriedByCurrentTask else { return try await sleepOffCarrier(duration) }
@@ -176,6 +192,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
   @inline(never)
   private final var isCarriedByCurrentTask: Bool { withUnsafeCurrentTask { $0?.hashValue } == carrier?.hashValue }
 
+  /// The slower path of `sleep`, which responds to the cancellation of the calling Swift task instead of this run.
   @inline(never)
   private final func sleepOffCarrier(_ duration: Duration) async throws { try await runner.loop.sleep(for: duration) }
 
@@ -244,8 +261,8 @@ class TaskRun: PooledJob, @unchecked Sendable {
 }
 
 extension TaskRun.Shared: TransferObserver {
-  /// Pauses the timeout while a request waits in one of the HTTP client's queues, and records the reason for progress
-  /// reports.
+  /// Pauses the timeout while a request waits in one of the HTTP client's queues. Also records the reason for the wait,
+  /// which the node reports to the coordinator.
   func transferWaitDidChange(from old: RequestWait?, to new: RequestWait?) {
     if (old == nil) != (new == nil) { setTimeoutPaused(new != nil) }
     switch new {
@@ -256,9 +273,9 @@ extension TaskRun.Shared: TransferObserver {
     }
   }
 
-  /// Begins the attempt when its first request leaves the HTTP client's queues. If a `Retry-After` pause applies to the
-  /// task's rate-limit key by then, the request is withdrawn, so that it does not occupy a connection slot that other
-  /// keys need.
+  /// Begins the attempt when its first request leaves the HTTP client's queues. Returns false if a server's
+  /// `Retry-After` has meanwhile paused the task's rate-limit key. The request is then withdrawn and sent again after
+  /// the pause, so that it does not occupy a connection slot that other keys need.
   func transferMayStart() -> Bool {
     guard whenBegun != nil else { return true }
     if let pass, pass.remainingPause != nil {

@@ -14,6 +14,7 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
     var usedAt: Instant
   }
 
+  /// The totals over all programs, for `GET /status`.
   private struct Summary {
     var tasksPerProcess: Int
     var running = 0
@@ -23,19 +24,21 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
   private static let maxPrograms = 32
 
   let loop: EventLoop
+  /// The files of the uploaded code.
   let store: CodeStore
   private let settings: PythonSettings
   private let log: Log
   /// The rate limiter for tasks that no coordinator sent.
   private let defaultGate: GateContext?
   private var entries: [PythonProgram: Entry] = [:]
-  /// If the node serves only the client program that started it, the hash of the most recently received code. That
-  /// code's processes keep running while idle, because they hold its global variables.
+  /// The hash of the most recently received code, whose processes keep running while idle because they hold its global
+  /// variables. Set only if the node serves just the client program that started it.
   private var latestCode: String?
   /// Pools that are shutting down. A pool is removed once its processes have exited.
   private var closing: [ObjectIdentifier: WorkerPool] = [:]
-  /// Calls that wait because the maximum number of programs is in use. Each tick submits them again.
+  /// Calls that wait because the maximum number of programs is in use. `tick()` submits them again every second.
   private var waiting: [(WorkerCall, WorkerCall.Continuation)] = []
+  /// Resumes `close()` once `closing` is empty.
   private var onClosed: (() -> Void)?
   private var isClosed = false
   private var timer: LoopTimer?
@@ -69,6 +72,8 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
   /// Cancels a call. A call without a pool is only marked, and ends when it is submitted again.
   func stop(_ call: WorkerCall) { call.program.flatMap { entries[$0] }?.pool.stop(call) ?? call.markStopped() }
 
+  /// Returns the program's pool, and creates it if needed. At the limit of programs, closes the least recently used
+  /// idle pool first, and returns nil if no pool is idle.
   private func pool(for program: PythonProgram, firstCall: WorkerCall) -> WorkerPool? {
     if let pool = entries[program]?.pool {
       entries[program]?.usedAt = loop.now
@@ -104,6 +109,8 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
     "'" + word.unicodeScalars.map { $0 == "'" ? #"'\''"# : String($0) }.joined() + "'"
   }
 
+  /// Runs once a second. Closes the pools that have been idle for too long, retries waiting calls, and evicts unused
+  /// code.
   private func tick() {
     guard !isClosed else { return }
     for (program, entry) in entries {

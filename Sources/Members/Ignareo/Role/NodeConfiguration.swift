@@ -12,6 +12,7 @@ package struct NodeConfiguration: Sendable {
   package var loops: Int
   /// The maximum number of concurrent tasks across all loops. The same number of tasks can be queued in addition.
   package var capacity: Int
+  /// The node's labels, which a task's `where` can select.
   package var tags: [String: String]
   /// The maximum number of concurrent requests to one host and port, across all loops. Further requests are queued.
   package var connectionsPerHost = Limits.connectionsPerHost

@@ -15,6 +15,7 @@ package final class NodeService: @unchecked Sendable {
   private let loops: [EventLoop]
   private let runners: [LoopRunner]
   let workers: WorkerPools
+  /// Monitors the lag and the HTTP client statistics of all loops.
   let loopWatch: LoopWatch
   let api: NodeAPI
   private(set) var server: HTTPServer?
@@ -29,6 +30,7 @@ package final class NodeService: @unchecked Sendable {
   private var processIdentity = ProcessIdentity()
   /// The value that was last passed to `onSlownessChange`.
   private var isReportedSlow = false
+  /// When the node was last found to be slow, which determines when its recovery is reported.
   private var lastSlowAt: Instant?
 
   /// - Parameters:
@@ -121,6 +123,7 @@ package final class NodeService: @unchecked Sendable {
   /// The HTTP client of the first loop, which the node uses for its own requests to other cluster members.
   package var client: HTTPClient { runners[0].client }
 
+  /// Enables the rest of the API after `listen`.
   package func serve(_ hooks: NodeAPI.ProcessHooks) { api.serve(hooks) }
 
   /// The number of open connections to the API.
@@ -163,6 +166,7 @@ package final class NodeService: @unchecked Sendable {
     return writer.bytes
   }
 
+  /// Schedules the node's maintenance, which runs once a second.
   private func tick() {
     tickTimer = loop.schedule(after: .seconds(1)) { [weak self] in
       guard let self else { return }

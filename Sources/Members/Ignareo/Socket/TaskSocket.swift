@@ -14,7 +14,9 @@ internal import Net
 /// Guarded by: the pool's event loop.
 final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
   private let socket: WebSocketConnection
+  /// The node-wide state that all task sockets share.
   private let endpoint: SocketEndpoint
+  /// The authenticated client, if any.
   private let caller: Caller?
   private var pool: TaskPool { endpoint.pool }
   private lazy var whenEnded: (TaskRecord) -> Void = { [weak self] in self?.taskDidEnd($0) }
@@ -40,6 +42,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
     self.caller = caller
   }
 
+  /// Reports a change in `heldBytes` to the node-wide limit on buffered results, which may drop a slow client.
   private func updateWaitingBytes() {
     let before = waitingBytes
     waitingBytes = heldBytes
@@ -57,6 +60,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
     }
   }
 
+  /// Runs `body` with results held back, and sends them afterward. Calls can be nested.
   private func whileHandlingMessage(_ body: () -> Void) {
     if isHandlingMessage { return body() }
     isHandlingMessage = true
@@ -110,6 +114,8 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
     reader.read()
   }
 
+  /// Registers the parsed tasks and responds with their IDs, or rejects them all. `asList` is whether the client sent a
+  /// list rather than a single task.
   private func accept(_ result: Result<TaskSubmission, Problem>, _ message: JSONValue, asList: Bool) {
     do throws(Problem) {
       let submission = try result.get()

@@ -117,6 +117,7 @@ final class BodyPump: @unchecked Sendable {
     transfer.cancel()
   }
 
+  /// Runs `operation` as `pendingOperation`. Afterward, resumes the transfer, or cancels it if the operation failed.
   private func start(_ operation: @escaping @Sendable () async throws -> Void) {
     pendingOperation = loop.start { [self] _ in
       do { try await operation() } catch { failure = error }

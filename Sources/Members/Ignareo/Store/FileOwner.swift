@@ -120,6 +120,7 @@ final class FileOwner: Sendable {
   /// - Parameter stored: the `id` that is stored with the file.
   func owns(_ stored: String) -> Bool { stored.split(separator: "-").contains { aliases.contains(String($0)) } }
 
+  /// Returns the traits for a URL and its headers. Secrets in the headers are identified by their names.
   private static func traits(_ url: String, _ headers: HTTPHeaders, _ masks: [SecretMask]) -> Traits {
     let names = masks.isEmpty ? [] : fields(headers, []).sorted().flatMap { Self.names(in: $0, masks) }
     return Traits(url: url, fields: fields(headers, masks), account: names)
@@ -137,6 +138,7 @@ final class FileOwner: Sendable {
     }
   }
 
+  /// Returns the URL without the values of the given query parameters.
   private static func omitting(parameters: [String], from url: String) -> String {
     guard !parameters.isEmpty, let queryStart = url.firstIndex(of: "?") else { return url }
     let pairs = url[queryStart...].dropFirst().split(separator: "&").map { pair in

@@ -44,17 +44,20 @@ final class StoreSink: ReplaySink {
   /// Detects responses that are not the requested file, such as login pages.
   private let substituteCheck: SubstituteCheck
   private let destination: any Destination
+  /// Saves a page's Markdown. Nil unless pages are converted.
   private let markdownFile: MarkdownFile?
   private let buffer: BufferSink
   private let fetcher: Fetcher
   /// Writes the received bytes to `destination`, with backpressure.
   private let pump: BodyPump
+  /// Adds this download's progress to the process-wide totals.
   private let meter = DownloadMeter()
   /// The validator (ETag or date) and the length of the remote file that is being saved.
   private var version = RemoteVersion(validator: nil, length: nil)
   /// How many bytes of `version` have been received.
   private var offset = 0
-  /// The first bytes of the body. Nil if only an earlier attempt received them.
+  /// The first bytes of the body, which are used to check the file's type and to complete a resumed response. Nil if
+  /// only an earlier attempt received them.
   private var prefix: BodyPrefix?
   /// The size limit for the decompressed body. Nil unless the body is being decompressed.
   private var decompressionLimit: Int?
@@ -168,6 +171,8 @@ final class StoreSink: ReplaySink {
     }
   }
 
+  /// Commits the streamed or cached body to the store, unless the existing file already has that content. Returns nil
+  /// if there is nothing to save.
   private func publishBody(of head: HTTPClientResponse.Head) async throws -> SavedFile? {
     switch handling {
     case .saving:
@@ -233,6 +238,7 @@ final class StoreSink: ReplaySink {
 
   // MARK: Replaying
 
+  /// Returns how much of a response's body the task needs in memory.
   func use(of head: HTTPClientResponse.Head) -> HTTPClientRequest.BodyUse { buffer.use(of: head) }
 
   /// Handles a response from the cache, and returns false if the body must be requested from the server instead.
@@ -274,6 +280,7 @@ final class StoreSink: ReplaySink {
 
   // MARK: Receiving
 
+  /// Decides from the response head how the body is handled, and returns where the HTTP client should deliver the body.
   func bodyDestination(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyDestination {
     // `route.use` is what happens to the body in memory: it is `kept` whole, `truncated` to a limit, only `counted`, or
     // `dropped`. In addition, `route.tee` passes the bytes to the store.

@@ -12,6 +12,7 @@ final class DirectoryStore: Store {
   private let area: StagingArea
   /// Writes and hashes files. Separate from the commit thread, so that large files keep streaming during a sync.
   private let writer: BackgroundThread
+  /// Syncs finished files and renames them to their final paths, on its own thread (the commit thread).
   private let committer: GroupCommit
   /// Reads and writes the HTTP response caches in this store. The thread starts on first use. Guarded by: its lock.
   private let cacheThread = Lock<BackgroundThread?>(nil)

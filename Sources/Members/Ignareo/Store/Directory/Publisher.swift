@@ -142,6 +142,8 @@ struct Publisher {
     return current
   }
 
+  /// Classifies the existing file `name` for the download `complete`. If the file is identical, also records that this
+  /// download has adopted it.
   private func occupant(
     of name: String, in directory: Directory, _ complete: StagedFile.Complete, isTagged: Bool
   ) -> Occupant {

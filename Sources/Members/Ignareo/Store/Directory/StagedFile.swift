@@ -111,6 +111,8 @@ final class StagedFile: @unchecked Sendable {
     }
   }
 
+  /// Appends to the file, after creating or emptying it if `begin` was called. A download that arrives in a single
+  /// write (`isLast`) needs no resume record.
   private func write(_ bytes: [UInt8], isLast: Bool) throws(FileError) -> File {
     if let version = newVersion.take() { try restart(version, isResumable: !isLast) }
     guard let openFile else { preconditionFailure("a download wrote before it began") }

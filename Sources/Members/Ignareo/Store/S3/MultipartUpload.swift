@@ -14,7 +14,9 @@ final class MultipartUpload: @unchecked Sendable {
   private let metadata: [String: String]
   /// The `uploadId=…` query parameter that identifies this upload.
   private let query: String
+  /// The parts that S3 has accepted, in order.
   private var parts: [(etag: String, md5: [UInt8]?)] = []
+  /// The upload of the current part.
   private var sending: Task<Void, any Error>?
 
   /// Chooses the object key and initiates the upload.
@@ -37,7 +39,7 @@ final class MultipartUpload: @unchecked Sendable {
   /// lengths are known to differ, because the content may turn out to be identical.
   private static func chooseKey(for target: SaveTarget, length: Int?, _ client: S3Client) async throws -> String {
     for path in try await S3KeyState.candidates(for: target, client) {
-      // The claim keeps this process's other uploads from choosing the same key.
+      // The claim reserves the key within this process, so that its other uploads do not choose the same key.
       let isClaimed = client.store.keys.claim(path, for: target)
       switch try await S3KeyState.lookUp(at: path, for: target, client) {
       case .own: return path

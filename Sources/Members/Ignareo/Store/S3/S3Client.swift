@@ -77,6 +77,7 @@ struct S3Client: Sendable {
     deadline.cancel()
   }
 
+  /// Returns the AWS credentials to sign with. Passing the credentials that S3 `rejected` asks for a reload.
   private func credentials(replacing rejected: SignatureV4.Credentials?) async throws -> SignatureV4.Credentials {
     do { return try await store.credentials.credentials(replacing: rejected) } catch let error as StoreSetupError {
       throw TaskFailure.storeFailure("cannot write to \(store.location): \(error.message)")

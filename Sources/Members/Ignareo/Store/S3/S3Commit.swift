@@ -17,6 +17,7 @@ struct S3Commit {
     case contended
   }
 
+  /// Stops the retries of a write, because the object at the key has changed since it was looked up.
   private struct KeyChanged: Error {}
 
   /// Allows for races with other writers, plus two fallbacks to weaker conditional headers.
@@ -33,6 +34,8 @@ struct S3Commit {
 
   private var isMultipart: Bool { request.method == "POST" }
 
+  /// Writes the object, while holding this process's lock for the key.
+  ///
   /// - Parameter onAlreadyStored: called if the write is skipped because the object already has this content.
   func run(onAlreadyStored: () async -> Void = {}) async throws -> Outcome {
     let keys = client.store.keys
@@ -114,6 +117,8 @@ struct S3Commit {
     } catch is KeyChanged { return nil }
   }
 
+  /// Sends a HEAD request for the key. If S3 refuses the request, the result is `hidden`, or an error if `mayBeHidden`
+  /// is false.
   private func lookUp(mayBeHidden: Bool = true) async throws -> S3KeyState {
     try await S3KeyState.lookUp(at: request.key, for: target, mayBeHidden: mayBeHidden, client)
   }

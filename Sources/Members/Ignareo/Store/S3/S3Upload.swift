@@ -24,6 +24,8 @@ final class S3Upload: Destination, @unchecked Sendable {
   private var newVersion: RemoteVersion?
   /// The size in bytes that the server has announced, if any.
   private var length: Int?
+  /// The headers to store with the object: its content type and encoding, and its owner (a hash of the download
+  /// request).
   private var metadata: [String: String] = [:]
   /// The number of bytes received so far.
   private var size = 0
@@ -31,6 +33,7 @@ final class S3Upload: Destination, @unchecked Sendable {
   private var buffer: [UInt8] = []
   /// The memory reserved for `buffer`.
   private var reservation: FairSemaphore.Permit?
+  /// The multipart upload. Nil until the file outgrows one part.
   private var multipart: MultipartUpload?
 
   init(_ target: SaveTarget, _ client: S3Client) {
@@ -92,6 +95,7 @@ final class S3Upload: Destination, @unchecked Sendable {
     client.store.keys.releaseClaims(of: target)
   }
 
+  /// If `begin` was called since the last write, discards everything received so far and prepares for the new version.
   private func restartIfNeeded() async throws {
     guard let version = newVersion.take() else { return }
     guard version.length ?? 0 <= StoreLimits.maxObjectBytes else {
