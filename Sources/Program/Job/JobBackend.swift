@@ -6,12 +6,14 @@ package import JSON
 /// A job turns the rows of an input file into tasks, and submits them in one or more batches. A remembered job keeps
 /// its state on disk, so that a later run of the same command can resume it.
 package protocol JobBackend {
-  /// Whether this backend is the one that an earlier run used. `coordinator` is nil for an embedded run.
+  /// Whether this backend is the one that an earlier run used. `coordinator` is that run's `--coordinator` value, or
+  /// nil if that run was embedded.
   func isAt(_ coordinator: String?) -> Bool
   /// Opens the backend. Idempotent. An embedded backend starts no task until `follow`, `drain` or `cancel` is called.
   ///
   /// - Parameter journal: the directory of the embedded coordinator's journal; nil for a job that is not remembered.
   func open(journal: String?) async throws
+  /// Whether an embedded coordinator is already running on a journal, which must then not be deleted.
   var hasOpenJournal: Bool { get }
   /// Makes an embedded node log its attempts to this file, if the file exists.
   func logAttempts(to path: String)
@@ -33,10 +35,10 @@ package protocol JobBackend {
   ///   - isRetry: whether all of the batch's tasks have run before.
   ///   - changesLimit: whether this run's rate or concurrency limit differs from the batch's.
   func resume(_ batch: String, isRetry: Bool, changesLimit: Bool) async throws
-  /// Streams the batch's results until it ends, is suspended, or the user detaches.
+  /// Streams the batch's results until the batch ends, is suspended, or the user detaches.
   ///
   /// - Parameters:
-  ///   - received: gets results as they arrive, but may miss the last ones.
+  ///   - received: a local copy of the results, in case the coordinator loses the batch. It may miss the last ones.
   ///   - sink: gets each result once, starting with the batch's first. It has all of them if the batch has ended.
   func follow(_ batch: String, copyingTo received: ReceivedResults?, into sink: (any ResultSink)?) async throws
     -> BatchEnding
@@ -75,6 +77,7 @@ package struct RetryBatch: Sendable {
   }
 }
 
+/// Describes one batch that a job submits.
 package struct BatchRequest: Sendable {
   package enum Tasks: Sendable {
     case lines(LineFile)
@@ -108,6 +111,7 @@ package struct BatchRejection: Error {
   /// Whether the coordinator itself rejected the batch. False if the error may come from a proxy, in which case the
   /// batch may be running.
   let isExplicit: Bool
+  /// False only if the submission certainly reached no coordinator.
   let mayHaveArrived: Bool
 
   package init(_ cause: any Error, isExplicit: Bool) {
@@ -149,6 +153,8 @@ package enum BatchEnding: Sendable {
   case ended
   /// The user has stopped following the batch, which keeps running.
   case detached(batch: String)
+  /// The run has stopped early because of `cause`, and a later run can resume the batch.
+  ///
   /// - Parameter isDrained: whether no task with side effects is in flight.
   case suspended(cause: any Error, isDrained: Bool)
 }
@@ -168,7 +174,7 @@ package protocol JobOutput {
   /// Starts writing a new version of the output, which stays invisible until `publish`.
   func begin() throws
   func add(_ result: ArraySlice<UInt8>)
-  /// Keeps the current file under another name.
+  /// Keeps the current output file under another name, as a backup before an incomplete output replaces it.
   func keepPrevious() throws
   func publish() throws
 }

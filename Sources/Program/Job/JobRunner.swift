@@ -2,8 +2,9 @@ import Clockwork
 package import JSON
 import Loop
 
-/// Performs one run of a remembered job, which is a job with state on disk: loads the state, plans what to send,
-/// submits the batches, and writes the output.
+/// Performs one run of a job that has state on disk: loads the state, plans what to send, submits the batches, and
+/// writes the output. A job is a command that sends one task for each row of an input file, and that resumes when it is
+/// run again.
 ///
 /// The ledger is the job's state, with one entry for each input row and each child task that a result added. A round is
 /// one batch of the job. It is open until its results are folded (merged) into the ledger. A write is a task with side
@@ -14,8 +15,9 @@ package final class JobRunner {
   package enum Ending {
     /// Every row that this run had to send has a result.
     case done(JobTotals)
-    /// The totals are nil if no output was written.
+    /// The run has stopped early because of `cause`, and can be resumed. The totals are nil if no output was written.
     case suspended(JobTotals?, cause: any Error)
+    /// The user has stopped following the batch, which keeps running.
     case detached(batch: String)
     /// The command asked to resend rows, but the job has no stored state, as after a run without failures.
     case nothingToResend
@@ -40,7 +42,9 @@ package final class JobRunner {
     feed = input.job.emitsResults ? ResultFeed(store, backend, emit: emit) : nil
   }
 
+  /// The options of the command.
   private var job: JobDescription { input.job }
+  /// Submits, resumes and folds the job's rounds.
   private var rounds: JobRounds { JobRounds(input: input, store: store, backend: backend, emit: emit) }
 
   private static func newLedger() -> JobLedger {
@@ -49,8 +53,8 @@ package final class JobRunner {
 
   /// Loads the job's state. Returns nil if this run starts from scratch, as with `--fresh`.
   ///
-  /// A finished job of repeatable tasks normally starts over too. It keeps its state if the command only re-evaluates
-  /// failed writes (`--ignore-check` or `--ok-if`), because starting over would resend them.
+  /// A finished job whose tasks are safe to repeat normally starts over too. It keeps its state if the command only
+  /// re-evaluates failed writes (`--ignore-check` or `--ok-if`), because starting over would resend them.
   private func storedLedger() throws(JobError) -> JobLedger? {
     guard !job.isFresh, var ledger = try store.load(for: input),
       !RerunPlan.startsOver(ledger, input) || RerunPlan.onlyWaivesWrites(ledger, input)
@@ -66,7 +70,7 @@ package final class JobRunner {
 
   /// Decides which rows to send, and queues them in the ledger.
   ///
-  /// - Throws: a `JobError` that refuses the command, or `Restart`.
+  /// - Throws: a `JobError` that refuses the command, or `Restart` if the job must discard its state and start over.
   private func plan(_ ledger: inout JobLedger) throws -> RerunSummary {
     let findings = try RerunPlan.Findings(ledger, input, results: store.results)
     let plan: RerunPlan
@@ -141,6 +145,8 @@ package final class JobRunner {
       throw JobError.refusal("no earlier run is recorded for this output, so there is nothing to send again")
     }
     var hasCommitted = false
+    // An API may respond with 409 to a resent idempotency key while it still processes the first request. `conflicts`
+    // queues such rows again.
     var conflicts = ConflictRetries(ledger, attempts: input.attempts)
     while ledger.record.round != nil || ledger.rows.contains(where: { $0.isDue(first: job.first) }) {
       if ledger.record.round == nil { try await rounds.submit(&ledger) }
@@ -172,6 +178,7 @@ package final class JobRunner {
     if try TraversalChange.restarts(ledger, input, results: store.results) { throw Restart.traversalChanged }
   }
 
+  /// Discards the stored job and begins a new one, because the stored results are no longer usable.
   private func startOver(_ ledger: inout JobLedger, because restart: Restart, _ output: any JobOutput) async throws {
     emit(.startingOver(restart))
     let old = exchange(&ledger, with: Self.newLedger()).record

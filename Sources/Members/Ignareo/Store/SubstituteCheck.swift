@@ -112,6 +112,7 @@ struct SubstituteCheck {
     (name.prefix { $0 != "?" && $0 != "#" }.split(separator: ".").dropFirst().last ?? "").lowercased()[...]
   }
 
+  /// The start of the error or warning message for a response that contains no file.
   private static func cause(_ head: HTTPClientResponse.Head) -> String {
     "\(URLTarget.forDisplay(head.url)) responded \(head.status) instead of sending a file"
   }

@@ -134,6 +134,7 @@ enum BodyText {
   /// The number of leading bytes inspected to distinguish text from binary data, as in the MIME Sniffing standard.
   private static let sampleBytes = 1_445
 
+  /// Chooses UTF-8 or windows-1252 for a body that declares no charset. Returns nil if the body looks binary.
   private static func guess(_ body: [UInt8], _ kind: Kind) -> Charset? {
     if kind == .other { return nil }
     let head = body.prefix(sampleBytes)
@@ -148,8 +149,8 @@ enum BodyText {
     body.prefix(sampleBytes).contains { $0 < 0x20 && !(0x09...0x0d).contains($0) && $0 != 0x1b }
   }
 
-  /// Truncated or corrupt UTF-8 has at least as many valid non-ASCII characters as invalid sequences. Text in other
-  /// charsets rarely contains a valid multi-byte UTF-8 sequence.
+  /// Whether the body is probably truncated or corrupt UTF-8, meaning that it has at least as many valid non-ASCII
+  /// characters as invalid sequences. Text in other charsets rarely contains a valid multi-byte UTF-8 sequence.
   private static func isMostlyUTF8(_ body: [UInt8]) -> Bool {
     let start = body.firstIndex { $0 >= 0x80 } ?? 0
     let nonASCII = String(decoding: body[start...].prefix(64 << 10), as: UTF8.self).unicodeScalars.lazy

@@ -73,6 +73,7 @@ struct PageCharset {
     return nil
   }
 
+  /// Reads the attributes of the `<meta>` tag at `position`, and returns the charset that they declare, if any.
   private mutating func charsetOfMeta() -> Charset? {
     var hasContentTypePragma: Bool = false
     var charsetAttribute: Range<Int>? = nil

@@ -18,11 +18,13 @@ struct FlowRun {
   private let context: TaskContext
   private var machine: FlowMachine
   private let session: FlowSession
-  /// Whether a new attempt would have to repeat requests that succeeded.
+  /// Whether a request has succeeded. If so, a failed step is retried within this attempt, because a new attempt would
+  /// repeat the successful requests.
   private var hasProgress = false
   /// The failure of the last request, including details that the machine's `FlowFailure` omits.
   private var lastFailure: TaskFailure?
-  /// The identity of the file that the last request saves, which retries and repeated polls reuse.
+  /// A hash that identifies the file that the last request saves. Retries and repeated polls reuse the hash, so that
+  /// they may replace that file.
   private var fileIdentity: String?
 
   init(_ plan: FlowPlan, _ session: FlowSession, _ context: TaskContext) {
@@ -70,8 +72,8 @@ struct FlowRun {
     }
   }
 
-  /// Adds a task to the batch, and returns the machine's next input, which is `woke` on success. An `again` step adds a
-  /// modified copy of the flow's own task, so its JSON is a patch to that task.
+  /// Adds a task to the batch, and returns the machine's next input: `woke` (continue) or `failed`. A flow's `again`
+  /// step adds a modified copy of the flow's own task, so the step's JSON is a patch to that task.
   private func add(_ child: FlowChild) -> FlowMachine.Input {
     let task = session.task(of: child, context)
     let source: ChildTask.Source = child.isAgain ? .parentPatch(task) : .task(task)
@@ -146,6 +148,7 @@ struct FlowRun {
     }
   }
 
+  /// Runs the rounds of one `for_each` on `rounds.concurrency` Swift tasks, and returns `rounds` with their outcomes.
   private mutating func run(_ rounds: FlowRounds) async throws -> FlowRounds {
     // Normally, a request itself waits for the start time and starts the attempt's timeout. That works for only one
     // request at a time, so do both here, before the rounds send several requests at once.
@@ -188,8 +191,8 @@ struct FlowRun {
 
   // MARK: Waits
 
-  /// Returns shortly before `time`, so that the next request can connect in advance. The wait does not count toward the
-  /// attempt's timeout.
+  /// Performs a `wait_until` step. Returns shortly before `time`, so that the next request can connect in advance. The
+  /// wait does not count toward the attempt's timeout.
   private func wait(until time: Timestamp) async throws -> FlowMachine.Input {
     try await context.waitForStartTime()
     shared.begin()
@@ -197,8 +200,8 @@ struct FlowRun {
     return .woke
   }
 
-  /// Passes a timeout to the machine instead of throwing, so that the failure names the sleep step, which has no side
-  /// effects.
+  /// Sleeps until `deadline`. If the attempt times out meanwhile, returns the timeout as the machine's next input
+  /// instead of throwing, so that the failure names the sleeping step, which has no side effects.
   private func sleep(until deadline: Instant) async throws -> FlowMachine.Input {
     do {
       try await context.waitForStartTime()

@@ -27,7 +27,8 @@ final class FlowSession {
   private let flow: JSONValue
   private let overrides: FlowOverrides?
   let cookies: CookieJar
-  /// The history of responses that shows whether a login succeeded. Nil unless this is the `--login` flow.
+  /// The history of responses that shows whether a login succeeded. Nil unless this is the `--login` flow, which signs
+  /// in to a site so that other tasks can use its cookies.
   private(set) var trail: LoginTrail?
   /// Checks that the landing page (the page on which the login ended) can be requested again. Nil until the `--login`
   /// flow has sent a request.
@@ -35,11 +36,11 @@ final class FlowSession {
   /// Computes the identity of each saved file: a hash that decides which existing file a download may replace. Nil
   /// until the flow saves a response.
   private var files: FlowFiles?
-  /// Whether this flow has added another flow to its batch. The added flow inherits `save`, and may save the file
-  /// instead.
+  /// Whether this flow has added another flow to its batch. If so, saving no file is not an error, because the added
+  /// flow inherits the `save` override and may save the file instead.
   private var hasAddedFlow = false
-  /// Set if the latest request was redirected to a login page. This is reported only when the flow ends, because a
-  /// later step may still log in.
+  /// Describes the latest request's redirect to a login page, if there was one. The redirect is reported only when the
+  /// flow ends, because a later step may still log in.
   private var loginRedirect: LoginRedirect?
 
   init(flow: JSONValue, overrides: FlowOverrides?, isLogin: Bool) {
@@ -71,6 +72,7 @@ final class FlowSession {
       contentType: response.headers["content-type"])
   }
 
+  /// Adds a response of the `--login` flow to `trail`. `earlier` holds the cookies from before the request.
   private func record(_ response: HTTPClientResponse, to request: FetchRequest, after earlier: [StoredCookie]) {
     guard let url = ParsedURL(request.url), let finalURL = ParsedURL(response.url) else { return }
     landingCheck = LandingCheck(after: request)
@@ -109,6 +111,7 @@ final class FlowSession {
       mayHaveTakenEffect: mayHaveActed)
   }
 
+  /// Builds the pipeline that sends `request`, with the flow's overrides and cookies. Sets `file` as `send` describes.
   private func pipeline(for request: FlowRequest, _ file: inout String?, _ context: TaskContext) throws(TaskFailure)
     -> FetchPipeline
   {

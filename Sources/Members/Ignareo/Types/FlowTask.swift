@@ -16,6 +16,9 @@ enum FlowTask {
 
   static let type = type(purpose: .task) { _ in }
 
+  /// Creates the task type. The `--login` flow uses its own instance, so that the caller can read the session's
+  /// cookies.
+  ///
   /// - Parameter observe: called with the session of each attempt, on the attempt's event loop.
   static func type(purpose: Purpose, observe: @escaping @Sendable (FlowSession) -> Void) -> TaskType {
     TaskType(
@@ -44,7 +47,8 @@ enum FlowTask {
 }
 
 extension TaskFailure {
-  /// Prefixes the JSON Pointer with `/args`, so that it is relative to the task, as in validation errors at submission.
+  /// Converts a flow's failure into the task's failure. Prefixes the JSON Pointer of the failed step with `/args`, so
+  /// that the pointer is relative to the task, as in validation errors at submission.
   init(_ failure: FlowFailure) {
     self.init(
       Code(failure.code), "/args\(failure.message)", isRetryable: failure.isRetryable,
@@ -56,7 +60,8 @@ extension TaskFailure {
 }
 
 extension FlowFailure {
-  /// Rewrites the JSON Pointer in an argument error, so that it points to the step that made the request.
+  /// Converts the failure of one of the flow's requests. Rewrites the JSON Pointer in an argument error, so that it
+  /// points to the step that made the request.
   init(_ failure: TaskFailure, of request: FlowRequest) {
     self.init(failure)
     guard failure.code == .badArguments, let pointer = failure.pointer else { return }

@@ -35,6 +35,7 @@ package final class TaskType: Sendable {
     compile = nil
   }
 
+  /// Creates a built-in type, whose arguments are parsed with a `FetchCompiler` (see `compile`).
   init(
     name: String, summary: String, timeout: Duration = .seconds(60), schema: JSONValue,
     compile: @escaping @Sendable (JSONValue, FetchCompiler) throws(ArgumentError) -> PreparedTask
@@ -52,6 +53,7 @@ package final class TaskType: Sendable {
     }
   }
 
+  /// Validates and parses the arguments, with the batch's `compiler` if there is one and the type is built in.
   func prepared(_ arguments: JSONValue, with compiler: FetchCompiler?) throws(TaskFailure) -> PreparedTask {
     guard let compile, let compiler else { return try prepare(arguments) }
     do { return try compile(arguments, compiler) } catch { throw TaskFailure(error) }
@@ -77,7 +79,8 @@ package struct PreparedTask: Sendable {
   var observesStartTime = false
   /// The memory that the parsed arguments use in addition to their JSON text.
   var parsedBytes = 0
-  /// For a page of a crawl, the deduplication key (`once`) that links to this page produce.
+  /// For a page of a crawl, the deduplication key (`once`) that a link to this page would get. The key keeps the crawl
+  /// from fetching the page again.
   var onceKey: OnceKey?
   /// Runs one attempt on the context's event loop, and returns the result.
   package private(set) var run: @Sendable (TaskContext) async throws -> JSONValue
@@ -94,6 +97,9 @@ package struct PreparedTask: Sendable {
   }
 
   /// Makes each attempt redact the given secrets from its result and its log lines.
+  ///
+  /// - Parameter isInURL: whether the request's URL contains a secret, so that redacting the result's `url` needs no
+  ///   warning.
   mutating func mask(_ mask: SecretMask, isInURL: Bool) {
     run = { [run] context in
       context.run.shared.masks.append(mask)

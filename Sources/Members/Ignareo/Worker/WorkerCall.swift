@@ -29,8 +29,8 @@ final class WorkerCall: @unchecked Sendable {
     case stopped
     /// In the pool's queue, at the given index.
     case waiting(Continuation, index: Int)
-    /// Waiting for its rate limit. If `index` is nil, the call is waiting at the gate. If not, the call is queued at
-    /// that index after another call with the same limit.
+    /// Waiting for its rate limit. Of the calls with the same limit, only the first waits at the gate, and its `index`
+    /// is nil. The others wait in a separate queue for that limit, at `index`.
     case parked(Continuation, index: Int?)
     /// Sent to a process, which has not responded yet.
     case held(Continuation, by: WorkerProcess, isStopped: Bool)
@@ -38,8 +38,8 @@ final class WorkerCall: @unchecked Sendable {
   }
 
   let arguments: JSONValue
-  /// A coordinator may take back a task that has not started, to run it on another node. This claim decides the race
-  /// between that request and the start of the call, so that only one of them succeeds.
+  /// Decides whether the call starts here or is given up. A coordinator may take back a task that has not started, to
+  /// run it on another node. The claim lets either that request or the start succeed, but never both.
   let claim = StartClaim()
   private(set) var state = State.new
   /// The number of processes that exited without reading this call.
@@ -116,8 +116,10 @@ final class WorkerCall: @unchecked Sendable {
     if case .held(_, let process, _) = state { process.permits.change(id, to: context) }
   }
 
+  /// Returns a line of the task's output with its secrets redacted.
   func masked(_ line: String) -> String { masks.reduce(line) { $1.text($0, mayBeTruncated: true) } }
 
+  /// Records a cancellation or timeout. A waiting or parked call is unchanged, because the pool finishes it directly.
   func markStopped() {
     switch state {
     case .new: state = .stopped

@@ -10,8 +10,8 @@ enum WorkerMessage {
   case hello(WorkerHello)
   /// A line that a task has printed.
   case log(id: Int, String)
-  /// A reply to a cancel message, saying that the task cannot be stopped yet. The bytes are JSON in the format of
-  /// `TaskFailure.diagnostics`.
+  /// A reply to the node's request to cancel a task, saying that the task cannot be stopped yet. The bytes are JSON
+  /// with the task's traceback, in the format of `TaskFailure.diagnostics`.
   case stillRunning(id: Int, [UInt8]?)
   /// A message about a permit, which is the rate limiter's permission for the worker to send one HTTP request.
   case permit(PermitMessage)
@@ -97,6 +97,7 @@ enum WorkerMessage {
       }.bytes)
   }
 
+  /// Converts a response's `value` and `error` members into a result. `document` is the whole response.
   private static func result(
     _ value: JSONValue?, _ error: JSONValue?, _ document: JSONValue, now: () -> Timestamp
   ) -> Result<JSONValue, TaskFailure> {

@@ -16,19 +16,22 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   let specification: WorkerSpecification
   let loop: EventLoop
   let log: Log
-  /// The gate context for tasks that did not come from a coordinator.
+  /// The gate and limits to use for tasks that did not come from a coordinator.
   let defaultGate: GateContext
   var generator = SplitMix64(seed: UInt64.random(in: .min ... .max))
 
   private(set) var processes: [WorkerProcess] = []
-  /// Processes that have been replaced because a task could not be stopped, and that are finishing their other calls.
+  /// Processes that have been replaced because a cancelled call could not be stopped, and that are finishing their
+  /// other calls.
   private var retired: [WorkerProcess] = []
   private let resourceMonitor: WorkerResourceMonitor
   private var queue = WorkerQueue()
   /// Calls that have left `queue` to wait for their rate limit.
   private var paced = PacedCalls()
-  /// Retries dispatch after a delay, when every free process still has unread input.
+  /// Retries dispatch after a delay, when a rate-limited call cannot be sent because every free process still has
+  /// unread input.
   private var readTimer: LoopTimer?
+  /// The ID of the latest call that was sent to a process. Responses refer to calls by these IDs.
   private var lastID = 0
   /// Describes the most recent crash, for the error message of calls that fail because every process keeps crashing.
   private var lastCrash = ""
@@ -38,6 +41,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   private var whenClosed: (@Sendable () -> Void)?
   /// The thread that terminates the leftover descendants of exited processes.
   private lazy var strayCleanupThread = try? BackgroundThread("worker-strays")
+  /// Ends the shutdown if some process does not exit in time.
   private var closingTimer: LoopTimer?
   // Read by other threads, for `GET /status`.
   private let running = Atomic<Int>(0)
@@ -90,6 +94,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
 
   // MARK: Calls
 
+  /// Queues a call. `continuation` is resumed with the call's outcome.
   func submit(_ call: WorkerCall, _ continuation: WorkerCall.Continuation) {
     let wasStopped = if case .stopped = call.state { true } else { false }
     call.wait(continuation, at: queue.append(call))
@@ -97,6 +102,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     dispatchQueuedCalls()
   }
 
+  /// Stops a call whose task was cancelled or timed out, whether the call is still waiting or already in a process.
   func stop(_ call: WorkerCall) {
     guard !call.isStopped else { return }
     call.markStopped()
@@ -139,6 +145,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     return isGranted
   }
 
+  /// Moves a call that was waiting for its rate limit back to the front of `queue`.
   private func unpark(_ call: WorkerCall) {
     if case .parked(let continuation, _) = call.state { call.wait(continuation, at: queue.prepend(call)) }
   }
@@ -212,7 +219,8 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     startOnDemand()
     while let next = queue.peek(), let process = process(for: next) {
       guard let call = queue.popFirst(), mayStart(call) else { continue }
-      // The claim fails if the task has been handed back to the coordinator in the meantime.
+      // A coordinator may take back a task that has not started, to run it on another node. If it has done so,
+      // `claim.start()` fails.
       guard call.claim.start() else {
         stop(call)
         continue

@@ -4,7 +4,7 @@ internal import Loop
 internal import Net
 
 /// Handles the output of a worker process. Standard output carries one JSON message per line, mostly responses to calls
-/// (task attempts). Standard error goes to the node's log.
+/// (task attempts). Standard error goes to the node's log. A stopped call is one that was cancelled or timed out.
 ///
 /// A permit is the rate limiter's permission for the process to send one HTTP request.
 extension WorkerProcess {
@@ -42,7 +42,8 @@ extension WorkerProcess {
     }
   }
 
-  /// Runs the work that was deferred while long lines were being parsed.
+  /// Runs the work that was deferred while long lines were being parsed: handling the process's exit, or terminating
+  /// the process to stop a call. Both must wait, because a long line may be a call's response.
   private func didFinishParsing() {
     let hasDeferredStop = stopsAfterParsing
     stopsAfterParsing = false
@@ -71,7 +72,8 @@ extension WorkerProcess {
       call.diagnostics = diagnostics
       abandon(call)
     case .response(let id, let result):
-      // An abandoned call was finished while the process still ran it, so its late response only frees the slot.
+      // A stopped call is abandoned (finished without a response) if the process cannot cancel it. Its late response
+      // only frees capacity for another call.
       guard !cancels.remove(id) else { return slotFreed() }
       guard let call = inFlight.take(id) else {
         return ignore(line, because: "this process has no task with the id \(id), or has already responded to it")
@@ -112,6 +114,7 @@ extension WorkerProcess {
     }
   }
 
+  /// Logs and skips an invalid line. Terminates the process after too many such lines without a response in between.
   private func ignore(_ line: ArraySlice<UInt8>, because reason: String) {
     outputLogger.ignore(line, because: reason)
     invalidLineCount += 1

@@ -7,7 +7,8 @@ internal import Net
 /// Supervises one process of a worker (a task type that an external command runs). Starts the child process, sends it
 /// calls (task attempts) as JSON lines, reads its responses, and restarts it after it exits.
 ///
-/// A permit is the rate limiter's permission for the child process to send one HTTP request.
+/// A permit is the rate limiter's permission for the child process to send one HTTP request. To stop a call means to
+/// end it early, because its task was cancelled or timed out.
 ///
 /// Guarded by: the thread of the pool's loop.
 final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
@@ -19,6 +20,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     case awaitingExit(ChildProcess, LoopTimer)
     /// The node is terminating the process.
     case terminating(ChildProcess, TerminationCause)
+    /// The process has crashed or could not be started, and is restarted when the timer fires.
     case backingOff(LoopTimer)
     case closed
   }
@@ -43,11 +45,13 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   var inFlight = InFlightCalls()
   /// The calls for which a cancel message has been sent, and that the process has not responded to.
   var cancels = PendingCancels()
+  /// The permits that the child process has requested or holds.
   private(set) lazy var permits = PermitTable(on: pool.loop) { [weak self] in self?.reply($1, to: $0) }
   /// Detects a process that keeps asking for permits without reading the node's replies.
   private var unreadReplies = UnreadReplies()
   /// The message in which the current child process reported that it is ready. Nil until that message arrives.
   private(set) var hello: WorkerHello?
+  /// Terminates a process that starts on demand if its `hello` does not arrive in time.
   private var helloTimer: LoopTimer?
   /// Whether the pool has replaced this process. A retired process is terminated once its remaining calls have
   /// finished.
@@ -58,11 +62,12 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   var linesBeingParsed = 0
   /// Handles the process's exit once those long lines have been parsed.
   var afterParsing: (() -> Void)?
-  /// Whether a stop is deferred until the long lines have been parsed, because one of them may be the response to the
-  /// stopped call.
+  /// Whether terminating the process to stop a call is deferred until the long lines have been parsed, because one of
+  /// them may be that call's response.
   var stopsAfterParsing = false
   /// The number of invalid output lines since the last response.
   var invalidLineCount = 0
+  /// Counts consecutive crashes, and computes the delay before each restart.
   var backoff: WorkerBackoff
   private var launchCount = 0
   /// The last time at which the process was seen to have read all of its input.
@@ -240,8 +245,8 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     slotFreed()
   }
 
-  /// Call this when a call has ended. Dispatches queued calls, and terminates the process if only tasks that cannot be
-  /// stopped remain in it.
+  /// Call this when a call has ended. Dispatches queued calls, and terminates the process if it runs only abandoned
+  /// calls, which could not be stopped.
   func slotFreed() {
     // `hasOverdue` means that a cancelled task is still running after its grace period.
     if inFlight.count == 0, isRetired || cancels.hasOverdue { terminate(.stop) }

@@ -6,10 +6,11 @@ package import JSON
 package import Messages
 package import Tables
 
-/// All tasks of a job, one for each input row. They are read before any is sent, because the handling of one depends on
-/// the others.
+/// All tasks of a job (a resumable command that sends one task for each row of an input file). All are read before any
+/// is sent, because checks such as those for duplicate ids and file names need the whole input.
 ///
-/// For a job with state on disk, this type also computes the digests with which a rerun recognizes rows.
+/// For a job with state on disk, this type also computes the digests (hashes) with which a rerun of the command
+/// recognizes the rows of an earlier run.
 ///
 /// `TaskParts` splits each task into parts, and sorts those into categories called roles: request, credentials, timeout
 /// and so on. A write is a task with side effects. A flow is a task with several steps. A row is described if the text
@@ -28,10 +29,11 @@ package struct JobInput: Sendable {
   /// One line for each row: a JSON object with the parts of its request, or an empty line if the request is not stored.
   /// Trailing empty lines are omitted.
   let descriptions = LineFile()
+  /// The digests and flags of each row, in input order. Empty unless the job has state on disk.
   private(set) var rows: [InputRow] = []
   /// The digest of all requests and their credentials, in order.
   private(set) var requests = Digest()
-  /// Like `requests`, but without the first row.
+  /// Like `requests`, but without the first row. Matches an earlier run that mistook that row for headings.
   private var laterRequests = Digest()
   /// The digest of the first task's type, method and URL origin. A different value suggests a different job.
   private(set) var target = Digest()
@@ -39,14 +41,15 @@ package struct JobInput: Sendable {
   private(set) var sharedParts: [Role: JSONValue] = [:]
   /// Whether the input is a file of JSON tasks instead of a table.
   private(set) var isTaskFile = false
-  /// Whether any task has `ok_if`.
+  /// Whether any task has `ok_if`, a condition that the response must meet to count as a success.
   private(set) var hasConditions = false
   /// Whether any task starts a paginated request or a crawl.
   package private(set) var hasPages = false
-  /// The ids to resend that no row has.
+  /// The ids that `--resend` names but that no row has had so far.
   private(set) var unmatchedIDs: Set<String>
 
   package private(set) var count = 0
+  /// Whether any task has side effects or is sent with an idempotency key.
   package private(set) var hasSideEffects = false
   /// Whether any task changes data on a server. Unlike `hasSideEffects`, this includes PUT and DELETE, which are safe
   /// to retry.
@@ -61,22 +64,24 @@ package struct JobInput: Sendable {
   /// Nil if no task sets a timeout.
   package private(set) var longestTimeout: Duration?
   package private(set) var hasUploads = false
-  /// Finds conflicting file names. Empty for an in-process run, where all downloads go to one directory, so the node
-  /// detects conflicts itself.
+  /// Finds downloads that may get the same file name on different nodes. Empty for an in-process run, where all
+  /// downloads go to one directory, so the node detects conflicts itself.
   package private(set) var downloadNames = DownloadNames()
-  /// Whether the cluster supports `save.shared_names`, and some download may need it.
+  /// Whether to mark the downloads that may get the same file name, by setting `save.shared_names` in their tasks. True
+  /// if the cluster supports that option and some download may need it.
   package var marksSharedNames = false
   /// The order of day and month in the input file's dates.
   package var dateOrder = DateOrder()
   /// Whether an earlier run may have taken the first row for headings.
   package var hasFormerHeading = false
 
+  /// The digests that the rows had if an earlier run mistook the first row for headings.
   private var formerHeading = FormerHeading()
   private let defaults: JobDefaults
   private var parts: TaskParts
   /// Recognizes tasks that differ from an earlier one only in URL and id, which saves parsing them.
   private var variants = URLVariants()
-  /// The outline of the task that `variants` compares later tasks with.
+  /// The outline (parsed fields) of the task that `variants` compares later tasks with.
   private var model: TaskOutline?
   /// The running digest of all tasks, from which `fingerprint` derives.
   private var tasksDigest = Digest()
@@ -98,7 +103,8 @@ package struct JobInput: Sendable {
 
   var settings: JobSettings { JobSettings(values: sharedParts) }
 
-  /// The digest of the request template, without credentials and settings.
+  /// The digest of the request template (the task into which each row's cells are inserted), without credentials and
+  /// settings. A rerun compares it with the stored digest to detect a changed template.
   var template: Digest {
     var parts = parts
     var digest = Digest()
@@ -109,7 +115,8 @@ package struct JobInput: Sendable {
     return digest
   }
 
-  /// Whether an earlier input had the same requests, apart from a first row that it took for headings.
+  /// Whether the earlier run that `record` describes had the same requests, apart from a first row that it took for
+  /// headings.
   func hasRequests(of record: JobRecord) -> Bool {
     requests == record.requests || hasFormerHeading && laterRequests == record.requests
   }
@@ -173,6 +180,7 @@ package struct JobInput: Sendable {
     if let former { formerHeading.append((Digest(bits: former.content.hash), former.normalized)) }
   }
 
+  /// Parses the task, or reuses the outline in `model` if only the URL and id differ.
   private mutating func outline(of json: JSONValue) -> TaskOutline {
     if let variant = variants.match(json.bytes), var task = model {
       task.adopt(variant, of: json.bytes)
@@ -292,7 +300,8 @@ package struct JobInput: Sendable {
     throw .refusal("rows \(positions[0] + 1) and \(positions[1] + 1) both have the \(column) \(id); ids must be unique")
   }
 
-  /// Replaces each row's request digest with the one under which a stored job knows the request.
+  /// Replaces each row's request digest with the one that `stored` returns, given the task and the current digest. This
+  /// lets the rows match the state written by an older release, which computed digests differently.
   mutating func replaceRequests(with stored: (TaskOutline, Digest) -> Digest) throws(JobError) {
     let reader = LineFile.Reader(lines)
     requests = Digest()
@@ -308,7 +317,8 @@ package struct JobInput: Sendable {
     }
   }
 
-  /// Makes the stored rows match the input if an earlier run mistook the first row for headings.
+  /// Makes the rows in `ledger` (the job's stored state) match the input if an earlier run mistook the first row for
+  /// headings.
   mutating func reconcileHeading(with ledger: inout JobLedger) {
     let heading = formerHeading
     heading.reconcile(&ledger, with: &rows, dateOrder: dateOrder)

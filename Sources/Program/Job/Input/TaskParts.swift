@@ -3,8 +3,10 @@ import Fetch
 import JSON
 import Messages
 
-/// Splits a task into parts, and assigns each part a role. The `request` parts say what the task does, and must not
-/// change once it has run. The other parts say how it runs, and may change when its job is rerun.
+/// Splits a task into parts (named values, such as its URL or one header), and assigns each part a role. A job is a
+/// resumable command that sends one task for each row of an input file, and a rerun compares these parts with the
+/// stored ones. The `request` parts say what the task does, and must not change once it has run. The other parts say
+/// how it runs, and may change.
 ///
 /// Added tasks are child tasks that a result creates, such as a crawl's pages.
 struct TaskParts {
@@ -26,6 +28,7 @@ struct TaskParts {
   private static let timeoutName = name("timeout_s")
   private static let attemptsName = name("attempts")
 
+  /// The job's destination for downloads, if it has one. It counts as part of each saved file's path.
   private let saveLocation: String?
   /// The lowercased names of the headers whose values come from a row's cells.
   private let cellHeaders: Set<String>
@@ -62,6 +65,7 @@ struct TaskParts {
     }
   }
 
+  /// Visits the parts of an HTTP task's arguments, or of a flow's overrides, which have the same format.
   private mutating func forEach(ofRequest args: JSONValue, _ task: TaskOutline, _ visit: Visitor) {
     args.forEachMember { key, value in
       guard let argument = FetchArgument(key) else { return visit(.request, key.raw, value) }
@@ -95,6 +99,7 @@ struct TaskParts {
     }
   }
 
+  /// Visits an argument that needs no special handling, under the role that its `FetchArgument.Role` implies.
   private static func visitArgument(
     _ name: ArraySlice<UInt8>, _ value: JSONValue, as role: FetchArgument.Role, of task: TaskOutline, _ visit: Visitor
   ) {
@@ -115,6 +120,7 @@ struct TaskParts {
     }
   }
 
+  /// Returns a header's part name and whether the header is a credential, and caches both.
   private mutating func classify(_ key: JSONKey) -> (name: ArraySlice<UInt8>, isCredential: Bool) {
     let name = key.string.lowercased()
     let sensitivity = Sensitivity(header: key.string, variesByRow: cellHeaders.contains(name))
@@ -156,7 +162,8 @@ struct TaskParts {
     return .string(base + suffix)
   }
 
-  /// A fast filter that looks for `@`, and for a parameter name that ends in "ey" or "en", as "key" and "token" do.
+  /// Whether the URL may contain credentials. This fast filter looks for `@`, and for a parameter name that ends in
+  /// "ey" or "en", as "key" and "token" do.
   private static func mayHaveCredentials(_ url: ArraySlice<UInt8>) -> Bool {
     url.withUnsafeBufferPointer { bytes in
       bytes.indices.dropFirst(2).contains { index in

@@ -15,11 +15,12 @@ package final class TaskSource: @unchecked Sendable {
   package struct Options {
     /// How rows are converted to tasks.
     package var makerOptions = TaskMaker.Options()
-    /// Whether a file without tasks is valid, as for an open batch.
+    /// Whether a file without tasks is valid, as for a batch to which tasks can be added later.
     package var allowsEmpty = false
     /// The column that has each row's id.
     package var idColumn: String?
-    /// Whether a task could upload this file; nil if the files are on other hosts.
+    /// Returns whether a task could upload the given file, which helps to distinguish a heading from a first row that
+    /// names a file. Nil if the files are on other hosts.
     package var canUpload: ((StoredFile) -> Bool)?
 
     package init() {}
@@ -78,17 +79,19 @@ package final class TaskSource: @unchecked Sendable {
   package var invalidCount: Int { maker?.invalidLines.count ?? 0 }
   /// The latest row's line number; nil for JSON input, where each line is one task.
   package var lineNumber: Int? { maker?.returnsRawJSON == false ? maker?.line : nil }
-  /// The digest of each row that `nextLines` has just returned, if the options set `digestsRows`. Empty for a file of
-  /// tasks.
+  /// The digest of each row that `nextLines` has just returned, with which a later run of the command recognizes the
+  /// row. Empty for a file of tasks, or unless the options set `digestsRows`.
   package var rowDigests: [OnceKey] { maker?.rowDigests ?? [] }
   /// Like `rowDigests`, but ignoring how a spreadsheet formats the cells.
   package var normalizedRows: [NormalizedRow] { maker?.normalizedRows ?? [] }
-  /// The digests that those rows had if an earlier run mistook the first row for headings.
+  /// Like `rowDigests` and `normalizedRows`, but as computed by an earlier run that mistook the first row for headings.
   package var formerRows: [(content: OnceKey, normalized: NormalizedRow)] { maker?.formerRows ?? [] }
   /// Whether an earlier run may have mistaken the first row for headings.
   package var hasFormerHeading: Bool { maker?.hasFormerHeading ?? false }
+  /// The order of day and month in the file's dates.
   package var dateOrder: DateOrder { maker?.dateOrder ?? DateOrder() }
 
+  /// Returns the first table column that a `{{…}}` placeholder in `text` refers to.
   package func firstColumn(namedIn text: String) -> String? { maker?.firstColumn(namedIn: text) }
 
   // MARK: Reading
@@ -132,7 +135,7 @@ package final class TaskSource: @unchecked Sendable {
     }
     guard let maker else { return nil }
     if !exchange(&hasEnded, with: true) { onEnd(maker.warnings) }
-    // A table that produced no task is an error. Raw JSON, pool items and an open batch may be empty.
+    // A table that produced no task is an error, unless `allowsEmpty` is set. Raw JSON and pool items may be empty.
     guard maker.count == 0, !maker.returnsRawJSON, !options.makerOptions.makesItems, !options.allowsEmpty else {
       return nil
     }
@@ -163,7 +166,7 @@ package final class TaskSource: @unchecked Sendable {
     }
   }
 
-  /// Returns a stage that unwraps the input if that is a zip archive or a sitemap; otherwise nil.
+  /// Returns a reader (`InputStage`) that unwraps the input if the input is a zip archive or a sitemap; otherwise nil.
   private func container(in input: InputFile) async throws(JobError) -> (any InputStage)? {
     if buffer.stage === input, ZipArchive.hasSignature(buffer.text) {
       return try await ArchiveStage(buffer, in: input, sheet: options.makerOptions.sheet, on: loop)
