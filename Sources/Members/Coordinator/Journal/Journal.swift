@@ -4,21 +4,28 @@ import JSON
 import Messages
 
 /// The state that must outlive the coordinator process: batches with their tasks and results, and pools (named
-/// collections of items that serve as task inputs). The engine stores raw bytes in logs. This class owns the index of
-/// each batch's and pool's logs, and accounts for their storage.
+/// collections of items that serve as task inputs). Each batch and pool is stored in append-only logs.
+///
+/// This class owns a `BatchJournal` or `PoolJournal` for each batch and pool, and accounts for their storage. Those
+/// objects hold the index of the logs, which maps a task, result or item to the position of its record.
 ///
 /// Guarded by: the loop's thread.
 final class Journal {
+  /// Stores the logs as raw bytes.
   let engine: any JournalEngine
+  /// Appends records to the logs. It runs a state machine (`writer.machine`), to which `writer.feed` passes inputs.
   let writer: JournalWriter
-  /// The storage of unfinished batches and of pools, which counts toward the quota.
+  /// The storage of unfinished batches and of pools, which counts toward the coordinator's storage quota.
   let ledger = StorageLedger()
-  /// The storage of the pools that hold dead letters (the failed tasks of queues), which counts toward no quota.
+  /// The storage of the pools that hold dead letters (copies of the failed tasks of queues), which counts toward no
+  /// quota.
   let deadLetters = StorageLedger()
   private var batches: [UUIDv7: BatchJournal] = [:]
   private var pools: [UUIDv7: PoolJournal] = [:]
-  /// The ended batches whose index is in memory, least recently indexed first, and their total number of tasks.
+  /// The ended batches whose index is in memory, least recently indexed first. Reading an ended batch loads its index,
+  /// and `retainIndex` limits how many stay loaded.
   private var indexed: [BatchJournal] = []
+  /// The total number of tasks in the batches in `indexed`.
   private var indexedTasks = 0
 
   /// The number and total size of evicted batches: ended batches that exist only on disk.
@@ -35,6 +42,7 @@ final class Journal {
     writer.onDropped = { [weak self] in self?.forget($0) }
   }
 
+  /// Creates the logs of a new pool.
   func createPool(_ manifest: PoolManifest) -> PoolJournal {
     defer { writer.feed(.createPool(manifest)) }
     return register(PoolJournal(manifest.id, engine), manifest)
@@ -46,6 +54,7 @@ final class Journal {
     return register(PoolJournal(id, engine, offsets: recovery.itemIndex), recovery.manifest)
   }
 
+  /// Starts tracking a pool, and charges its storage to the ledger for its kind.
   private func register(_ pool: PoolJournal, _ manifest: PoolManifest?) -> PoolJournal {
     pools[pool.id] = pool
     (manifest?.holdsDeadLetters == true ? deadLetters : ledger).add(pool.account)
@@ -66,6 +75,7 @@ final class Journal {
     return register(BatchJournal(batch.manifest.id, engine, ended: batch.outcome))
   }
 
+  /// Starts tracking a batch: connects its callbacks, and charges its storage to `ledger`.
   private func register(_ journal: BatchJournal) -> BatchJournal {
     journal.writer = writer
     journal.onIndexed = { [weak self] in self?.retainIndex($0) }
@@ -76,7 +86,8 @@ final class Journal {
     return journal
   }
 
-  /// Records that an ended batch has its index in memory, and frees the oldest such indexes beyond the limit.
+  /// Records that an ended batch has its index in memory. Frees the oldest indexes of ended batches while together they
+  /// cover more than `JournalLimits.maxIndexedTasks` tasks.
   private func retainIndex(_ batch: BatchJournal) {
     if let position = indexed.firstIndex(where: { $0 === batch }) {
       indexedTasks -= indexed.remove(at: position).taskCount
@@ -92,13 +103,14 @@ final class Journal {
 
   /// Deletes a batch and frees its storage. Calls `then` once no later coordinator can recover the batch.
   ///
-  /// - Parameter leavesTombstone: whether to leave a tombstone for an ended batch, so that its idempotency key is still
-  ///   recognized.
+  /// - Parameter leavesTombstone: whether to leave a tombstone (a small record of the deleted batch) for an ended
+  ///   batch, so that a repeated submission with its idempotency key is still recognized.
   func drop(_ batch: UUIDv7, leavesTombstone: Bool = false, _ then: @escaping () -> Void = {}) {
     forget(batch)
     engine.drop(batch, leavesTombstone: leavesTombstone, then)
   }
 
+  /// Stops tracking the batch or pool with this ID, and stops charging its storage. Its logs are not touched.
   private func forget(_ batch: UUIDv7) {
     pools.removeValue(forKey: batch)?.account.close()
     guard let journal = batches.removeValue(forKey: batch) else { return }
@@ -119,24 +131,28 @@ final class Journal {
     return bytes
   }
 
+  /// Counts an evicted batch toward `byteCount`. The caller, not this class, keeps the list of evicted batches.
   func addEvicted(_ batch: EvictedBatch) {
     evicted = (evicted.batches + 1, evicted.bytes + batch.byteCount)
   }
 
+  /// Stops counting an evicted batch, because it was deleted or loaded into memory again.
   func removeEvicted(_ batch: EvictedBatch) {
     evicted = (evicted.batches - 1, evicted.bytes - batch.byteCount)
   }
 
+  /// Reads an evicted batch's manifest and outcome from disk. Passes nil to `then` if they cannot be read.
   func readEnded(_ batch: UUIDv7, _ then: @escaping (StoredEndedBatch?) -> Void) { engine.readEnded(batch, then) }
 
-  /// The total size of all batches, including results that are waiting to be appended.
+  /// The total size of all batches and pools, including results that are waiting to be appended, and a fixed overhead
+  /// for each batch.
   var byteCount: Int {
     engine.byteCount + writer.machine.queued.bytes + evicted.bytes + (batches.count + evicted.batches)
       * CoordinatorLimits.batchOverheadBytes
   }
 
-  /// The part of `byteCount` that retention may not delete, plus the space reserved for the future writes of those
-  /// batches and pools.
+  /// The storage that retention (the automatic deletion of old batches) cannot free, plus the space reserved for future
+  /// writes. A new request is admitted if it fits in the quota together with this amount.
   var activeFootprint: Footprint { ledger.total + Footprint(stored: writer.machine.queued.bytes) }
 }
 
@@ -170,7 +186,9 @@ struct JournalTasks: Sendable {
   }
 }
 
+/// One task as the journal stores it.
 struct JournalTask: Sendable {
+  /// The task's position in its batch.
   let index: Int
   /// The client-supplied ID, as a JSON string.
   let id: ArraySlice<UInt8>?

@@ -31,7 +31,8 @@ final class LeaseBroker {
   /// How long a coordinator that has started waits for a node to report the leases that it holds.
   private static let adoptionWait = Duration.seconds(5)
 
-  /// Returns true while another coordinator may have been elected through the database to replace this one.
+  /// Returns true while another coordinator may have been elected through the database to replace this one. The
+  /// channels then poll less often (see `LeaseChannel.evadesProbes`).
   var mayBeReplaced: () -> Bool = { false }
 
   private let loop: EventLoop
@@ -40,7 +41,7 @@ final class LeaseBroker {
   private let log: Log
   /// Returns this coordinator's identity for requests to nodes, or nil once the coordinator is gone.
   private let sender: () -> ShardSender?
-  /// Returns the names of the cluster's nodes, or nil while none is known.
+  /// Returns the names of the nodes that adoption waits for, or nil while no node of the cluster is known.
   private let expectedNodes: () -> [String]?
   /// Called when a node rejects this coordinator, because it has accepted another coordinator process.
   private let onRejected: (_ node: String, ClaimHolder) -> Void
@@ -52,7 +53,9 @@ final class LeaseBroker {
   private var lastLinkNumber = 0
   /// The nodes whose leases are known so far, during adoption.
   private var adopted: Set<String> = []
+  /// Ends adoption after `adoptionWait`.
   private var adoptionTimer: LoopTimer?
+  /// Fires at the next deadline that `table` has requested.
   private var timer: LoopTimer?
   private var isClosed = false
 
@@ -85,6 +88,7 @@ final class LeaseBroker {
     if version < MessageVersion.leases { markAdopted(name) }
   }
 
+  /// Records that a node has left the cluster. Its link stays until its leases are known to be unused.
   func nodeGone(_ name: String) { if let number = linkNumbers[name] { links[number]?.isMember = false } }
 
   func isLeased(key name: String) -> Bool { table.contains(TaskKey(name.utf8)) }
@@ -94,12 +98,14 @@ final class LeaseBroker {
     table.keysOfQuietNodes(at: loop.now, upTo: CoordinatorLimits.maxLeasesExamined).compactMap(silentLease)
   }
 
+  /// Describes the key's lease if an unresponsive node holds it, so that clients can be shown why tasks wait.
   func silentLease(of key: TaskKey) -> SilentLease? {
     guard let holder = table.silentHolder(of: key, at: loop.now), let link = links[holder.node] else { return nil }
     return SilentLease(
       key: key, node: link.name, silence: loop.now - holder.lastContactAt, timeRemaining: holder.expiry - loop.now)
   }
 
+  /// Whether the node is a cluster member that supports leases, and so enforces the cluster-wide limits.
   func enforcesLimits(_ node: String) -> Bool { linkNumbers[node].flatMap { links[$0]?.isMember } ?? false }
 
   /// Sends a batch's changed priority and rate limits to nodes.
@@ -116,6 +122,7 @@ final class LeaseBroker {
     for link in exchange(&links, with: [:]).values { link.channel.close() }
   }
 
+  /// Creates a link to the node and starts its first session. The first link also starts the adoption timer.
   private func connect(_ name: String, at authority: Authority) {
     lastLinkNumber += 1
     let number = lastLinkNumber
@@ -137,7 +144,7 @@ final class LeaseBroker {
     adoptionTimer = loop.schedule(after: Self.adoptionWait) { [weak self] in self?.startGranting() }
   }
 
-  /// Replaces a session that has ended, unless the node has left the cluster.
+  /// Starts a new session on the link with this number. If the node has left the cluster, removes the link instead.
   private func reopen(_ number: Int) {
     guard let link = links[number] else { return }
     guard link.isMember else {
@@ -176,6 +183,7 @@ final class LeaseBroker {
     }
   }
 
+  /// Records that the node's leases are known, and ends adoption once that is true of all expected nodes.
   private func markAdopted(_ name: String) {
     guard !table.isGranting else { return }
     adopted.insert(name)
@@ -187,6 +195,7 @@ final class LeaseBroker {
     update { $0.startGranting(at: $1, into: &$2) }
   }
 
+  /// Applies `body` to the lease table with the current time, and performs the resulting effects.
   private func update(_ body: (inout LeaseTable, Instant, inout [LeaseTable.Effect]) -> Void) {
     var effects: [LeaseTable.Effect] = []
     body(&table, MonotonicClock.now, &effects)

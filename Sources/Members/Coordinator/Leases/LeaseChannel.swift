@@ -56,10 +56,12 @@ final class LeaseChannel: @unchecked Sendable {
   private var overrides: [String: BatchOverride] = [:]
   /// The polls in flight, by poll number.
   private var polls: [Int: HTTPTransfer] = [:]
+  /// When the last response in a known session arrived. `evasivePause` is counted from this time.
   private var lastResponse: Instant?
   private var lastPollNumber = 0
   private var consecutiveFailures = 0
   private var consecutiveRefusals = 0
+  /// The timer for the next poll.
   private var timer: LoopTimer?
 
   /// - Parameter makeRequest: creates the request for a poll, or returns nil once the coordinator is gone.
@@ -114,6 +116,7 @@ final class LeaseChannel: @unchecked Sendable {
     }
   }
 
+  /// Sends a poll with the pending orders and overrides, and schedules the next poll when this one ends.
   private func poll() {
     let hasDataToSend = stream.hasUnsentItems || !overrides.isEmpty || consecutiveFailures > 0
     // One poll stays pending at the node. A second one is allowed only to deliver data, or to retry after a failure.
@@ -170,6 +173,9 @@ final class LeaseChannel: @unchecked Sendable {
     onEvent(.reports(stream.accept(response.reports, from: response.offset, acknowledging: response.received)))
   }
 
+  /// Counts a failed poll, and reports an event if the failures persist.
+  ///
+  /// - Parameter isRefused: whether the connection was refused.
   private func fail(_ cause: String, isRefused: Bool) {
     consecutiveFailures = consecutiveFailures + 1
     consecutiveRefusals = isRefused ? consecutiveRefusals + 1 : 0

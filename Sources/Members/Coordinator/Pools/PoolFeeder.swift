@@ -17,7 +17,7 @@ final class PoolFeeder: @unchecked Sendable {
   /// The batch also retains this feeder. That cycle is broken when the batch ends.
   private let batch: BatchRecord
   private let pools: PoolRegistry
-  /// Nil if this release cannot parse the batch's stored template.
+  /// The template that items are filled into to make a task. Nil if this release cannot parse the stored template.
   private let template: TaskTemplate?
   /// The source pools, in the template's order. An element is nil if that pool's log cannot be read.
   let sources: [PoolRecord?]
@@ -62,7 +62,7 @@ final class PoolFeeder: @unchecked Sendable {
   /// The names of the source pools that currently have no item for this batch.
   var emptyPoolNames: [String] { pools.emptyPoolNames(of: batch.id) }
 
-  /// Adds the items that the machine has assigned to the batch's next tasks.
+  /// Adds the items that `PoolMachine` has assigned to the batch's next tasks, and requests a round.
   func add(_ tasks: [[ItemUse]]) {
     assignedItems += tasks
     pools.enqueue(self)
@@ -85,6 +85,7 @@ final class PoolFeeder: @unchecked Sendable {
     scheduleBackoffTimer()
   }
 
+  /// Sets the timer that returns the items in `delayedReturns` to their pools when they are due.
   private func scheduleBackoffTimer() {
     guard backoffTimer == nil, let first = delayedReturns.first else { return }
     backoffTimer = pools.loop.schedule(at: first.due) { [weak self] in
@@ -144,6 +145,9 @@ final class PoolFeeder: @unchecked Sendable {
     }
   }
 
+  /// Performs the work of one round: reads the next assigned items and builds their tasks. If no items are assigned and
+  /// `shouldClose` is set, closes the batch instead.
+  ///
   /// - Parameter done: called with whether the next round may start immediately.
   private func runRound(_ done: @escaping (_ mayContinue: Bool) -> Void) {
     guard let intake = batch.intake, intake.state == .open else {
@@ -231,6 +235,7 @@ final class PoolFeeder: @unchecked Sendable {
 private struct TaskOfferBuilder {
   let template: TaskTemplate
   var offer = TaskOffer()
+  /// The size of the items and tasks processed so far, by which the feeder limits the work of one round.
   private(set) var bytes = 0
 
   init(_ template: TaskTemplate) { self.template = template }

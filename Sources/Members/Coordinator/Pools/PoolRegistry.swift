@@ -19,6 +19,7 @@ final class PoolRegistry: @unchecked Sendable {
   let journal: Journal
   let log: Log
   private let dispatcher: Dispatcher
+  /// Knows which pools may be out of date because this coordinator runs on a stale copy of the journal.
   private let fencing: Fencing
   private var machine = PoolMachine()
   var byName: [String: PoolRecord] = [:]
@@ -30,16 +31,21 @@ final class PoolRegistry: @unchecked Sendable {
   var itemBackoff = CoordinatorLimits.itemReturnDelay
   /// The idempotency keys of the requests that added items, by pool name.
   var idempotencyKeys: [String: AdditionKeys] = [:]
+  /// The inputs that `feed` has yet to pass to the machine.
   private var inputs: [PoolMachine.Input] = []
   /// Whether `feed` is running. A reentrant call only queues its input.
   private var isFeeding = false
+  /// Whether `scheduleRefill` has a report to the machine pending.
   private var isRefillScheduled = false
+  /// Whether the coordinator is shutting down, so that no more tasks are created.
   private var isDraining = false
   /// The feeders that are waiting for their turn.
   private var waitingFeeders: [PoolFeeder] = []
   private var runningFeederCount = 0
+  /// The timer of `enqueueLater`.
   private var retryTimer: LoopTimer?
-  /// The pools as recovered from the journal. Nil once all batches are restored.
+  /// The pools as recovered from the journal, which are needed while the batches are restored at startup. Nil
+  /// afterward.
   var restoredPools: RestoredPools?
   private var random = SystemRandomNumberGenerator()
 
@@ -64,6 +70,7 @@ final class PoolRegistry: @unchecked Sendable {
   /// All pools, sorted by name.
   var all: [PoolRecord] { byName.values.sorted { $0.name < $1.name } }
 
+  /// The machine's state of the pool, such as how many of its items are free.
   func state(of pool: PoolRecord) -> Pool { machine[pool.id] ?? Pool() }
 
   /// Whether the pool has single-use items left, or may still get some.
@@ -91,6 +98,7 @@ final class PoolRegistry: @unchecked Sendable {
     return pool
   }
 
+  /// Adds a new or restored pool to this registry and to the machine.
   func register(_ pool: PoolRecord, _ state: Pool) {
     byName[pool.name] = pool
     byID[pool.id] = pool
@@ -145,7 +153,9 @@ final class PoolRegistry: @unchecked Sendable {
 
   /// The state of an idempotency key for adding items to the named pool, or nil if the key is unused.
   func use(ofKey key: ScopedKey, _ name: String) -> AdditionKeys.Use? { idempotencyKeys[name]?[key] }
+  /// Marks an idempotency key as in use while its request adds items to the named pool.
   func reserve(key: ScopedKey, _ name: String) { idempotencyKeys[name, default: AdditionKeys([])].reserve(key) }
+  /// Ends the reservation made by `reserve(key:_:)`.
   func release(key: ScopedKey, _ name: String) {
     idempotencyKeys[name]?.release(key)
     // Leave no entry for a pool that was never created.
@@ -176,6 +186,7 @@ final class PoolRegistry: @unchecked Sendable {
     return pools
   }
 
+  /// Ends the protection from deletion that `claim` gave these pools.
   func release(_ pools: [PoolRecord]) {
     for pool in pools { pool.claims -= 1 }
   }
@@ -270,12 +281,14 @@ final class PoolRegistry: @unchecked Sendable {
   /// space. Reading this property may delete ended batches to free space.
   var hasCapacity: Bool { journal.engine.failure == nil && !isDraining && registry.freeSpace() }
 
+  /// Queues the feeder for a turn, in which it builds a bounded number of tasks.
   func enqueue(_ feeder: PoolFeeder) {
     guard !waitingFeeders.contains(where: { $0 === feeder }) else { return }
     waitingFeeders.append(feeder)
     runNext()
   }
 
+  /// Starts the turns of waiting feeders, up to the limit on concurrent feeders.
   private func runNext() {
     while runningFeederCount < CoordinatorLimits.maxConcurrentFeeders, !waitingFeeders.isEmpty {
       let feeder = waitingFeeders.removeFirst()
@@ -291,7 +304,7 @@ final class PoolRegistry: @unchecked Sendable {
     }
   }
 
-  /// Queues all feeders that have work, after a delay.
+  /// Queues all feeders that have work, after a delay. A feeder calls this when it cannot make progress right now.
   func enqueueLater() {
     guard retryTimer?.isPending != true, !isDraining else { return }
     retryTimer = loop.schedule(after: CoordinatorLimits.feedRetryDelay) { [weak self] in
@@ -300,7 +313,7 @@ final class PoolRegistry: @unchecked Sendable {
     }
   }
 
-  /// Feeders continue when the journal can be written again.
+  /// Called when the journal's health changes. Resumes the feeders if the journal is writable.
   func journalChanged() {
     guard journal.engine.failure == nil else { return }
     for feeder in feeders.values where feeder.hasWork { enqueue(feeder) }

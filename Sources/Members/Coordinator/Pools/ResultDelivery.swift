@@ -52,6 +52,7 @@ final class ResultDelivery: @unchecked Sendable {
     lines.compactMap { line in JSONValue(trusted: line.bytes.dropLast())["value"].map { Array($0.bytes)[...] } }
   }
 
+  /// Adds the values of the results up to sequence number `last` to the pool. Calls `retry` if they cannot be stored.
   private func addToPool(_ values: [ArraySlice<UInt8>], through last: Int, _ retry: @escaping () -> Void) {
     guard !values.isEmpty else { return delivered(through: last) }
     guard !pool.intake.isClosed else {
@@ -65,8 +66,10 @@ final class ResultDelivery: @unchecked Sendable {
     }
   }
 
+  /// Reports to the journal's state machine that the results up to sequence number `last` are delivered.
   private func delivered(through last: Int) { pools.journal.writer.feed(.delivered(batch.id, through: last)) }
 
+  /// Runs `step` after a delay, unless this delivery has ended by then.
   private func retryLater(_ step: @escaping () -> Void) {
     pools.loop.schedule(after: CoordinatorLimits.feedRetryDelay) { [self] in if batch.delivery === self { step() } }
   }
@@ -133,6 +136,7 @@ extension PoolRegistry {
     if let pool = self[name], isRenewable(pool) { remove(pool) }
   }
 
+  /// Whether `renewIfUsedUp` would remove the pool.
   private func isRenewable(_ pool: PoolRecord) -> Bool {
     // The pool must have no idempotency keys, so its entry must be nil or empty.
     pool.wasFed && idempotencyKeys[pool.name]?.isEmpty != false && isUsedUp(pool)

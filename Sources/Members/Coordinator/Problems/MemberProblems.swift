@@ -14,12 +14,19 @@ struct MemberProblems {
   private var dead: [(name: String, problem: String?)] = []
   /// The nodes that the gossip failure detector suspects of being dead.
   private var suspects: [String] = []
+  /// The warnings about members, and the errors that members report about themselves.
   private var reportedProblems: [(name: String, problem: NodeProblem)] = []
+  /// A problem for each certificate that has expired or expires soon.
   private var certificates: [ClusterProblem] = []
   private var missingStandby: ClusterProblem?
 
   init() {}
 
+  /// Collects the problems that gossip reveals.
+  ///
+  /// - Parameters:
+  ///   - report: the state of all members, as `GET /nodes` shows it.
+  ///   - hasDatabase: whether the journal is in a database. Only then is a missing standby reported.
   init(_ report: NodesReport, hasDatabase: Bool, at time: Timestamp) {
     var expiring: [(name: String, expiry: CertificateExpiry)] = []
     for member in report.members {
@@ -41,6 +48,8 @@ struct MemberProblems {
     missingStandby = hasDatabase ? Self.missingStandby(in: report) : nil
   }
 
+  /// Returns the problems that `init` collected, plus those of the nodes that the scheduler finds unhealthy.
+  ///
   /// - Parameter unreachable: the nodes that gossip, but do not respond over HTTP.
   func all(with scheduler: borrowing Scheduler, unreachable: [(name: String, cause: String)]) -> [ClusterProblem] {
     let slowOrSuspect = scheduler.unresponsiveNodes

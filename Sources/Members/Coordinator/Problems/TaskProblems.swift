@@ -22,9 +22,10 @@ struct TaskProblems {
 
   private let dispatcher: Dispatcher
   private let registry: BatchRegistry
+  /// Provides the `tally` of results: their total, and the recent failures and retries.
   private let keeper: ResultKeeper
   private let secrets: SecretStore
-  /// The total number of results at the previous call of `all(at:)`.
+  /// The total number of results at the previous call of `all(at:)`. `silence` uses it to detect a lack of progress.
   private var previousResultCount = 0
 
   init(dispatcher: Dispatcher, registry: BatchRegistry, keeper: ResultKeeper, secrets: SecretStore) {
@@ -34,6 +35,7 @@ struct TaskProblems {
     self.secrets = secrets
   }
 
+  /// Returns the current problems of all tasks.
   mutating func all(at now: Instant) -> [ClusterProblem] {
     let loads = dispatcher.loads
     let totals = loads.reduce(into: TaskCounts()) { $0.add($1.load.counts) }
@@ -51,6 +53,8 @@ struct TaskProblems {
     return Array(problems.joined())
   }
 
+  /// Reports the tasks that no node can run, because no node has their task type together with the tags that they
+  /// require.
   private func unmetConstraintProblems() -> [ClusterProblem] {
     dispatcher.scheduler.unmetConstraints.map { unmet in
       let type = unmet.constraint.type
@@ -85,6 +89,8 @@ struct TaskProblems {
       + retries.map { failure(.retries, $0, tasks: min($0.count, unfinished)) }
   }
 
+  /// Builds the problem for one frequent kind of failure. `cause` is `.errors` for failed tasks, or `.retries` for
+  /// attempts that are being retried.
   private func failure(_ cause: ProblemCause, _ rate: FailureRates.Rate, tasks: Int) -> ClusterProblem {
     let source = rate.source
     let count = rate.count
@@ -113,7 +119,8 @@ struct TaskProblems {
     return "`ignareo \(command)` shows the causes"
   }
 
-  /// Reports the tasks that failed or whose outcome is `unknown`, in batches that are running or ended recently.
+  /// Reports the tasks that failed or whose outcome is `unknown`, in batches that are running or ended recently. Failed
+  /// tasks are reported only if `includesErrors` is true.
   private func outcomes(of loads: [(batch: BatchRecord, load: BatchLoad)], includesErrors: Bool, at now: Instant)
     -> [ClusterProblem]
   {
@@ -138,6 +145,7 @@ struct TaskProblems {
     ].compactMap(\.self)
   }
 
+  /// Builds a warning about the counted tasks, which names the batch that has the most of them. Nil if there are none.
   private func problem(_ cause: ProblemCause, _ outcomes: Outcomes, _ finding: String) -> ClusterProblem? {
     outcomes.worst.map { batch, _ in
       ClusterProblem(

@@ -32,10 +32,12 @@ final class QueueRecord: BatchFollower {
   let idempotencyKeys: QueueKeys
   let deadLetters: DeadLetters
   private(set) var chain: QueueChain
+  /// Tracks the requests to add tasks that this queue has refused or accepted.
   var backpressure = QueueBackpressure()
   private(set) var isDropped = false
   /// Whether consumers may wait for results. False once the coordinator is about to close its connections.
   private(set) var allowsWaits = true
+  /// Creates segments, and copies the configuration between them.
   private let factory: SegmentFactory
   private let dispatcher: Dispatcher
   private let registry: BatchRegistry
@@ -99,6 +101,7 @@ final class QueueRecord: BatchFollower {
   }
   /// The default task fields, as JSON.
   var defaults: [UInt8]? { settings.defaults(over: current?.manifest.defaults) }
+  /// The bytes that the unfinished segments occupy in the journal.
   var unfinishedBytes: Int {
     chain.unfinished.reduce(0) { $0 + (chain[$1].flatMap { registry[$0.id] }?.journal.account.footprint.stored ?? 0) }
   }
@@ -120,13 +123,14 @@ final class QueueRecord: BatchFollower {
 
   // MARK: Segments
 
-  /// Nil if the segment has ended and is not in memory.
+  /// The batch that stores the segment. Nil if the segment has ended and is not in memory.
   func batch(of segment: QueueChain.Segment) -> BatchRecord? { registry[segment.id] }
 
-  /// Whether the segment may be ended only by a rotation or by dropping the queue.
+  /// Whether clients are forbidden to close or delete the segment's batch directly. Such a segment is ended only by a
+  /// rotation or by dropping the queue.
   ///
-  /// An open delayed segment is not protected once a later segment exists, because released clients cancel delayed
-  /// tasks by cancelling that batch. The next delayed tasks then get a new segment.
+  /// An open delayed segment is not protected once a later segment exists, because published client versions cancel
+  /// delayed tasks by cancelling that batch. The next delayed tasks then get a new segment.
   func isInUse(_ id: UUIDv7) -> Bool {
     chain.segments.last?.id == id || openSegment(.ordinary)?.id == id
   }
@@ -149,6 +153,7 @@ final class QueueRecord: BatchFollower {
     batchDidChange(segment)
   }
 
+  /// Called when a segment's batch changes. Passes its new result count to the chain, and notifies the consumers.
   func batchDidChange(_ segment: BatchRecord) {
     guard let number = segment.manifest.queue?.number, chain[number]?.resultCount != segment.resultCount else { return }
     chain.publish(number, results: segment.resultCount)
@@ -164,6 +169,7 @@ final class QueueRecord: BatchFollower {
     for segment in unfinished where !segment.isPaused { controller.change(segment, isPaused: true, BatchChange()) {} }
   }
 
+  /// Records that the segment with this number has ended, with its final counts and size.
   func finish(_ number: Int, _ summary: SegmentSummary) {
     guard let id = chain[number]?.id else { return }
     unfollow(id)
@@ -188,6 +194,7 @@ final class QueueRecord: BatchFollower {
     remove(number)
   }
 
+  /// Stops the `batchDidChange` calls for a segment.
   private func unfollow(_ id: UUIDv7) {
     guard let segment = registry[id] else { return }
     segment.unfollow(self)
@@ -223,8 +230,10 @@ final class QueueRecord: BatchFollower {
     if case .create(let kind) = step { rotate(kind) } else { resumeRotation() }
   }
 
+  /// Starts a rotation if an open segment is due to be replaced.
   func rotateIfDue() {
-    // Pinned here means that the unfinished segments alone exceed the size limit for unacknowledged results.
+    // `isPinned` is unrelated to protection from deletion. It means that the unfinished segments alone exceed the size
+    // limit for unacknowledged results.
     let isPinned = chain.holdsResults && chain.unfinishedExceedLimit(unfinishedBytes: unfinishedBytes)
     if let kind = rotationState.kindDueForRotation(isPinned: isPinned) { rotate(kind) }
   }
@@ -250,12 +259,14 @@ final class QueueRecord: BatchFollower {
     }
   }
 
-  /// Resumes the additions that wait for a rotation which a retry of dead letters has blocked.
+  /// Resumes the requests that wait to add tasks. Called when a retry of dead letters has finished, because no rotation
+  /// may start during such a retry.
   private func resumeAdditions() {
     if !isRotating { rotationWaiters.resumeAll(nil) }
   }
 
-  /// Call this once all segments are inserted.
+  /// Completes any retry of dead letters or rotation that a restart interrupted. Call this once all segments are
+  /// inserted.
   func start() {
     isStarted = true
     deadLetters.start()
@@ -311,9 +322,11 @@ final class QueueRecord: BatchFollower {
 
   // MARK: Consumers
 
+  /// Registers a consumer for one notification. The consumer must subscribe again to get another.
   func subscribe(_ consumer: some QueueConsumer) { consumers[ObjectIdentifier(consumer)] = consumer }
   func unsubscribe(_ consumer: some QueueConsumer) { consumers[ObjectIdentifier(consumer)] = nil }
 
+  /// Makes all waiting consumers respond immediately, and allows no further waits.
   func endWaits() {
     allowsWaits = false
     for consumer in exchange(&consumers, with: [:]).values { consumer.endWait() }
@@ -323,6 +336,8 @@ final class QueueRecord: BatchFollower {
     for consumer in exchange(&consumers, with: [:]).values { consumer.queueChanged() }
   }
 
+  /// Records that a consumer has processed the results up to `cursor`, and releases the segments that are then
+  /// unneeded.
   func acknowledge(_ cursor: QueueCursor) throws(QueueChain.CursorError) {
     try chain.acknowledge(cursor)
     releaseSegments()

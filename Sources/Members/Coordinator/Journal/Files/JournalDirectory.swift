@@ -35,7 +35,7 @@ struct JournalDirectory: Sendable {
 
   // MARK: Writing
 
-  /// Performs a group of writes and syncs them.
+  /// Performs several writes and syncs them. The writes share their directory syncs.
   ///
   /// - Returns: for each write, its failure, or nil if it is durable.
   func write(_ group: [JournalWrite]) -> [JournalFailure?] {
@@ -75,6 +75,9 @@ struct JournalDirectory: Sendable {
     func undo() { try? Directory.removeFile(path) }
   }
 
+  /// Performs one write and syncs its file. A write at offset 0 creates the log if it is missing.
+  ///
+  /// - Returns: the creation, whose directories the caller must still sync; nil if the file already existed.
   private func write(_ write: JournalWrite) throws(FileError) -> Creation? {
     let path = path(of: write.log)
     var file = try File.openIfExists(path, .writeOnly)
@@ -211,5 +214,6 @@ extension LogID.Kind {
 }
 
 extension FileError {
+  /// This error as the journal reports it, which distinguishes a full disk from all other failures.
   var journalFailure: JournalFailure { isOutOfSpace ? .full : .failing(text) }
 }

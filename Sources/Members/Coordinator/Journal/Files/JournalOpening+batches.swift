@@ -62,6 +62,7 @@ extension JournalOpening {
     }
   }
 
+  /// The advice that is appended to the report of a batch whose logs are corrupt.
   private static let remedy =
     "restore the directory from a backup and restart, or read its remaining results with "
     + "`ignareo results ID --data DIR` and delete it"
@@ -154,7 +155,7 @@ extension JournalOpening {
   }
 
   /// Truncates a log at `end`. If the removed tail is corrupt, a copy of it is saved, because it may have held
-  /// acknowledged records.
+  /// acknowledged records. `read` is the result of scanning the log, as `JournalDirectory.scan` returns it.
   func truncate(
     _ log: LogID, at end: Int, _ read: (scanner: RecordScanner, end: Int, bytes: Int), _ contents: inout Contents
   ) throws(FileError) {

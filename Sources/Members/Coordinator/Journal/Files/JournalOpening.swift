@@ -46,6 +46,7 @@ struct JournalOpening: Sendable {
     var embeddedText: String?
   }
 
+  /// The first line of the directory's `format` file, which names the version of the layout.
   private static let format = "ignareo journal 1"
 
   /// Everything that was recovered from the directory.
@@ -55,7 +56,7 @@ struct JournalOpening: Sendable {
     var pools: [RecoveredPool] = []
     var unreadable: [Unreadable] = []
     var truncations: [Truncation] = []
-    /// The pools that ended batches refer to.
+    /// The pools that ended batches refer to. Recovery must not remove these as leftovers of interrupted requests.
     var poolsOfEndedBatches: Set<UUIDv7> = []
     /// The pools from which ended batches took items.
     var sourcePoolsOfEndedBatches: Set<UUIDv7> = []

@@ -36,7 +36,8 @@ final class FencedWriter: @unchecked Sendable {
   var uptime: Int64
   /// The random token with which this coordinator won the election.
   let token: String
-  /// The cause of the last failed attempt, if that cause would block any other coordinator too.
+  /// The cause of the last failed commit, if that cause would block any other coordinator too. It is used to decide
+  /// whether this coordinator should step down.
   private(set) var obstacle: DatabaseObstacle?
   /// No other coordinator can be elected before this time.
   private(set) var leaseEnd: Instant
@@ -46,6 +47,7 @@ final class FencedWriter: @unchecked Sendable {
   private let loop: EventLoop
   /// The journal's row ID and name, and how many times the database had lost commits when this writer was created.
   private let journal: (id: Int, name: String, losses: Int)
+  /// Decides the size limit, timeout and retry delay of commits, from the durations and failures of earlier ones.
   private var pacing = CommitPacing()
   /// The number of the last durable commit.
   private var seq: Int
@@ -57,14 +59,17 @@ final class FencedWriter: @unchecked Sendable {
   private var inFlight: [Request]?
   /// The reason why the writer has stopped sending commits; nil while it is open.
   private var closeReason: String?
+  /// The cause of the last failed commit, which becomes `failure` if the lease expires. Nil after a success.
   private var lastError: String?
   /// The error text while a request that must not fail is blocked by a full database. Lease renewals still succeed in
   /// that state.
   private var diskFullCause: String?
   /// Whether the reserve was emptied and has not been refilled yet.
   private var isReserveReleased = false
-  /// When the database was last found to be full even though the reserve had been emptied.
+  /// When the database was last found to be full even though the reserve had been emptied. The reserve is not emptied
+  /// again for a while after that.
   private var reserveFailedAt: Instant?
+  /// The timer for the next lease renewal or retry.
   private var nextSend: LoopTimer?
   private var leaseTimer: LoopTimer?
 
@@ -91,8 +96,12 @@ final class FencedWriter: @unchecked Sendable {
   /// Whether another coordinator may have been elected. Failing commits count too, because on a newly promoted replica
   /// the lease may expire before `leaseEnd`.
   var mayBeReplaced: Bool { !isOpen || pacing.isFailing || loop.now >= leaseEnd }
+  /// The size at which no more requests are added to a commit.
   var groupBytes: Int { pacing.groupBytes }
 
+  /// Queues operations for the next commit.
+  ///
+  /// - Parameter mayFail: whether to fail the request, instead of retrying it, if the database is full.
   func commit(_ operations: [FencedCommit.Operation], mayFail: Bool = false, _ completion: @escaping Completion) {
     loop.assertCurrent()
     queue.append(Request(operations: operations, mayFail: mayFail, completion: completion))
@@ -102,7 +111,7 @@ final class FencedWriter: @unchecked Sendable {
     loop.execute { [self] in if inFlight == nil { sendNext() } }
   }
 
-  /// Returns once the operations are durable.
+  /// Returns once the operations are durable. Throws if the database is full or the writer has stopped.
   func commit(_ operations: [FencedCommit.Operation]) async throws(Failure) {
     let result = await withUnsafeContinuation { continuation in
       commit(operations, mayFail: true) { continuation.resume(returning: $0) }
@@ -123,6 +132,7 @@ final class FencedWriter: @unchecked Sendable {
 
   // MARK: Sending
 
+  /// Sends the next queued requests as one commit. A commit without requests only renews the lease.
   private func sendNext(maxRequests: Int = .max) {
     guard closeReason == nil else { return failQueued() }
     nextSend?.cancel()
@@ -146,6 +156,7 @@ final class FencedWriter: @unchecked Sendable {
         operations: operations, uptime: uptime))
   }
 
+  /// Makes one attempt at a commit, and handles its outcome.
   private func send(_ commit: FencedCommit) {
     let start = MonotonicClock.now
     // On a retry, wait at most a second for locks, so that `handleLockTimeout` can find out what blocks the commit.
@@ -177,11 +188,14 @@ final class FencedWriter: @unchecked Sendable {
     }
   }
 
+  /// Stops the writer, and reports that this coordinator no longer owns the journal.
   private func depose(_ reason: String) {
     abandon(reason)
     onDeposed(reason)
   }
 
+  /// Handles the database's response to a commit. If the commit is durable, completes its requests and schedules the
+  /// next commit. Any other outcome ends this coordinator's ownership.
   private func finish(_ commit: FencedCommit, _ rows: [PostgresRow], sentAt start: Instant) {
     switch commit.outcome(rows) {
     case .durable: break
@@ -207,6 +221,7 @@ final class FencedWriter: @unchecked Sendable {
     nextSend = loop.schedule(after: DatabaseLimits.renewalInterval) { [weak self] in self?.sendNext() }
   }
 
+  /// Records a failed attempt, and schedules another attempt at the same commit.
   private func retry(_ commit: FencedCommit, cause: String) {
     lastError = cause
     pacing.recordFailure()
@@ -214,6 +229,7 @@ final class FencedWriter: @unchecked Sendable {
     nextSend = loop.schedule(after: pacing.retryDelay) { [weak self] in self?.resend(commit) }
   }
 
+  /// Selects the database host again, in case of a failover, and then sends the commit again.
   private func resend(_ commit: FencedCommit) {
     hosts.select { [self] failure in
       guard closeReason == nil else { return }

@@ -20,6 +20,7 @@ final class JournalDatabase: @unchecked Sendable {
 
   let url: PostgresURL
   let name: String
+  /// Selects which of the hosts in `url` to connect to.
   let hosts: DatabaseHosts
   let loop: EventLoop
   private let client: PostgresClient
@@ -64,6 +65,7 @@ final class JournalDatabase: @unchecked Sendable {
     }
   }
 
+  /// Creates the tables, or upgrades them to this release's schema. Throws if a newer release has migrated them.
   private func migrate() async throws(PostgresError) {
     let exists = try await run(JournalSchema.exists).first?.bool(0) == true
     let stored = exists ? try await run(JournalSchema.storedVersion).first?.integer(0) ?? 0 : 0
@@ -142,6 +144,7 @@ final class JournalDatabase: @unchecked Sendable {
     return all
   }
 
+  /// The lengths of as many logs as fit in one query, in the order of `logs`.
   private func lengths(ofPart logs: ArraySlice<LogID>, in head: JournalHead) async throws(PostgresError) -> [Int] {
     let query = PostgresStatement(
       """
@@ -223,7 +226,8 @@ final class JournalDatabase: @unchecked Sendable {
     return head
   }
 
-  /// Records an offer to hand over the lease, or its acceptance. Returns the offer's new state, or nil after a failure.
+  /// Records a step in a voluntary handover of the lease: the owner offers the lease, and a standby accepts it. Returns
+  /// the offer's new state, or nil after a failure.
   @discardableResult func record(_ step: LeaseOffer, owner token: String) async -> LeaseOffer? {
     try? await run(.limitLockWait, step.statement(journal: name, owner: token)).first?.text(0).flatMap(LeaseOffer.init)
   }

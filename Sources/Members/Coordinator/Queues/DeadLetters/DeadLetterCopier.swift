@@ -31,6 +31,7 @@ final class DeadLetterCopier: @unchecked Sendable {
   private let log: Log
   /// The updates in progress, each with the requests that wait for it, by segment ID.
   private var updates: [UUIDv7: WaitList] = [:]
+  /// The segments whose last update failed, by segment ID.
   private var failedUpdates: [UUIDv7: FailedUpdate] = [:]
   /// The batches that have retried dead letters which are not settled yet, by segment ID and then by batch ID.
   private var batchRetries: [UUIDv7: [UUIDv7: RetryRecord]] = [:]
@@ -64,6 +65,8 @@ final class DeadLetterCopier: @unchecked Sendable {
   /// Whether some of the segment's dead letters were retried by a batch, but are still marked as pending.
   func hasUnsettledRetries(_ segment: UUIDv7) -> Bool { batchRetries[segment] != nil }
 
+  /// Whether the queue may release the segment for deletion: its log is up to date, or `recordFailure` has given up on
+  /// copying its failed tasks.
   func mayRelease(_ segment: QueueChain.Segment) -> Bool {
     isUpToDate(segment) || failedUpdates[segment.id]?.allowsRelease == true
   }
@@ -81,6 +84,7 @@ final class DeadLetterCopier: @unchecked Sendable {
     }
   }
 
+  /// Called when a segment has left its queue. Its retries are still settled if its log remains.
   func segmentRemoved(_ id: UUIDv7) {
     failedUpdates[id] = nil
     if store[id] == nil { batchRetries[id] = nil }
@@ -100,6 +104,7 @@ final class DeadLetterCopier: @unchecked Sendable {
     }
   }
 
+  /// Schedules a background update if the segment needs one before it may be released.
   func prepareRelease(of segment: QueueChain.Segment) {
     if !mayRelease(segment) { schedule(segment.id) }
   }
@@ -113,6 +118,7 @@ final class DeadLetterCopier: @unchecked Sendable {
 
   func close() { isClosed = true }
 
+  /// Queues a background update, unless one is running or queued, or a failed one must wait for `sweep`.
   private func schedule(_ segment: UUIDv7) {
     guard updates[segment] == nil, failedUpdates[segment]?.awaitsSweep != true, scheduled.insert(segment).inserted
     else {
@@ -122,6 +128,7 @@ final class DeadLetterCopier: @unchecked Sendable {
     beginScheduled()
   }
 
+  /// Starts the updates in `backlog`, up to the limit on concurrent updates.
   private func beginScheduled() {
     // A fenced coordinator (one that another may have replaced) starts no background updates.
     while updates.count < CoordinatorLimits.segmentsCopiedAtOnce, !isClosed, !fencing.isFenced,
@@ -151,6 +158,7 @@ final class DeadLetterCopier: @unchecked Sendable {
     return waiters
   }
 
+  /// The first step of an update: copies the segment's new failures to its log, which is created if necessary.
   private func copy(_ id: UUIDv7, _ then: @escaping (Problem?) -> Void) {
     guard !isClosed else { return then(QueueProblem.draining) }
     guard uncopied(in: id) > 0 else { return then(nil) }
@@ -165,6 +173,8 @@ final class DeadLetterCopier: @unchecked Sendable {
     }
   }
 
+  /// The second step of an update: settles the dead letters that the batches in `retries` have retried, and on success
+  /// removes those batches from `batchRetries`.
   private func settle(_ retries: [UUIDv7: RetryRecord], of segment: UUIDv7, _ then: @escaping (Problem?) -> Void) {
     let done = { [self] (problem: Problem?) in
       if problem == nil {
@@ -180,6 +190,7 @@ final class DeadLetterCopier: @unchecked Sendable {
       .start(visit: { piece, next in log.settle(piece.map(\.item), as: .dismissed) { next(nil) } }, done: done)
   }
 
+  /// Ends an update: records its outcome, resumes the waiting requests, and lets the queue release segments.
   private func finish(_ segment: UUIDv7, _ problem: Problem?) {
     let queue = registry.queues?.locate(segment)?.queue
     // Remember a failure only while it matters: the segment is still in a queue, or has dead letters to settle.

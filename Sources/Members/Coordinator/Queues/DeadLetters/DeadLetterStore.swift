@@ -12,13 +12,15 @@ import Loop
 final class DeadLetterStore {
   private let registry: BatchRegistry
   private let loop: EventLoop
-  /// By segment ID.
+  /// The dead letter logs, by segment ID.
   private var logs: [UUIDv7: DeadLetterLog] = [:]
+  /// The segments that have a log, by queue ID.
   private var segmentsByQueue: [UUIDv7: Set<UUIDv7>] = [:]
   /// The segments that were deleted but whose logs remain.
   private var deletedSegments: Set<UUIDv7> = []
   /// The segments whose logs remain although their queue was removed.
   private var orphans: Set<UUIDv7> = []
+  /// Decides which logs of deleted segments to drop because they exceed the limits on age and size.
   private(set) var retention: DeadLetterRetention
   /// Logs that are no longer needed. They are deleted a bounded number at a time.
   private var garbage = FIFO<DeadLetterLog>()
@@ -102,6 +104,7 @@ final class DeadLetterStore {
     }
   }
 
+  /// Finds the restored logs whose segment or queue no longer exists, and starts deleting those that are not needed.
   /// Call this once all batches are restored.
   ///
   /// - Parameter queues: the IDs of the queues that have a readable segment.
@@ -133,6 +136,7 @@ final class DeadLetterStore {
     sweep()
   }
 
+  /// Marks the logs of a removed queue as unneeded. Each is deleted once its segment is.
   func queueRemoved(_ queue: UUIDv7) {
     for log in logs(of: queue).sorted(by: { $0.name.segment < $1.name.segment }) {
       orphans.insert(log.name.segment)
@@ -141,8 +145,8 @@ final class DeadLetterStore {
     sweep()
   }
 
-  /// Exempts the queue's logs from retention during a retry. A retry adds tasks and so can cause older segments to be
-  /// deleted, which must not drop the dead letters that it has yet to read.
+  /// Exempts the queue's logs from retention while its dead letters are retried (added to the queue again). The added
+  /// tasks can cause older segments to be deleted, which must not drop the dead letters that the retry has yet to read.
   func suspendRetention(_ queue: UUIDv7) { retention.exemptQueues.insert(queue) }
 
   func resumeRetention(_ queue: UUIDv7) {
@@ -166,6 +170,7 @@ final class DeadLetterStore {
     retention.insert(log.name, bytes: log.byteCount, copiedAt: log.index.copiedAt)
   }
 
+  /// Forgets a log, and queues it for deletion by `sweep`.
   private func discard(_ log: DeadLetterLog) {
     let name = log.name
     logs[name.segment] = nil

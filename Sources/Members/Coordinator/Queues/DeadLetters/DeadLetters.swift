@@ -15,22 +15,27 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class DeadLetters {
+  /// Owns the dead letter logs of all queues.
   let store: DeadLetterStore
+  /// Copies the failed tasks of segments to their logs.
   let copier: DeadLetterCopier
   /// The number of dead letters lost since this coordinator started.
   private(set) var dropped = 0
+  /// When dead letters were last lost.
   private(set) var droppedAt: Instant?
   /// Whether a retry or a discard is in progress.
   private(set) var isLocked = false
+  /// Called when no retry is between its two steps any more, so that the queue can resume a blocked rotation.
   var onRetrySettled: () -> Void = {}
   private let queue: UUIDv7
+  /// The queue's idempotency keys, which are loaded from the journal after a restart.
   private let keys: QueueKeys
   private let registry: BatchRegistry
   private let loop: EventLoop
   /// The number of retry steps (adding tasks, or settling their items) that are not durable yet.
   private var unsettledRetries = 0
-  /// Whether startup found pending items. The idempotency keys must then be loaded, because they may show that some
-  /// items were retried.
+  /// Whether startup found pending (not yet settled) dead letters. The idempotency keys must then be loaded, because
+  /// they may show that some of those were retried.
   private var needsKeys = false
 
   init(
@@ -75,6 +80,7 @@ final class DeadLetters {
 
   // MARK: Startup
 
+  /// Starts loading the idempotency keys if any dead letter is pending, to complete retries that a crash interrupted.
   /// Call this after `QueueKeys.restore`.
   func start() {
     needsKeys = store.logs(of: queue).contains { $0.index.pending > 0 }
@@ -129,6 +135,8 @@ final class DeadLetters {
     }
   }
 
+  /// The second step of a retry: durably marks the items that `key` lists as retried. Also called for each such key
+  /// that is read from the journal after a restart.
   private func settle(_ key: DeadLetterKey, _ then: @escaping () -> Void = {}) {
     guard let log = store[key.segment] else { return then() }
     unsettledRetries += 1
@@ -138,6 +146,7 @@ final class DeadLetters {
     }
   }
 
+  /// Records that one step of a retry has ended.
   private func endRetry() {
     unsettledRetries -= 1
     if unsettledRetries == 0 { onRetrySettled() }
