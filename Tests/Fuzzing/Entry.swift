@@ -9,5 +9,6 @@ private let selected: FuzzTarget = {
   return unwrap(fuzzTargets[name], "set FUZZ_TARGET to one of \(fuzzTargets.keys.sorted())")
 }()
 
+/// The entry point that libFuzzer calls with each input.
 @c(LLVMFuzzerTestOneInput)
 public func testOneInput(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt { selected(start, count) }

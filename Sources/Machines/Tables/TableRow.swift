@@ -73,7 +73,7 @@ enum Whitespace {
     while let first = text.first {
       if isSpaceOrControl(first) {
         text.removeFirst()
-      // The UTF-8 encodings of the no-break space (U+00A0) and, below, of the byte order mark (U+FEFF).
+        // The UTF-8 encodings of the no-break space (U+00A0) and, below, of the byte order mark (U+FEFF).
       } else if text.starts(with: [0xc2, 0xa0]) {
         text.removeFirst(2)
       } else if text.starts(with: [0xef, 0xbb, 0xbf]) {

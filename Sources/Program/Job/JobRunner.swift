@@ -133,7 +133,7 @@ package final class JobRunner {
         guard let partial = try rounds.salvage(ledger) else { throw JobError(lost.description) }
         return try await suspend(partial, committed: &ledger, output, cause: lost)
       }
-    // The job has no stored rows. Begin a new job, unless the command asks to resend rows of an earlier run.
+      // The job has no stored rows. Begin a new job, unless the command asks to resend rows of an earlier run.
     } else if !job.resend.needsEarlierRun {
       if job.continuesFinishedJob, !job.isFresh, !output.isEmpty, store.readableRecord() == nil {
         emit(.outputWithoutState)

@@ -336,6 +336,7 @@ struct ClientEngineTests {
 }
 
 extension HTTPClientRequest: CustomTestStringConvertible {
+  /// Names the request in the report of a parameterized test.
   public var testDescription: String { "\(method) \(url.prefix(40)) with \(headers.count) fields" }
 }
 

@@ -42,7 +42,7 @@ package struct OptionText {
       if scalar == "\\", remaining.starts(with: ["{", "{"]) {
         tokens.append(.braces)
         remaining.removeFirst(2)
-      // In `{{{name}}`, the first brace is literal text, as at the start of a JSON object.
+        // In `{{{name}}`, the first brace is literal text, as at the start of a JSON object.
       } else if scalar == "{", remaining.first == "{", remaining.dropFirst().first != "{",
         let end = remaining.prefix(Self.maxPlaceholderLength).firstRange(of: ["}", "}"])
       {

@@ -156,7 +156,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     guard !hasNext else { return true }
     if shouldFinish || !follows {
       finish()
-    // Either this coordinator may not use the nodes, or it is shutting down and has no node for the batch.
+      // Either this coordinator may not use the nodes, or it is shutting down and has no node for the batch.
     } else if fencing.isFenced || dispatcher.isDraining && dispatcher.lacksNodes(batch) {
       // Aborting the response signals to the client that the batch has not ended and cannot continue on this
       // coordinator.

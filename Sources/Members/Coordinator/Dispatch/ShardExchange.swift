@@ -100,7 +100,7 @@ final class ShardExchange: @unchecked Sendable {
       // Avoid the shared `reader` thread, where this long line would delay the results of other shards.
       parseOffLoop { [lines, loop] in BackgroundThread.offloadIfLarge(.max, on: loop, { lines.parse(bytes) }, then: $0)
       }
-    // A chunk goes to `reader` if it is not tiny and this event loop iteration has too little parsing budget left.
+      // A chunk goes to `reader` if it is not tiny and this event loop iteration has too little parsing budget left.
     } else if let reader, bytes.count > CoordinatorLimits.smallResultChunkBytes, !budget.trySpend(lines.cost(of: bytes))
     {
       parseOffLoop { [lines, loop] in reader.run(on: loop, { lines.parse(bytes) }, then: $0) }

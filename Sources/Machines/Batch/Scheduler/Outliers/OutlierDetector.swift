@@ -195,7 +195,7 @@ struct OutlierDetector: Sendable {
     guard avoided == nil || !isEjected(node) else { return }
     if let move = incident.move, !move.isSuperseded(by: attempt), !isEjected(move.origin) {
       incident.move?.recordFailure(attempt, respondedAt: self[node].respondedAt, at: now)
-    // Start a new move if the node has had no response from any host, or if a retry failed to connect.
+      // Start a new move if the node has had no response from any host, or if a retry failed to connect.
     } else if hasNoResponse(since: attempt) || attempt.isRetry && !attempt.isHang {
       incident.move = HostMove(after: attempt, respondedAt: self[node].respondedAt, at: now)
     }

@@ -16,8 +16,8 @@ enum CommandWords {
         quote = nil
       } else if quote == nil, scalar == "'" || scalar == "\"" {
         quote = scalar
-      // A backslash escapes any character outside quotes, only `"` and `\` in double quotes, and nothing in single
-      // quotes.
+        // A backslash escapes any character outside quotes, only `"` and `\` in double quotes, and nothing in single
+        // quotes.
       } else if scalar == "\\", quote == nil || quote == "\"" && (remaining.first == "\"" || remaining.first == "\\") {
         guard let escaped = remaining.popFirst() else { return nil }
         word?.unicodeScalars.append(escaped)
