@@ -10,16 +10,19 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
   case maxRedirects, maxBodyBytes, proxy, verifyTLS, authorities, clientCertificate, httpVersion, expectStatus
   case want, save, extract, crawl, next, bodyFile, ignoreChecks, okIf, each, follow, cookies, markdown, cache
 
-  /// Decides how the rerun of a job (a resumable command that sends one task for each input row) treats a changed
-  /// argument. Digests stored on disk depend on the role, so an argument's role must never change.
+  /// Decides what happens when the user changes an argument and reruns a job, which is a resumable command that sends
+  /// one task for each input row. The job stores digests of its tasks' arguments, grouped by role, and compares them in
+  /// the rerun. An argument's role must therefore never change.
   package enum Role: Sendable {
-    /// Part of the identity of a job's input row. `TaskParts` removes credentials and settings from some of these
-    /// arguments, such as `headers`.
+    /// Defines what is requested, so a change makes the row a different request. `TaskParts` first removes credentials
+    /// and settings from some of these arguments, such as `headers`.
     case request
+    /// Authenticates the request. A change, such as a renewed token, leaves the row the same request.
     case credential
-    /// A setting that a rerun passes on to stored tasks in a member of its own (see `TaskAmendment`).
+    /// The proxy. A rerun applies a change to the tasks that it retries, through a separate field of `TaskAmendment`.
     case proxy
-    /// A setting that a rerun also passes on to child tasks, such as one that error messages suggest as a fix.
+    /// An argument that a user may change to fix a failure, such as `verify_tls`. A rerun applies a change to the tasks
+    /// that it retries, and to their child tasks.
     case remedy
     /// Any other setting. Changing it does not change the identity of an input row.
     case setting
@@ -36,7 +39,8 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
     static var readsBody: Traits { Traits(rawValue: 1 << 3) }
     /// By default, the result's value has extracted fields instead of the body.
     package static var parsesBody: Traits { Traits(rawValue: 1 << 4) }
-    /// The task decides which parts of the response its result has, so a job adds no default `want`.
+    /// The task decides which parts of the response its result has, so a job does not add its default `want`
+    /// argument, which lists those parts.
     package static var choosesValue: Traits { Traits(rawValue: 1 << 5) }
     /// The task's result may create child tasks.
     package static var addsTasks: Traits { Traits(rawValue: 1 << 6) }

@@ -239,8 +239,9 @@ struct Ledger: Sendable {
     keys[key].limiter.charge(transition.tasks, limit, hasGate: shards[shard].hasGate, at: now)
     // Journal the interval of a slow rate limit, so that a restarted coordinator still obeys it.
     if let rate = limit.ratePerSecond, case let interval = Duration(secondsClamped: 1 / rate),
-      interval >= SchedulerLimits.minJournaledInterval, let start = keys[key].limiter.lastStart// The record is a pause of the key that lasts until the limit allows the next start.
+      interval >= SchedulerLimits.minJournaledInterval, let start = keys[key].limiter.lastStart
     {
+      // The record is a pause of the key that lasts until the limit allows the next start.
       let pause = KeyPause(
         batch: batches[batch].id, index: Int(last.index), key: profile.target.effectiveKey, until: start + interval,
         interval: interval)

@@ -27,8 +27,8 @@ final class ResultLineWriter: @unchecked Sendable {
   /// Receives each group of lines. Nil once the writer is closed.
   private var deliver: ((Lines) -> Void)?
   /// The serialized lines that are not delivered yet.
-  /// The `largeValueBytes` of the lines in `pending`.
   @exclusivity(unchecked) private var pending = JSONWriter()
+  /// The `largeValueBytes` of the lines in `pending`.
   private var pendingLargeBytes = 0
   /// The size of the last flushed chunk, used to reserve capacity for the next chunk.
   private var lastChunkBytes = 0

@@ -45,9 +45,9 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   /// The task's own ticket. Nil if the task has no key or has left the gate.
   private var ticket: GateTicket?
   /// The tickets of the task's unfinished requests.
+  @exclusivity(unchecked) private var hops = TicketSet()
   /// Whether the gate has granted the task's start. The attempt begins (`noteBegun`) later, once it also has a
   /// connection or worker process.
-  @exclusivity(unchecked) private var hops = TicketSet()
   private var hasStarted = false
   private var hasLeftGate = false
   private var hasSentRequest = false

@@ -42,8 +42,8 @@ package final class LoopRunner: @unchecked Sendable {
   /// Limits how many large pages are searched for links concurrently.
   private(set) lazy var linkSlots = FairSemaphore(Limits.maxConcurrentPageSearches)
   /// Attempts that the gate has admitted, and that have not been launched yet.
-  /// The number of attempts that have been launched, but that the executor has not run yet.
   @exclusivity(unchecked) private var waiting = FairStartQueue<AttemptRun>()
+  /// The number of attempts that have been launched, but that the executor has not run yet.
   private var startingCount = 0
   /// The reports of the current loop iteration, which have yet to be delivered to the pool.
   @exclusivity(unchecked) private var reports: [AttemptReport] = []

@@ -24,8 +24,8 @@ package final class TaskPool: @unchecked Sendable {
   // while they are mutated. The checks would account for an eighth of the cost of a task.
   @exclusivity(unchecked) var registry = TaskRegistry()
   /// The queued tasks, in the order in which they start. The queue may also contain stale entries for cancelled tasks.
-  /// Whether the pool has stopped accepting tasks, because the node is shutting down.
   @exclusivity(unchecked) private var startQueue = FairStartQueue<TaskRecord>()
+  /// Whether the pool has stopped accepting tasks, because the node is shutting down.
   private(set) var isDraining = false
   /// Measures the node's recent throughput.
   @exclusivity(unchecked) var meter: LoadMeter

@@ -10,7 +10,8 @@ enum Lookahead {
   /// tasks may be sent ahead of the rate schedule. `queue` is the target length of the gate's queue, in seconds.
   case gate(pace: Double, queue: Double)
 
-  /// For tasks that are safe to run twice. The lookahead is long enough that sending one shard per second suffices.
+  /// For tasks that are safe to run twice. The lookahead is long enough that one shard per second keeps the gate's
+  /// queue from running empty.
   static let repeatable = Lookahead.gate(pace: 2, queue: 2)
   /// For repeatable tasks on a heavily loaded node. `queue` exceeds `pace` because starts of repeatable tasks are
   /// reported only twice a second, so the queue looks longer than it is.
@@ -26,8 +27,8 @@ enum Lookahead {
 ///
 /// Rates use the generic cell rate algorithm (ITU-T I.371). The limiter keeps a schedule in which starts are `1 / rate`
 /// seconds apart. Sending tasks charges them to the limit, which moves the schedule forward. Credit is the number of
-/// tasks that may be sent now. In `Occupancy`, tasks are `outstanding` while they are on a node, and `gated` while they
-/// wait at its gate.
+/// tasks that may be sent now. In `Occupancy`, tasks are `outstanding` while they are on a node, `unstarted` until the
+/// node reports their start, and `gated` while they wait at its gate.
 struct KeyLimiter: Sendable {
   /// The state of the tasks that declare the same limit.
   private struct LimitState: Sendable {
@@ -52,14 +53,15 @@ struct KeyLimiter: Sendable {
   private var limitStates: [LimitState] = []
   /// The scheduled start of the last task that was sent, across all limits.
   private(set) var lastStart: Instant?
-  /// The time until which `lastStart` must be remembered for limits that have no entry in `limitStates`, because the
-  /// entry was evicted or the state was restored by `inherit`.
+  /// When the rate interval after `lastStart` ends for the limits that are not in `limitStates`. A limit is missing
+  /// there if its entry was evicted, or if this limiter replaces that of an idle key (see `inherit`).
   private var inheritedUntil = Instant.zero
 
   /// The time from which every rate allows another start.
   var settledAt: Instant { limitStates.reduce(inheritedUntil) { max($0, $1.due) } }
 
-  /// Restores the state that was saved when the key became idle.
+  /// Continues the rate schedule of an earlier limiter of this key. When a key becomes idle, its limiter is dropped and
+  /// only a `RateDebt` (its last start) is kept, so that the key's next task does not start too early.
   mutating func inherit(_ debt: RateDebt) {
     lastStart = max(lastStart ?? debt.lastStart, debt.lastStart)
     inheritedUntil = max(inheritedUntil, debt.settledAt)
@@ -155,8 +157,8 @@ struct KeyLimiter: Sendable {
 
   // MARK: Accounting
 
-  /// Registers a limit. The first start under a new limit is allowed one interval after the key's last start.
-  /// Registering the limit pins that time, which starts under other limits could otherwise postpone forever.
+  /// Registers a limit. The first task under a new limit may start one interval after the key's last start.
+  /// Registering fixes that time. Otherwise each task that starts under another limit would postpone it again.
   mutating func track(_ limit: TaskLimit, at now: Instant) { _ = index(of: limit, at: now) }
 
   /// Updates the limit's counts for tasks that enter a node, change their stage on it, or leave it.

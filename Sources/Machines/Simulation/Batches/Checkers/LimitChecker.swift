@@ -5,8 +5,8 @@ import Messages
 /// Checks that a coordinator enforces rate and concurrency limits on behalf of legacy nodes, which run an older release
 /// and enforce none themselves. A limit applies to all tasks with the same key (a host or a custom string).
 ///
-/// As in that release, tasks that a node still runs after its request broke are not counted, and the count restarts
-/// with each coordinator process.
+/// The checker demands only what that release guaranteed. If the connection of a shard's request breaks, the tasks that
+/// the node still runs no longer count toward the limit. The count also restarts with each coordinator process.
 struct LimitChecker {
   /// A leaky bucket.
   private struct Bucket {
@@ -29,8 +29,8 @@ struct LimitChecker {
 
   mutating func restarted() { buckets = [:] }
 
-  /// Checks the rate when a shard is created for a legacy node. The older release makes no guarantee about delays in
-  /// transit.
+  /// Checks the rate when a shard is created for a legacy node. It is not checked on arrival, because network delays
+  /// can bring shards closer together, and the older release did not prevent that.
   mutating func sent(_ shard: Shard, _ tasks: [VirtualTask], at now: Instant) {
     for entry in shard.entries {
       let task = tasks[Int(entry.index)]
@@ -56,6 +56,7 @@ struct LimitChecker {
     // Tasks with the same key but a higher limit are allowed to exceed this one, so they do not count.
     let count = inFlight.count { $0.task.key == run.task.key && $0.task.limit?.concurrency ?? .max <= limit }
     if count > limit {
+      // The message calls legacy nodes "released", as the scenario language does.
       reportViolation("released nodes have \(count) of \(run.task.key ?? "") at \(now.text), and \(limit) may")
     }
   }
