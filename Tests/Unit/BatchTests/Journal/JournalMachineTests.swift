@@ -126,7 +126,7 @@ import Testing
     bench.feed(.recordIntent(shard, wireID: JournalBench.id(9), [1]))
     #expect(bench.takeEvents().isEmpty)
     bench.commit(.results)
-    #expect(bench.takeEvents() == ["schedule intended"] && bench.recover(batch).sent.keys.sorted() == [1])
+    #expect(bench.takeEvents() == ["schedule intentRecorded"] && bench.recover(batch).sent.keys.sorted() == [1])
   }
 
   @Test("a few results are buffered and committed together, but a full group or the last results are committed at once")
