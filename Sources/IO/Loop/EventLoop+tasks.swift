@@ -61,6 +61,15 @@ extension EventLoop {
     Task(executorPreference: self) { [isolation] in await isolation.runPooledTask() }
   }
 
+  /// Returns whether the calling async code runs on this loop, and will still do so after an `await`.
+  ///
+  /// `isCurrent` is not enough. An ordinary actor borrows the thread of one of its callers, and may resume on
+  /// another thread after any `await`.
+  package func isPinned(_ caller: (any Actor)? = #isolation) -> Bool {
+    if let caller { return caller === isolation }
+    return isCurrent && withUnsafeCurrentTask { $0?.unownedTaskExecutor == asUnownedTaskExecutor() }
+  }
+
   /// Suspends for `duration` on the event loop's own timers. `Task.sleep` would wake the task from another thread.
   ///
   /// - Throws: `CancellationError` as soon as the task is canceled.

@@ -1,3 +1,5 @@
+internal import Messages
+
 /// The batch-wide state that a shard's tasks can access. It exists only if the shard's coordinator supports additions
 /// (child tasks and shared data that a task adds to its batch).
 final class ShardBatch: Sendable {
@@ -21,5 +23,14 @@ final class ShardBatch: Sendable {
     self.context = context
     self.caches = caches
     self.version = version
+  }
+
+  /// Returns a batch without a coordinator, whose only purpose is to let an attempt add tasks.
+  static func standalone() -> ShardBatch {
+    let caches = Caches(
+      receivedKeys: ReceivedKeys().scope(batch: nil, from: ShardSender(name: "", epoch: 0)),
+      cookieJars: CookieJarCache().scope(batch: nil),
+      robots: RobotsCache().scope(batch: nil))
+    return ShardBatch(secrets: nil, context: nil, caches: caches, version: MessageVersion.current)
   }
 }

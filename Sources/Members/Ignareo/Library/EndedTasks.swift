@@ -4,18 +4,16 @@ internal import Loop
 /// `TaskContext.joinAsCompleted(_:)`.
 ///
 /// Each iteration starts over and yields every task once. You can stop iterating at any time, which does not cancel the
-/// remaining tasks. Iterate only from the task that created the sequence, or from one of its child tasks.
+/// remaining tasks.
 public struct EndedTasks<Value: Sendable>: AsyncSequence, Sendable {
   /// A finished task, with its index and its outcome.
   public typealias Element = EndedTask<Value>
 
   let handles: [TaskHandle<Value>]
-  let loop: EventLoop
+  let runner: LoopRunner
 
   /// Creates an iterator over all the tasks.
-  ///
-  /// - Precondition: The caller runs on the event loop of the task that created the sequence.
-  public func makeAsyncIterator() -> Iterator { Iterator(pending: PendingCompletions(handles, on: loop)) }
+  public func makeAsyncIterator() -> Iterator { Iterator(pending: PendingCompletions(handles, runner)) }
 
   /// An iterator that yields each task when the task finishes.
   public struct Iterator: AsyncIteratorProtocol {
@@ -42,10 +40,9 @@ public struct EndedTasks<Value: Sendable>: AsyncSequence, Sendable {
 /// The state of one iteration over a set of child tasks. It returns each task once, in the order in which the tasks
 /// finish.
 ///
-/// Guarded by: the loop's thread; each entry point asserts that it runs there. The last reference may be released on
-/// any thread.
+/// Guarded by: the one task that iterates, which may run on any thread. Only the loop's thread uses `completionOrder`.
 final class PendingCompletions<Value: Sendable>: @unchecked Sendable {
-  private let loop: EventLoop
+  private let runner: LoopRunner
   /// A queue of the indices of finished tasks that `next` has not returned yet.
   private let completionOrder: CompletionQueue
   /// An element becomes nil when its task is returned, so that this object does not keep the task's value alive.
@@ -53,26 +50,26 @@ final class PendingCompletions<Value: Sendable>: @unchecked Sendable {
   /// The number of tasks that have not been returned yet.
   private var remaining: Int
 
-  init(_ handles: [TaskHandle<Value>], on loop: EventLoop) {
-    loop.assertCurrent()
-    self.loop = loop
-    completionOrder = CompletionQueue(on: loop)
-    self.pendingHandles = handles
+  init(_ handles: [TaskHandle<Value>], _ runner: LoopRunner) {
+    let queue = CompletionQueue(on: runner.loop)
+    self.runner = runner
+    completionOrder = queue
+    pendingHandles = handles
     remaining = handles.count
+    if runner.loop.isCurrent { Self.watch(handles, queue) } else { runner.loop.execute { Self.watch(handles, queue) } }
+  }
+
+  private static func watch(_ handles: [TaskHandle<Value>], _ queue: CompletionQueue) {
     for (index, handle) in handles.enumerated() {
-      if handle.task.hasEnded {
-        completionOrder.enqueue(index)
-      } else {
-        handle.task.whenEnded(notify: completionOrder, tag: index)
-      }
+      if handle.task.hasEnded { queue.enqueue(index) } else { handle.task.whenEnded(notify: queue, tag: index) }
     }
   }
 
   deinit { completionOrder.close() }
 
   func next(isolation: isolated (any Actor)? = #isolation) async throws -> EndedTask<Value>? {
-    loop.assertCurrent()
     guard remaining > 0 else { return nil }
+    guard runner.loop.isPinned() else { return try await runner.bridge.run { [self] in try await next() } }
     try Task.checkCancellation()
     if let index = completionOrder.popFirst() { return takeTask(index) }
     return takeTask(try await wait())

@@ -1,7 +1,6 @@
 // MARK: Convenience methods
 
-/// Shorthands for `request` with the common HTTP methods. Call them only from the task that created the session or from
-/// its child tasks.
+/// Shorthands for `request` with the common HTTP methods.
 extension Session {
   /// Sends a `GET` request and returns the complete response, whatever its status.
   ///

@@ -14,17 +14,18 @@ internal import Net
 /// context.log(items.text)
 /// ```
 ///
-/// Sessions are cheap, because all sessions on an event loop share its keep-alive connections. A session is bound to
-/// the event loop of the task that created it. Use it only from that task and its child tasks. Using it from another
-/// thread traps.
+/// Sessions are cheap, because all sessions on an event loop share its keep-alive connections. You can use a session
+/// from any task or actor, and its requests run on the event loop of the task that created it.
+///
+/// A session counts toward the attempt that created it: that attempt's rate limit applies to its requests, and its
+/// writes are side effects of that attempt. It still works after the attempt has ended, so tasks can share a login. A
+/// write through another attempt's session is not an effect of the attempt that sends it.
 ///
 /// A failed request throws a `TaskFailure` with the code `dns`, `connect`, `tls`, `lost`, `timeout`, `tooLarge`,
 /// `badArguments`, `httpStatus` (a redirect could not be followed) or `rejected` (the node's SSRF protection blocks the
 /// destination). Cancelling the calling task aborts the request, which then throws `CancellationError`. An error
 /// status, such as 404, does not throw unless you call `Response.checked()`.
-public final class Session: @unchecked Sendable {
-  // Guarded by: the loop's thread; each entry point that accesses mutable state asserts that it runs there.
-
+public final class Session: Sendable {
   /// The body of a request.
   public enum Body: Sendable {
     /// No body.
@@ -37,38 +38,29 @@ public final class Session: @unchecked Sendable {
     case form([(name: String, value: String)])
   }
 
-  let jar = CookieJar()
+  let jar = LockedCookieJar()
   /// The state of the attempt that created this session, which the attempt shares with its child tasks.
   private let shared: TaskRun.Shared
-  @exclusivity(unchecked) private var currentOptions: Options
+  private let currentOptions: Lock<Options>
 
   init(_ shared: TaskRun.Shared, _ options: Options) {
     self.shared = shared
-    currentOptions = options
+    currentOptions = Lock(options)
   }
 
   /// The object that runs the tasks of this session's event loop and owns the loop's HTTP client.
-  var runner: LoopRunner { shared.runner }
+  private var runner: LoopRunner { shared.runner }
 
   /// The defaults for this session's requests.
   ///
   /// A change applies to subsequent requests. For example, you can add an `Authorization` header after logging in.
-  ///
-  /// - Precondition: The caller runs on the event loop of the task that created the session.
+  /// Changing one option reads and then writes all of them, so of two simultaneous changes, one may be lost.
   public var options: Options {
-    get {
-      runner.loop.assertCurrent()
-      return currentOptions
-    }
-    set {
-      runner.loop.assertCurrent()
-      currentOptions = newValue
-    }
+    get { currentOptions.withLock { $0 } }
+    set { currentOptions.withLock { $0 = newValue } }
   }
 
   /// Sends a request and returns the complete response, whatever its status.
-  ///
-  /// Call this method only from the task that created the session or from its child tasks.
   ///
   /// - Parameters:
   ///   - method: The HTTP method, such as `"GET"`.
@@ -86,9 +78,7 @@ public final class Session: @unchecked Sendable {
     _ method: String, _ url: String, query: [(name: String, value: String)] = [], headers: [String: String] = [:],
     body: Body = .none, timeout: Duration? = nil, followsRedirects: Bool? = nil
   ) async throws -> Response {
-    let transfer = try makeTransfer(method, url, query, headers, EncodedBody(body), timeout, followsRedirects)
-    await runner.client.run(transfer)
-    return try takeResponse(transfer, method)
+    try await send(method, url, query, headers, EncodedBody(body), timeout, followsRedirects)
   }
 
   /// Sends a request with a JSON body, and returns the complete response, whatever its status.
@@ -102,9 +92,34 @@ public final class Session: @unchecked Sendable {
     _ method: String, _ url: String, query: [(name: String, value: String)] = [], headers: [String: String] = [:],
     json: some Encodable & Sendable, timeout: Duration? = nil, followsRedirects: Bool? = nil
   ) async throws -> Response {
-    let transfer = try makeTransfer(method, url, query, headers, EncodedBody(json: json), timeout, followsRedirects)
+    try await send(method, url, query, headers, EncodedBody(json: json), timeout, followsRedirects)
+  }
+
+  @inline(__always)
+  private func send(
+    _ method: String, _ url: String, _ query: [(name: String, value: String)], _ headers: [String: String],
+    _ content: EncodedBody?, _ timeout: Duration?, _ followsRedirects: Bool?
+  ) async throws -> Response {
+    guard runner.loop.isPinned() else {
+      return try await sendThroughBridge(method, url, query, headers, content, timeout, followsRedirects)
+    }
+    let transfer = try makeTransfer(method, url, query, headers, content, timeout, followsRedirects)
     await runner.client.run(transfer)
     return try takeResponse(transfer, method)
+  }
+
+  @inline(never)
+  private func sendThroughBridge(
+    _ method: String, _ url: String, _ query: [(name: String, value: String)], _ headers: [String: String],
+    _ content: EncodedBody?, _ timeout: Duration?, _ followsRedirects: Bool?
+  ) async throws -> Response {
+    // The loop notes a write too, but the attempt may end before the request arrives there.
+    let isWrite = !HTTPMethod.isSafe(method)
+    if isWrite { shared.noteEffect() }
+    defer { if isWrite { shared.retractEffect() } }
+    return try await runner.bridge.run { [self] in
+      try await send(method, url, query, headers, content, timeout, followsRedirects)
+    }
   }
 
   // Builds the transfer (the HTTP client's object for one request and its redirects). This method and `takeResponse`
@@ -114,8 +129,7 @@ public final class Session: @unchecked Sendable {
     _ method: String, _ url: String, _ query: [(name: String, value: String)], _ headers: [String: String],
     _ content: EncodedBody?, _ timeout: Duration?, _ followsRedirects: Bool?
   ) throws(TaskFailure) -> HTTPTransfer {
-    let options = currentOptions
-    runner.loop.assertCurrent()
+    let options = options
     // The throwing calls come first, so that the request can be moved into the transfer instead of copied.
     let absoluteURL = try options.url(url, query)
     let fields = try options.fields(headers)
@@ -131,33 +145,32 @@ public final class Session: @unchecked Sendable {
       }
     }
     request.cookies = jar
+    if !HTTPMethod.isSafe(method) { shared.noteEffect() }
+    runner.sessionRequestWillStart()
     return Transport.transfer(for: request, in: shared)
   }
 
-  /// Returns the response of a finished transfer or throws its error, and records any possible side effect.
+  /// Returns the response of a finished transfer or throws its error, and settles the request's side effect.
   @inline(never)
   private func takeResponse(_ transfer: HTTPTransfer, _ method: String) throws -> Response {
+    runner.sessionRequestDidEnd()
     do throws(HTTPClientError) {
       var clientResponse = try transfer.takeResponse()
       // Releases the body from the node's memory budget, because user code decides how long to keep a response.
       clientResponse.reservation = nil
       let response = Response(clientResponse)
       // After a redirect, an earlier request in the chain may have been executed, whatever the final status is.
-      if RetryAdvice.mayHaveExecuted(status: response.status) || response.wasRedirected { recordSideEffect(of: method) }
+      if !RetryAdvice.mayHaveExecuted(status: response.status), !response.wasRedirected { retractEffect(of: method) }
       return response
     } catch {
-      if !error.isKnownUnprocessed { recordSideEffect(of: method) }
+      if error.isKnownUnprocessed { retractEffect(of: method) }
       guard let failure = TaskFailure(error) else { throw CancellationError() }
       throw failure
     }
   }
 
-  /// Records that the attempt may have had a side effect, unless the HTTP method is safe (read-only). A non-repeatable
-  /// task is not retried after that.
-  private func recordSideEffect(of method: String) {
-    guard !shared.hasActed else { return }
-    shared.hasActed = !HTTPMethod.isSafe(method)
-  }
+  /// Undoes the side effect that `makeTransfer` noted for a write, because the server certainly has not executed it.
+  private func retractEffect(of method: String) { if !HTTPMethod.isSafe(method) { shared.retractEffect() } }
 }
 
 /// The encoded bytes of a request body, and the default `Content-Type` if the kind of body implies one.

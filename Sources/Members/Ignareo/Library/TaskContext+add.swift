@@ -6,8 +6,7 @@ extension TaskContext {
   /// Adds a task to the current task's batch. Any node may run the new task, which has its own attempts and result.
   ///
   /// The coordinator commits added tasks together with the current task's result, so an attempt that fails or is lost
-  /// adds none. Tasks that a child task adds count as added by the attempt that spawned the child. Call this method
-  /// only from the task that received this context.
+  /// adds none. Tasks that a child task adds count as added by the attempt that spawned the child.
   ///
   /// ```swift
   /// var task = try NewTask("http", ["url": url])
@@ -22,7 +21,7 @@ extension TaskContext {
   ///     others. Defaults to `nil`, which disables deduplication.
   /// - Throws: A `TaskFailure`. Its code is `badArguments` if the current task is not part of a batch, because no
   ///   coordinator sent it. Its code is `tooLarge` if the new task exceeds 1 MiB or is nested too deeply, or if the
-  ///   attempt would add more than 100,000 tasks or 32 MiB in total.
+  ///   attempt would add more than 100,000 tasks or 32 MiB in total. Its code is `internal` if the attempt has ended.
   public func add(_ task: NewTask, once: String? = nil) throws {
     try additions().add(ChildTask(.task(task.json), once: once.map { OnceKey($0.utf8) }))
   }

@@ -2,7 +2,7 @@ internal import Loop
 
 // MARK: Waiting for child tasks
 
-/// Methods that wait for child tasks started with `spawn`. Call them only from the task that received this context.
+/// Methods that wait for child tasks started with `spawn`.
 ///
 /// None of these methods cancels a child task. A child keeps running until it finishes, until you call
 /// `TaskHandle.cancel()`, or until its parent task returns or throws.
@@ -23,6 +23,7 @@ extension TaskContext {
   /// - Throws: The error of the first failed task in the order of the handles, or `CancellationError` if the calling
   ///   task is cancelled.
   public func join<Value: Sendable>(_ handles: [TaskHandle<Value>]) async throws -> [Value] {
+    guard runner.loop.isPinned() else { return try await runner.bridge.run { try await join(handles) } }
     var values: [Value] = []
     values.reserveCapacity(handles.count)
     for handle in handles { values.append(try await handle.value) }
@@ -48,11 +49,12 @@ extension TaskContext {
   /// - Throws: `CancellationError` if the calling task is cancelled, or a `TaskFailure` with the code `internal` if
   ///   `handles` is empty.
   public func joinFirst<Value: Sendable>(_ handles: [TaskHandle<Value>]) async throws -> EndedTask<Value> {
+    guard runner.loop.isPinned() else { return try await runner.bridge.run { try await joinFirst(handles) } }
     if let index = handles.firstIndex(where: \.task.hasEnded) {
       try Task.checkCancellation()
       return EndedTask(index: index, handle: handles[index])
     }
-    guard let first = try await PendingCompletions(handles, on: runner.loop).next() else { throw Self.nothingToJoin }
+    guard let first = try await PendingCompletions(handles, runner).next() else { throw Self.nothingToJoin }
     return first
   }
 
@@ -107,7 +109,7 @@ extension TaskContext {
   /// The iterator releases each task after yielding it. A task's value is freed once nothing else, such as your array
   /// of handles, refers to the task.
   public func joinAsCompleted<Value: Sendable>(_ handles: [TaskHandle<Value>]) -> EndedTasks<Value> {
-    EndedTasks(handles: handles, loop: runner.loop)
+    EndedTasks(handles: handles, runner: runner)
   }
 
   private static var nothingToJoin: TaskFailure {

@@ -6,8 +6,7 @@ extension TaskContext {
   /// Runs an operation, and retries it with backoff after transient failures.
   ///
   /// Retrying stops when the operation succeeds, when it throws an error that the policy does not retry, or when no
-  /// tries remain. All tries are part of the current attempt. Call this method only from the task that received this
-  /// context.
+  /// tries remain. All tries are part of the current attempt. The operation runs where the caller does.
   ///
   /// ```swift
   /// let response = try await context.retry(Retry(tries: 5)) {
@@ -59,7 +58,8 @@ extension TaskContext {
   ///
   /// - Throws: `error` if the delay would not end before the task's deadline.
   private func pause(_ retry: Retry, afterFailures number: Int, _ error: any Error) async throws {
-    let backoffDelay = retry.pause(afterFailures: number, using: &runner.generator)
+    var generator = SystemRandomNumberGenerator()
+    let backoffDelay = retry.pause(afterFailures: number, using: &generator)
     let pause = max(backoffDelay, (error as? TaskFailure)?.retryAfter ?? .zero)
     let timeLeft = self.timeLeft
     guard pause < timeLeft else {

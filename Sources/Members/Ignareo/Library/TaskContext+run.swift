@@ -18,8 +18,9 @@ extension TaskContext {
   /// print(pages.count)
   /// ```
   ///
-  /// When the operation returns or throws, its remaining child tasks are cancelled and its connections are closed.
-  /// Cancelling the calling task cancels the operation.
+  /// When the operation returns or throws, its remaining child tasks are cancelled and its connections are closed. A
+  /// session that outlives the operation still works, but keeps no idle connections. Cancelling the calling task
+  /// cancels the operation.
   ///
   /// Event loops are reused by later calls and never shut down, so the process keeps as many loop threads as the peak
   /// number of concurrent calls. This method also raises the process's limit on open files.
@@ -48,7 +49,7 @@ extension TaskContext {
     let root = RootRun(.init(runner: runner, attempt: 1))
     return try await withTaskCancellationHandler {
       try await loop.spawn {
-        defer { runner.close() }
+        defer { runner.retire() }
         // `adopt` starts the child under the root, and `waitForValue` waits for the child's result.
         let child = SpawnedTask(of: root, operation)
         root.adopt(child)

@@ -4,14 +4,14 @@ internal import Loop
 // MARK: Child tasks
 
 extension TaskContext {
-  /// Starts a child task on the current event loop, and returns its handle immediately.
+  /// Starts a child task on this task's event loop, and returns its handle immediately.
   ///
   /// The child runs concurrently with the current task, as part of the same attempt and under the same deadline. When
   /// the current task returns or throws, its remaining children are cancelled and awaited. A child's error does not
   /// fail the current task unless you await the handle and rethrow the error. A child does not inherit task-local
   /// values.
   ///
-  /// Call this method only from the task that received this context. Calling it from another thread traps.
+  /// A child that is spawned after the current task has ended starts out cancelled.
   ///
   /// ```swift
   /// let page = context.spawn { _ in try await session.get(url).checked().text }
@@ -34,7 +34,7 @@ extension TaskContext {
     return TaskHandle(child)
   }
 
-  /// Starts a child task of a registered type on the current event loop, and returns its handle immediately.
+  /// Starts a child task of a registered type on this task's event loop, and returns its handle immediately.
   ///
   /// The child follows the same rules as one that `spawn(_:)` starts. To let any node run the task instead, use
   /// `add(_:_:once:)`.
@@ -61,10 +61,10 @@ extension TaskContext {
   /// Runs a task whose arguments have been validated. If the task is not repeatable and may have had a side effect,
   /// this method marks the whole attempt as possibly having taken effect.
   private func perform(_ prepared: PreparedTask) async throws -> JSONValue {
-    var hadNoEffect = prepared.isRepeatable
-    defer { if !hadNoEffect { run.shared.hasActed = true } }
+    if prepared.isRepeatable { return try await prepared.run(self) }
+    run.shared.noteEffect()
     do { return try await prepared.run(self) } catch {
-      if let failure = error as? TaskFailure, !failure.mayHaveTakenEffect { hadNoEffect = true }
+      if let failure = error as? TaskFailure, !failure.mayHaveTakenEffect { run.shared.retractEffect() }
       throw error
     }
   }

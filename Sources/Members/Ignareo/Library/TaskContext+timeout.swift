@@ -21,8 +21,7 @@ extension TaskContext {
   /// ```
   ///
   /// Timeouts can be nested, and the attempt's own timeout still applies. The earliest deadline takes effect, and
-  /// `timeLeft` on the operation's context reports the time until that deadline. Call this method only from the task
-  /// that received this context.
+  /// `timeLeft` on the operation's context reports the time until that deadline.
   ///
   /// - Parameters:
   ///   - limit: The timeout, measured from this call. If it is zero or negative, this method throws without starting
@@ -36,6 +35,7 @@ extension TaskContext {
     _ limit: Duration, _ operation: @escaping @Sendable (TaskContext) async throws -> Value
   ) async throws -> Value {
     guard limit > .zero else { throw LimitedTask<Value>.timedOut(limit, mayHaveTakenEffect: false) }
+    guard runner.loop.isPinned() else { return try await runner.bridge.run { try await withTimeout(limit, operation) } }
     let task = LimitedTask(of: run, timeLimit: limit, operation)
     run.adopt(task)
     return try await task.waitWithTimeout()

@@ -4,9 +4,9 @@ internal import Messages
 
 /// The interface through which a running task makes HTTP requests, starts child tasks, sleeps and logs.
 ///
-/// Each task's function receives its own context. The context is bound to the event loop on which the task runs, so use
-/// it only from that task's code. Do not use it from an unstructured `Task` or from another thread. To run work
-/// concurrently, use `spawn(_:)`.
+/// Each task's function receives its own context, which you can use from any task or actor. A call from another thread
+/// is forwarded to the task's event loop. To run work concurrently, prefer `spawn(_:)` to an unstructured `Task`, which
+/// the attempt neither cancels nor waits for.
 ///
 /// ```swift
 /// context.log("attempt \(context.attempt), \(context.timeLeft) left")
@@ -38,7 +38,7 @@ public struct TaskContext: Sendable {
   ///
   /// Prefer this method to `Task.sleep`, because it uses the event loop's own timer.
   ///
-  /// - Throws: `CancellationError` as soon as the task is cancelled or times out.
+  /// - Throws: `CancellationError` as soon as the calling task is cancelled or times out.
   public func sleep(_ duration: Duration) async throws { try await run.sleep(duration) }
 
   /// Creates an HTTP session that starts without cookies.
@@ -51,6 +51,7 @@ public struct TaskContext: Sendable {
   /// Writes a message at the `info` level to the node's log, on standard error. Any of the batch's secrets that the
   /// task received are redacted.
   public func log(_ message: String) {
+    guard runner.loop.isCurrent else { return runner.loop.execute { log(message) } }
     runner.log.info("task_says", ["message": run.shared.masks.reduce(message) { $1.text($0) }])
   }
 }

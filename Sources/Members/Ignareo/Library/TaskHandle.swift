@@ -30,6 +30,9 @@ public struct TaskHandle<Value: Sendable>: Sendable {
   public var value: Value {
     get async throws {
       if task.hasEnded { return try task.result() }
+      guard task.runner.loop.isPinned() else {
+        return try await task.runner.bridge.run { try await task.waitForValue() }
+      }
       return try await task.waitForValue()
     }
   }

@@ -113,6 +113,6 @@ struct PageOutput: Sendable {
     let additions = try context.additions()
     for child in children { try additions.add(child) }
     for (key, reason) in skipped { additions.skip(key, reason: reason) }
-    if isBreadthFirst { additions.isBreadthFirst = true }
+    if isBreadthFirst { additions.makeBreadthFirst() }
   }
 }

@@ -97,8 +97,6 @@ final class Attempt: @unchecked Sendable {
   /// Whether the runner has taken the attempt from its queue and counted that in `startGroup`.
   var isPickedUp = false
   var phase = Phase.waiting
-  /// When the attempt times out. Set when the attempt begins.
-  var deadline = Instant.distantFuture
 
   init(record: TaskRecord, task: CheckedTask, number: Int, runnerIndex: Int, pass: TaskPass?) {
     self.record = record

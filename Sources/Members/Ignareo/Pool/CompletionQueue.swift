@@ -49,7 +49,8 @@ final class CompletionQueue: AnyTaskWait, @unchecked Sendable {
   /// Resumes the continuation with the tag of the next task that ends.
   func wait(_ continuation: UnsafeContinuation<Int, any Error>) {
     switch state {
-    case .open: state = .waiting(continuation)
+    // The caller may have been suspended since it found the queue empty.
+    case .open: if let tag = popFirst() { continuation.resume(returning: tag) } else { state = .waiting(continuation) }
     case .cancelled: continuation.resume(throwing: CancellationError())
     case .waiting, .closed: preconditionFailure("two wait for the same tasks in one place")
     }

@@ -6,26 +6,29 @@ internal import Loop
 /// Guarded by: the thread of the task's event loop.
 final class LimitedTask<Value: Sendable>: SpawnedTask<Value>, @unchecked Sendable {
   private let timeLimit: Duration
-  private let ownDeadline: Instant
+  /// Nil if the parent's deadline is not later, because the parent's timeout then cancels this task.
+  private let ownDeadline: Instant?
   /// Whether this task's own timeout cancelled it, as opposed to the timeout of an ancestor.
   private var didTimeOut = false
 
   init(of parent: TaskRun, timeLimit: Duration, _ operation: @escaping Operation) {
     self.timeLimit = timeLimit
-    ownDeadline = MonotonicClock.now + timeLimit
-    super.init(of: parent, operation)
+    let deadline = MonotonicClock.now + timeLimit
+    ownDeadline = deadline < parent.deadline ? deadline : nil
+    super.init(of: parent, deadline: deadline, operation)
   }
 
-  override var deadline: Instant { min(super.deadline, ownDeadline) }
+  override func run(_ isolation: isolated LoopIsolation) async {
+    let timer = ownDeadline.map { runner.loop.schedule(at: $0) { [self] in timeOut() } }
+    await super.run(isolation)
+    timer?.cancel()
+  }
 
-  /// Waits for the task to end, and cancels the task if its timeout expires first.
+  /// Waits for the task to end. Cancelling the waiting task cancels this task too.
   ///
   /// - Throws: a `timeout` failure if this task's own timeout expired. Otherwise, the error that the task threw, which
   ///   may result from the cancellation of the waiting task.
   func waitWithTimeout() async throws -> Value {
-    // If the parent's deadline is earlier or equal, no timer is needed, because the parent's timeout fires instead.
-    let timer = ownDeadline < super.deadline ? runner.loop.schedule(at: ownDeadline) { [self] in timeOut() } : nil
-    defer { timer?.cancel() }
     do { return try await waitPropagatingCancellation() } catch {
       throw didTimeOut ? timedOut(error) : error
     }

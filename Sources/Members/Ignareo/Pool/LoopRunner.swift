@@ -16,6 +16,10 @@ internal import Net
 /// Guarded by: the loop's thread. Each entry point asserts that it runs there, or hops there.
 package final class LoopRunner: @unchecked Sendable {
   package let loop: EventLoop
+  /// Brings the library's calls from other threads to the loop.
+  let bridge: LoopBridge
+  /// Guards the `additions` of all attempts on this loop. A lock for each attempt would cost two allocations.
+  let additionsLock = Lock(())
   let types: TaskTypes
   let log: Log
   private let http: HTTPClientConfiguration
@@ -52,6 +56,10 @@ package final class LoopRunner: @unchecked Sendable {
   @exclusivity(unchecked) private var heldAttempts = FIFO<(Attempt, @Sendable ([AttemptReport]) -> Void)>()
   private var holdTimer: LoopTimer?
   private var openClient: HTTPClient?
+  /// Whether the runner's tasks have ended, so that only sessions that have outlived them can still use the client.
+  private var isRetired = false
+  /// The unfinished requests of library sessions.
+  private var sessionRequestCount = 0
   /// The source of randomness for this loop's tasks, for example for backoff jitter.
   var generator = SplitMix64(seed: UInt64.random(in: .min ... .max))
 
@@ -63,6 +71,7 @@ package final class LoopRunner: @unchecked Sendable {
   ) {
     self.http = http
     self.loop = loop
+    bridge = LoopBridge(to: loop)
     self.types = types
     self.log = log
     self.breakers = breakers
@@ -82,18 +91,40 @@ package final class LoopRunner: @unchecked Sendable {
     if let openClient { return openClient }
     let client = HTTPClient(loop: loop, configuration: http)
     openClient = client
+    closeClientIfUnused()
     return client
   }
 
   /// The statistics of the loop's HTTP client.
   var clientStatistics: HTTPClientStatistics { openClient?.statistics ?? HTTPClientStatistics() }
 
-  /// Closes the HTTP client. Can be called from any thread.
+  /// Closes the HTTP client, and ends the calls from other threads. Call this from any thread, before the loop stops.
   func close() {
+    bridge.close()
     loop.execute { [self] in
-      openClient?.close()
-      openClient = nil
+      isRetired = true
+      openClient.take()?.close()
     }
+  }
+
+  /// Closes the HTTP client once it has no requests, on a loop that keeps running. A later request opens a new client,
+  /// which is closed in the same way.
+  func retire() {
+    loop.assertCurrent()
+    isRetired = true
+    closeClientIfUnused()
+  }
+
+  func sessionRequestWillStart() { sessionRequestCount += 1 }
+
+  func sessionRequestDidEnd() {
+    sessionRequestCount -= 1
+    closeClientIfUnused()
+  }
+
+  private func closeClientIfUnused() {
+    guard isRetired else { return }
+    loop.execute { [self] in if sessionRequestCount == 0 { openClient.take()?.close() } }
   }
 
   // MARK: Starting
@@ -151,13 +182,10 @@ package final class LoopRunner: @unchecked Sendable {
       super.init(
         Shared(
           runner: runner, attempt: attempt.number, declaredRepeatable: attempt.declaredRepeatable,
-          pass: attempt.pass, trace: attempt.startGroup.trace))
+          pass: attempt.pass, trace: attempt.startGroup.trace, batch: attempt.startGroup.batch))
       shared.attemptsLeft = attempt.attemptsLeft
-      shared.batch = attempt.startGroup.batch
       shared.origin = attempt.index.map { (attempt.startGroup, $0) }
     }
-
-    override var deadline: Instant { attempt.deadline + shared.pausedTime(at: runner.loop.now) }
 
     override var timeout: Duration? { attempt.timeout }
 
@@ -168,6 +196,7 @@ package final class LoopRunner: @unchecked Sendable {
       let result: Result<JSONValue, any Error>
       do { result = .success(try await attempt.prepared.run(TaskContext(self))) } catch { result = .failure(error) }
       await finishBody()
+      let additions = shared.closeAdditions()
       let isLarge = if case .success(let value) = result { value.bytes.count > Limits.maxBytesOnLoop } else { false }
       // The task's work is done, so the time that the node spends scanning the value does not count toward the timeout.
       if isLarge { shared.setTimeoutPaused(true) }
@@ -177,7 +206,7 @@ package final class LoopRunner: @unchecked Sendable {
         isLarge && !attempt.prepared.boundsDepth
         ? await runner.outcomeOffLoop(result) : LoopRunner.outcome(of: result, cancellation, attempt)
       if !shared.masks.isEmpty { outcome = await runner.masked(outcome, of: shared, isLarge: isLarge) }
-      if shared.additions != nil { outcome = await shared.attachAdditions(to: outcome) }
+      if let additions { outcome = await shared.attach(additions, to: outcome) }
       attempt.bodyReservation = shared.bodyReservation
       attempt.remarks = shared.remarks
       runner.finish(attempt, shared.hasActed ? outcome.withEffect : outcome, reportTo: delivery)
@@ -239,8 +268,9 @@ package final class LoopRunner: @unchecked Sendable {
     _ attempt: Attempt, _ run: TaskRun, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void
   ) {
     let now = MonotonicClock.now
-    attempt.deadline = now + attempt.timeout
-    scheduleTimeout(attempt, run, startedAt: now, at: attempt.deadline, reportTo: delivery)
+    let deadline = now + attempt.timeout
+    run.shared.deadline.set(deadline, at: now)
+    scheduleTimeout(attempt, run, startedAt: now, at: deadline, reportTo: delivery)
     attempt.pass?.noteBegun()
     if attempt.startGroup.noteStart() { report(.progressed(attempt), to: delivery) }
     guard attempt.isReportedAsWaiting else { return }
@@ -256,7 +286,7 @@ package final class LoopRunner: @unchecked Sendable {
   ) {
     let timer = loop.schedule(at: due) { [self] in
       let now = MonotonicClock.now
-      let due = attempt.deadline + run.shared.pausedTime(at: now)
+      let due = run.shared.deadline.value(at: now)
       guard due > now else { return stop(attempt, .timeout, reportTo: delivery) }
       scheduleTimeout(
         attempt, run, startedAt: startedAt, at: max(due, now + Limits.heldReportDelay), reportTo: delivery)

@@ -21,10 +21,11 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
   /// to spawn a child.
   private var parent: TaskRun?
 
-  init(of parent: TaskRun, _ operation: @escaping Operation) {
+  /// - Parameter deadline: the task's own deadline. The deadlines of its ancestors apply too.
+  init(of parent: TaskRun, deadline: Instant = .distantFuture, _ operation: @escaping Operation) {
     self.parent = parent
     self.operation = operation
-    super.init(parent.shared)
+    super.init(parent.shared, localDeadline: min(parent.localDeadline, deadline))
   }
 
   deinit {
@@ -36,8 +37,6 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
     case .failed: content.map { Unmanaged<TaskError>.fromOpaque($0).release() }
     }
   }
-
-  override var deadline: Instant { parent?.deadline ?? .distantFuture }
 
   override func run(_ isolation: isolated LoopIsolation) async {
     do {

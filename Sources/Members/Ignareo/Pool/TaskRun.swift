@@ -3,12 +3,13 @@ internal import JSON
 internal import Loop
 internal import Messages
 internal import Net
+internal import Synchronization
 
 /// One execution of a task on one event loop: either an attempt, or a child task that the attempt has spawned. Runs
 /// form a tree. Cancelling a run cancels its descendants, and a run ends only after all of its children have ended.
 /// Each run executes on a carrier, which is a reusable Swift task from the loop's pool.
 ///
-/// Guarded by: the loop's thread. Each entry point that accesses mutable state asserts that it runs there.
+/// Guarded by: the loop's thread. `adopt` and `deadline` can be used from any thread.
 class TaskRun: PooledJob, @unchecked Sendable {
   /// The reason why a task was cancelled.
   enum Cancellation: Sendable, Equatable {
@@ -27,15 +28,26 @@ class TaskRun: PooledJob, @unchecked Sendable {
   /// already running. Before it begins, its timeout does not run, and the node may hand it back: cancel it, so that the
   /// coordinator can send the task to another node.
   ///
-  /// Guarded by: the thread of the loop.
+  /// Guarded by: the thread of the loop, except for the atomic `effectCount` and `deadline`, and for `additions`.
   final class Shared: @unchecked Sendable {
     /// The runner of the attempt's event loop, which provides the loop and its HTTP client.
     let runner: LoopRunner
     /// The number of the attempt, starting at 1.
     let attempt: Int
+
+    /// The number of operations that may have had a side effect, including those that are still under way.
+    private let effectCount = Atomic<Int>(0)
+
     /// Whether the attempt or one of its children may have caused a side effect. If so, any failure of the attempt is
     /// reported as possibly having taken effect.
-    var hasActed = false
+    var hasActed: Bool { effectCount.load(ordering: .acquiring) > 0 }
+
+    /// Counts an operation that may have a side effect. Call this before the operation starts, because the attempt may
+    /// end before the operation does.
+    func noteEffect() { effectCount.add(1, ordering: .releasing) }
+
+    /// Undoes one `noteEffect()`, for an operation that has proved to have no effect.
+    func retractEffect() { effectCount.subtract(1, ordering: .releasing) }
 
     /// The runner's callback for `begin()`, which schedules the timeout. Non-nil only until the attempt begins.
     @exclusivity(unchecked) var whenBegun: (() -> Void)?
@@ -47,32 +59,20 @@ class TaskRun: PooledJob, @unchecked Sendable {
     /// Begins the attempt, which has acquired the connection or process that it waited for. Later calls do nothing.
     func begin() {
       guard let whenBegun else { return }
-      // Waits before the attempt began must not extend the timeout.
       self.whenBegun = nil
-      pausedBefore = .zero
-      pausedSince = MonotonicClock.now
       whenBegun()
     }
 
+    /// When the attempt times out. There is no deadline until the attempt begins.
+    let deadline = PausableDeadline()
     /// The number of waits in progress that pause the timeout. A wait pauses it if the task is not at fault, as when a
     /// response waits for memory on this node.
     private var activeWaitCount = 0
-    /// When `activeWaitCount` last changed.
-    private var pausedSince = Instant.zero
-    /// The total time for which the timeout was paused before `pausedSince`.
-    private var pausedBefore = Duration.zero
 
     /// Pauses the timeout (true) or resumes it (false). Calls can be nested, and must be balanced.
     func setTimeoutPaused(_ isPaused: Bool) {
-      let now = MonotonicClock.now
-      if activeWaitCount > 0 { pausedBefore += now - pausedSince }
-      activeWaitCount = activeWaitCount + (isPaused ? 1 : -1)
-      pausedSince = now
-    }
-
-    /// Returns the total duration of the waits that do not count toward the timeout.
-    func pausedTime(at now: Instant) -> Duration {
-      activeWaitCount > 0 ? pausedBefore + (now - pausedSince) : pausedBefore
+      activeWaitCount += isPaused ? 1 : -1
+      deadline.setPaused(activeWaitCount > 0, at: MonotonicClock.now)
     }
 
     /// The earliest time at which the attempt's next request may be sent, if the task scheduled one with `start_at` or
@@ -100,9 +100,9 @@ class TaskRun: PooledJob, @unchecked Sendable {
     /// index in its batch. Nil for a task that no coordinator sent.
     var origin: (line: StartGroup, index: UInt32)?
     /// The batch-wide state with which a running task adds more tasks to its batch. Nil if additions are not supported.
-    var batch: ShardBatch?
-    /// The tasks that this attempt adds to its batch. Nil until the attempt adds one.
-    var additions: AdditionBuffer?
+    let batch: ShardBatch?
+    /// The tasks that this attempt adds to its batch. Guarded by: the runner's `additionsLock`.
+    @exclusivity(unchecked) var additions = AdditionState.empty
 
     /// The part of the node's memory budget for response bodies that is reserved for the attempt's value.
     var bodyReservation: BodyReservation?
@@ -119,13 +119,14 @@ class TaskRun: PooledJob, @unchecked Sendable {
 
     init(
       runner: LoopRunner, attempt: Int, declaredRepeatable: Bool? = nil, pass: TaskPass? = nil,
-      trace: TraceParent? = nil
+      trace: TraceParent? = nil, batch: ShardBatch? = nil
     ) {
       self.runner = runner
       self.attempt = attempt
       self.declaredRepeatable = declaredRepeatable
       self.pass = pass
       self.trace = trace
+      self.batch = batch
     }
   }
 
@@ -139,6 +140,8 @@ class TaskRun: PooledJob, @unchecked Sendable {
   }
 
   let shared: Shared
+  /// The earliest deadline of the `withTimeout` calls that enclose this task.
+  let localDeadline: Instant
   private var suspension = Suspension.none
   /// The reason for the cancellation. Nil if the task has not been cancelled.
   private(set) var cancellation: Cancellation?
@@ -153,13 +156,16 @@ class TaskRun: PooledJob, @unchecked Sendable {
   private unowned(unsafe) var previous: TaskRun?
   private unowned(unsafe) var next: TaskRun?
 
-  init(_ shared: Shared) { self.shared = shared }
+  init(_ shared: Shared, localDeadline: Instant = .distantFuture) {
+    self.shared = shared
+    self.localDeadline = localDeadline
+  }
 
   final var hasChildren: Bool { firstChild != nil }
 
   final var runner: LoopRunner { shared.runner }
   /// The time at which the task times out.
-  var deadline: Instant { .distantFuture }
+  final var deadline: Instant { min(localDeadline, shared.deadline.value(at: MonotonicClock.now)) }
   /// The attempt's timeout, which is known even before `deadline` is set. Nil for a child task.
   var timeout: Duration? { nil }
   /// The `meta` field of the submitted task. Nil for a child task.
@@ -180,7 +186,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
   ///
   /// - Throws: `CancellationError` as soon as the task is cancelled.
   final func sleep(_ duration: Duration) async throws {
-    guard isCarriedByCurrentTask else { return try await sleepOffCarrier(duration) }
+    guard runner.loop.isPinned(), isCarriedByCurrentTask else { return try await sleepOffCarrier(duration) }
     try await withUnsafeThrowingContinuation { (continuation: UnsafeContinuation<Void, any Error>) in
       startSleep(continuation, for: duration)
     }
@@ -194,7 +200,11 @@ class TaskRun: PooledJob, @unchecked Sendable {
 
   /// The slower path of `sleep`, which responds to the cancellation of the calling Swift task instead of this run.
   @inline(never)
-  private final func sleepOffCarrier(_ duration: Duration) async throws { try await runner.loop.sleep(for: duration) }
+  private final func sleepOffCarrier(_ duration: Duration) async throws {
+    let loop = runner.loop
+    guard loop.isPinned() else { return try await runner.bridge.run { try await loop.sleep(for: duration) } }
+    try await loop.sleep(for: duration)
+  }
 
   @inline(never)
   private final func startSleep(_ continuation: UnsafeContinuation<Void, any Error>, for duration: Duration) {
@@ -204,9 +214,9 @@ class TaskRun: PooledJob, @unchecked Sendable {
     timer.start(continuation, until: MonotonicClock.now + duration, on: runner.loop)
   }
 
-  /// Links a spawned child into the tree and starts it.
+  /// Links a spawned child into the tree and starts it. From another thread, this only enqueues the work.
   func adopt(_ child: TaskRun) {
-    runner.loop.assertCurrent()
+    guard runner.loop.isCurrent else { return runner.loop.execute { [self] in adopt(child) } }
     child.next = firstChild
     firstChild?.previous = child
     firstChild = child

@@ -111,7 +111,7 @@ struct FlowRun {
         }
         shared.remarks.stepRetries += 1
         // A failed request with an unsafe method may have had a side effect, even if its retry succeeds.
-        shared.hasActed = shared.hasActed || failure.mayHaveTakenEffect && !HTTPMethod.isSafe(request.verb.uppercased())
+        if failure.mayHaveTakenEffect, !HTTPMethod.isSafe(request.verb.uppercased()) { shared.noteEffect() }
         try await context.sleep(delay)
       }
     }
