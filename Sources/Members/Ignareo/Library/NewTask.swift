@@ -42,6 +42,20 @@ public struct NewTask: Sendable {
     self.arguments = AnyJSON(try CodableArguments.encode(arguments))
   }
 
+  /// Creates the description of a task of a defined type, in which all optional properties are `nil`.
+  ///
+  /// - Throws: A `TaskFailure` with the code `internal` if JSON cannot represent the arguments.
+  public init<Arguments, Value>(_ definition: TaskDefinition<Arguments, Value>, _ arguments: Arguments) throws {
+    type = definition.name
+    self.arguments = AnyJSON(try definition.arguments.encode(arguments))
+  }
+
+  /// Creates the description of a task of a type that takes no arguments, in which all optional properties are `nil`.
+  public init<Value>(_ definition: TaskDefinition<Void, Value>) {
+    type = definition.name
+    arguments = AnyJSON(.null)
+  }
+
   /// The task in the JSON format in which clients submit tasks.
   var json: JSONValue {
     .object { task in

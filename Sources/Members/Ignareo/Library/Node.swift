@@ -7,8 +7,10 @@ internal import Role
 /// which you can then use from any thread.
 ///
 /// ```swift
+/// let length = TaskDefinition<String, Int>("length", repeatable: true, summary: "measures a page")
+///
 /// var tasks = TaskTypes.builtIn
-/// tasks.register("length", repeatable: true, summary: "measures a page") { (url: String, context) in
+/// tasks.register(length) { url, context in
 ///   try await context.session().get(url).checked().body.count
 /// }
 /// try await Node.main(tasks) { node in

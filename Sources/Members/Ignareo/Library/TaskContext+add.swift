@@ -26,6 +26,30 @@ extension TaskContext {
     try additions().add(ChildTask(.task(task.json), once: once.map { OnceKey($0.utf8) }))
   }
 
+  /// Adds a task of a defined type to the current task's batch. The type does not have to be registered on this node.
+  ///
+  /// This is a shorthand for `add(_:once:)` with a `NewTask` that has no optional properties set.
+  ///
+  /// ```swift
+  /// let visit = TaskDefinition<String, Void>("visit", repeatable: true, summary: "visits a page")
+  /// try context.add(visit, url, once: url)
+  /// ```
+  ///
+  /// - Throws: The same errors as `add(_:once:)`, or a `TaskFailure` with the code `internal` if JSON cannot represent
+  ///   the arguments.
+  public func add<Arguments, Value>(
+    _ definition: TaskDefinition<Arguments, Value>, _ arguments: Arguments, once: String? = nil
+  ) throws {
+    try add(try NewTask(definition, arguments), once: once)
+  }
+
+  /// Adds a task of a defined type that takes no arguments to the current task's batch.
+  ///
+  /// - Throws: The same errors as the overload for a `NewTask`.
+  public func add<Value>(_ definition: TaskDefinition<Void, Value>, once: String? = nil) throws {
+    try add(NewTask(definition), once: once)
+  }
+
   /// Adds a task with the given type and arguments to the current task's batch.
   ///
   /// This is a shorthand for `add(_:once:)` with a `NewTask` that has no optional properties set.

@@ -34,10 +34,43 @@ extension TaskContext {
     return TaskHandle(child)
   }
 
+  /// Starts a child task of a defined type on this task's event loop, and returns its handle immediately.
+  ///
+  /// The child follows the same rules as one that `spawn(_:)` starts, and the definition's timeout applies to it too.
+  ///
+  /// ```swift
+  /// let length = TaskDefinition<String, Int>("length", repeatable: true, summary: "measures a page")
+  /// let bytes = try await context.spawn(length, url).value
+  /// context.log("\(bytes) bytes")
+  /// ```
+  ///
+  /// - Returns: A handle for awaiting or cancelling the child. Its `value` throws the child's error, or a `TaskFailure`
+  ///   with the code `unknownTask` if no type with the definition's name is registered on this node.
+  @discardableResult
+  public func spawn<Arguments, Value>(
+    _ definition: TaskDefinition<Arguments, Value>, _ arguments: Arguments
+  ) -> TaskHandle<Value> {
+    spawn { context in
+      let json = try await context.withTimeout(definition.timeout) { context in
+        try await context.perform(definition.name, try definition.arguments.encode(arguments))
+      }
+      do throws(TaskFailure) { return try definition.value.decode(json) } catch {
+        let part = error.pointer?.isEmpty == false ? " at \(error.pointer ?? "")" : ""
+        throw TaskFailure(
+          .internal, "the value of '\(definition.name)' does not match its definition's \(Value.self)\(part)",
+          isRetryable: false)
+      }
+    }
+  }
+
+  /// Starts a child task of a defined type that takes no arguments, and returns its handle immediately.
+  @discardableResult
+  public func spawn<Value>(_ definition: TaskDefinition<Void, Value>) -> TaskHandle<Value> { spawn(definition, ()) }
+
   /// Starts a child task of a registered type on this task's event loop, and returns its handle immediately.
   ///
-  /// The child follows the same rules as one that `spawn(_:)` starts. To let any node run the task instead, use
-  /// `add(_:_:once:)`.
+  /// The child follows the same rules as one that `spawn(_:)` starts, so the type's timeout does not apply. To let
+  /// any node run the task instead, use `add(_:_:once:)`.
   ///
   /// ```swift
   /// let result = try await context.spawn("http", ["url": url]).value
@@ -51,16 +84,14 @@ extension TaskContext {
   ///   with the code `unknownTask` or `badArguments` if the type or the arguments are invalid.
   @discardableResult
   public func spawn(_ type: String, _ arguments: some Encodable & Sendable) -> TaskHandle<AnyJSON> {
-    spawn { context in
-      guard let taskType = context.runner.types[type] else { throw context.runner.types.unknownTypeFailure(type) }
-      let prepared = try taskType.prepare(try CodableArguments.encode(arguments))
-      return AnyJSON(try await context.perform(prepared))
-    }
+    spawn { context in AnyJSON(try await context.perform(type, try CodableArguments.encode(arguments))) }
   }
 
-  /// Runs a task whose arguments have been validated. If the task is not repeatable and may have had a side effect,
-  /// this method marks the whole attempt as possibly having taken effect.
-  private func perform(_ prepared: PreparedTask) async throws -> JSONValue {
+  /// Runs the function of a registered type. If the task is not repeatable and may have had a side effect, this method
+  /// marks the whole attempt as possibly having taken effect.
+  private func perform(_ typeName: String, _ arguments: JSONValue) async throws -> JSONValue {
+    guard let type = runner.types[typeName] else { throw runner.types.unknownTypeFailure(typeName) }
+    let prepared = try type.prepare(arguments)
     if prepared.isRepeatable { return try await prepared.run(self) }
     run.shared.noteEffect()
     do { return try await prepared.run(self) } catch {

@@ -48,6 +48,13 @@ public struct TaskContext: Sendable {
   /// - Parameter options: The defaults for the session's requests.
   public func session(_ options: Session.Options = Session.Options()) -> Session { Session(run.shared, options) }
 
+  /// Records that the attempt may have a side effect that the node cannot see, such as a payment through another
+  /// library. Call this before the effect starts.
+  ///
+  /// Any failure of the attempt is then reported as possibly having taken effect, so a task that is not repeatable is
+  /// not retried. A non-repeatable `TaskDefinition` does this before its function starts.
+  public func noteEffect() { run.shared.noteEffect() }
+
   /// Writes a message at the `info` level to the node's log, on standard error. Any of the batch's secrets that the
   /// task received are redacted.
   public func log(_ message: String) {

@@ -7,10 +7,10 @@ internal import Loop
 /// value type, so later changes do not affect a running node.
 ///
 /// ```swift
+/// let greet = TaskDefinition<String, String>("greet", repeatable: true, summary: "greets by name")
+///
 /// var tasks = TaskTypes.builtIn
-/// tasks.register("greet", repeatable: true, summary: "greets by name") { (name: String, context) in
-///   "Hello, \(name)!"
-/// }
+/// tasks.register(greet) { name, context in "Hello, \(name)!" }
 /// try await Node.main(tasks)
 /// ```
 public struct TaskTypes: Sendable {
@@ -30,7 +30,7 @@ public struct TaskTypes: Sendable {
     return types
   }
 
-  /// Registers a task type that a Swift function implements.
+  /// Registers a task type that a Swift function implements, without a `TaskDefinition`.
   ///
   /// The function is called once for each attempt, on one of the node's event loops, so it must never block. Its return
   /// value is encoded as JSON and becomes the task's result. If it throws a `TaskFailure`, the attempt fails with that
@@ -52,8 +52,8 @@ public struct TaskTypes: Sendable {
   ///   - repeatable: Whether a task may run again when it is unknown whether an attempt took effect, such as after the
   ///     loss of a node. A submitted task can override this. If `false`, a task is retried only after a failure whose
   ///     `TaskFailure.mayHaveTakenEffect` is `false`. Even then it is not retried if an earlier step of the attempt may
-  ///     have taken effect: a request with an unsafe HTTP method, such as `POST`, or a non-repeatable child task that
-  ///     was spawned by type name.
+  ///     have taken effect: a request with an unsafe HTTP method, such as `POST`, a non-repeatable child task of a
+  ///     registered type, or a call of `TaskContext.noteEffect()`. The node does not see what other libraries do.
   ///   - summary: A one-line description of the type, which `GET /task-types` returns.
   ///   - timeout: The timeout of one attempt, for tasks that do not set their own. Defaults to 60 seconds.
   ///   - run: The function, which receives the decoded arguments and the task's context. If the arguments cannot be
