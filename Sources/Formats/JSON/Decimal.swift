@@ -2,10 +2,10 @@
 ///
 /// Two numbers have the same value exactly when their canonical forms are equal. Zero has no digits and no sign.
 struct Decimal: Equatable {
-  private var negative: Bool
+  private(set) var negative: Bool
   /// The significant digits, as values from 0 to 9 rather than ASCII.
-  private var digits: [UInt8] = []
-  private var exponent = 0
+  private(set) var digits: [UInt8] = []
+  private(set) var exponent = 0
 
   /// Normalizes the text of a number that `Grammar` has already validated.
   init(_ span: Span<UInt8>) {

@@ -19,6 +19,14 @@ extension JSONValue {
     return value
   }
 
+  /// The exact number as significant digits (0 to 9, without leading or trailing zeros) times a power of ten, or nil if
+  /// the value is not a number. Zero has no digits and no sign.
+  package var decimalDigits: (isNegative: Bool, digits: [UInt8], exponent: Int)? {
+    guard kind == .number else { return nil }
+    let decimal = Decimal(bytes.span)
+    return (decimal.negative, decimal.digits, decimal.exponent)
+  }
+
   /// The fast path for a number without a fraction or exponent. Returns nil for any other form, on overflow, and for a
   /// minus sign if `Integer` is unsigned.
   private static func plainInteger<Integer: FixedWidthInteger>(_ span: Span<UInt8>) -> Integer? {

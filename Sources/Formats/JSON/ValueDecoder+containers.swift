@@ -7,13 +7,13 @@ struct KeyedValueDecodingContainer<Key: CodingKey>: KeyedDecodingContainerProtoc
   private let members: [(key: JSONKey, value: JSONValue)]
   /// The members by name. Empty unless there are more than `maxLinearSearchCount` members.
   private var index: [String: JSONValue] = [:]
-  private let userInfo: [CodingUserInfoKey: Any]
+  private let custom: [CustomDecoding]
   let codingPath: [any CodingKey]
 
   init(_ decoder: ValueDecoder) throws {
     guard let members = decoder.value.members else { throw decoder.mismatch([String: Any].self, "an object") }
     self.members = members
-    userInfo = decoder.userInfo
+    custom = decoder.custom
     codingPath = decoder.codingPath
     if members.count > Self.maxLinearSearchCount {
       for member in members { index[member.key.string] = member.value }
@@ -80,20 +80,20 @@ struct KeyedValueDecodingContainer<Key: CodingKey>: KeyedDecodingContainerProtoc
   }
 
   private func decoder(_ value: JSONValue, _ key: any CodingKey) -> ValueDecoder {
-    ValueDecoder(value: value, parentPath: codingPath, key: key, userInfo: userInfo)
+    ValueDecoder(value: value, parentPath: codingPath, key: key, custom: custom)
   }
 }
 
 /// The unkeyed decoding container of `ValueDecoder`, which reads the elements of a JSON array in order.
 struct UnkeyedValueDecodingContainer: UnkeyedDecodingContainer {
   private let elements: [JSONValue]
-  private let userInfo: [CodingUserInfoKey: Any]
+  private let custom: [CustomDecoding]
   let codingPath: [any CodingKey]
   private(set) var currentIndex = 0
 
   init(elements: [JSONValue], decoder: ValueDecoder) {
     self.elements = elements
-    userInfo = decoder.userInfo
+    custom = decoder.custom
     codingPath = decoder.codingPath
   }
 
@@ -139,7 +139,7 @@ struct UnkeyedValueDecodingContainer: UnkeyedDecodingContainer {
       throw DecodingError.valueNotFound(type, .init(codingPath: path, debugDescription: "no more array elements"))
     }
     let key = PathKey(intValue: currentIndex)
-    return ValueDecoder(value: elements[currentIndex], parentPath: codingPath, key: key, userInfo: userInfo)
+    return ValueDecoder(value: elements[currentIndex], parentPath: codingPath, key: key, custom: custom)
   }
 }
 

@@ -1,14 +1,14 @@
 extension JSONValue {
   /// Decodes an instance of `type` from this value.
   ///
-  /// Foundation types use their default `Decodable` representation: a `Date` is a number, and `Data` is an array of
-  /// bytes.
+  /// A type that `custom` does not name uses its own `Decodable` representation: a `Date` is a number, and `Data` is an
+  /// array of bytes.
   ///
   /// - Throws: A standard `DecodingError`, with its coding path.
   package func decode<Value: Decodable>(
-    _ type: Value.Type, userInfo: [CodingUserInfoKey: Any] = [:]
+    _ type: Value.Type, custom: [CustomDecoding] = []
   ) throws -> Value {
-    try ValueDecoder(value: self, parentPath: [], key: nil, userInfo: userInfo).unbox(type)
+    try ValueDecoder(value: self, parentPath: [], key: nil, custom: custom).unbox(type)
   }
 }
 
@@ -29,7 +29,8 @@ struct ValueDecoder: Decoder {
   let value: JSONValue
   let parentPath: [any CodingKey]
   let key: (any CodingKey)?
-  let userInfo: [CodingUserInfoKey: Any]
+  let custom: [CustomDecoding]
+  var userInfo: [CodingUserInfoKey: Any] { [:] }
 
   /// The coding path, built on demand for errors and containers. Decoding a scalar does not need it.
   var codingPath: [any CodingKey] { key.map { parentPath + [$0] } ?? parentPath }
@@ -49,6 +50,7 @@ struct ValueDecoder: Decoder {
     // This is a fast path for `JSONValue`. `Value(from:)` would give the same result, but through four more generic
     // calls.
     if type == JSONValue.self, let value = value as? Value { return value }
+    for custom in custom where custom.type == type { if let value = try custom.decode(self) as? Value { return value } }
     return try Value(from: self)
   }
 

@@ -1,12 +1,12 @@
 /// The keyed encoding container of `ValueEncoder`, which adds members to an object node.
 struct KeyedValueEncodingContainer<Key: CodingKey>: KeyedEncodingContainerProtocol {
   private let node: EncodedNode
-  private let userInfo: [CodingUserInfoKey: Any]
+  private let custom: [CustomEncoding]
   let codingPath: [any CodingKey]
 
   init(encoder: ValueEncoder) {
     node = encoder.node
-    userInfo = encoder.userInfo
+    custom = encoder.custom
     codingPath = encoder.codingPath
   }
 
@@ -49,7 +49,7 @@ struct KeyedValueEncodingContainer<Key: CodingKey>: KeyedEncodingContainerProtoc
   func superEncoder(forKey key: Key) -> any Encoder { child(key) }
 
   private func child(_ key: any CodingKey) -> ValueEncoder {
-    ValueEncoder(node: add(key, .nothing), codingPath: codingPath + [key], userInfo: userInfo)
+    ValueEncoder(node: add(key, .nothing), codingPath: codingPath + [key], custom: custom)
   }
 
   /// Appends a member with the given content to the object, and returns the member's node.
@@ -69,12 +69,12 @@ struct KeyedValueEncodingContainer<Key: CodingKey>: KeyedEncodingContainerProtoc
 /// The unkeyed encoding container of `ValueEncoder`, which adds elements to an array node.
 struct UnkeyedValueEncodingContainer: UnkeyedEncodingContainer {
   private let node: EncodedNode
-  private let userInfo: [CodingUserInfoKey: Any]
+  private let custom: [CustomEncoding]
   let codingPath: [any CodingKey]
 
   init(encoder: ValueEncoder) {
     node = encoder.node
-    userInfo = encoder.userInfo
+    custom = encoder.custom
     codingPath = encoder.codingPath
   }
 
@@ -103,6 +103,6 @@ struct UnkeyedValueEncodingContainer: UnkeyedEncodingContainer {
       nodes.append(child)
       node.content = .array(nodes)
     }
-    return ValueEncoder(node: child, codingPath: codingPath + [PathKey(intValue: index)], userInfo: userInfo)
+    return ValueEncoder(node: child, codingPath: codingPath + [PathKey(intValue: index)], custom: custom)
   }
 }

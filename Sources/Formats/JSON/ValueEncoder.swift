@@ -1,16 +1,16 @@
 extension JSONValue {
   /// Encodes `value` as JSON.
   ///
-  /// Foundation types use their default `Encodable` representation: a `Date` is a number, and `Data` is an array of
-  /// bytes.
+  /// A type that `custom` does not name uses its own `Encodable` representation: a `Date` is a number, and `Data` is an
+  /// array of bytes.
   ///
   /// - Throws: `EncodingError` for infinity and NaN, which JSON cannot represent, or any error from the type's own
   ///   `encode(to:)`.
   package static func encoding<Value: Encodable>(
-    _ value: Value, userInfo: [CodingUserInfoKey: Any] = [:]
+    _ value: Value, custom: [CustomEncoding] = []
   ) throws -> JSONValue {
     if let value = value as? JSONValue { return value }
-    let encoder = ValueEncoder(node: EncodedNode(), codingPath: [], userInfo: userInfo)
+    let encoder = ValueEncoder(node: EncodedNode(), codingPath: [], custom: custom)
     try encoder.encode(value)
     var writer = JSONWriter()
     encoder.node.write(into: &writer)
@@ -83,7 +83,8 @@ final class EncodedNode {
 struct ValueEncoder: Encoder {
   let node: EncodedNode
   let codingPath: [any CodingKey]
-  let userInfo: [CodingUserInfoKey: Any]
+  let custom: [CustomEncoding]
+  var userInfo: [CodingUserInfoKey: Any] { [:] }
 
   func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
     // Keep an existing object. A subclass that passes its encoder to `super.encode(to:)` requests the container a
@@ -119,7 +120,11 @@ extension ValueEncoder: SingleValueEncodingContainer {
 
   func encode(_ value: Double) throws { node.content = try Self.content(value, codingPath) }
   func encode(_ value: Float) throws { node.content = try Self.content(value, codingPath) }
-  func encode<Value: Encodable>(_ value: Value) throws { try value.encode(to: self) }
+
+  func encode<Value: Encodable>(_ value: Value) throws {
+    for custom in custom where custom.type == Value.self { return try custom.encode(value, self) }
+    try value.encode(to: self)
+  }
 
   /// Returns the node content for `value`. If `value` is infinite or NaN, throws an error with the coding path `path`.
   static func content(_ value: Double, _ path: @autoclosure () -> [any CodingKey]) throws -> EncodedNode.Content {

@@ -11,6 +11,8 @@ public struct AnyJSON: Sendable, Equatable {
 
   /// Creates the JSON representation of an `Encodable` value.
   ///
+  /// `URL`, `Decimal` and `Data` get the form of their own `encode(to:)`, which differs from that of `JSONEncoder`.
+  ///
   /// - Throws: `EncodingError` if JSON cannot represent the value, such as an infinite `Double`.
   public init(encoding value: some Encodable) throws { self.init(try JSONValue.encoding(value)) }
 
@@ -26,8 +28,12 @@ public struct AnyJSON: Sendable, Equatable {
 
   /// Decodes this value as the given type.
   ///
+  /// `URL`, `Decimal` and `Data` are accepted as Foundation's `JSONEncoder` writes them, and as `init(encoding:)` does.
+  ///
   /// - Throws: `DecodingError`, with the coding path of the part that does not match the type.
-  public func decode<Value: Decodable>(as type: Value.Type = Value.self) throws -> Value { try value.decode(type) }
+  public func decode<Value: Decodable>(as type: Value.Type = Value.self) throws -> Value {
+    try value.decode(type, custom: FoundationType.decodings)
+  }
 
   /// The object member with the given name, or `nil` if this value is not an object or has no such member.
   public subscript(name: String) -> AnyJSON? { value[name].map(AnyJSON.init) }

@@ -83,8 +83,9 @@ public final class Session: Sendable {
 
   /// Sends a request with a JSON body, and returns the complete response, whatever its status.
   ///
-  /// The body is `json` encoded as JSON, and `Content-Type` defaults to `application/json`. In all other respects, this
-  /// method behaves like `request(_:_:query:headers:body:timeout:followsRedirects:)`.
+  /// The body is `json` encoded as JSON, and `Content-Type` defaults to `application/json`. A `URL` is a string, a
+  /// `Decimal` is a number, and `Data` is an array of bytes. In all other respects, this method
+  /// behaves like `request(_:_:query:headers:body:timeout:followsRedirects:)`.
   ///
   /// - Throws: A `TaskFailure` if the request fails, or with the code `internal` if JSON cannot represent the value.
   ///   `CancellationError` if the calling task is cancelled.
@@ -190,7 +191,7 @@ private struct EncodedBody {
   }
 
   init(json: some Encodable & Sendable) throws {
-    bytes = Array(try CodableArguments.encode(json).bytes)
+    bytes = Array(try CodableArguments.encode(json, custom: FoundationType.requestEncodings).bytes)
     mediaType = "application/json"
   }
 }

@@ -2,7 +2,8 @@
 ///
 /// Declare a definition once, and share it between the node that registers the function and the code that spawns or
 /// adds such tasks. The compiler then checks their arguments and values. `Arguments` and `Value` are each `Codable` or
-/// `Void`. `Void` is encoded as `null`, and a type with `Void` arguments accepts any JSON.
+/// `Void`. `Void` is encoded as `null`, and a type with `Void` arguments accepts any JSON. `URL`, `Decimal` and `Data`
+/// are encoded as Foundation's `JSONEncoder` does: as a string, a number and a Base64 string.
 ///
 /// ```swift
 /// struct Page: Codable, Sendable { let url: String }

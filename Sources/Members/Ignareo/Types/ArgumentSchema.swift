@@ -6,9 +6,10 @@ internal import JSON
 /// A part that cannot be inferred this way, such as an enum with associated values or a type that validates its input,
 /// gets a schema that allows any value. Real decoding still rejects invalid arguments.
 enum ArgumentSchema {
-  static func of<Arguments: Decodable>(_ type: Arguments.Type) -> JSONValue {
+  /// - Parameter usesJSONEncoderForms: whether each `FoundationType` is described in `JSONEncoder`'s form.
+  static func of<Arguments: Decodable>(_ type: Arguments.Type, usesJSONEncoderForms: Bool = false) -> JSONValue {
     let node = SchemaNode()
-    _ = try? SchemaDecoder(node: node, depth: 0).value(type)
+    _ = try? SchemaDecoder(node: node, depth: 0, usesJSONEncoderForms: usesJSONEncoderForms).value(type)
     return .writing { node.write(into: &$0) }
   }
 }
@@ -19,6 +20,8 @@ final class SchemaNode {
     case anything
     /// A scalar, with its JSON Schema type name.
     case simple(String)
+    /// A complete schema.
+    case known(JSONValue)
     case oneOf([JSONValue])
     case list(SchemaNode)
     case object([Member])
@@ -47,6 +50,7 @@ final class SchemaNode {
       switch shape {
       case .anything: break
       case .simple(let type): schema.member("type", type)
+      case .known(let members): members.forEachMember { schema.member($0.string, $1) }
       case .oneOf(let values): schema.array("enum") { for value in values { $0.value(value) } }
       case .list(let element):
         schema.member("type", "array")
@@ -72,6 +76,7 @@ struct SchemaDecoder: Decoder {
 
   let node: SchemaNode
   let depth: Int
+  let usesJSONEncoderForms: Bool
   var codingPath: [any CodingKey] { [] }
   var userInfo: [CodingUserInfoKey: Any] { [:] }
 
@@ -80,6 +85,10 @@ struct SchemaDecoder: Decoder {
     guard depth < Self.maxDepth else { throw DepthExceeded() }
     if type == JSONValue.self, let value = JSONValue.null as? Value { return value }
     if type == AnyJSON.self, let value = AnyJSON(.null) as? Value { return value }
+    if usesJSONEncoderForms, let kind = FoundationType(type) {
+      node.shape = .known(kind.schema)
+      return try kind.example.decode(type, custom: FoundationType.decodings)
+    }
     if let cases = type as? any CaseIterable.Type, let value = Self.first(of: cases, node) as? Value { return value }
     return try Value(from: self)
   }
@@ -108,10 +117,12 @@ struct SchemaDecoder: Decoder {
   func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
     let element = SchemaNode()
     node.shape = .list(element)
-    return SchemaElements(decoder: SchemaDecoder(node: element, depth: depth + 1))
+    return SchemaElements(decoder: child(element))
   }
 
   func singleValueContainer() throws -> any SingleValueDecodingContainer { self }
 
-  func child(_ node: SchemaNode) -> SchemaDecoder { SchemaDecoder(node: node, depth: depth + 1) }
+  func child(_ node: SchemaNode) -> SchemaDecoder {
+    SchemaDecoder(node: node, depth: depth + 1, usesJSONEncoderForms: usesJSONEncoderForms)
+  }
 }

@@ -6,7 +6,7 @@ enum CodableArguments {
   static func decode<Arguments: Decodable>(
     _ type: Arguments.Type, from value: JSONValue
   ) throws(TaskFailure) -> Arguments {
-    do { return try value.decode(type) } catch let error as DecodingError {
+    do { return try value.decode(type, custom: FoundationType.decodings) } catch let error as DecodingError {
       throw failure(error)
     } catch let failure as TaskFailure {
       throw failure
@@ -15,9 +15,11 @@ enum CodableArguments {
     }
   }
 
+  /// - Parameter custom: the types of Foundation that get `JSONEncoder`'s form. By default none does, because older nodes
+  ///   and readers parse what the released calls encode.
   /// - Throws: `internal` if the value cannot be represented as JSON.
-  static func encode<Value: Encodable>(_ value: Value) throws(TaskFailure) -> JSONValue {
-    do { return try JSONValue.encoding(value) } catch {
+  static func encode<Value: Encodable>(_ value: Value, custom: [CustomEncoding] = []) throws(TaskFailure) -> JSONValue {
+    do { return try JSONValue.encoding(value, custom: custom) } catch {
       throw TaskFailure(.internal, "the value cannot be encoded as JSON: \(error)", isRetryable: false)
     }
   }

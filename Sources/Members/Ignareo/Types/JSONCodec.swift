@@ -14,9 +14,9 @@ struct JSONCodec<Value>: Sendable {
 extension JSONCodec where Value: Codable & Sendable {
   static var codable: Self {
     Self(
-      encode: { value throws(TaskFailure) in try CodableArguments.encode(value) },
+      encode: { value throws(TaskFailure) in try CodableArguments.encode(value, custom: FoundationType.encodings) },
       decode: { json throws(TaskFailure) in try CodableArguments.decode(Value.self, from: json) },
-      schema: { ArgumentSchema.of(Value.self) })
+      schema: { ArgumentSchema.of(Value.self, usesJSONEncoderForms: true) })
   }
 }
 
