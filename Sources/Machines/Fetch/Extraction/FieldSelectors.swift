@@ -22,6 +22,15 @@ package struct FieldSelectors: Sendable {
     try check(against: Self.reservedNames)
   }
 
+  /// Creates one field, which lists all matches of the selector.
+  ///
+  /// - Parameter subject: how error messages name the field.
+  package init(list name: String, _ selector: Selector, subject: String) {
+    fields = [ExtractedField(name: name, isList: true, selector: selector, pointer: subject)]
+    needsWholePage = true
+    hasURLs = selector.hasURLs
+  }
+
   var names: [String] { fields.map(\.name) }
 
   /// Throws if a field has the name of a member that another argument adds to the value.

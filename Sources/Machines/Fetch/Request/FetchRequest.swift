@@ -51,6 +51,8 @@ package struct FetchRequest: Sendable {
   /// Whether a 404 or 410 counts as success if the cache shows that the resource once existed.
   package var acceptsRemoval = false
 
+  package init(target: URLTarget) { self.target = target }
+
   package var url: String { target.url }
   package var host: String { target.host }
   /// The method and the URL without credentials, for messages.

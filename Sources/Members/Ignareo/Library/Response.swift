@@ -1,5 +1,6 @@
 internal import Fetch
 internal import Gate
+internal import HTML
 internal import HTTP
 internal import JSON
 internal import Loop
@@ -102,6 +103,37 @@ public struct Response: Sendable {
     do { return try json().decode(as: type) } catch let error as DecodingError {
       throw TaskFailure(.assertion, "\(redactedURL) responded \(status) with JSON of an unexpected shape: \(error)")
     }
+  }
+
+  /// Returns the values that a CSS selector finds in the page, in document order. The body can be HTML or XML.
+  ///
+  /// The selectors are those of `ignareo run --extract`. A match yields the element's text, unless the selector ends in
+  /// a pseudo-element such as `::attr(name)`, `::url(href)`, `::html` or `::markdown`. With `::json()`, each value is
+  /// JSON text.
+  ///
+  /// ```swift
+  /// let page = try await session.get(url).checked()
+  /// let title = try page.select("h1").first ?? "no title"
+  /// for link in try page.select("nav a::url(href)") { context.log("\(title) links to \(link)") }
+  /// ```
+  ///
+  /// Each call parses the whole body again on the calling thread. Search a page of many megabytes in a detached task.
+  ///
+  /// - Throws: A `TaskFailure` with the code `badArguments` if the selector is invalid. Its code is `tooLarge` if the
+  ///   selector exceeds a limit of `--extract`: on the number of matches, their size, or the work of finding them.
+  public func select(_ selector: String) throws -> [String] {
+    let subject = "the selector '\(selector)'"
+    let compiled: Selector
+    do { compiled = try Selector(selector) } catch {
+      throw TaskFailure(.badArguments, "\(subject) is not a valid CSS selector: \(error.message)")
+    }
+    var response = HTTPClientResponse(.init(status: status, url: url, httpVersion: httpVersion, headers: fields))
+    response.body = body
+    let page = Page(response, to: FetchRequest(target: URLTarget(url: url, host: "")), masks: [], collectsLinks: false)
+    var output = PageOutput()
+    try ExtractStep(extraction: .fields(FieldSelectors(list: "values", compiled, subject: subject)))
+      .apply(to: page, &output)
+    return (output.fields?["values"]?.elements ?? []).map { compiled.yieldsJSON ? $0.text : $0.string ?? "" }
   }
 
   /// The URL for error messages, without the user info, query and fragment, which may contain secrets.
