@@ -56,6 +56,23 @@ public struct NewTask: Sendable {
     arguments = AnyJSON(.null)
   }
 
+  /// Reads an added task. It is the inverse of `json`.
+  ///
+  /// - Parameter defaultType: the type of the adding task, which a task without a type inherits.
+  init(json task: JSONValue, defaultType: String) {
+    type = task["task"]?.string ?? defaultType
+    arguments = AnyJSON(task["args"] ?? .null)
+    id = task["id"]?.string
+    meta = task["meta"].map(AnyJSON.init)
+    key = task["key"]?.string
+    nodeTags = try? task["where"]?.decode([String: String].self)
+    attempts = task["attempts"]?.int
+    isRepeatable = task["repeatable"]?.bool
+    priority = task["priority"]?.int
+    timeout = task["timeout_s"]?.double.map(Duration.init(secondsClamped:))
+    delay = task["delay_s"]?.double.map(Duration.init(secondsClamped:))
+  }
+
   /// The task in the JSON format in which clients submit tasks.
   var json: JSONValue {
     .object { task in

@@ -1,7 +1,3 @@
-internal import Clockwork
-internal import Loop
-internal import Net
-
 extension TaskContext {
   /// Runs an operation as a task on a dedicated event loop, without a node or a cluster.
   ///
@@ -37,44 +33,20 @@ extension TaskContext {
     types: TaskTypes = .builtIn, connectionsPerHost: Int = 256,
     _ operation: @escaping @Sendable (TaskContext) async throws -> Value
   ) async throws -> Value {
-    ProcessSetup.raiseOpenFileLimit()
-    let loop: EventLoop
-    do throws(LoopError) { loop = try StandaloneLoopPool.acquire() } catch {
-      throw TaskFailure(.internal, "cannot start an event loop: \(error)")
-    }
-    defer { StandaloneLoopPool.release(loop) }
-    var http = HTTPClientConfiguration()
-    http.maxConnectionsPerHost = max(1, connectionsPerHost)
-    let runner = LoopRunner(loop: loop, types: types, log: Log(level: .info, format: .text), http: http)
-    let root = RootRun(.init(runner: runner, attempt: 1))
-    return try await withTaskCancellationHandler {
-      try await loop.spawn {
-        defer { runner.retire() }
-        // `adopt` starts the child under the root, and `waitForValue` waits for the child's result.
-        let child = SpawnedTask(of: root, operation)
-        root.adopt(child)
-        return try await child.waitForValue()
-      }.value
-    } onCancel: {
-      loop.execute { root.cancel(.requested) }
+    try await StandaloneRunner.run(types: types, connectionsPerHost: connectionsPerHost) { runner in
+      try await RootRun(.init(runner: runner, attempt: 1)).runChild(operation)
     }
   }
-}
-
-/// The pool of event loops for `TaskContext.run`. A loop is never shut down, because a Swift task that resumes late
-/// still needs its loop as an executor. Idle loops are therefore reused.
-private enum StandaloneLoopPool {
-  private static let idle = Lock<[EventLoop]>([])
-
-  static func acquire() throws(LoopError) -> EventLoop {
-    if let loop = idle.withLock({ $0.popLast() }) { return loop }
-    return try EventLoop.start(name: "tasks")
-  }
-
-  static func release(_ loop: EventLoop) { idle.withLock { $0.append(loop) } }
 }
 
 /// The parent of the task that `TaskContext.run` starts. It is the root of the task tree, and runs no code itself.
 ///
 /// Guarded by: the thread of its event loop.
-private final class RootRun: TaskRun, @unchecked Sendable {}
+private final class RootRun: TaskRun, @unchecked Sendable {
+  /// Runs `operation` as the only child, and waits for it and its cleanup. Cancelling the caller cancels the child.
+  func runChild<Value: Sendable>(_ operation: @escaping SpawnedTask<Value>.Operation) async throws -> Value {
+    let child = SpawnedTask(of: self, operation)
+    adopt(child)
+    return try await child.waitPropagatingCancellation()
+  }
+}

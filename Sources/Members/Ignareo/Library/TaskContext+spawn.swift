@@ -54,12 +54,7 @@ extension TaskContext {
       let json = try await context.withTimeout(definition.timeout) { context in
         try await context.perform(definition.name, try definition.arguments.encode(arguments))
       }
-      do throws(TaskFailure) { return try definition.value.decode(json) } catch {
-        let part = error.pointer?.isEmpty == false ? " at \(error.pointer ?? "")" : ""
-        throw TaskFailure(
-          .internal, "the value of '\(definition.name)' does not match its definition's \(Value.self)\(part)",
-          isRetryable: false)
-      }
+      return try definition.decodeValue(json)
     }
   }
 

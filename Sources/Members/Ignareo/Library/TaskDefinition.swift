@@ -1,3 +1,5 @@
+internal import JSON
+
 /// The name, properties and types of a task type, without the function that implements it.
 ///
 /// Declare a definition once, and share it between the node that registers the function and the code that spawns or
@@ -63,5 +65,14 @@ public struct TaskDefinition<Arguments: Sendable, Value: Sendable>: Sendable {
   public init(_ name: String, repeatable: Bool, summary: String, timeout: Duration = .seconds(60))
   where Arguments == Void, Value == Void {
     self.init(name, repeatable, summary, timeout, arguments: .void, value: .void)
+  }
+
+  /// Decodes a task's value. This fails if the type that ran the task has the definition's name, but another value.
+  func decodeValue(_ json: JSONValue) throws(TaskFailure) -> Value {
+    do { return try value.decode(json) } catch {
+      let place = error.pointer.flatMap { $0.isEmpty ? nil : " at \($0)" } ?? ""
+      throw TaskFailure(
+        .internal, "the value of '\(name)' does not match its definition's \(Value.self)\(place)", isRetryable: false)
+    }
   }
 }

@@ -98,9 +98,12 @@ final class Attempt: @unchecked Sendable {
   var isPickedUp = false
   var phase = Phase.waiting
 
-  init(record: TaskRecord, task: CheckedTask, number: Int, runnerIndex: Int, pass: TaskPass?) {
+  /// - Parameter startGroup: replaces the record's group, for an attempt that runs without a pool.
+  init(
+    record: TaskRecord, task: CheckedTask, number: Int, runnerIndex: Int, pass: TaskPass?, startGroup: StartGroup? = nil
+  ) {
     self.record = record
-    startGroup = record.startGroup
+    self.startGroup = startGroup ?? record.startGroup
     index = if case .shard(_, let index) = record.owner { UInt32(clamping: index) } else { nil }
     typeName = task.type.name
     prepared = task.prepared
