@@ -41,7 +41,10 @@ public final class Node: Sendable {
 
   /// Runs a node, and returns after the node has shut down gracefully.
   ///
-  /// SIGTERM, SIGINT, `POST /drain` or `drain()` starts the shutdown. If the node cannot start, this method does not
+  /// SIGTERM, SIGINT, `POST /drain` or `drain()` starts the shutdown. So does cancelling the calling task, even while
+  /// the node is starting, and this method then returns normally.
+  ///
+  /// If the node cannot start, this method does not
   /// throw. It prints the reason to standard error and exits the process, with status 2 for a usage error and 1
   /// otherwise. If the arguments contain `--help` or `-h`, it prints the flags to standard output and exits the
   /// process.
@@ -59,7 +62,12 @@ public final class Node: Sendable {
       let program = CommandLine.arguments.first?.split(separator: "/").last.map(String.init) ?? "node"
       RoleThread.exitProcess(printing: NodeRole.help(program: program, tasks))
     }
-    let status = await RoleThread.run { NodeRole.run(arguments: arguments, tasks, started: started) }
+    let drainRequest = DrainRequest()
+    let status = await withTaskCancellationHandler {
+      await RoleThread.run { NodeRole.run(arguments: arguments, tasks, drainRequest: drainRequest, started: started) }
+    } onCancel: {
+      drainRequest.make()
+    }
     if status != 0 { RoleThread.exitProcess(status) }
   }
 }

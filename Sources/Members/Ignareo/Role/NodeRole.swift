@@ -13,7 +13,15 @@ package enum NodeRole {
   package static func run(
     _ configuration: NodeConfiguration, _ types: TaskTypes, started: @escaping @Sendable (Node) -> Void = { _ in }
   ) -> Int32 {
+    run(configuration, types, drainRequest: DrainRequest(), started: started)
+  }
+
+  private static func run(
+    _ configuration: NodeConfiguration, _ types: TaskTypes, drainRequest: DrainRequest,
+    started: @escaping @Sendable (Node) -> Void
+  ) -> Int32 {
     RoleLifecycle.run(configuration.cluster, role: .node) { lifecycle in
+      drainRequest.attach(to: lifecycle)
       var types = types
       do throws(LoopError) { try types.addTypes(of: configuration) } catch { throw StartError("--python: \(error)") }
       let service = NodeService(
@@ -23,12 +31,21 @@ package enum NodeRole {
         log: lifecycle.log
       )
       let resources = ResourceMonitor(stores: configuration.stores.directories)
-      let http = try await lifecycle.listen { address throws(LoopError) in
-        try service.listen(address, names: configuration.cluster.hostNames, securedBy: lifecycle.credentials)
+      let http: SocketAddress
+      let membership: Membership
+      do {
+        http = try await lifecycle.listen { address throws(LoopError) in
+          try service.listen(address, names: configuration.cluster.hostNames, securedBy: lifecycle.credentials)
+        }
+        membership = try await Membership.start(
+          lifecycle.options.membership, role: .node, http: http, tags: configuration.tags, on: lifecycle.loop,
+          log: lifecycle.log)
+      } catch  where Task.isCancelled {
+        // A drain has interrupted the start. A program that embeds the node keeps running, so the port, threads and
+        // workers must be released. That takes a task that is not cancelled.
+        await lifecycle.loop.spawn { await service.close() }.value
+        throw error
       }
-      let membership = try await Membership.start(
-        lifecycle.options.membership, role: .node, http: http, tags: configuration.tags, on: lifecycle.loop,
-        log: lifecycle.log)
       service.isExposedUnauthenticated = lifecycle.isExposedUnauthenticated(at: http)
       serve(service, membership, resources, lifecycle)
       started(Node(name: membership.name, httpAddress: http.description, lifecycle: lifecycle))
@@ -40,10 +57,12 @@ package enum NodeRole {
 
   /// Parses the command-line arguments, runs the node, and returns the exit status.
   static func run(
-    arguments: [String], _ types: TaskTypes, started: @escaping @Sendable (Node) -> Void
+    arguments: [String], _ types: TaskTypes, drainRequest: DrainRequest = DrainRequest(),
+    started: @escaping @Sendable (Node) -> Void
   ) -> Int32 {
     do throws(UsageError) {
-      return run(try NodeConfiguration.parse(arguments, types: types), types, started: started)
+      let configuration = try NodeConfiguration.parse(arguments, types: types)
+      return run(configuration, types, drainRequest: drainRequest, started: started)
     } catch {
       RoleLifecycle.printError(error.text, as: .node)
       return UsageError.exitStatus
