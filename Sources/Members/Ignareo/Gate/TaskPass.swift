@@ -86,6 +86,19 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     identity = UInt64(truncatingIfNeeded: group &+ index)
   }
 
+  /// Creates a pass that applies `limit` to each host, at a gate of its own, for requests that no coordinator sent.
+  init(standalone limit: TaskLimit, on loop: EventLoop) {
+    task = TaskPolicy(key: "@host", host: nil, limit: limit, priority: 0)
+    policy = ShardPolicy(gate: .standalone(on: loop), enforcesLimits: true)
+    self.loop = loop
+    group = 0
+    order = 0
+    identity = 0
+    timeoutSeconds = Float(Session.Options().timeout.inSeconds)
+    hasRepeatableRequests = false
+    allowsRetries = false
+  }
+
   // MARK: The task
 
   /// The reason why the attempt is still waiting, or nil once it has begun. Safe to read from any thread.

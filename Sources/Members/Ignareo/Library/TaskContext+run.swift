@@ -1,3 +1,5 @@
+internal import Messages
+
 extension TaskContext {
   /// Runs an operation as a task on a dedicated event loop, without a node or a cluster.
   ///
@@ -35,6 +37,44 @@ extension TaskContext {
   ) async throws -> Value {
     try await StandaloneRunner.run(types: types, connectionsPerHost: connectionsPerHost) { runner in
       try await RootRun(.init(runner: runner, attempt: 1)).runChild(operation)
+    }
+  }
+
+  /// Runs an operation like `run(types:connectionsPerHost:_:)`, and limits its requests to each host.
+  ///
+  /// The limit applies to all sessions of the operation and its child tasks, and to each redirect. Time that a request
+  /// waits for the limit does not count toward the request's timeout. Two calls of this method have separate limits.
+  ///
+  /// ```swift
+  /// let statuses = try await TaskContext.run(limit: "5/s,2") { context in
+  ///   let session = context.session()
+  ///   return try await context.join((1...20).map { page in
+  ///     context.spawn { _ in try await session.get("https://example.com/\(page)").status }
+  ///   })
+  /// }
+  /// print(statuses)
+  /// ```
+  ///
+  /// - Parameters:
+  ///   - types: The task types that the operation can spawn by name. Defaults to the built-in types.
+  ///   - connectionsPerHost: The maximum number of concurrent requests to one host and port. Defaults to 256.
+  ///   - limit: The limit for each host, in the syntax of `--limit`: a rate such as `20/s`, `500/min` or `100/h`, a
+  ///     number of concurrent requests, `auto`, several of these with commas between them, or `none`.
+  ///   - operation: The body of the task. It runs on the event loop, so it must not block.
+  /// - Returns: The value that `operation` returns.
+  /// - Throws: The errors of `run(types:connectionsPerHost:_:)`, or a `TaskFailure` with the code `badArguments` if the
+  ///   limit is invalid.
+  public static func run<Value: Sendable>(
+    types: TaskTypes = .builtIn, connectionsPerHost: Int = 256, limit: String,
+    _ operation: @escaping @Sendable (TaskContext) async throws -> Value
+  ) async throws -> Value {
+    let hostLimit: TaskLimit
+    do { hostLimit = try TaskLimit(parsing: limit) } catch {
+      throw TaskFailure(.badArguments, error.message(quoting: limit))
+    }
+    return try await StandaloneRunner.run(types: types, connectionsPerHost: connectionsPerHost) { runner in
+      let pass = TaskPass(standalone: hostLimit, on: runner.loop)
+      return try await RootRun(.init(runner: runner, attempt: 1, pass: pass)).runChild(operation)
     }
   }
 }

@@ -15,7 +15,7 @@ extension Command {
       """,
     flags: ClusterClient.flags + [
       ChangeCommand.priorityFlag,
-      Flag("limit", .repeated("KEY=LIMIT"), LimitText.syntaxExamples),
+      Flag("limit", .repeated("KEY=LIMIT"), TaskLimit.syntaxExamples),
       LimitText.outageFlag, SecretFlag.flag,
     ]
   ) { flags in

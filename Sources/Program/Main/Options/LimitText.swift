@@ -3,16 +3,11 @@ import Flags
 import JSON
 import Messages
 
-/// Parses and formats the value of `--limit`: `none`, or a comma-separated list of a rate, a concurrency and `auto` (a
-/// limit that adapts to the host's capacity).
+/// Converts between the flags `--limit` and `--outage-timeout` and a limit in the API's JSON.
 enum LimitText {
-  static let syntaxExamples = "20/s, 500/min, 100/h, 2 (at once), 20/s,2, auto, auto,20/s (a ceiling) or none"
   static let outageFlag = Flag(
     "outage-timeout", .value("TIME"),
     "with an auto limit: how long tasks wait for a host that is down, such as 90 (seconds) or 2h (default 10min)")
-
-  /// The seconds per time unit.
-  private static let units: [Substring: Double] = ["s": 1, "m": 60, "min": 60, "h": 3_600]
 
   /// Formats a limit for the user.
   ///
@@ -28,13 +23,9 @@ enum LimitText {
   /// Converts values of `--limit` to the API's form, applying `--outage-timeout`. `none` becomes null.
   static func values(_ texts: [String], _ flags: ScannedFlags) throws(UsageError) -> [JSONValue] {
     let limits = try texts.map { text throws(UsageError) in
-      guard let limit = parse(text) else {
-        throw flags.error("limit", "'\(Table.printable(text))' is not a valid limit; use \(syntaxExamples)")
+      do throws(TaskLimit.SyntaxError) { return try TaskLimit(parsing: text) } catch {
+        throw flags.error("limit", error.message(quoting: Table.printable(text)))
       }
-      guard TaskLimit.rateRange.contains(limit.ratePerSecond ?? 1) else {
-        throw flags.error("limit", "the rate must be from 0.036/h to 1000000/s")
-      }
-      return limit
     }
     let timeout = try outageTimeout(flags)
     guard timeout == nil || limits.contains(where: \.isAuto) else {
@@ -47,30 +38,11 @@ enum LimitText {
     }
   }
 
-  private static func parse(_ text: String) -> TaskLimit? {
-    var limit = TaskLimit()
-    if text == "none" { return limit }
-    for word in text.split(separator: ",", omittingEmptySubsequences: false) {
-      let parts = word.split(separator: "/", omittingEmptySubsequences: false)
-      if word == "auto", !limit.isAuto {
-        limit.isAuto = true
-      } else if limit.concurrency == nil, let number = Int(word), number > 0 {
-        limit.concurrency = number
-      } else if limit.ratePerSecond == nil, parts.count == 2, let count = Double(parts[0]), let unit = units[parts[1]],
-        count / unit > 0
-      {
-        limit.ratePerSecond = count / unit
-      } else {
-        return nil
-      }
-    }
-    return limit
-  }
-
   private static func outageTimeout(_ flags: ScannedFlags) throws(UsageError) -> Duration? {
     guard let text = flags.text("outage-timeout") else { return nil }
     let digits = text.prefix { !$0.isLetter }
-    guard let number = Double(digits), let unit = digits == text ? 1 : units[text[digits.endIndex...]],
+    guard let number = Double(digits),
+      let unit = digits == text ? 1 : TaskLimit.secondsPerUnit[text[digits.endIndex...]],
       TaskLimit.outageSecondsRange.contains(number * unit)
     else {
       throw flags.error(

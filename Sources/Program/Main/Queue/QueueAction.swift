@@ -32,7 +32,7 @@ enum QueueAction: Sendable {
       (Flag("stop-after", .value("N"), "pause after N consecutive 401, 402 or 403 responses of a host"), ["create"]),
       (
         Flag(
-          "limit", .repeated("LIMIT"), "for each URL's host; change takes KEY=LIMIT: \(LimitText.syntaxExamples)"),
+          "limit", .repeated("LIMIT"), "for each URL's host; change takes KEY=LIMIT: \(TaskLimit.syntaxExamples)"),
         ["create", "change"]
       ),
       (LimitText.outageFlag, ["create", "change"]), (ChangeCommand.priorityFlag, ["create", "change"]),

@@ -39,7 +39,7 @@ struct SubmitPlan: Sendable {
       Flag(
         "limit", .value("LIMIT"),
         "for each host of the tasks' URLs (or each key, if they have one), across all nodes: "
-          + "\(LimitText.syntaxExamples)"
+          + "\(TaskLimit.syntaxExamples)"
       ),
       LimitText.outageFlag,
       Flag("results-to", .value("POOL"), "put the value of each successful task into a pool, for another batch"),
