@@ -37,6 +37,8 @@
 // ## Invariants
 //
 // - An attempt stays on one loop from start to end, and its function must not block that loop.
+// - The library can be called from any thread. An asynchronous call that is not pinned to its loop goes through the
+//   runner's `LoopBridge`. A synchronous call takes a lock or enqueues its work, and never waits for a loop.
 // - `TaskPool` and the runners communicate by messages: attempts go to a runner, and reports come back.
 // - Cancelling an attempt cancels its child tasks, and a `TaskRun` ends only after all of its children have ended.
 // - Waiting for the gate, or for the first connection or a worker process, does not count toward an attempt's timeout.
@@ -48,8 +50,8 @@
 //
 // ## Where to read next
 //
-// For the library, start with `Library/Node.swift`, `Library/TaskTypes.swift` and `Library/TaskContext.swift`. For the
-// node, start with `Role/NodeService.swift`, `Pool/TaskPool.swift` and `Pool/LoopRunner.swift`.
+// For the library, start with `Library/Node.swift`, `Library/TaskDefinition.swift` and `Library/TaskContext.swift`. For
+// the node, start with `Role/NodeService.swift`, `Pool/TaskPool.swift` and `Pool/LoopRunner.swift`.
 //
 // - `API/` and `Socket/` are the node's HTTP and WebSocket API. `Limits.swift` has the limits and timeouts.
 // - `Types/` has the built-in task types. `Pipeline/` runs `http` tasks, with `Cache/`, `Cookies/`, `Crawl/`, `Login/`,
