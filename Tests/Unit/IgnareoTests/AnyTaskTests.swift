@@ -274,17 +274,55 @@ struct AnyTaskTests {
     #expect(throws: AdditionBuffer.attemptHasEnded) { try context.add("echo", 0) }
   }
 
-  @Test("a paused deadline moves with the clock, and an absent one stays absent")
-  func deadline() {
+  @Test("an attempt's clock postpones a deadline while it is stopped, and an absent deadline stays absent")
+  func clock() {
     func second(_ count: Int) -> Instant { .zero + .seconds(count) }
-    let deadline = PausableDeadline()
-    deadline.setPaused(true, at: second(1))
-    #expect(deadline.value(at: second(2)) == .distantFuture)
-    deadline.set(second(13), at: second(3))
-    #expect(deadline.value(at: second(5)) == second(15))
-    deadline.setPaused(false, at: second(6))
-    #expect(deadline.value(at: second(9)) == second(16))
-    deadline.setPaused(true, at: second(20))
-    #expect(deadline.value(at: second(30)) == second(30))
+    let clock = AttemptClock()
+    func deadline(at now: Int) -> Instant { clock.time(of: clock.timeout, at: second(now)) }
+    clock.setStopped(true, at: second(1))
+    #expect(deadline(at: 2) == .distantFuture)
+    clock.startTimeout(.seconds(10), at: second(3))
+    #expect(deadline(at: 5) == second(15))
+    clock.setStopped(false, at: second(6))
+    #expect(deadline(at: 9) == second(16))
+    clock.setStopped(true, at: second(20))
+    #expect(deadline(at: 30) == second(26))
+  }
+
+  @Test("a session whose coordinator is gone gets its leases from the gate itself")
+  func abandonedGate() async throws {
+    try await withSite { url, _ in
+      let status = try await StandaloneRunner.run(types: .builtIn) { runner in
+        let gate = SharedGate(on: runner.loop)
+        let task = try CheckedTask(
+          JSONValue.parse(#"{"task":"echo","key":"@host","limit":{"concurrency":1}}"#), types: .builtIn)
+        let policy = ShardPolicy(gate: gate, enforcesLimits: true)
+        let pass = TaskPass(task, policy, group: 0, index: 0, order: 0, on: runner.loop)
+        #expect(gate.becomeStandaloneIfIdle())
+        return try await Session(.init(runner: runner, attempt: 1, pass: pass), Session.Options()).get(url).status
+      }
+      #expect(status == 200)
+    }
+  }
+
+  @Test("a call whose child ignores cancellation still ends when the node stops")
+  func stubbornChild() async throws {
+    let loop = try EventLoop.start(name: "stopping")
+    let runner = LoopRunner(loop: loop, types: .builtIn, log: .silent)
+    let context = TaskContext(TaskRun(TaskRun.Shared(runner: runner, attempt: 1)))
+    let (starts, started) = AsyncStream<Void>.makeStream()
+    let (releases, release) = AsyncStream<Void>.makeStream()
+    let slowCall = Task { for await _ in releases {} }
+    defer { release.finish() }
+    let caller = Task {
+      try await context.withTimeout(.seconds(3600)) { _ in
+        started.yield()
+        await slowCall.value
+      }
+    }
+    for await _ in starts { break }
+    runner.close()
+    loop.stop()
+    await #expect(throws: CancellationError.self) { try await caller.value }
   }
 }

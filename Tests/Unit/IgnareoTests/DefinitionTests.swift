@@ -1,5 +1,6 @@
 import JSON
 import Loop
+import Net
 import Testing
 
 @testable import Ignareo
@@ -90,13 +91,37 @@ struct DefinitionTests {
     }
   }
 
+  @Test("the timeout of a spawned definition excludes the wait for a rate limit")
+  func limited() async throws {
+    let fetch = TaskDefinition<String, Int>("fetch", repeatable: true, summary: "fetches", timeout: .seconds(1))
+    var types = TaskTypes()
+    types.register(fetch) { url, context in try await context.session().get(url).status }
+    let statuses = try await TaskContext.run(types: types, limit: "2/s") { context in
+      let site = try Website(context.runner.loop) { _, exchange in exchange.respond(status: 200) }
+      defer { site.close() }
+      return try await context.join((1...5).map { _ in context.spawn(fetch, site.url()) })
+    }
+    #expect(statuses == [200, 200, 200, 200, 200])
+  }
+
+  @Test("a definition that is spawned after its attempt does not run")
+  func late() async throws {
+    var types = TaskTypes()
+    types.register(charge) { _, _ in Issue.record("the card was charged") }
+    let context = try await TaskContext.run(types: types) { $0 }
+    await #expect(throws: CancellationError.self) { try await context.spawn(charge, 1).value }
+  }
+
   @Test("a non-repeatable definition charges once, whatever its failure says")
   func chargesOnce() async throws {
     let payments = Payments()
     var types = TaskTypes()
     types.register(charge) { _, _ in try payments.chargeAndFail() }
-    types.register(TaskDefinition<Int, Void>("check", repeatable: true, summary: "repeats")) { _, _ in
-      try payments.chargeAndFail()
+    let check = TaskDefinition<Int, Void>("check", repeatable: true, summary: "repeats")
+    types.register(check) { _, _ in try payments.chargeAndFail() }
+    types.register("checker", repeatable: false, summary: "spawns a check") { (amount: Int, context) -> Int in
+      try await context.spawn(check, amount).value
+      return 0
     }
     types.register("parent", repeatable: false, summary: "retries a child") { (amount: Int, context) -> Int in
       try await context.retry(Retry(tries: 3, delay: .zero, repeatable: false)) {
@@ -108,6 +133,7 @@ struct DefinitionTests {
     #expect(try await payments.run(#""task":"parent""#, types) == (1, true))
     #expect(try await payments.run(#""task":"check","repeatable":false"#, types) == (1, true))
     #expect(try await payments.run(#""task":"check""#, types) == (3, false))
+    #expect(try await payments.run(#""task":"checker","repeatable":false"#, types) == (3, false))
   }
 
   @Test("a type that is registered by name is retried unless it notes an effect", arguments: [false, true])

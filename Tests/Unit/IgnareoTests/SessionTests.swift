@@ -66,7 +66,7 @@ struct SessionTests {
         exchange.respond(status: 307, headers: ["Location": location])
       }
       defer { site.close() }
-      context.run.shared.masks = [SecretMask(["hunter2"])]
+      context.run.shared.addMask(SecretMask(["hunter2"]))
       let session = context.session(Session.Options(headers: ["X-Api-Key": "k", "X-Team": "hunter2", "X-Plain": "1"]))
       let seen = try await session.get(site.url("/")).json()["headers"]
       #expect(["x-api-key", "x-team", "x-plain"].map { seen?[$0]?.string } == [nil, nil, "1"])

@@ -19,7 +19,7 @@ extension TaskContext {
       failure.mayHaveTakenEffect = true
       throw failure
     }
-    return try runner.additionsLock.withLock { _ throws(TaskFailure) in
+    return try runner.attemptLock.withLock { _ throws(TaskFailure) in
       switch shared.additions {
       case .open(let buffer): return buffer
       case .closed: throw AdditionBuffer.attemptHasEnded
@@ -43,7 +43,7 @@ extension TaskRun.Shared {
   /// Makes later additions fail, because no result would carry them. Returns the buffer if the attempt has one.
   func closeAdditions() -> AdditionBuffer? {
     guard batch != nil,
-      case .open(let buffer) = runner.additionsLock.withLock({ _ in exchange(&additions, with: .closed) })
+      case .open(let buffer) = runner.attemptLock.withLock({ _ in exchange(&additions, with: .closed) })
     else { return nil }
     buffer.close()
     return buffer

@@ -227,7 +227,7 @@ final class CrawlVisit {
     urls.compactMap { url in
       guard Secrets.areUsed(in: url.bytes) else { return url.string }
       guard let secrets = batch.secrets else { return nil }
-      if !context.run.shared.masks.contains(secrets.mask) { context.run.shared.masks.append(secrets.mask) }
+      if !context.run.shared.masks.contains(secrets.mask) { context.run.shared.addMask(secrets.mask) }
       return (try? secrets.secrets.fill(url))?.string
     }
   }

@@ -50,14 +50,26 @@ final class SharedGate: @unchecked Sendable {
   /// A gate without a coordinator, which grants itself every lease.
   static func standalone(on loop: EventLoop) -> SharedGate {
     let shared = SharedGate(on: loop)
-    shared.state.withLock { $0.gate = HostGate(leasesExpire: false) }
-    shared.onReports = { [weak shared] in
+    _ = shared.becomeStandaloneIfIdle()
+    return shared
+  }
+
+  /// Makes the gate grant itself every lease, unless it has state for a key. Returns whether it did.
+  func becomeStandaloneIfIdle() -> Bool {
+    let isIdle = state.withLock { state in
+      guard state.gate.keyCount == 0 else { return false }
+      state.gate = HostGate(leasesExpire: false)
+      state.reports = []
+      return true
+    }
+    guard isIdle else { return false }
+    onReports = { [weak self] in
       // Grant each lease request, with no slots in use on other nodes and no earlier starts to make up for.
-      for case .want(let key, _) in shared?.takeReports() ?? [] {
-        shared?.update { $0.apply(.grant(key, elsewhere: SlotUsage(), debt: []), at: $1, into: &$2) }
+      for case .want(let key, _) in self?.takeReports() ?? [] {
+        self?.update { $0.apply(.grant(key, elsewhere: SlotUsage(), debt: []), at: $1, into: &$2) }
       }
     }
-    return shared
+    return true
   }
 
   func read<Value>(_ body: (borrowing HostGate) -> Value) -> Value { state.withLock { body($0.gate) } }

@@ -44,10 +44,9 @@ public final class Node: Sendable {
   /// SIGTERM, SIGINT, `POST /drain` or `drain()` starts the shutdown. So does cancelling the calling task, even while
   /// the node is starting, and this method then returns normally.
   ///
-  /// If the node cannot start, this method does not
-  /// throw. It prints the reason to standard error and exits the process, with status 2 for a usage error and 1
-  /// otherwise. If the arguments contain `--help` or `-h`, it prints the flags to standard output and exits the
-  /// process.
+  /// If the node cannot start, this method does not throw. It prints the reason to standard error and exits the
+  /// process, with status 2 for a usage error and 1 otherwise. If the arguments contain `--help` or `-h`, it prints the
+  /// flags to standard output and exits the process.
   ///
   /// - Parameters:
   ///   - tasks: The task types that the node can run. Defaults to the built-in types.

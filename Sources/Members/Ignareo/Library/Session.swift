@@ -17,9 +17,9 @@ internal import Net
 /// Sessions are cheap, because all sessions on an event loop share its keep-alive connections. You can use a session
 /// from any task or actor, and its requests run on the event loop of the task that created it.
 ///
-/// A session counts toward the attempt that created it: that attempt's rate limit applies to its requests, and its
-/// writes are side effects of that attempt. It still works after the attempt has ended, so tasks can share a login. A
-/// write through another attempt's session is not an effect of the attempt that sends it.
+/// A session counts toward the attempt that created it: that attempt's limit for each host applies to its requests, and
+/// its writes are side effects of that attempt. It still works after the attempt has ended, so tasks can share a
+/// login. A write that starts after that is an effect of no attempt.
 ///
 /// A failed request throws a `TaskFailure` with the code `dns`, `connect`, `tls`, `lost`, `timeout`, `tooLarge`,
 /// `badArguments`, `httpStatus` (a redirect could not be followed) or `rejected` (the node's SSRF protection blocks the
@@ -84,8 +84,8 @@ public final class Session: Sendable {
   /// Sends a request with a JSON body, and returns the complete response, whatever its status.
   ///
   /// The body is `json` encoded as JSON, and `Content-Type` defaults to `application/json`. A `URL` is a string, a
-  /// `Decimal` is a number, and `Data` is an array of bytes. In all other respects, this method
-  /// behaves like `request(_:_:query:headers:body:timeout:followsRedirects:)`.
+  /// `Decimal` is a number, and `Data` is an array of bytes. In all other respects, this method behaves like
+  /// `request(_:_:query:headers:body:timeout:followsRedirects:)`.
   ///
   /// - Throws: A `TaskFailure` if the request fails, or with the code `internal` if JSON cannot represent the value.
   ///   `CancellationError` if the calling task is cancelled.

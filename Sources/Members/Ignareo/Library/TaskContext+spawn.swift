@@ -37,6 +37,7 @@ extension TaskContext {
   /// Starts a child task of a defined type on this task's event loop, and returns its handle immediately.
   ///
   /// The child follows the same rules as one that `spawn(_:)` starts, and the definition's timeout applies to it too.
+  /// As for an attempt, that timeout stops while a request of the attempt waits for a rate limit or a connection.
   ///
   /// ```swift
   /// let length = TaskDefinition<String, Int>("length", repeatable: true, summary: "measures a page")
@@ -51,10 +52,13 @@ extension TaskContext {
     _ definition: TaskDefinition<Arguments, Value>, _ arguments: Arguments
   ) -> TaskHandle<Value> {
     spawn { context in
-      let json = try await context.withTimeout(definition.timeout) { context in
-        try await context.perform(definition.name, try definition.arguments.encode(arguments))
+      let child = LimitedTask(of: context.run, timeLimit: definition.timeout, excludesWaits: true) { context in
+        // The function may act through a library that ignores cancellation, even after the attempt has ended.
+        try Task.checkCancellation()
+        return try await context.perform(definition.name, try definition.arguments.encode(arguments))
       }
-      return try definition.decodeValue(json)
+      context.run.adopt(child)
+      return try definition.decodeValue(try await child.waitWithTimeout())
     }
   }
 

@@ -58,7 +58,7 @@ public struct TaskContext: Sendable {
   /// Writes a message at the `info` level to the node's log, on standard error. Any of the batch's secrets that the
   /// task received are redacted.
   public func log(_ message: String) {
-    guard runner.loop.isCurrent else { return runner.loop.execute { log(message) } }
-    runner.log.info("task_says", ["message": run.shared.masks.reduce(message) { $1.text($0) }])
+    let masks = runner.attemptLock.withLock { _ in run.shared.masks }
+    runner.log.info("task_says", ["message": masks.reduce(message) { $1.text($0) }])
   }
 }

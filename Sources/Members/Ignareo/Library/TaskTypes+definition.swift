@@ -31,7 +31,8 @@ extension TaskTypes {
         let arguments = try definition.arguments.decode(json)
         return PreparedTask(isRepeatable: definition.isRepeatable) { context in
           // The function may act through another library, where the node cannot see it.
-          let mayAct = !definition.isRepeatable || context.run.shared.declaredRepeatable == false
+          let isOverridden = context.run.isAttempt && context.run.shared.declaredRepeatable == false
+          let mayAct = !definition.isRepeatable || isOverridden
           if mayAct { context.noteEffect() }
           do { return try definition.value.encode(try await run(arguments, context)) } catch var failure as TaskFailure
             where mayAct

@@ -15,7 +15,8 @@ extension TaskTypes {
   /// Runs one attempt of a registered task type without a node, for a unit test.
   ///
   /// The attempt runs as it does on a node: its arguments and value pass through JSON, the definition's timeout
-  /// applies, and it can spawn the other registered types and add tasks. Its HTTP requests are really sent.
+  /// applies, and it can add tasks and spawn the other registered types, except for workers. Its HTTP requests are
+  /// really sent.
   ///
   /// ```swift
   /// let count = TaskDefinition<Int, Int>("count", repeatable: true, summary: "counts down")

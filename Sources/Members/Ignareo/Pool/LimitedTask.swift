@@ -6,22 +6,43 @@ internal import Loop
 /// Guarded by: the thread of the task's event loop.
 final class LimitedTask<Value: Sendable>: SpawnedTask<Value>, @unchecked Sendable {
   private let timeLimit: Duration
-  /// Nil if the parent's deadline is not later, because the parent's timeout then cancels this task.
-  private let ownDeadline: Instant?
+  /// Empty if an enclosing deadline is not later, because that timeout then cancels this task.
+  private let ownDeadlines: ChildDeadlines
+  private var timer: LoopTimer?
   /// Whether this task's own timeout cancelled it, as opposed to the timeout of an ancestor.
   private var didTimeOut = false
 
-  init(of parent: TaskRun, timeLimit: Duration, _ operation: @escaping Operation) {
+  /// - Parameter excludesWaits: whether the limit uses the `AttemptClock`, as the timeout of an attempt does.
+  init(of parent: TaskRun, timeLimit: Duration, excludesWaits: Bool = false, _ operation: @escaping Operation) {
     self.timeLimit = timeLimit
-    let deadline = MonotonicClock.now + timeLimit
-    ownDeadline = deadline < parent.deadline ? deadline : nil
-    super.init(of: parent, deadline: deadline, operation)
+    let now = MonotonicClock.now
+    var deadlines = ChildDeadlines()
+    if excludesWaits {
+      let reading = parent.shared.clock.reading(at: now) + timeLimit
+      if reading < min(parent.childDeadlines.attemptClock, parent.shared.clock.timeout) {
+        deadlines.attemptClock = reading
+      }
+    } else if now + timeLimit < parent.deadline {
+      deadlines.monotonic = now + timeLimit
+    }
+    ownDeadlines = deadlines
+    super.init(of: parent, deadlines: deadlines, operation)
   }
 
   override func run(_ isolation: isolated LoopIsolation) async {
-    let timer = ownDeadline.map { runner.loop.schedule(at: $0) { [self] in timeOut() } }
+    scheduleTimeout(at: ownDeadlines.time(on: shared.clock, at: MonotonicClock.now))
     await super.run(isolation)
-    timer?.cancel()
+    timer.take()?.cancel()
+  }
+
+  /// Schedules a check of the deadline, which may have moved by then.
+  private func scheduleTimeout(at time: Instant) {
+    guard time < .distantFuture else { return }
+    timer = runner.loop.schedule(at: time) { [self] in
+      let now = MonotonicClock.now
+      let due = ownDeadlines.time(on: shared.clock, at: now)
+      if due > now { scheduleTimeout(at: max(due, now + Limits.heldReportDelay)) } else { timeOut() }
+    }
   }
 
   /// Waits for the task to end. Cancelling the waiting task cancels this task too.

@@ -3,9 +3,31 @@ internal import Loop
 /// Runs the library's asynchronous calls on an event loop, for callers that are not pinned to it: an unstructured
 /// task, an actor, or a task of another loop.
 final class LoopBridge: Sendable {
+  /// One call's result, which either the call's task or `close` provides, whichever is first.
+  private final class Outcome<Value: Sendable>: Sendable {
+    private let state = Lock<(result: Result<Value, any Error>?, caller: UnsafeContinuation<Void, Never>?)>((nil, nil))
+
+    func provide(_ result: Result<Value, any Error>) {
+      let caller = state.withLock { state in
+        state.result = state.result ?? result
+        return state.caller.take()
+      }
+      caller?.resume()
+    }
+
+    /// Waits for the result, even if the caller is cancelled.
+    func get() async throws -> Value {
+      await withUnsafeContinuation { caller in
+        state.withLock { if $0.result == nil { $0.caller = caller } else { caller.resume() } }
+      }
+      guard let result = state.withLock({ $0.result }) else { preconditionFailure("a call resumed without a result") }
+      return try result.get()
+    }
+  }
+
   private struct State {
-    /// Cancels each call that has not returned, by the call's number.
-    var cancellations: [Int: @Sendable () -> Void] = [:]
+    /// Ends each call that has not returned, by the call's number.
+    var aborts: [Int: @Sendable () -> Void] = [:]
     var callCount = 0
     var isClosed = false
   }
@@ -19,26 +41,32 @@ final class LoopBridge: Sendable {
   @inline(never)
   func run<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value {
     try Task.checkCancellation()
-    // The task is enqueued under the lock, so the loop has received it before `close` lets the loop stop.
+    // The caller does not wait for the task itself, which never ends if its loop stops first.
+    let outcome = Outcome<Value>()
     let (number, task) = try state.withLock { state in
       guard !state.isClosed else {
         throw TaskFailure(.rejected, "the node of this session or task has stopped", isRetryable: false)
       }
-      let task = loop.spawn(body)
+      let task = loop.spawn {
+        do { outcome.provide(.success(try await body())) } catch { outcome.provide(.failure(error)) }
+      }
       state.callCount += 1
-      state.cancellations[state.callCount] = { task.cancel() }
+      state.aborts[state.callCount] = {
+        task.cancel()
+        outcome.provide(.failure(CancellationError()))
+      }
       return (state.callCount, task)
     }
-    defer { _ = state.withLock { $0.cancellations.removeValue(forKey: number) } }
-    return try await task.join().get()
+    defer { _ = state.withLock { $0.aborts.removeValue(forKey: number) } }
+    return try await withTaskCancellationHandler(operation: { try await outcome.get() }, onCancel: task.cancel)
   }
 
   /// Cancels the unfinished calls and refuses later ones, because a loop that has stopped would never complete them.
   func close() {
-    let cancellations = state.withLock { state in
+    let aborts = state.withLock { state in
       state.isClosed = true
-      return exchange(&state.cancellations, with: [:])
+      return exchange(&state.aborts, with: [:])
     }
-    for cancel in cancellations.values { cancel() }
+    for abort in aborts.values { abort() }
   }
 }

@@ -18,8 +18,8 @@ package final class LoopRunner: @unchecked Sendable {
   package let loop: EventLoop
   /// Brings the library's calls from other threads to the loop.
   let bridge: LoopBridge
-  /// Guards the `additions` of all attempts on this loop. A lock for each attempt would cost two allocations.
-  let additionsLock = Lock(())
+  /// Guards the `additions` and `masks` of all attempts on this loop. A lock for each would cost two allocations.
+  let attemptLock = Lock(())
   let types: TaskTypes
   let log: Log
   private let http: HTTPClientConfiguration
@@ -268,9 +268,8 @@ package final class LoopRunner: @unchecked Sendable {
     _ attempt: Attempt, _ run: TaskRun, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void
   ) {
     let now = MonotonicClock.now
-    let deadline = now + attempt.timeout
-    run.shared.deadline.set(deadline, at: now)
-    scheduleTimeout(attempt, run, startedAt: now, at: deadline, reportTo: delivery)
+    run.shared.clock.startTimeout(attempt.timeout, at: now)
+    scheduleTimeout(attempt, run, startedAt: now, at: now + attempt.timeout, reportTo: delivery)
     attempt.pass?.noteBegun()
     if attempt.startGroup.noteStart() { report(.progressed(attempt), to: delivery) }
     guard attempt.isReportedAsWaiting else { return }
@@ -286,7 +285,7 @@ package final class LoopRunner: @unchecked Sendable {
   ) {
     let timer = loop.schedule(at: due) { [self] in
       let now = MonotonicClock.now
-      let due = run.shared.deadline.value(at: now)
+      let due = run.shared.clock.time(of: run.shared.clock.timeout, at: now)
       guard due > now else { return stop(attempt, .timeout, reportTo: delivery) }
       scheduleTimeout(
         attempt, run, startedAt: startedAt, at: max(due, now + Limits.heldReportDelay), reportTo: delivery)

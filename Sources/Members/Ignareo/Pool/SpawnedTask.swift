@@ -1,4 +1,3 @@
-internal import Clockwork
 internal import Loop
 
 /// A child task that another task has spawned, together with its result. One object serves as both the task's context
@@ -21,11 +20,11 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
   /// to spawn a child.
   private var parent: TaskRun?
 
-  /// - Parameter deadline: the task's own deadline. The deadlines of its ancestors apply too.
-  init(of parent: TaskRun, deadline: Instant = .distantFuture, _ operation: @escaping Operation) {
+  /// - Parameter deadlines: the task's own deadlines. Those of its ancestors apply too.
+  init(of parent: TaskRun, deadlines: ChildDeadlines = ChildDeadlines(), _ operation: @escaping Operation) {
     self.parent = parent
     self.operation = operation
-    super.init(parent.shared, localDeadline: min(parent.localDeadline, deadline))
+    super.init(parent.shared, childDeadlines: parent.childDeadlines.earliest(with: deadlines))
   }
 
   deinit {

@@ -28,7 +28,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
   /// already running. Before it begins, its timeout does not run, and the node may hand it back: cancel it, so that the
   /// coordinator can send the task to another node.
   ///
-  /// Guarded by: the thread of the loop, except for the atomic `effectCount` and `deadline`, and for `additions`.
+  /// Guarded by: the thread of the loop, except for the atomic `effectCount` and `clock`, and for `additions`.
   final class Shared: @unchecked Sendable {
     /// The runner of the attempt's event loop, which provides the loop and its HTTP client.
     let runner: LoopRunner
@@ -63,8 +63,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
       whenBegun()
     }
 
-    /// When the attempt times out. There is no deadline until the attempt begins.
-    let deadline = PausableDeadline()
+    let clock = AttemptClock()
     /// The number of waits in progress that pause the timeout. A wait pauses it if the task is not at fault, as when a
     /// response waits for memory on this node.
     private var activeWaitCount = 0
@@ -72,7 +71,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
     /// Pauses the timeout (true) or resumes it (false). Calls can be nested, and must be balanced.
     func setTimeoutPaused(_ isPaused: Bool) {
       activeWaitCount += isPaused ? 1 : -1
-      deadline.setPaused(activeWaitCount > 0, at: MonotonicClock.now)
+      clock.setStopped(activeWaitCount > 0, at: MonotonicClock.now)
     }
 
     /// The earliest time at which the attempt's next request may be sent, if the task scheduled one with `start_at` or
@@ -83,11 +82,14 @@ class TaskRun: PooledJob, @unchecked Sendable {
     /// The number of attempts that remain after this one. A task uses it to decide whether to fail and be retried, or
     /// to accept a partial result.
     var attemptsLeft = 0
-    /// Masks for the secrets and tokens that must not appear in the attempt's result or in the log.
-    @exclusivity(unchecked) var masks: [SecretMask] = []
+    /// Masks for the secrets and tokens that must not appear in the attempt's result or in the log. Changes take
+    /// the runner's `attemptLock`, so only readers on other threads need it.
+    @exclusivity(unchecked) private(set) var masks: [SecretMask] = []
     /// Whether the request's own URL contains a secret. Masking a secret in a result normally adds a warning that data
     /// was altered. If this is true, masking the result's `url` does not.
     var hasSecretInURL = false
+
+    func addMask(_ mask: SecretMask) { runner.attemptLock.withLock { _ in masks.append(mask) } }
 
     /// Adds a warning to the attempt's result, with secrets masked.
     func warn(_ code: TaskWarnings.Code, _ message: String) {
@@ -101,7 +103,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
     var origin: (line: StartGroup, index: UInt32)?
     /// The batch-wide state with which a running task adds more tasks to its batch. Nil if additions are not supported.
     let batch: ShardBatch?
-    /// The tasks that this attempt adds to its batch. Guarded by: the runner's `additionsLock`.
+    /// The tasks that this attempt adds to its batch. Guarded by: the runner's `attemptLock`.
     @exclusivity(unchecked) var additions = AdditionState.empty
 
     /// The part of the node's memory budget for response bodies that is reserved for the attempt's value.
@@ -110,8 +112,8 @@ class TaskRun: PooledJob, @unchecked Sendable {
     /// Whether the submitter declared the task safe to repeat. Nil if unspecified. If false, none of the task's
     /// requests is sent twice, even if its HTTP method is idempotent.
     let declaredRepeatable: Bool?
-    /// The attempt's access to the gate, which enforces rate and concurrency limits per key (typically a host). Nil for
-    /// a task that no coordinator sent.
+    /// The attempt's access to the gate, which enforces rate and concurrency limits per key (typically a host). Nil if
+    /// no limit can apply, as for a task that a client sent straight to the node.
     let pass: TaskPass?
 
     /// W3C trace context, propagated to outgoing requests.
@@ -140,8 +142,8 @@ class TaskRun: PooledJob, @unchecked Sendable {
   }
 
   let shared: Shared
-  /// The earliest deadline of the `withTimeout` calls that enclose this task.
-  let localDeadline: Instant
+  /// The earliest deadlines of this task and the child tasks that enclose it.
+  let childDeadlines: ChildDeadlines
   private var suspension = Suspension.none
   /// The reason for the cancellation. Nil if the task has not been cancelled.
   private(set) var cancellation: Cancellation?
@@ -156,18 +158,23 @@ class TaskRun: PooledJob, @unchecked Sendable {
   private unowned(unsafe) var previous: TaskRun?
   private unowned(unsafe) var next: TaskRun?
 
-  init(_ shared: Shared, localDeadline: Instant = .distantFuture) {
+  init(_ shared: Shared, childDeadlines: ChildDeadlines = ChildDeadlines()) {
     self.shared = shared
-    self.localDeadline = localDeadline
+    self.childDeadlines = childDeadlines
   }
 
   final var hasChildren: Bool { firstChild != nil }
 
   final var runner: LoopRunner { shared.runner }
   /// The time at which the task times out.
-  final var deadline: Instant { min(localDeadline, shared.deadline.value(at: MonotonicClock.now)) }
+  final var deadline: Instant {
+    childDeadlines.earliest(with: ChildDeadlines(attemptClock: shared.clock.timeout))
+      .time(on: shared.clock, at: MonotonicClock.now)
+  }
   /// The attempt's timeout, which is known even before `deadline` is set. Nil for a child task.
   var timeout: Duration? { nil }
+  /// Whether this run is the attempt itself, and not one of its child tasks.
+  final var isAttempt: Bool { timeout != nil }
   /// The `meta` field of the submitted task. Nil for a child task.
   var meta: JSONValue? { nil }
 

@@ -40,7 +40,8 @@ package enum NodeRole {
         membership = try await Membership.start(
           lifecycle.options.membership, role: .node, http: http, tags: configuration.tags, on: lifecycle.loop,
           log: lifecycle.log)
-      } catch  where Task.isCancelled {
+      } catch {
+        guard Task.isCancelled else { throw error }
         // A drain has interrupted the start. A program that embeds the node keeps running, so the port, threads and
         // workers must be released. That takes a task that is not cancelled.
         await lifecycle.loop.spawn { await service.close() }.value

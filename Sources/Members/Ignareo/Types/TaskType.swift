@@ -102,7 +102,7 @@ package struct PreparedTask: Sendable {
   ///   warning.
   mutating func mask(_ mask: SecretMask, isInURL: Bool) {
     run = { [run] context in
-      context.run.shared.masks.append(mask)
+      context.run.shared.addMask(mask)
       context.run.shared.hasSecretInURL = isInURL
       return try await run(context)
     }

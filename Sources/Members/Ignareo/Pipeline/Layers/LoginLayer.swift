@@ -119,7 +119,7 @@ struct LoginLayer: FetchLayer {
       guard parts.count == 2, login.isRenewedToken(name: parts[0], value: parts[1]) else { return nil }
       return String(decoding: parts[1], as: UTF8.self)
     }
-    if !renewed.isEmpty { context.run.shared.masks.append(SecretMask(renewed)) }
+    if !renewed.isEmpty { context.run.shared.addMask(SecretMask(renewed)) }
   }
 
   /// Redacts all `Set-Cookie` values, including those that are too short or too common to be redacted by text matching.

@@ -44,7 +44,7 @@ struct OAuthLayer: FetchLayer {
       // The HTTP client calls this just before it sends the request. Returning nil withdraws the request.
       request.authorizationProvider = {
         guard use.proceeds(with: source.current(renewingLike: originalRequest, on: runner)) else { return nil }
-        if !shared.masks.contains(use.token.mask) { shared.masks.append(use.token.mask) }
+        if !shared.masks.contains(use.token.mask) { shared.addMask(use.token.mask) }
         return use.token.header
       }
       do {
