@@ -29,7 +29,8 @@ private func expectParity<Value: Codable & Equatable & Sendable>(
 ) throws {
   let data = try JSONEncoder().encode(value)
   let definition = TaskDefinition<Value, Void>("any", repeatable: true, summary: "")
-  let (ours, theirs) = (try NewTask(definition, value).arguments, try parsed(data))
+  let ours = try NewTask(definition, value).arguments
+  let theirs = try parsed(data)
   #expect(ours == theirs, "\(ours.text) and \(theirs.text)", sourceLocation: sourceLocation)
   #expect(try theirs.decode() == JSONDecoder().decode(Value.self, from: data), sourceLocation: sourceLocation)
 }
@@ -65,8 +66,8 @@ struct FoundationTypeTests {
       let digits = (0..<Int.random(in: 1...45, using: &generator)).map { _ in
         "\(Int.random(in: 0...9, using: &generator))"
       }
-      return
-        "\(Bool.random(using: &generator) ? "-" : "")1.\(digits.joined())e\(Int.random(in: -80...80, using: &generator))"
+      let sign = Bool.random(using: &generator) ? "-" : ""
+      return "\(sign)1.\(digits.joined())e\(Int.random(in: -80...80, using: &generator))"
     }
     let edges = [
       "0", "-0", "0.10", "100", "1e127", "1e-128", "\(UInt128.max)", "340282366920938463463374607431768211456",

@@ -53,7 +53,8 @@ struct StandaloneLimitTests {
     try await TaskContext.run(limit: "1/h") { context async throws in
       let site = try Website(context.runner.loop) { _, exchange in exchange.respond(status: 200) }
       defer { site.close() }
-      let (session, url) = (context.session(), site.url())
+      let session = context.session()
+      let url = site.url()
       _ = try await session.get(url)
       let second = context.spawn { _ in try await session.get(url) }
       _ = try await session.get(url.replacing("127.0.0.1", with: "localhost"))

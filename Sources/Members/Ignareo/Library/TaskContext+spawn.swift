@@ -29,7 +29,7 @@ extension TaskContext {
   public func spawn<Value: Sendable>(
     _ operation: @escaping @Sendable (TaskContext) async throws -> Value
   ) -> TaskHandle<Value> {
-    let child = SpawnedTask(of: run, operation)
+    let child = run.childDeadlines == nil ? SpawnedTask(of: run, operation) : TaskWithDeadlines(of: run, operation)
     run.adopt(child)
     return TaskHandle(child)
   }

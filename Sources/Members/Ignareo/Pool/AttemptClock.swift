@@ -41,8 +41,10 @@ struct ChildDeadlines {
   /// A reading of the `AttemptClock`, from the timeout of a spawned `TaskDefinition`.
   var attemptClock = Instant.distantFuture
 
-  func earliest(with other: ChildDeadlines) -> ChildDeadlines {
-    ChildDeadlines(monotonic: min(monotonic, other.monotonic), attemptClock: min(attemptClock, other.attemptClock))
+  func earliest(with other: ChildDeadlines?) -> ChildDeadlines {
+    guard let other else { return self }
+    return ChildDeadlines(
+      monotonic: min(monotonic, other.monotonic), attemptClock: min(attemptClock, other.attemptClock))
   }
 
   /// Returns the monotonic time of the first deadline, if `clock` runs from `now` on.

@@ -1,10 +1,25 @@
 internal import Clockwork
 internal import Loop
 
+/// A child task under a deadline besides its attempt's timeout. A subclass, so that other tasks do not store deadlines.
+///
+/// Guarded by: the thread of the task's event loop. The deadlines are constant, so any thread can read them.
+class TaskWithDeadlines<Value: Sendable>: SpawnedTask<Value>, @unchecked Sendable {
+  private let deadlines: ChildDeadlines
+
+  /// - Parameter deadlines: the task's own deadlines. Those of its ancestors apply too.
+  init(of parent: TaskRun, deadlines: ChildDeadlines = ChildDeadlines(), _ operation: @escaping Operation) {
+    self.deadlines = deadlines.earliest(with: parent.childDeadlines)
+    super.init(of: parent, operation)
+  }
+
+  override var childDeadlines: ChildDeadlines? { deadlines }
+}
+
 /// A child task with its own timeout. The deadline of the parent task still applies.
 ///
 /// Guarded by: the thread of the task's event loop.
-final class LimitedTask<Value: Sendable>: SpawnedTask<Value>, @unchecked Sendable {
+final class LimitedTask<Value: Sendable>: TaskWithDeadlines<Value>, @unchecked Sendable {
   private let timeLimit: Duration
   /// Empty if an enclosing deadline is not later, because that timeout then cancels this task.
   private let ownDeadlines: ChildDeadlines
@@ -19,7 +34,7 @@ final class LimitedTask<Value: Sendable>: SpawnedTask<Value>, @unchecked Sendabl
     var deadlines = ChildDeadlines()
     if excludesWaits {
       let reading = parent.shared.clock.reading(at: now) + timeLimit
-      if reading < min(parent.childDeadlines.attemptClock, parent.shared.clock.timeout) {
+      if reading < min(parent.childDeadlines?.attemptClock ?? .distantFuture, parent.shared.clock.timeout) {
         deadlines.attemptClock = reading
       }
     } else if now + timeLimit < parent.deadline {

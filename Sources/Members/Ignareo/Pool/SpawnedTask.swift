@@ -20,11 +20,10 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
   /// to spawn a child.
   private var parent: TaskRun?
 
-  /// - Parameter deadlines: the task's own deadlines. Those of its ancestors apply too.
-  init(of parent: TaskRun, deadlines: ChildDeadlines = ChildDeadlines(), _ operation: @escaping Operation) {
+  init(of parent: TaskRun, _ operation: @escaping Operation) {
     self.parent = parent
     self.operation = operation
-    super.init(parent.shared, childDeadlines: parent.childDeadlines.earliest(with: deadlines))
+    super.init(parent.shared)
   }
 
   deinit {

@@ -142,8 +142,6 @@ class TaskRun: PooledJob, @unchecked Sendable {
   }
 
   let shared: Shared
-  /// The earliest deadlines of this task and the child tasks that enclose it.
-  let childDeadlines: ChildDeadlines
   private var suspension = Suspension.none
   /// The reason for the cancellation. Nil if the task has not been cancelled.
   private(set) var cancellation: Cancellation?
@@ -158,17 +156,16 @@ class TaskRun: PooledJob, @unchecked Sendable {
   private unowned(unsafe) var previous: TaskRun?
   private unowned(unsafe) var next: TaskRun?
 
-  init(_ shared: Shared, childDeadlines: ChildDeadlines = ChildDeadlines()) {
-    self.shared = shared
-    self.childDeadlines = childDeadlines
-  }
+  init(_ shared: Shared) { self.shared = shared }
 
   final var hasChildren: Bool { firstChild != nil }
 
   final var runner: LoopRunner { shared.runner }
+  /// The earliest deadlines of this task and the child tasks that enclose it. Nil unless it is a `TaskWithDeadlines`.
+  var childDeadlines: ChildDeadlines? { nil }
   /// The time at which the task times out.
   final var deadline: Instant {
-    childDeadlines.earliest(with: ChildDeadlines(attemptClock: shared.clock.timeout))
+    ChildDeadlines(attemptClock: shared.clock.timeout).earliest(with: childDeadlines)
       .time(on: shared.clock, at: MonotonicClock.now)
   }
   /// The attempt's timeout, which is known even before `deadline` is set. Nil for a child task.

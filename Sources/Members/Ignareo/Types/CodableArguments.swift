@@ -15,8 +15,8 @@ enum CodableArguments {
     }
   }
 
-  /// - Parameter custom: the types of Foundation that get `JSONEncoder`'s form. By default none does, because older nodes
-  ///   and readers parse what the released calls encode.
+  /// - Parameter custom: the types of Foundation that get `JSONEncoder`'s form. By default none does, because older
+  ///   nodes and readers parse what the released calls encode.
   /// - Throws: `internal` if the value cannot be represented as JSON.
   static func encode<Value: Encodable>(_ value: Value, custom: [CustomEncoding] = []) throws(TaskFailure) -> JSONValue {
     do { return try JSONValue.encoding(value, custom: custom) } catch {

@@ -2,9 +2,9 @@
 /// correspond one to one.
 enum Layout {
   static let allowedTopLevelEntries: Set = ["Package.swift", "Sources", "Tests", "Cluster", "README.md", "Benchmarks"]
-  /// Entries of `Tests` that may contain scripts, data and tests in other languages, which need no target.
+  /// Entries of `Tests` that may contain scripts, data, tests in other languages or another package, which need no target.
   static let nonTargetEntries: Set<Substring> = [
-    "Applications", "EndToEnd", "Endurance", "Fuzzing", "Release", "Simulation", "Support", "package", "run",
+    "Applications", "EndToEnd", "Endurance", "Fuzzing", "Library", "Release", "Simulation", "Support", "package", "run",
   ]
 
   /// Reports paths that differ only in case, because a case-insensitive file system cannot check out both.
