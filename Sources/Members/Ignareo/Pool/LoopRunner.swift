@@ -19,7 +19,8 @@ package final class LoopRunner: @unchecked Sendable {
   /// Brings the library's calls from other threads to the loop.
   let bridge: LoopBridge
   /// Guards the `additions` and `masks` of all attempts on this loop. A lock for each would cost two allocations.
-  let attemptLock = Lock(())
+  /// The value is unused. It is not `Void`, whose accesses Thread Sanitizer takes for those of a neighboring field.
+  let attemptLock = Lock(false)
   let types: TaskTypes
   let log: Log
   private let http: HTTPClientConfiguration

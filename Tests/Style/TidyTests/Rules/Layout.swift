@@ -2,7 +2,7 @@
 /// correspond one to one.
 enum Layout {
   static let allowedTopLevelEntries: Set = ["Package.swift", "Sources", "Tests", "Cluster", "README.md", "Benchmarks"]
-  /// Entries of `Tests` that may contain scripts, data, tests in other languages or another package, which need no target.
+  /// Entries of `Tests` that need no target: scripts, data, tests in other languages, or another package.
   static let nonTargetEntries: Set<Substring> = [
     "Applications", "EndToEnd", "Endurance", "Fuzzing", "Library", "Release", "Simulation", "Support", "package", "run",
   ]
