@@ -66,7 +66,7 @@ def output(program, *words):
 def test_tasks_of_two_batches_share_a_session_from_any_task(cluster_with):
     shop = Site(lambda request: LOGIN if request.path == "/login" else (200, request.headers.get("cookie", "")))
     cluster = cluster_with("AnyTask")
-    task = {"task": "read", "args": shop.url, "key": "@host", "limit": {"concurrency": 4}}
+    task = {"task": "read", "args": {"url": shop.url}, "key": "@host", "limit": {"concurrency": 4}}
     for _ in range(2):
         values = [result.get("value", result) for result in run_batch(cluster, [task] * 200)]
         assert values == [["user=ann"] * 3] * 200 + [3]

@@ -32,10 +32,12 @@ func orders(_ session: Session) -> AsyncThrowingStream<String, any Error> {
   }
 }
 
-let read = TaskDefinition<String, [String]>("read", repeatable: true, summary: "reads an account")
+struct Shop: Codable, Sendable { let url: String }
+
+let read = TaskDefinition<Shop, [String]>("read", repeatable: true, summary: "reads an account")
 var tasks = TaskTypes.builtIn
 tasks.register(read) { [login = Login()] shop, context in
-  let session = try await login.session(context, at: shop)
+  let session = try await login.session(context, at: shop.url)
   var texts = [try await account(session, context)]
   for try await order in orders(session) { texts.append(order) }
   try await Task { [texts] in try context.add("echo", texts.count, once: "count") }.value
