@@ -289,7 +289,7 @@ struct AnyTaskTests {
     #expect(deadline(at: 30) == second(26))
   }
 
-  @Test("a session whose coordinator is gone gets its leases from the gate itself")
+  @Test("a session still works when its attempt has ended and its coordinator renews no leases")
   func abandonedGate() async throws {
     try await withSite { url, _ in
       let status = try await StandaloneRunner.run(types: .builtIn) { runner in
@@ -298,7 +298,7 @@ struct AnyTaskTests {
           JSONValue.parse(#"{"task":"echo","key":"@host","limit":{"concurrency":1}}"#), types: .builtIn)
         let policy = ShardPolicy(gate: gate, enforcesLimits: true)
         let pass = TaskPass(task, policy, group: 0, index: 0, order: 0, on: runner.loop)
-        #expect(gate.becomeStandaloneIfIdle())
+        pass.leave()
         return try await Session(.init(runner: runner, attempt: 1, pass: pass), Session.Options()).get(url).status
       }
       #expect(status == 200)

@@ -43,6 +43,9 @@ package struct HostGate: Sendable {
 
   package var keyCount: Int { indices.count }
 
+  /// Whether the coordinator has renewed this node's leases recently enough. If not, no claim can proceed.
+  package func hasValidLeases(at now: Instant) -> Bool { now < validUntil }
+
   /// How long a granted start may remain unused. After that the claim must call `start` again, or the starts that were
   /// granted to a stalled thread would reach the host together.
   package static func startValidity(_ limit: TaskLimit) -> Duration? {

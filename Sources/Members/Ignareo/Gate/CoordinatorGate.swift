@@ -81,8 +81,7 @@ final class CoordinatorGate {
     guard loop.now - lastContactAt > Self.retention, !hasShards() else { return true }
     session.abandon()
     lastContactAt = loop.now
-    // The object is needed as long as the gate has state for any rate-limit key. A library session that has outlived
-    // its attempt can use the gate even later, when no coordinator would grant its leases.
-    return !gate.becomeStandaloneIfIdle()
+    // The object is needed as long as the gate has state for any rate-limit key.
+    return gate.read { $0.keyCount > 0 }
   }
 }

@@ -24,6 +24,8 @@ final class SharedGate: @unchecked Sendable {
     var waiting: [Int: GateTicket] = [:]
     /// Messages for the coordinator, such as lease requests, that `takeReports` has not returned yet.
     var reports: [LeaseReport] = []
+    /// The standalone gate of `withoutExpiredLeases`, once it was needed.
+    var fallback: SharedGate?
   }
 
   /// The work that a call must do after it releases the lock.
@@ -50,26 +52,24 @@ final class SharedGate: @unchecked Sendable {
   /// A gate without a coordinator, which grants itself every lease.
   static func standalone(on loop: EventLoop) -> SharedGate {
     let shared = SharedGate(on: loop)
-    _ = shared.becomeStandaloneIfIdle()
+    shared.state.withLock { $0.gate = HostGate(leasesExpire: false) }
+    shared.onReports = { [weak shared] in
+      // Grant each lease request, with no slots in use on other nodes and no earlier starts to make up for.
+      for case .want(let key, _) in shared?.takeReports() ?? [] {
+        shared?.update { $0.apply(.grant(key, elsewhere: SlotUsage(), debt: []), at: $1, into: &$2) }
+      }
+    }
     return shared
   }
 
-  /// Makes the gate grant itself every lease, unless it has state for a key. Returns whether it did.
-  func becomeStandaloneIfIdle() -> Bool {
-    let isIdle = state.withLock { state in
-      guard state.gate.keyCount == 0 else { return false }
-      state.gate = HostGate(leasesExpire: false)
-      state.reports = []
-      return true
+  /// This gate, or while its leases have expired, a standalone gate that enforces the same limits on this node alone.
+  var withoutExpiredLeases: SharedGate {
+    state.withLock { state in
+      if state.gate.hasValidLeases(at: MonotonicClock.now) { return self }
+      let fallback = state.fallback ?? .standalone(on: loop)
+      state.fallback = fallback
+      return fallback
     }
-    guard isIdle else { return false }
-    onReports = { [weak self] in
-      // Grant each lease request, with no slots in use on other nodes and no earlier starts to make up for.
-      for case .want(let key, _) in self?.takeReports() ?? [] {
-        self?.update { $0.apply(.grant(key, elsewhere: SlotUsage(), debt: []), at: $1, into: &$2) }
-      }
-    }
-    return true
   }
 
   func read<Value>(_ body: (borrowing HostGate) -> Value) -> Value { state.withLock { body($0.gate) } }

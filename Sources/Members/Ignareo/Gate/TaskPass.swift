@@ -172,6 +172,10 @@ final class TaskPass: RequestGate, @unchecked Sendable {
 
   // MARK: The task's requests
 
+  /// The gate for the next request. A library session can outlive its attempt, and even its coordinator, whose gate
+  /// would then never admit a request again.
+  private var hopGate: SharedGate { hasLeftGate ? policy.gate.withoutExpiredLeases : policy.gate }
+
   /// Like `terms`, but for one hop to `host`.
   private func terms(at host: TaskKey) -> Claim.Terms {
     Claim.Terms(
@@ -204,14 +208,14 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     let terms = terms(at: key)
     // The hop needs no ticket if it is unlimited, or if its responses must not affect the limit of a custom key.
     guard terms.limit != TaskLimit(), feedsAdaptiveLimit || !task.hasCustomKey else { return HopPermit(self, nil) }
-    let hop = GateTicket(key, terms, at: policy.gate, on: loop)
+    let hop = GateTicket(key, terms, at: hopGate, on: loop)
     hops.insert(hop)
     return HopPermit(self, hop)
   }
 
   /// Pauses the task's key, and also the host that responded, which may differ after a redirect.
   func pause(for length: Duration, after hop: GateTicket?) {
-    policy.gate.update { gate, now, effects in
+    hopGate.update { gate, now, effects in
       let pauseEnd = now + min(length, Limits.maxKeyPause)
       if obeysRetryAfter, task.isKeyed, let key = task.key { gate.pause(key, until: pauseEnd, at: now, into: &effects) }
       if let hop, obeysRetryAfter || hop.terms.limit.isAuto {
