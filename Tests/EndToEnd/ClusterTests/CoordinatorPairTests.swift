@@ -53,7 +53,11 @@ import Testing
       try Data(lines(count, #"{"task":"sleep","args":{"seconds":0.05}}"#).utf8).write(to: file)
       let document = try await commandJSON(url, "submit", file.path, "--detach")
       ids.append(document["id"]?.string ?? "")
-      let hasBegun = try await Program.wait { try await commandJSON(url, "batch", ids.last!)["running"]?.int ?? 0 > 0 }
+      let hasBegun = try await Program.wait {
+        // On a busy machine, the short batch can end between two polls.
+        let batch = try await commandJSON(url, "batch", ids.last!)
+        return batch["running"]?.int ?? 0 > 0 || batch["ok"]?.int ?? 0 > 0
+      }
       #expect(hasBegun)
     }
     let first = ids[0]
