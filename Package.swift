@@ -34,7 +34,7 @@ let layers: KeyValuePairs = [
   "Protocols": ["DNS", "HTTP", "Messages", "Postgres", "Swim"],
   "Machines": ["Batch", "Crawl", "Fetch", "Flow", "Gate", "Pagination", "Simulation", "Tables"],
   "IO": ["Charsets", "Flags", "Loop", "Net", "OpenAPIFiles", "TLS"],
-  "Members": ["Coordinator", "Gossip", "Ignareo", "Pages", "Role"],
+  "Members": ["Coordinator", "Gossip", "Ignareo", "IgnareoClient", "Pages", "Role"],
   "Program": ["Job", "Main"],
 ]
 
@@ -145,6 +145,8 @@ let package = Package(
     target("Flags", ["Clockwork", "HTTP", "Loop"]),
     target("Gossip", ["Clockwork", "Digests", "Swim", "JSON", "HTTP", "Messages", "Loop", "Net", "Flags", "COpenSSL"]),
     target("Role", ["Clockwork", "JSON", "HTTP", "TLS", "Loop", "Net", "Flags", "Gossip"]),
+    // The prefix keeps the name from colliding with a target of a user's package.
+    target("IgnareoClient", ["Clockwork", "JSON", "HTTP", "Loop", "Net"]),
     target(
       "Ignareo",
       [
@@ -171,7 +173,7 @@ let package = Package(
       dependencies: [
         "Clockwork", "JSON", "HTTP", "Messages", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role", "Ignareo",
         "Batch", "Coordinator", "Simulation", "Tables", "Crawl", "Fetch", "Flow", "Pagination", "Job", "Digests",
-        "Pattern",
+        "Pattern", "IgnareoClient",
       ],
       path: path(of: "Main"), swiftSettings: settings, plugins: ["Commit"]),
     .plugin(name: "Commit", capability: .buildTool, path: "Cluster/packaging/commit"),
@@ -181,6 +183,7 @@ let package = Package(
 
     sharedByTests("Contract", ["HTTP", "JSON"]),
     sharedByTests("Certificates", ["COpenSSL"]),
+    sharedByTests("FakeCoordinators", ["IgnareoClient", "HTTP", "Loop", "Net"]),
     // Its `@testable import` would fail a release build, which has it only if a target of `swift test` depends on it.
     sharedByTests("Journals", ["Coordinator", "Batch", "Clockwork", "Loop", "Optimized"]),
     sharedByTests("Optimized", ["Clockwork"]),
@@ -218,6 +221,7 @@ let package = Package(
       of: "Gossip", ["Gossip", "Digests", "Messages", "Swim", "Flags", "Net", "Loop", "JSON", "HTTP", "Clockwork"],
       resources: [.copy("Vectors")]),
     tests(of: "Role", ["Role", "Flags", "Gossip", "Swim", "Loop", "JSON", "HTTP", "Clockwork"]),
+    tests(of: "IgnareoClient", ["IgnareoClient", "FakeCoordinators", "Clockwork", "JSON", "HTTP", "Loop", "Net"]),
     tests(
       of: "Ignareo",
       [
@@ -237,7 +241,7 @@ let package = Package(
       of: "Main",
       [
         "Main", "Ignareo", "Digests", "Flags", "Gossip", "JSON", "Loop", "Net", "HTTP", "Clockwork", "Simulation",
-        "Batch", "Fetch", "Job", "Messages",
+        "Batch", "Fetch", "Job", "Messages", "IgnareoClient", "FakeCoordinators",
       ]),
     tests(of: "Tidy", [], kind: "Style"),
     tests(of: "Cluster", ["Clockwork", "JSON", "HTTP", "Loop", "Net"], kind: "EndToEnd"),
@@ -255,7 +259,8 @@ let package = Package(
 
 /// These wait for real timers, sockets and processes, or change the whole process, as its signals and limits.
 let timedTests = [
-  "ClusterTests", "CoordinatorTests", "GossipTests", "IgnareoTests", "LoopTests", "NetTests", "RoleTests",
+  "ClusterTests", "CoordinatorTests", "GossipTests", "IgnareoClientTests", "IgnareoTests", "LoopTests", "NetTests",
+  "RoleTests",
 ]
 /// These need other software: nginx, PostgreSQL, Go or a Python library.
 let serverTests = ["DatabaseTests", "InteropTests"]

@@ -111,7 +111,7 @@ package enum ClusterFlags {
       options.credentials = try CredentialFiles(secure: directory)
       options.membership.keepsKeyHistory = true
       options.membership.gossipKeyFile =
-        options.membership.gossipKeyFile ?? "\(directory)/\(CredentialFiles.Name.gossipKey)"
+        options.membership.gossipKeyFile ?? "\(directory)/\(CredentialFileName.gossipKey)"
     }
     options.credentials.certificate = flags.text("tls-cert") ?? options.credentials.certificate
     options.credentials.key = flags.text("tls-key") ?? options.credentials.key

@@ -1,5 +1,5 @@
 import Clockwork
-import Loop
+package import Loop
 import Tables
 
 /// An error that stops a job. Its message says how to fix the problem.
@@ -32,7 +32,7 @@ package struct JobError: Error, Equatable, CustomStringConvertible {
     self.init("\(name.printable): \(text)\(advice)", kind: error.code == .usage ? .refusal : .failure)
   }
 
-  init(_ error: FileError) {
+  package init(_ error: FileError) {
     let fix = error.isOutOfSpace ? "; free some disk space, then repeat the command" : ""
     self.init("cannot \(error.operation): \(error.systemMessage)\(fix)")
   }

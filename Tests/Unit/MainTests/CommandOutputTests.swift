@@ -1,3 +1,4 @@
+import FakeCoordinators
 import Flags
 import Gossip
 import JSON
@@ -54,24 +55,6 @@ import Testing
 }
 
 @Suite struct CommandOutputTests {
-  @Test("an error response is printed with the invalid tasks that it lists")
-  func refusal() throws {
-    let problem = try JSONValue.parse(
-      """
-      {"type":"about:blank","title":"Bad tasks","status":400,"detail":"2 of 3 lines are no task","errors":[
-      {"line":1,"detail":"no member \\"task\\""},{"pointer":"/tasks/2/timeout_s","detail":"not a number"},
-      {"line":9,"pointer":"/args","detail":"too large"}]}
-      """)
-    #expect(
-      Refusal(status: 400, problem: problem).text == """
-        Bad tasks: 2 of 3 lines are no task
-          line 1: no member "task"
-          /tasks/2/timeout_s: not a number
-          line 9, /args: too large
-        """)
-    #expect(Refusal(status: 507, problem: try JSONValue.parse("{}")).text == "the coordinator returned 507")
-  }
-
   @Test("nodes are listed in a table, with their state and additional conditions such as slow")
   func nodes() throws {
     let response = try JSONValue.parse(
@@ -142,7 +125,7 @@ import Testing
 
   @Test("a drain request percent-encodes the member's name in its path")
   func drain() throws {
-    let (targets, response) = try FakeCoordinator.serve { exchange, _ in
+    let (targets, response) = try FakeCoordinator.serveCommand { exchange, _ in
       exchange.respond(text: #"{"name":"a b","status":"draining"}"#, status: 202)
     } _: { client, fake in
       let response = try await DrainCommand.requestDrain("a b/ü", client)

@@ -1,4 +1,5 @@
 import Flags
+import IgnareoClient
 import Testing
 
 @testable import Main
@@ -67,20 +68,24 @@ import Testing
       ("h/A/b/,h/a/b", "http://h/A/b,http://h/a/b"), ("http://ann:p@ss@h/a", "http://h/a"), ("ann:pw@h", "https://h"),
     ])
   func coordinatorURL(_ text: String, _ base: String) throws {
-    #expect(CoordinatorGroup(try CoordinatorURL.list(try scan(.nodes, ["--coordinator", text]))).text == base)
+    #expect(try ClusterAccess().coordinators(try scan(.nodes, ["--coordinator", text])).text == base)
   }
 
   @Test(
     "an invalid coordinator URL is a usage error",
     arguments: ["http://", "ftp://x", "http://a b", "h:99999", "http://h/x?y", ",", "a:1,ftp://x", "h/a b", "h/#a"])
   func noURL(_ text: String) {
-    let error = #expect(throws: UsageError.self) { try CoordinatorURL.list(try scan(.nodes, ["--coordinator", text])) }
+    let error = #expect(throws: UsageError.self) {
+      try ClusterAccess().coordinators(try scan(.nodes, ["--coordinator", text]))
+    }
     #expect(error?.text.hasPrefix("flag --coordinator: ") == true)
   }
 
   @Test("an invalid URL's password is not shown", arguments: ["ann:secret@h:x", "ann:secret,x@h", "ann:1/secret@h"])
   func invalidURLWithPassword(_ text: String) {
-    let error = #expect(throws: UsageError.self) { try CoordinatorURL.list(try scan(.nodes, ["--coordinator", text])) }
+    let error = #expect(throws: UsageError.self) {
+      try ClusterAccess().coordinators(try scan(.nodes, ["--coordinator", text]))
+    }
     #expect(error?.text.contains("secret") == false)
   }
 }

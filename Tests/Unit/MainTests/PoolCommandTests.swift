@@ -1,3 +1,4 @@
+import FakeCoordinators
 import Flags
 import HTTP
 import JSON
@@ -50,7 +51,7 @@ import Testing
       try PoolPlan(scan(.pool, ["p", "drop"])),
     ]
     let asked = RequestLog()
-    try FakeCoordinator.serve { exchange, _ in
+    try FakeCoordinator.serveCommand { exchange, _ in
       let key = exchange.request.headers["Idempotency-Key"] ?? "-"
       asked.lines.append("\(exchange.request.method) \(exchange.request.target) \(key)")
       if exchange.request.methodIs("DELETE") { return exchange.respond(status: 204) }
@@ -76,7 +77,7 @@ import Testing
     #expect(UploadTarget.batches(isOpen: false, resultsTo: "p").pathAndQuery(name: nil) == "/batches?results_to=p")
     #expect(UploadTarget.batches(isOpen: true).pathAndQuery(name: "a b") == "/batches?open=true&name=a%20b")
     #expect(UploadTarget.tasks(batch: "b1").pathAndQuery(name: nil) == "/batches/b1/tasks")
-    let target = try FakeCoordinator.serve { exchange, _ in
+    let target = try FakeCoordinator.serveCommand { exchange, _ in
       exchange.collectBody(upTo: 1_000) { _ in exchange.respond(text: #"{"id":"b"}"#) }
     } _: { client, fake in
       let input = try InputFile("/dev/null")

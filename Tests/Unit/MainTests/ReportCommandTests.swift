@@ -1,3 +1,4 @@
+import FakeCoordinators
 import Glibc
 import HTTP
 import Job
@@ -18,7 +19,7 @@ import Testing
       old.write(Array("old".utf8))
       old.flush()
     }
-    let failure = try FakeCoordinator.serve { exchange, _ in
+    let failure = try FakeCoordinator.serveCommand { exchange, _ in
       exchange.respond(status: status, headers: ["Content-Type": "text/html"], body: Array("<p>new".utf8))
     } _: { client, _ in
       do throws(Failure) {

@@ -1,3 +1,4 @@
+import FakeCoordinators
 import Flags
 import Glibc
 import HTTP
@@ -46,7 +47,7 @@ import Testing
     let source = try SubmitPlan(flags).source
     let input = try source.input()
     let body = Body()
-    return try FakeCoordinator.serve { exchange, _ in
+    return try FakeCoordinator.serveCommand { exchange, _ in
       exchange.collectBody(upTo: 1 << 20) { result in
         guard case .success(let bytes) = result else { return }
         body.text = String(decoding: bytes, as: UTF8.self)

@@ -1,3 +1,4 @@
+import FakeCoordinators
 import Flags
 import HTTP
 import JSON
@@ -30,7 +31,7 @@ import Testing
   @Test("an unknown task type gets a spelling suggestion, or advice to start a node if there is none")
   func missingTypes() throws {
     func messages(types: String, alive: Int) throws -> [String] {
-      try FakeCoordinator.serve { exchange, _ in
+      try FakeCoordinator.serveCommand { exchange, _ in
         guard exchange.request.path == "/nodes" else { return exchange.respond(text: "{\"task_types\":[\(types)]}") }
         let coordinator = #"{"role":"coordinator","state":"alive","gossip":"10.0.0.1:7946"}"#
         exchange.respond(text: "{\"cluster\":{\"alive\":\(alive)},\"nodes\":[\(coordinator)]}")

@@ -1,3 +1,4 @@
+import FakeCoordinators
 import Glibc
 import HTTP
 import Job
@@ -25,7 +26,7 @@ import Testing
     #expect(bytes.withUnsafeBytes { write(file, $0.baseAddress, $0.count) } == bytes.count)
     let box = Box()
     let input = try InputFile(String(decoding: path.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self))
-    return try FakeCoordinator.serve { exchange, _ in
+    return try FakeCoordinator.serveCommand { exchange, _ in
       exchange.collectBody(upTo: 1 << 20) { result in
         guard case .success(let body) = result else { return }
         let headers = exchange.request.headers
@@ -78,7 +79,7 @@ import Testing
     arguments: ["{\"task\":\"echo\"}\n{\"task\":\"echo\"}\n", "{\"tasks\":[{\"task\":\"echo\"}]}"])
   func keyInUse(_ text: String) throws {
     let box = Box()
-    let (isNew, count) = try FakeCoordinator.serve { exchange, fake in
+    let (isNew, count) = try FakeCoordinator.serveCommand { exchange, fake in
       guard fake.targets.count > 1 else {
         return exchange.respond(
           Problem(status: 409, code: "key_in_use", title: "It is being read", detail: "Ask again.", retryAfter: 1))

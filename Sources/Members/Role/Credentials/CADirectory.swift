@@ -8,7 +8,7 @@ import TLS
 /// encrypts gossip), the API tokens, and a subdirectory of credentials for each member (a process in the cluster).
 /// `ignareo certs` and `ignareo token` write it.
 package struct CADirectory: Sendable {
-  private typealias Name = CredentialFiles.Name
+  private typealias Name = CredentialFileName
   /// The file that holds the current CA's certificate, cross-signed by the previous CA. It is appended to each member
   /// certificate, so that members that trust only the previous CA can verify the chain.
   private static let crossSigned = "vouched.pem"

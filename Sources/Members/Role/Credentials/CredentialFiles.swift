@@ -1,20 +1,10 @@
 import Flags
 import Loop
+import Net
 
 /// The paths of a cluster member's credential files, for TLS and API authentication. They come from individual flags,
 /// or from the `--secure` directory that `ignareo certs issue` created.
 package struct CredentialFiles: Sendable, Equatable {
-  /// The file names in a credentials directory.
-  package enum Name {
-    package static let certificate = "certificate.pem"
-    package static let key = "key.pem"
-    package static let caBundle = "authorities.pem"
-    package static let gossipKey = "gossip.key"
-    package static let tokens = "tokens"
-    /// The CA's private key. It exists only in the CA's own directory, never in a member's.
-    package static let caKey = "authority.key"
-  }
-
   package var certificate: String?
   package var key: String?
   /// The CA bundle for verifying other members' certificates (mTLS).
@@ -30,18 +20,18 @@ package struct CredentialFiles: Sendable, Equatable {
   init(secure directory: String) throws(UsageError) {
     func usageError(_ why: String) -> UsageError { UsageError(origin: "flag --secure", reason: "\(directory) \(why)") }
     func has(_ name: String) -> Bool { Directory.exists("\(directory)/\(name)") }
-    guard has(Name.certificate) else {
-      guard has(Name.caKey) else {
+    guard has(CredentialFileName.certificate) else {
+      guard has(CredentialFileName.caKey) else {
         throw usageError("is not a member's credentials directory: `ignareo certs issue NAME` creates one")
       }
       throw usageError(
         "is the CA's own directory, which members must not have: use the subdirectory that "
           + "`ignareo certs issue NAME` creates")
     }
-    certificate = "\(directory)/\(Name.certificate)"
-    key = "\(directory)/\(Name.key)"
-    caBundle = "\(directory)/\(Name.caBundle)"
-    tokens = "\(directory)/\(Name.tokens)"
+    certificate = "\(directory)/\(CredentialFileName.certificate)"
+    key = "\(directory)/\(CredentialFileName.key)"
+    caBundle = "\(directory)/\(CredentialFileName.caBundle)"
+    tokens = "\(directory)/\(CredentialFileName.tokens)"
   }
 
   package var isEmpty: Bool { certificate == nil && tokens == nil }

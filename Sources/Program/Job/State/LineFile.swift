@@ -1,116 +1,62 @@
-import Glibc
-import Loop
+package import Loop
 import Net
 
-/// An append-only file of lines that can be read any number of times. Only a bounded amount stays in memory.
-///
-/// Guarded by: the loop's thread, on which the command runs.
-package final class LineFile: @unchecked Sendable {
-  /// The size of one read, and of the write buffer once the file is on disk. "Piece" and "chunk" mean the same here.
-  private static let pieceBytes = 256 << 10
-  /// A temporary `LineFile` stays in memory until it exceeds this size.
-  private static let memoryBytes = 8 << 20
-
-  /// The path or a description of the file, for error messages.
-  private let name: String
-  /// Nil while a temporary `LineFile` is entirely in memory.
-  private var file: File?
-  private var fileBytes = 0
-  /// Appended bytes that are not written to the file yet.
-  @exclusivity(unchecked) private var tail: [UInt8] = []
+/// A `SpoolFile` of a job's lines. Its errors say how to continue the job.
+package final class LineFile: Sendable {
+  package let spool: SpoolFile
 
   /// Creates a temporary file that has no path and disappears with the process.
-  package init() { name = "a temporary file in \(ScratchDirectory.parent) (set TMPDIR to use another directory)" }
+  package init() { spool = SpoolFile() }
 
   /// - Parameter length: the number of valid bytes. Appending overwrites any bytes after them. Nil means the whole
   ///   file, and 0 creates the file if it is missing.
   package init(path: String, length: Int? = nil) throws(JobError) {
-    name = path
     let size: Int
     do throws(FileError) {
       let file = try File(path, length == 0 ? [.readWrite, .create] : .readWrite)
       size = try file.status().size
-      self.file = file
+      spool = SpoolFile(file, name: path, length: length ?? size)
     } catch { throw JobError(error) }
-    fileBytes = length ?? size
-    guard (0...size).contains(fileBytes) else { throw JobError("\(path) is truncated; \(JobError.freshAdvice)") }
+    guard (0...size).contains(spool.byteCount) else { throw JobError("\(path) is truncated; \(JobError.freshAdvice)") }
   }
 
-  package var byteCount: Int { fileBytes + tail.count }
+  package var byteCount: Int { spool.byteCount }
 
   /// - Parameter line: without its line break.
   package func append(_ line: ArraySlice<UInt8>) throws(JobError) {
-    tail += line
-    tail.append(0x0a)
-    try flushIfFull()
+    do { try spool.append(line: line) } catch { throw JobError(error) }
   }
 
   /// Appends raw bytes, without a line break.
   package func append(piece: [UInt8]) throws(JobError) {
-    tail += piece
-    try flushIfFull()
-  }
-
-  private func flushIfFull() throws(JobError) {
-    // Reserve the capacity once. Untouched memory pages cost nothing, whereas each doubling would copy the whole
-    // buffer.
-    if file == nil, tail.count >= Self.pieceBytes { tail.reserveCapacity(Self.memoryBytes + Self.pieceBytes) }
-    if tail.count >= (file == nil ? Self.memoryBytes : Self.pieceBytes) { try flush() }
-  }
-
-  func sync() throws(JobError) {
-    try flush()
-    do { try file?.sync(.data) } catch { throw JobError(FileError("write \(name)", code: error.code)) }
-  }
-
-  /// Discards the bytes beyond `length`.
-  func truncate(to length: Int) {
-    tail = Array(tail.prefix(max(0, length - fileBytes)))
-    fileBytes = min(fileBytes, length)
-    try? file?.truncate(to: fileBytes)
+    do { try spool.append(piece) } catch { throw JobError(error) }
   }
 
   func flush() throws(JobError) {
-    if file == nil { file = try createTemporary() }
-    do { try file?.write(tail[...], at: fileBytes) } catch { throw JobError(error) }
-    fileBytes += tail.count
-    tail.removeAll(keepingCapacity: true)
+    do { try spool.flush() } catch { throw JobError(error) }
   }
 
-  private func createTemporary() throws(JobError) -> File {
-    do {
-      let (file, path) = try File.createTemporary(prefix: "\(ScratchDirectory.parent)/ignareo-", name: name)
-      try? Directory.removeFile(path)
-      return file
-    } catch { throw JobError(FileError("create \(name)", code: error.code)) }
+  func sync() throws(JobError) {
+    do { try spool.sync() } catch { throw JobError(error) }
   }
 
-  /// Reads one chunk, from the file or from the unwritten bytes after it. Returns an empty slice at the end.
-  private func piece(at offset: Int, before end: Int) throws(JobError) -> ArraySlice<UInt8> {
-    let limit = min(Self.pieceBytes, end - offset)
-    guard limit > 0 else { return [] }
-    guard offset < fileBytes, let file else { return tail.dropFirst(offset - fileBytes).prefix(limit) }
-    do throws(FileError) {
-      let piece = try file.read(min(limit, fileBytes - offset), at: offset)
-      guard !piece.isEmpty else { throw FileError("read \(name)", code: EIO) }
-      return piece[...]
-    } catch { throw JobError(error) }
-  }
+  /// Discards the bytes beyond `length`.
+  func truncate(to length: Int) { spool.truncate(to: length) }
 
   /// One pass over a file.
   ///
   /// Guarded by: the loop's thread, on which the command runs.
   package final class Reader: @unchecked Sendable {
-    private let file: LineFile
+    private let file: SpoolFile
     private var offset: Int
     private let end: Int
     @exclusivity(unchecked) private var unread: ArraySlice<UInt8> = []
     /// How many bytes the next read fetches. It is small after a seek, so that reading in random order stays cheap, and
     /// doubles with each read.
-    private var readAhead = LineFile.pieceBytes
+    private var readAhead = SpoolFile.chunkBytes
 
     package init(_ file: LineFile, bytes: Range<Int> = 0..<Int.max) {
-      self.file = file
+      self.file = file.spool
       offset = bytes.lowerBound
       end = bytes.upperBound
     }
@@ -122,9 +68,10 @@ package final class LineFile: @unchecked Sendable {
     }
 
     private func nextSlice() throws(JobError) -> ArraySlice<UInt8> {
-      let piece = try file.piece(at: offset, before: min(end, offset + readAhead))
+      let piece: ArraySlice<UInt8>
+      do { piece = try file.chunk(at: offset, before: min(end, offset + readAhead)) } catch { throw JobError(error) }
       offset = offset + piece.count
-      readAhead = min(2 * readAhead, LineFile.pieceBytes)
+      readAhead = min(2 * readAhead, SpoolFile.chunkBytes)
       return piece
     }
 

@@ -39,7 +39,7 @@ enum MissingTypes {
   ) async {
     guard !types.isEmpty, let supportedTypes = await known(client) else { return }
     if supportedTypes.isEmpty, let nodes = try? await client.fetchJSON("/nodes"),
-      let startCommand = ClusterHealth.firstNodeCommand(nodes, isSecured: client.access.caBundle != nil)
+      let startCommand = ClusterHealth.firstNodeCommand(nodes, isSecured: client.hasCA)
     {
       return say("there is no node yet\(hasBatch ? ", and the batch waits" : ""): start one with `\(startCommand)`")
     }

@@ -2,29 +2,33 @@ import Clockwork
 import Flags
 import Glibc
 import HTTP
+import IgnareoClient
 import JSON
 import Loop
 import Net
 
-/// The HTTP client with which commands call the cluster's active coordinator. Requests fail over between the
-/// coordinator and its standbys.
+/// A `CoordinatorClient` as commands use it: flags configure it, signals interrupt it, and it throws `Failure`.
 struct ClusterClient: Sendable {
-  /// The timeout of a non-streaming request. It is long because writing a large batch to disk is slow.
-  static let responseTimeout = Duration.seconds(60)
-  /// The idle timeout of a stream that has heartbeats. After this long without data, the coordinator is considered
-  /// lost.
-  static let streamIdleTimeout = Duration.seconds(10)
-  /// The `Failure.code` of a stream that timed out.
-  static let idleTimeoutCode = "silent"
+  private(set) var coordinator: CoordinatorClient
+  private let access: ClusterAccess
 
-  let loop: EventLoop
-  let http: HTTPClient
-  /// The coordinators' URLs, and the failover state that all of the command's requests share.
-  let group: CoordinatorGroup
-  /// The access token and the CA certificates for a secured cluster.
-  var access = ClusterAccess()
+  init(_ coordinator: CoordinatorClient, access: ClusterAccess = ClusterAccess()) {
+    self.coordinator = coordinator
+    self.access = access
+    reportOutages { Terminal.say($0) }
+  }
+
+  /// Creates a client for a single coordinator that this program has started.
+  init(_ http: HTTPClient, base: String) {
+    guard let url = CoordinatorURL(base) else { preconditionFailure("\(base) is not a coordinator's URL") }
+    self.init(CoordinatorClient(http, CoordinatorGroup([url])))
+  }
+
+  var loop: EventLoop { coordinator.loop }
+  var group: CoordinatorGroup { coordinator.group }
   /// Whether the coordinator runs inside this process.
-  var isEmbedded = false
+  var isEmbedded: Bool { coordinator.isInProcess }
+  var hasCA: Bool { coordinator.credentials.caBundle != nil }
   /// The URL of the coordinator in use, for messages.
   var base: String { group.preferred.description }
   /// The flags that a suggested follow-up command needs to reach the same cluster.
@@ -46,11 +50,12 @@ struct ClusterClient: Sendable {
     _ flags: ScannedFlags, _ body: @escaping @Sendable (ClusterClient) async throws -> ExitCode
   ) throws -> ExitCode {
     let access = try ClusterAccess(flags)
-    let urls = try CoordinatorURL.list(flags, access)
+    let group = try access.coordinators(flags)
     return try runOnLoop { loop in
       let client = HTTPClient(loop: loop, configuration: HTTPClientConfiguration())
       defer { client.close() }
-      return try await body(ClusterClient(loop: loop, http: client, group: CoordinatorGroup(urls), access: access))
+      return try await body(
+        ClusterClient(CoordinatorClient(client, group, credentials: access.credentials), access: access))
     }
   }
 
@@ -61,10 +66,7 @@ struct ClusterClient: Sendable {
       configuration.isInProcess = true
       let client = HTTPClient(loop: loop, configuration: configuration)
       defer { client.close() }
-      let base = "http://127.0.0.1:\(EmbeddedCluster.coordinatorPort)"
-      var embedded = ClusterClient(loop: loop, http: client, base: base)
-      embedded.isEmbedded = true
-      return try await body(embedded)
+      return try await body(ClusterClient(client, base: "http://127.0.0.1:\(EmbeddedCluster.coordinatorPort)"))
     }
   }
 
@@ -91,26 +93,39 @@ struct ClusterClient: Sendable {
     return try await bodyTask.value
   }
 
-  /// Creates a request whose `url` is only a path. `CoordinatorCall` later adds a coordinator's address and the
-  /// credentials.
-  ///
-  /// - Parameter path: the path, including any query string.
+  /// A client of the same cluster that does not wait for a standby to take over.
+  var withoutWaiting: ClusterClient {
+    var client = self
+    client.coordinator.outages = OutageTimer(timeout: .zero)
+    return client
+  }
+
+  /// Sets how the user learns that the command waits for a coordinator. Commands that redraw the terminal call it.
+  func reportOutages(to show: @escaping (String) -> Void) {
+    guard !isEmbedded else { return }
+    let seconds = Int(coordinator.outages.timeout.inSeconds)
+    coordinator.outages.onWait = { [group] in
+      show("waiting up to \(seconds) s for a coordinator: \(Failure($0, in: group, isEmbedded: false))")
+    }
+  }
+
+  // MARK: The requests of `CoordinatorClient`
+
+  func failure(_ error: ClientError) -> Failure { Failure(error, in: group, isEmbedded: isEmbedded) }
+
+  /// The error for a response that lacks what a coordinator's has.
+  var notACoordinator: Failure { failure(.notACoordinator(group.preferred)) }
+
+  static func newIdempotencyKey() -> String { CoordinatorClient.newIdempotencyKey(prefix: "cli") }
+
   func request(
     _ path: String, method: String = "GET", headers: HTTPHeaders = [:], body: HTTPClientRequest.Body = .none
   ) -> HTTPClientRequest {
-    var request = HTTPClientRequest(path, method: method, headers: headers, body: body)
-    request.timeout = Self.responseTimeout
-    return request
+    coordinator.request(path, method: method, headers: headers, body: body)
   }
 
   func request(_ path: String, method: String, json: JSONValue) -> HTTPClientRequest {
-    request(path, method: method, headers: ["Content-Type": "application/json"], body: .bytes(Array(json.bytes)))
-  }
-
-  /// Generates an idempotency key. A request that creates something needs one so that `Failover` can safely resend it.
-  static func newIdempotencyKey() -> String {
-    var random = SystemRandomNumberGenerator()
-    return "cli-\(UUIDv7(at: WallClock.now, using: &random).text)"
+    coordinator.request(path, method: method, json: json)
   }
 
   /// Sends a request and returns the JSON body of the response.
@@ -121,20 +136,13 @@ struct ClusterClient: Sendable {
 
   func fetchJSON(_ request: HTTPClientRequest) async throws(Failure) -> JSONValue { try json(await send(request)) }
 
-  /// Like `fetchJSON`, but never resends a request that may have arrived. For non-idempotent requests that cannot have
-  /// an idempotency key.
+  /// Like `fetchJSON`, but never resends a request that may have arrived.
   func fetchJSONOnce(_ request: HTTPClientRequest) async throws(Failure) -> JSONValue {
-    var failover = Failover(request, self)
-    failover.sendsOnce = true
-    return try json(await failover.run { await $0.fetch() })
+    try json(await send(request, once: true))
   }
 
-  /// Like `fetchJSON`, for a request that is cheap to serve. It uses a short idle timeout and so is retried sooner,
-  /// because health checks through a proxy cannot detect a frozen coordinator.
   func poll(_ path: String) async throws(Failure) -> JSONValue {
-    var request = request(path)
-    request.idleTimeout = Self.streamIdleTimeout
-    return try await fetchJSON(request)
+    do { return try await coordinator.poll(path) } catch { throw failure(error) }
   }
 
   /// Sends a request and discards the response body.
@@ -142,35 +150,22 @@ struct ClusterClient: Sendable {
     _ = try await send(request(path, method: method))
   }
 
-  /// - Returns: a 2xx response.
-  func send(_ request: HTTPClientRequest) async throws(Failure) -> CoordinatorCall.Response {
-    var failover = Failover(request, self)
-    return try await failover.run { await $0.fetch() }
+  func send(_ request: HTTPClientRequest, once: Bool = false) async throws(Failure) -> CoordinatorCall.Response {
+    do { return try await coordinator.send(request, once: once) } catch { throw failure(error) }
   }
 
   func json(_ response: CoordinatorCall.Response) throws(Failure) -> JSONValue {
-    guard let value = try? JSONValue.parse(response.body) else { throw .notACoordinator(base) }
-    return value
+    do { return try coordinator.json(response) } catch { throw failure(error) }
   }
 
-  /// Streams the body of a response to `onChunk`, until the body ends or `onChunk` returns false. The stream fails
-  /// after `idleTimeout` without data.
-  /// - Throws: a `Failure`. If the coordinator rejects the request, `onChunk` is never called.
   func follow(
-    _ path: String, idleTimeout: Duration? = Self.streamIdleTimeout, while onChunk: @escaping ([UInt8]) -> Bool
+    _ path: String, idleTimeout: Duration? = CoordinatorClient.streamIdleTimeout,
+    while onChunk: @escaping ([UInt8]) -> Bool
   ) async throws(Failure) {
-    var request = request(path)
-    request.timeout = nil
-    request.idleTimeout = idleTimeout
-    var failover = Failover(request, self)
-    _ = try await failover.run { call throws(Failure) in try await call.stream(onChunk) }
+    do { try await coordinator.follow(path, idleTimeout: idleTimeout, while: onChunk) } catch { throw failure(error) }
   }
-}
 
-extension ClusterClient {
-  /// Creates a client for a single coordinator that this program has started.
-  init(loop: EventLoop, http: HTTPClient, base: String, failoverTimeout: Duration = RetryBackoff.defaultTimeout) {
-    guard let url = CoordinatorURL(base) else { preconditionFailure("\(base) is not a coordinator's URL") }
-    self.init(loop: loop, http: http, group: CoordinatorGroup([url], failoverTimeout: failoverTimeout))
+  func read(_ reader: ResultReader, follow: Bool) async throws(Failure) {
+    do { try await reader.read(follow: follow) } catch { throw failure(error) }
   }
 }

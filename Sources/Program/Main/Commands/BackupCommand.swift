@@ -1,6 +1,7 @@
 import Batch
 import Flags
 import Glibc
+import IgnareoClient
 import Loop
 
 /// `ignareo backup`, which saves a running coordinator's data as a tar archive.
@@ -66,7 +67,7 @@ enum BackupCommand {
     var failure: Failure?
     var hasBegun = false
     do throws(Failure) {
-      try await client.follow("/backup", idleTimeout: ClusterClient.responseTimeout) { chunk in
+      try await client.follow("/backup", idleTimeout: CoordinatorClient.responseTimeout) { chunk in
         hasBegun = true
         do {
           _ = try contents.read(chunk)

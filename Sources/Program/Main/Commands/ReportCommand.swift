@@ -1,4 +1,5 @@
 import Flags
+import IgnareoClient
 import Job
 
 /// `ignareo report`, which saves a batch's HTML report.

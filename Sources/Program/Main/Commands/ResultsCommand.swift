@@ -2,6 +2,7 @@ import Clockwork
 import Coordinator
 import Flags
 import Glibc
+import IgnareoClient
 import JSON
 import Job
 import Loop
@@ -107,11 +108,12 @@ struct ResultsPlan {
     output.begin()
     let writer = writer(output)
     let reader = ResultReader(
-      client, id.description, after: after, statuses: statuses, isInOrder: isInOrder, validates: writer.parsesLines,
+      client.coordinator, id.description, after: after, statuses: statuses, isInOrder: isInOrder,
+      validates: writer.parsesLines,
       onResult: writer.add,
       onIdle: writer.flush)
     do throws(Failure) {
-      try await reader.read(follow: follow)
+      try await client.read(reader, follow: follow)
     } catch {
       writer.end()
       let (cause, status) = Task.isCancelled ? ("interrupted", .interrupted) : ("\(error)", error.status)

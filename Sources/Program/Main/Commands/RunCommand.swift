@@ -1,6 +1,7 @@
 import Flags
 import Glibc
 import Ignareo
+import IgnareoClient
 import Job
 import Loop
 import Messages

@@ -1,5 +1,6 @@
 import Clockwork
 import HTTP
+import IgnareoClient
 import JSON
 import Loop
 import Net
@@ -24,10 +25,7 @@ enum ClusterHealth {
     }
     guard anyResponded else { return coordinatorDiagnoses }
     let clock = [clock(date, now: Int(WallClock.now.milliseconds / 1_000))].compactMap { $0 }
-    // Use a zero timeout, so that the check does not wait for a standby to take over.
-    let group = CoordinatorGroup(client.group.listed, failoverTimeout: .zero)
-    let nonWaitingClient = ClusterClient(loop: client.loop, http: client.http, group: group, access: client.access)
-    return coordinatorDiagnoses + clock + (await nodes(nonWaitingClient))
+    return coordinatorDiagnoses + clock + (await nodes(client.withoutWaiting))
   }
 
   /// Checks one coordinator.
@@ -39,7 +37,7 @@ enum ClusterHealth {
     func get(_ path: String) async throws(HTTPClientError) -> CoordinatorCall.Response {
       var request = client.request(path)
       request.timeout = .seconds(5)
-      return try await CoordinatorCall(request, at: url, client).fetch().get()
+      return try await CoordinatorCall(request, at: url, client.coordinator).fetch().get()
     }
     do throws(HTTPClientError) {
       let readiness = try await get("/readyz")
@@ -86,7 +84,7 @@ enum ClusterHealth {
       let finding = "\(group.names) \(group.members.count == 1 ? "has" : "have") a problem"
       return group.isWarning ? .advice("node", finding, group.text) : .failed("node", finding, group.text)
     }
-    let startCommand = firstNodeCommand(response, isSecured: client.access.caBundle != nil)
+    let startCommand = firstNodeCommand(response, isSecured: client.hasCA)
     let count =
       startCommand.map { .failed("nodes", "none is alive: batches wait", $0) }
       ?? Diagnosis.ok("nodes", "\(Quantity.counted(response["cluster"]?["alive"]?.int ?? 0, "node")) alive")

@@ -1,3 +1,4 @@
+import IgnareoClient
 import JSON
 import Job
 import Loop
@@ -67,11 +68,11 @@ struct FollowedBatch: Sendable {
     async throws(Failure) -> (JSONValue, BatchStatus)
   {
     let reader = ResultReader(
-      client, id, after: 0, isInOrder: isInOrder, validates: view.needsValidation, onResult: sink.add,
+      client.coordinator, id, after: 0, isInOrder: isInOrder, validates: view.needsValidation, onResult: sink.add,
       onIdle: sink.flush)
     let reading = client.loop.spawn {
       defer { progress.wake() }
-      try await reader.read(follow: true)
+      try await client.read(reader, follow: true)
     }
     defer { reading.cancel() }
     let finalStatus: (JSONValue, BatchStatus)

@@ -1,5 +1,6 @@
 import Clockwork
 import Ignareo
+import IgnareoClient
 import JSON
 import Job
 import Loop
@@ -77,9 +78,10 @@ final class ProgressFollower: @unchecked Sendable {
   /// - Returns: the batch's final status, both as JSON and parsed.
   func follow(expectsWake: Bool = false) async throws(Failure) -> (JSONValue, BatchStatus) {
     // While following, show the client's connection messages in the view.
-    let previousNotify = exchange(&client.group.notify, with: view.alert)
+    let previousReporter = client.coordinator.outages.onWait
+    client.reportOutages(to: view.alert)
     defer {
-      client.group.notify = previousNotify
+      client.coordinator.outages.onWait = previousReporter
       view.show(.progressEnded)
     }
     var pollInterval = Self.initialPollInterval

@@ -1,4 +1,5 @@
 import Clockwork
+import IgnareoClient
 import JSON
 import Loop
 
@@ -24,7 +25,7 @@ struct StartSpan {
     let elapsed = MonotonicClock.now - resumption.time
     var attempts = 0
     var starts: ClosedRange<Int64>?
-    let reader = ResultReader(client, batch.id, after: resumption.resultCount) { line in
+    let reader = ResultReader(client.coordinator, batch.id, after: resumption.resultCount) { line in
       let result = JSONValue(trusted: line)
       guard let start = result["started_at"]?.string.flatMap({ Timestamp(rfc3339: $0) }),
         // Count only the tasks that started after the resumption.
@@ -34,7 +35,7 @@ struct StartSpan {
       let time = start.milliseconds
       starts = min(time, starts?.lowerBound ?? time)...max(time, starts?.upperBound ?? time)
     }
-    try await reader.read(follow: false)
+    try await client.read(reader, follow: false)
     self.attempts = attempts
     milliseconds = starts.map { Double($0.upperBound - $0.lowerBound) } ?? 0
   }

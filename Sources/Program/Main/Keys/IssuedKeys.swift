@@ -1,6 +1,7 @@
 import Flags
 import Gossip
 import JSON
+import Net
 import Role
 
 /// Updates the gossip encryption keys in the CA directory after `ignareo keys` has changed them in the cluster. They
@@ -15,7 +16,7 @@ enum IssuedKeys {
   static func update(in directory: String?, givenKeys: [GossipKey], _ report: JSONValue) -> String {
     guard let directory, let ca = try? CADirectory(finding: directory) else {
       return "if `ignareo certs` manages this cluster, repeat the command with --secure CA-DIR: "
-        + "new members get the keys in CA-DIR/\(CredentialFiles.Name.gossipKey)"
+        + "new members get the keys in CA-DIR/\(CredentialFileName.gossipKey)"
     }
     let file = ca.gossipKeyFile
     guard let keyring = keyring(of: report, from: givenKeys + ((try? Keyring.reading(file: file))?.keys ?? [])) else {

@@ -1,5 +1,6 @@
 import Flags
 import Gossip
+import Net
 import Role
 
 /// The parsed arguments of `ignareo keys`, which manages the gossip encryption keys. They are validated before any
@@ -30,7 +31,7 @@ struct KeysPlan {
         throw UsageError(origin: "KEY", reason: "is missing: a file with the key, or - for standard input")
       }
       let change = try KeyOperand.change(verb, flags.operands[1])
-      let defaultKeyFile = flags.text("secure").map { "\($0)/\(CredentialFiles.Name.gossipKey)" }
+      let defaultKeyFile = flags.text("secure").map { "\($0)/\(CredentialFileName.gossipKey)" }
       guard let file = flags.text("gossip-key-file") ?? defaultKeyFile else {
         throw flags.error("gossip-key-file", "is required: one of the cluster's current keys authorizes the change")
       }

@@ -1,6 +1,7 @@
 import Batch
 import Flags
 import HTTP
+import IgnareoClient
 import JSON
 import Messages
 import Net

@@ -1,9 +1,9 @@
 import Batch
 import Flags
+import IgnareoClient
 import JSON
 import Job
 import Loop
-import Net
 
 /// Implements `ignareo queue NAME results`. For each page of results, it writes the page to standard output, saves the
 /// cursor (the position after the page) to the `--cursor` file, and only then acknowledges the page, which allows the
@@ -38,25 +38,19 @@ struct QueueReader {
     }
   }
 
-  /// The long-poll timeout. It is shorter than `ClusterClient.streamIdleTimeout`, so that a hung coordinator is
-  /// detected.
-  private static let waitSeconds = 5
-  /// The maximum size of a page, whose last result alone may have 256 MiB.
-  private static let maxPageBytes = 300 << 20
-
-  private let path: String
+  private let queue: QueueClient
   private let options: Options
   private let client: ClusterClient
 
-  init(of queue: String, _ options: Options, _ client: ClusterClient) {
-    path = "/queues/\(queue)"
+  init(of name: String, _ options: Options, _ client: ClusterClient) {
+    queue = QueueClient(client.coordinator, name: name)
     self.options = options
     self.client = client
   }
 
   func run() async throws(Failure) {
     // Only a queue that was created with `--hold` keeps its results until they are acknowledged.
-    let holdsResults = try await client.fetchJSON(path)["hold"]?.bool == true
+    let holdsResults = try await client.fetchJSON(queue.path)["hold"]?.bool == true
     guard let output = try? OutputFile("-") else { throw Failure("cannot write to standard output") }
     var cursor = options.cursor
     var acknowledges = holdsResults && options.cursorPath != nil
@@ -83,24 +77,14 @@ struct QueueReader {
     return (try? File("/proc/self/fd/1").read(1, at: status.size - 1))?.contains { $0 != UInt8(ascii: "\n") } == true
   }
 
-  private func page(after cursor: String?) async throws(Failure) -> (results: [JSONValue], cursor: String) {
-    let query = "wait=\(options.follows ? Self.waitSeconds : 0)" + (cursor.map { "&after=\($0)" } ?? "")
-    var request = client.request("\(path)/results?\(query)")
-    request.timeout = nil
-    request.idleTimeout = ClusterClient.streamIdleTimeout
-    request.maxBodyBytes = Self.maxPageBytes
-    let body: [UInt8]
-    do throws(Failure) { body = try await client.send(request).body } catch {
-      guard error.code == "cursor_gone", let file = options.cursorPath else { throw error }
-      throw Failure("\(error)\nTo continue, write a cursor into \(Table.printable(file)).")
+  private func page(after cursor: String?) async throws(Failure) -> QueueClient.Page {
+    let page: QueueClient.Page
+    do { page = try await queue.page(after: cursor, waits: options.follows) } catch {
+      guard error.code == "cursor_gone", let file = options.cursorPath else { throw client.failure(error) }
+      throw Failure("\(client.failure(error))\nTo continue, write a cursor into \(Table.printable(file)).")
     }
-    // A result may be nested as deeply as a task, and the page adds more levels.
-    guard let page = try? JSONValue.parse(body, depthLimit: 2 * JSONLimits.depth),
-      let results = page["results"]?.elements, let next = page["cursor"]?.string, QueueCursor(next) != nil
-    else {
-      throw .notACoordinator(client.base)
-    }
-    return (results, next)
+    guard QueueCursor(page.cursor) != nil else { throw client.notACoordinator }
+    return page
   }
 
   private func save(_ cursor: String) throws(Failure) {
@@ -112,10 +96,9 @@ struct QueueReader {
 
   /// - Returns: false if the client's token is not permitted to acknowledge.
   private func acknowledge(_ cursor: String) async throws(Failure) -> Bool {
-    let request = client.request("\(path)/ack", method: "POST", json: .object { $0.member("cursor", cursor) })
-    do throws(Failure) { _ = try await client.send(request) } catch {
-      guard error.code == "forbidden" else { throw error }
-      Terminal.say("results are not acknowledged, so the queue keeps them: \(error)")
+    do { try await queue.acknowledge(cursor) } catch {
+      guard error.code == "forbidden" else { throw client.failure(error) }
+      Terminal.say("results are not acknowledged, so the queue keeps them: \(client.failure(error))")
       return false
     }
     return true

@@ -1,6 +1,7 @@
 import Clockwork
 import HTTP
 import Ignareo
+import IgnareoClient
 import JSON
 import Job
 import Loop
@@ -143,7 +144,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       if [.interrupted, .unreachable].contains(failure.status) || failure.code == "key_in_use" { throw failure }
       throw BatchRejection(Self.explained(failure), isExplicit: failure.code != nil)
     }
-    guard let batch = BatchStatus(document) else { throw Failure.notACoordinator(client.base) }
+    guard let batch = BatchStatus(document) else { throw client.notACoordinator }
     if plan.node == nil { view.inform("batch \(batch.id): \(Quantity.counted(batch.total, "task"))") }
     submitted = (batch.id, start)
     if !isNew, request.key == plan.submit.idempotencyKey { view.inform("an earlier run with this key created it") }
@@ -214,7 +215,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   private func status(of id: String) async throws(Failure) -> BatchStatus {
     let document: JSONValue
     do { document = try await client.fetchJSON("/batches/\(id)") } catch { throw Self.explained(error) }
-    guard let batch = BatchStatus(document) else { throw .notACoordinator(client.base) }
+    guard let batch = BatchStatus(document) else { throw client.notACoordinator }
     return batch
   }
 
@@ -336,7 +337,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   /// Copies results as they arrive. An error only stops the copying, because the batch still has the results.
   private func copyResults(of id: String, to received: ReceivedResults) async {
     var isWritable = true
-    let reader = ResultReader(client, id, after: 0, validates: false) { line in
+    let reader = ResultReader(client.coordinator, id, after: 0, validates: false) { line in
       isWritable = isWritable && (try? received.add(line)) != nil
     } onIdle: {
       isWritable = isWritable && (try? received.flush()) != nil
@@ -430,10 +431,10 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
 
   func readResults(of id: String, _ body: @escaping (ArraySlice<UInt8>) throws -> Void) async throws {
     var failure: (any Error)?
-    let reader = ResultReader(client, id, after: 0, isInOrder: true) { line in
+    let reader = ResultReader(client.coordinator, id, after: 0, isInOrder: true) { line in
       do { if failure == nil { try body(line) } } catch { failure = error }
     }
-    try await reader.read(follow: false)
+    try await client.read(reader, follow: false)
     if let failure { throw failure }
   }
 }

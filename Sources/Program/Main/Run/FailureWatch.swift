@@ -1,4 +1,5 @@
 import Flags
+import IgnareoClient
 import JSON
 import Job
 import Loop
@@ -47,7 +48,7 @@ final class FailureWatch: @unchecked Sendable {
   /// Starts watching the batch. Stream errors are ignored, because the code that follows the batch reports them.
   func begin(_ batch: String, stop: @escaping @Sendable (String) -> Void) {
     guard streak.isWatching else { return }
-    let reader = ResultReader(client, batch, after: earlierResults[batch] ?? 0) { [self] line in
+    let reader = ResultReader(client.coordinator, batch, after: earlierResults[batch] ?? 0) { [self] line in
       // Skip a crawl's setup results, such as fetches of robots.txt.
       guard !isCrawl || CrawlSetup(line) == nil else { return }
       switch streak.observe(JSONValue(trusted: line)) {

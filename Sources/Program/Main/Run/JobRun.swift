@@ -95,7 +95,7 @@ struct JobRun: Sendable {
 
   /// Shows the notices that precede the job, and routes the client's connection messages to the view.
   private func announce() {
-    client.group.notify = view.alert
+    client.reportOutages(to: view.alert)
     events?.start(rows: tasks.count)
     // Only `--events` needs these warnings here. A terminal showed them while the input was read.
     for entry in inputWarnings.entries { events?.show(.warning(code: entry.code, entry.example)) }

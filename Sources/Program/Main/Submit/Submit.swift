@@ -68,7 +68,7 @@ final class Submit: @unchecked Sendable {
       guard Task.isCancelled else { throw error }
       throw Failure("interrupted before the coordinator had confirmed the batch", status: .interrupted)
     }
-    guard let batch = BatchStatus(response) else { throw .notACoordinator(client.base) }
+    guard let batch = BatchStatus(response) else { throw client.notACoordinator }
     return (response, batch, isNew)
   }
 

@@ -1,5 +1,6 @@
 import Clockwork
 import HTTP
+import IgnareoClient
 import JSON
 import Job
 import Loop
@@ -22,8 +23,6 @@ final class Upload: @unchecked Sendable {
   private let view: any NoticeView
   /// Whether the input is a stream, such as a pipe, instead of a regular file.
   private var isStream = false
-  /// An error in reading the input. It cancels the request, and `sendOnce` throws it instead of the cancellation.
-  private var inputFailure: Failure?
   /// Whether a request may have reached a coordinator.
   private(set) var hasSent = false
 
@@ -48,7 +47,7 @@ final class Upload: @unchecked Sendable {
       let marked = try await marker?.marking(document: document.body)
       return try await send(document: marked ?? document.body, isGzip: false)
     }
-    let chunks = ReplayableBody { () async throws(Failure) in
+    let chunks = Self.body { () async throws(Failure) in
       var piece: [UInt8]?
       do throws(JobError) { piece = try await source.nextEncodedLines() } catch { throw Failure(error) }
       // Compressed input is sent without inspection.
@@ -60,9 +59,18 @@ final class Upload: @unchecked Sendable {
     return try await send(chunks, from: input.name, isGzip: source.isCompressed, checksFirstTask: !source.isCompressed)
   }
 
+  /// Wraps the failures of `source`, which `ClusterClient.failure` later unwraps.
+  private static func body(_ source: @escaping @Sendable () async throws(Failure) -> [UInt8]?) -> ReplayableBody {
+    ReplayableBody { () async throws(ClientError) in
+      do throws(Failure) { return try await source() } catch {
+        throw ClientError(error.status == .interrupted ? .cancelled : .bodyFailed, error.text, underlying: error)
+      }
+    }
+  }
+
   /// Sends tasks that were already built.
   func send(_ lines: LineFile, from inputName: String, checksFirstTask: Bool) async throws(Failure) -> Response {
-    try await send(ReplayableBody(lines), from: inputName, isGzip: false, checksFirstTask: checksFirstTask)
+    try await send(ReplayableBody(lines.spool), from: inputName, isGzip: false, checksFirstTask: checksFirstTask)
   }
 
   /// Sends a JSON document that is entirely in memory.
@@ -71,7 +79,7 @@ final class Upload: @unchecked Sendable {
     try await submission.preflight?.checkCoordinator()
     let request = request(
       submission.target.pathAndQuery(name: nil), "application/json", .bytes(document), isGzip: isGzip)
-    return try await submit(request) { await $0.fetch() }
+    return try await submit(request)
   }
 
   /// Streams NDJSON lines. Reads the first chunk ahead, so that the first task can be validated before anything is
@@ -79,76 +87,37 @@ final class Upload: @unchecked Sendable {
   private func send(_ chunks: ReplayableBody, from inputName: String, isGzip: Bool, checksFirstTask: Bool)
     async throws(Failure) -> Response
   {
-    let first = try await chunks.next()
+    let first: [UInt8]?
+    do { first = try await chunks.next() } catch { throw client.failure(error) }
     if checksFirstTask, let task = first.flatMap(submission.firstTask) { try check(task, from: inputName) }
     guard chunks.rewind() else { throw Failure("cannot write a temporary file in \(ScratchDirectory.parent)") }
     let path = submission.target.pathAndQuery(name: submission.name)
     let request = request(path, "application/x-ndjson", .none, isGzip: isGzip)
-    return try await submit(request, rewind: chunks.rewind) { call throws(Failure) in try await sendOnce(chunks, call) }
+    return try await submit(request, chunks)
   }
 
-  /// Sends the request, and retries while another command is uploading with the same idempotency key. Once that upload
-  /// ends, the coordinator responds with its outcome.
-  ///
-  /// - Parameter rewind: returns whether the body can be sent again.
-  private func submit(
-    _ request: HTTPClientRequest, rewind: () -> Bool = { true },
-    _ attempt: (CoordinatorCall) async throws(Failure) -> CoordinatorCall.Outcome
-  ) async throws(Failure) -> Response {
-    // The first delay equals the coordinator's Retry-After.
-    var backoff = RetryBackoff(client, initialDelay: .seconds(1))
-    var hasReported = false
-    while true {
-      var failover = Failover(request, client)
-      let hadSent = exchange(&hasSent, with: true)
-      do throws(Failure) {
-        let response = try await failover.run(rewind: rewind, attempt)
-        // Status 202 means that this request created the batch. A generated idempotency key can only have been used by
-        // an earlier try of this command, so the batch then counts as new too.
-        return (try client.json(response), response.status == 202 || submission.idempotencyKey == nil)
-      } catch {
-        // If no connection was made, this try sent nothing.
-        if error.status == .unreachable, !failover.hasConnected { hasSent = hadSent }
-        if let advice = CoordinatorFeatures(client).upgradeAdvice(for: error) { throw Failure(advice) }
-        if error.status == .unreachable, failover.mayHaveArrived, submission.idempotencyKey == nil {
-          let flag = "--idempotency-key \(request.headers["Idempotency-Key"] ?? "")"
-          throw Failure("\(error)\nIt may have been accepted: with \(flag), nothing runs twice.", status: .unreachable)
-        }
-        guard error.code == "key_in_use", rewind() else { throw error }
-        if !hasReported {
-          let seconds = Int(RetryBackoff.defaultTimeout.inSeconds)
-          view.alert("another command is sending under this idempotency key; trying again for \(seconds) s")
-        }
-        hasReported = true
-        try await backoff.wait(after: error)
-      }
+  /// - Parameter chunks: the body to stream, or nil if the request has its own.
+  private func submit(_ request: HTTPClientRequest, _ chunks: ReplayableBody? = nil) async throws(Failure) -> Response {
+    let key = submission.idempotencyKey ?? ClusterClient.newIdempotencyKey()
+    let upload = IdempotentUpload(request, key: key, client.coordinator)
+    upload.onKeyInUse = { [view] in
+      let seconds = Int(OutageTimer.defaultTimeout.inSeconds)
+      view.alert("another command is sending under this idempotency key; trying again for \(seconds) s")
     }
-  }
-
-  /// Sends the request once, while a separate Swift task feeds its body.
-  private func sendOnce(
-    _ chunks: ReplayableBody, _ call: CoordinatorCall
-  ) async throws(Failure) -> CoordinatorCall.Outcome {
-    let upload = HTTPUpload()
-    var call = call
-    call.request.body = .upload(upload)
-    let requestTask = client.loop.spawn { [call] in await call.fetch() }
-    let feedTask = client.loop.spawn { [self] in
-      do throws(Failure) {
-        try await feed(upload, chunks)
-      } catch {
-        inputFailure = error
-        requestTask.cancel()
+    defer { hasSent = upload.hasSent }
+    let response: CoordinatorCall.Response
+    do { response = try await upload.send(chunks) } catch {
+      let failure = client.failure(error)
+      if let advice = CoordinatorFeatures(client).upgradeAdvice(for: failure) { throw Failure(advice) }
+      guard failure.status == .unreachable, error.mayHaveArrived, submission.idempotencyKey == nil else {
+        throw failure
       }
+      let advice = "It may have been accepted: with --idempotency-key \(key), nothing runs twice."
+      throw Failure("\(failure)\n\(advice)", status: .unreachable)
     }
-    let outcome = await requestTask.join().get()
-    let cause = inputFailure
-    // The task that feeds the body must stop reading the file before the next try starts.
-    feedTask.cancel()
-    await feedTask.value
-    inputFailure = nil
-    if case .failure = outcome, let cause { throw cause }
-    return outcome
+    // Status 202 means that this request created the batch. A generated idempotency key can only have been used by an
+    // earlier try of this command, so the batch then counts as new too.
+    return (try client.json(response), response.status == 202 || submission.idempotencyKey == nil)
   }
 
   /// Validates the first task, because an error in it is most likely in all tasks.
@@ -166,37 +135,18 @@ final class Upload: @unchecked Sendable {
     }
   }
 
-  /// Streams the body with backpressure, so that only a few chunks are in memory, whatever the size of the file.
-  private func feed(_ upload: HTTPUpload, _ chunks: ReplayableBody) async throws(Failure) {
-    while let piece = try await chunks.next() {
-      if Task.isCancelled { return }
-      upload.write(piece)
-      if upload.isCongested { try await waitUntilDrained(upload) }
-    }
-    upload.finish()
-  }
-
-  private func waitUntilDrained(_ upload: HTTPUpload) async throws(Failure) {
-    let isDrained = await CallbackWait.until(on: client.loop) { resume in
-      upload.onDrain = resume
-      return { upload.onDrain = nil }
-    }
-    guard isDrained else { throw Failure("interrupted", status: .interrupted) }
-  }
-
   private func request(
     _ path: String, _ mediaType: String, _ body: HTTPClientRequest.Body, isGzip: Bool
   ) -> HTTPClientRequest {
     var headers: HTTPHeaders = ["Content-Type": mediaType]
     if isGzip { headers["Content-Encoding"] = "gzip" }
-    headers["Idempotency-Key"] = submission.idempotencyKey ?? ClusterClient.newIdempotencyKey()
     var request = client.request(path, method: "POST", headers: headers, body: body)
     SecretFlag.attach(submission.secrets, to: &request)
     submission.defaultName?.attach(to: &request)
     // No overall timeout, because the file may be of any size. No idle timeout for a pipe, whose writer may pause
     // indefinitely.
     request.timeout = nil
-    request.idleTimeout = isStream ? nil : ClusterClient.responseTimeout
+    request.idleTimeout = isStream ? nil : CoordinatorClient.responseTimeout
     return request
   }
 }

@@ -28,7 +28,7 @@ final class TopScreen: @unchecked Sendable {
     let screen = Screen(on: client.loop) { key in if key == UInt8(ascii: "q") { followTask.cancel() } }
     self.screen = screen
     // Suppress the client's connection messages, because the page itself shows an outage.
-    client.group.notify = { _ in }
+    client.reportOutages { _ in }
     draw()
     await followTask.join().get()
     timer?.cancel()

@@ -144,7 +144,7 @@ final class LocalCluster: @unchecked Sendable {
   private func waitForNodeDiscovery(at coordinator: ReadyMember) async {
     let http = HTTPClient(loop: loop)
     defer { http.close() }
-    let client = ClusterClient(loop: loop, http: http, base: "http://\(coordinator.http)", failoverTimeout: .zero)
+    let client = ClusterClient(http, base: "http://\(coordinator.http)").withoutWaiting
     let deadline = MonotonicClock.now + Self.discoveryTimeout
     while !mustStop, MonotonicClock.now < deadline, !nodes.contains(where: \.hasEnded) {
       if let response = try? await client.fetchJSON("/nodes"), UpMessages.countReady(response) >= nodes.count { return }

@@ -1,4 +1,5 @@
 import Clockwork
+import FakeCoordinators
 import Flags
 import HTTP
 import JSON
@@ -108,7 +109,7 @@ import Testing
 
   @Test("a single frame is shown if the output is not a terminal")
   func once() throws {
-    let text = try FakeCoordinator.serve { exchange, _ in
+    let text = try FakeCoordinator.serveCommand { exchange, _ in
       exchange.startStream(status: 200, headers: ["Content-Type": "text/event-stream"])
       exchange.write(Array("id: 1\ndata: \(Self.frame.filter { $0 != "\n" })\n\nid: 2\ndata: {}\n\n".utf8))
     } _: { client, _ in

@@ -6,7 +6,7 @@ import Net
 /// Polls a coordinator's `/healthz` while another request to that coordinator is in flight. A frozen coordinator keeps
 /// its connections open, so only a health check can distinguish it from a coordinator that is just slow.
 ///
-/// Guarded by: the loop's thread, on which commands run.
+/// Guarded by: the thread of the client's loop.
 final class LivenessProbe: @unchecked Sendable {
   private static let interval = Duration.seconds(2)
   private static let timeout = Duration.seconds(5)
@@ -20,11 +20,11 @@ final class LivenessProbe: @unchecked Sendable {
   private(set) var failure: HTTPClientError?
 
   /// Starts polling, unless there is no other coordinator to fail over to.
-  init(_ url: CoordinatorURL, _ client: ClusterClient, onFailure: @escaping () -> Void) {
+  init(_ url: CoordinatorURL, _ client: CoordinatorClient, onFailure: @escaping () -> Void) {
     http = client.http
     request = HTTPClientRequest("\(url)/healthz")
     self.onFailure = onFailure
-    request.caBundle = client.access.caBundle
+    request.caBundle = client.credentials.caBundle
     request.timeout = Self.timeout
     request.followsRedirects = false
     // Without these credentials, a reverse proxy would respond with 401 and never contact the coordinator.

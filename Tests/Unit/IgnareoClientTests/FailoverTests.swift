@@ -1,10 +1,11 @@
 import Clockwork
+import FakeCoordinators
 import HTTP
 import Loop
 import Net
 import Testing
 
-@testable import Main
+@testable import IgnareoClient
 
 @Suite struct FailoverTests {
   private static func url(_ text: String) -> CoordinatorURL { CoordinatorURL(text)! }
@@ -18,10 +19,10 @@ import Testing
       ("http://a", "https://a", "token", true),
     ])
   func trust(_ source: String, _ target: String, _ given: String, _ isFollowed: Bool) {
-    var access = ClusterAccess()
-    access.token = given.isEmpty ? nil : "t"
-    access.caBundle = given.hasSuffix("ca") ? "PEM" : nil
-    #expect(Self.url(source).mayRedirect(to: Self.url(target), access) == isFollowed)
+    var credentials = ClientCredentials()
+    credentials.token = given.isEmpty ? nil : "t"
+    credentials.caBundle = given.hasSuffix("ca") ? "PEM" : nil
+    #expect(Self.url(source).mayRedirect(to: Self.url(target), credentials) == isFollowed)
   }
 
   @Test("a redirect target is tried next if it is listed and last if it is not, and no URL is tried twice")
@@ -61,28 +62,6 @@ import Testing
     #expect(count < 10)
   }
 
-  @Test("an outage that outlasts the retry timeout ends the command with its cause and exit status 3")
-  func givesUp() throws {
-    let failure = try FakeCoordinator.serve { exchange, _ in
-      exchange.respond(Problem(status: 503, code: "standby", title: "None is active", detail: "Wait.", retryAfter: 1))
-    } _: { client, _ in
-      let hasty = ClusterClient(
-        loop: client.loop, http: client.http, base: client.base, failoverTimeout: .milliseconds(150))
-      return await #expect(throws: Failure.self) { try await hasty.fetchJSON("/batches") }
-    }
-    #expect(failure?.status == .unreachable && failure?.text.contains("None is active") == true)
-  }
-
-  @Test("a 503 from an active coordinator fails the request, which is not resent")
-  func refusal() throws {
-    let (failure, count) = try FakeCoordinator.serve { exchange, _ in
-      exchange.respond(Problem(status: 503, code: "full", title: "Full", detail: "Later.", retryAfter: 10))
-    } _: { client, fake in
-      (await #expect(throws: Failure.self) { try await client.fetchJSON("/batches") }, fake.targets.count)
-    }
-    #expect(failure?.status == .failed && failure?.code == "full" && count == 1)
-  }
-
   @Test("idle time on a results stream does not count toward the retry timeout")
   func quietStream() throws {
     let after = try FakeCoordinator.serve { exchange, fake in
@@ -94,8 +73,8 @@ import Testing
       exchange.startStream(status: 200)
       exchange.loop.schedule(after: .milliseconds(200)) { exchange.abort() }
     } _: { client, _ in
-      let hasty = ClusterClient(
-        loop: client.loop, http: client.http, base: client.base, failoverTimeout: .milliseconds(100))
+      var hasty = client
+      hasty.outages = OutageTimer(timeout: .milliseconds(100))
       let reader = ResultReader(hasty, "b", after: 0) { _ in }
       try await reader.read(follow: true)
       return reader.cursor

@@ -7,13 +7,13 @@ import Net
 /// cursor, possibly at another coordinator. Results have consecutive sequence numbers (`seq`), so none is
 /// missed or delivered twice.
 ///
-/// Guarded by: the loop's thread, on which commands run.
-final class ResultReader: @unchecked Sendable {
-  private let client: ClusterClient
+/// Guarded by: the thread of the client's loop.
+package final class ResultReader: @unchecked Sendable {
+  private let client: CoordinatorClient
   private let id: String
   /// The cursor: the `seq` of the last delivered result or, if `isInOrder` is true, that result's task index
   /// plus 1.
-  private(set) var cursor: Int
+  package private(set) var cursor: Int
   /// Only results with one of these statuses are read. Empty means all results.
   private let statuses: [String]
   /// Whether results are read in input order instead of completion order.
@@ -23,15 +23,15 @@ final class ResultReader: @unchecked Sendable {
   private let onIdle: () -> Void
   /// The stream's idle timeout. It doubles each time a stream times out without any data, because older coordinators
   /// send no heartbeats and may take a long time to find a matching result.
-  private var idleTimeout = ClusterClient.streamIdleTimeout
+  private var idleTimeout = CoordinatorClient.streamIdleTimeout
 
   /// - Parameters:
   ///   - validates: whether to validate each result as JSON. Pass false if `onResult` only copies the bytes, which the
   ///     coordinator has already validated.
   ///   - onResult: called with each result, as one line without the line break.
   ///   - onIdle: called after all data received so far has been delivered, so that the caller can flush its output.
-  init(
-    _ client: ClusterClient, _ id: String, after: Int, statuses: [String] = [], isInOrder: Bool = false,
+  package init(
+    _ client: CoordinatorClient, _ id: String, after: Int, statuses: [String] = [], isInOrder: Bool = false,
     validates: Bool = true,
     onResult: @escaping (ArraySlice<UInt8>) -> Void,
     onIdle: @escaping () -> Void = {}
@@ -47,7 +47,7 @@ final class ResultReader: @unchecked Sendable {
   }
 
   /// - Parameter follow: whether to keep reading until the batch has ended.
-  func read(follow: Bool) async throws(Failure) {
+  package func read(follow: Bool) async throws(ClientError) {
     // The retry deadline applies only while results exist but cannot be read. It is reset otherwise, because a running
     // batch may produce no results for any length of time.
     var backoff: RetryBackoff?
@@ -55,20 +55,22 @@ final class ResultReader: @unchecked Sendable {
     var hadEnded = false
     while true {
       let previousCursor = cursor
-      var failure: Failure?
-      do throws(Failure) { try await readOnce(follow: follow) } catch {
-        guard error.status == .unreachable, !Task.isCancelled else { throw error }
+      var failure: ClientError?
+      do throws(ClientError) { try await readOnce(follow: follow) } catch {
+        guard error.isUnreachable, !Task.isCancelled else { throw error }
         failure = error
       }
       // Without `follow`, one read that succeeds is enough. With `follow`, stop only if the batch had already ended
       // before this read, and the read succeeded but returned nothing new.
       if failure == nil, !follow || hadEnded && cursor == previousCursor { return }
       // Restart the retry deadline after progress, and after an idle timeout, which may only mean a slow search.
-      if cursor > previousCursor || failure?.code == ClusterClient.idleTimeoutCode { backoff = nil }
+      if cursor > previousCursor || failure?.kind == .idleTimeout { backoff = nil }
       if follow, failure == nil || cursor == previousCursor {
         // The stream either ended normally or failed without progress. A stream also ends normally when the coordinator
         // shuts down, so check the batch's status to see whether more results remain.
-        guard let batch = BatchStatus(try await client.poll("/batches/\(id)")) else { return }
+        guard let batch = BatchCounts(try await client.poll("/batches/\(id)")) else {
+          throw .notACoordinator(client.group.preferred)
+        }
         hadEnded = batch.hasEnded
         if !hadEnded { backoff = nil }
         if hadEnded, failure == nil {
@@ -83,7 +85,7 @@ final class ResultReader: @unchecked Sendable {
   }
 
   /// Extracts the task index from a result line.
-  static func index(of line: ArraySlice<UInt8>) -> Int? {
+  package static func index(of line: ArraySlice<UInt8>) -> Int? {
     // Fast path: avoid parsing JSON if the line starts with the usual `{"seq":N,"index":N`.
     var layout = FixedLayoutReader(line)
     if line.last == UInt8(ascii: "}"), layout.skip("{\"seq\":"), layout.nonNegativeInteger() != nil,
@@ -111,16 +113,16 @@ final class ResultReader: @unchecked Sendable {
     return result == nil ? nil : seq
   }
 
-  private func readOnce(follow: Bool) async throws(Failure) {
+  private func readOnce(follow: Bool) async throws(ClientError) {
     var lines = LineSplitter()
     var isEmpty = true
     let statusFilter = statuses.isEmpty ? "" : "&status=\(statuses.joined(separator: ","))"
     let query = "\(isInOrder ? "order=index&from" : "after")=\(cursor)\(follow ? "&follow=true" : "")\(statusFilter)"
-    do throws(Failure) {
+    do throws(ClientError) {
       try await client.follow("/batches/\(id)/results?\(query)&heartbeat=true", idleTimeout: idleTimeout) {
         [self] chunk in
         isEmpty = false
-        idleTimeout = ClusterClient.streamIdleTimeout
+        idleTimeout = CoordinatorClient.streamIdleTimeout
         try? lines.feed(chunk) { line, _ in
           // A line without a sequence number is a heartbeat or the final summary, not a result.
           guard let seq = cursorValue(of: line), seq > cursor else { return }
@@ -131,11 +133,11 @@ final class ResultReader: @unchecked Sendable {
         return true
       }
     } catch {
-      if isEmpty, error.code == ClusterClient.idleTimeoutCode { idleTimeout = min(idleTimeout * 2, .seconds(3_600)) }
+      if isEmpty, error.kind == .idleTimeout { idleTimeout = min(idleTimeout * 2, .seconds(3_600)) }
       throw error
     }
     // If a proxy ends responses by closing the connection, a truncated response looks complete except for its partial
     // last line.
-    guard lines.bufferedBytes == 0 else { throw Failure("the result stream ended in mid-line", status: .unreachable) }
+    guard lines.bufferedBytes == 0 else { throw ClientError(.cutOff, "the result stream ended in mid-line") }
   }
 }

@@ -4,7 +4,7 @@ import Net
 
 /// Streams the body of one HTTP response to a callback. The body of a non-2xx response is buffered instead.
 ///
-/// Guarded by: the loop's thread, on which both the HTTP client's callbacks and the commands run.
+/// Guarded by: the thread of the client's loop, on which the HTTP client's callbacks also run.
 final class ResponseStream: @unchecked Sendable {
   /// Buffering of an error body stops at this size. Real error bodies are short.
   private static let maxErrorBodyBytes = 64 << 10

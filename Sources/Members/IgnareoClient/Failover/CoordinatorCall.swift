@@ -1,34 +1,34 @@
-import HTTP
+package import HTTP
 import Loop
-import Net
+package import Net
 
 /// A single attempt to send a request to one specific coordinator. While the request is in flight, a `LivenessProbe` (a
 /// periodic health check) cancels it if the coordinator is frozen.
-struct CoordinatorCall: Sendable {
-  struct Response: Sendable {
-    let status: Int
-    let headers: HTTPHeaders
+package struct CoordinatorCall: Sendable {
+  package struct Response: Sendable {
+    package let status: Int
+    package let headers: HTTPHeaders
     /// Empty if the body was streamed.
-    let body: [UInt8]
+    package let body: [UInt8]
   }
 
-  typealias Outcome = Result<Response, HTTPClientError>
+  package typealias Outcome = Result<Response, HTTPClientError>
 
-  private let client: ClusterClient
+  private let client: CoordinatorClient
   private let url: CoordinatorURL
   var request: HTTPClientRequest
 
-  /// - Parameter request: a request from `ClusterClient.request`, whose `url` is only a path.
-  init(_ request: HTTPClientRequest, at url: CoordinatorURL, _ client: ClusterClient) {
+  /// - Parameter request: a request from `CoordinatorClient.request`, whose `url` is only a path.
+  package init(_ request: HTTPClientRequest, at url: CoordinatorURL, _ client: CoordinatorClient) {
     self.client = client
     self.url = url
     self.request = request
     self.request.url = url.description + request.url
     self.request.followsRedirects = false
-    client.access.authenticate(&self.request, at: url)
+    client.credentials.authenticate(&self.request, at: url)
   }
 
-  func fetch() async -> Outcome {
+  package func fetch() async -> Outcome {
     let transfer = client.http.transfer(for: request)
     let probe = LivenessProbe(url, client) { transfer.cancel() }
     defer { probe.stop() }
@@ -42,8 +42,8 @@ struct CoordinatorCall: Sendable {
   /// Sends the request and streams the response.
   ///
   /// - Parameter onChunk: called with each chunk of a 2xx response's body, until it returns false.
-  /// - Throws: a `Failure` if that body is cut off. This is not retried, because only the caller knows where to resume.
-  func stream(_ onChunk: @escaping ([UInt8]) -> Bool) async throws(Failure) -> Outcome {
+  /// - Throws: if that body is cut off. This is not retried, because only the caller knows where to resume.
+  func stream(_ onChunk: @escaping ([UInt8]) -> Bool) async throws(ClientError) -> Outcome {
     let stream = ResponseStream(onChunk)
     let probe = LivenessProbe(url, client) { stream.cancel() }
     defer { probe.stop() }
@@ -52,13 +52,10 @@ struct CoordinatorCall: Sendable {
     }
     // Before a 2xx response begins, a failure can still be retried. After that, the body has been cut off.
     guard (200..<300).contains(stream.status) else { return .failure(probe.failure ?? error) }
-    client.group.recordActive(url)
+    client.recordActive(url)
     client.group.recordInterruption(url)
-    throw Failure(
-      client.isEmbedded
-        ? Failure.stalled.text
-        : "the response of the coordinator at \(url) was cut off: \((probe.failure ?? error).message)",
-      status: .unreachable,
-      code: error.code == .timeout ? ClusterClient.idleTimeoutCode : nil)
+    throw ClientError(
+      error.code == .timeout ? .idleTimeout : .cutOff,
+      "the response of the coordinator at \(url) was cut off: \((probe.failure ?? error).message)")
   }
 }

@@ -1,27 +1,25 @@
-import Clockwork
 import HTTP
+package import IgnareoClient
 import Loop
-import Net
-
-@testable import Main
+package import Net
 
 /// An HTTP server that acts as a coordinator, with responses that the test provides.
-final class FakeCoordinator: HTTPHandler, @unchecked Sendable {
+package final class FakeCoordinator: HTTPHandler, @unchecked Sendable {
   // Guarded by: the loop's thread, which runs both the server's callbacks and the test's body.
   private let respond: (HTTPExchange) -> Void
   /// The request targets (path and query) received so far, in order.
-  private(set) var targets: [String] = []
+  package private(set) var targets: [String] = []
   private var server: HTTPServer?
 
   private init(_ respond: @escaping (HTTPExchange) -> Void) { self.respond = respond }
 
-  func handle(_ exchange: HTTPExchange) {
+  package func handle(_ exchange: HTTPExchange) {
     targets.append(exchange.request.target)
     respond(exchange)
   }
 
   /// Closes all connections abruptly, and listens again on the same address.
-  func cutConnections() {
+  package func cutConnections() {
     guard let old = server else { return }
     let address = old.localAddress
     old.close()
@@ -31,9 +29,9 @@ final class FakeCoordinator: HTTPHandler, @unchecked Sendable {
 
   /// Runs `body` on an event loop on this thread, with a client for a fake coordinator that responds by calling
   /// `respond`.
-  static func serve<Value: Sendable>(
+  package static func serve<Value: Sendable>(
     _ respond: @escaping @Sendable (HTTPExchange, FakeCoordinator) -> Void,
-    _ body: @escaping @Sendable (ClusterClient, FakeCoordinator) async throws -> Value
+    _ body: @escaping @Sendable (CoordinatorClient, FakeCoordinator) async throws -> Value
   ) throws -> Value {
     try runOnLoop { loop in
       weak var itself: FakeCoordinator?
@@ -41,16 +39,17 @@ final class FakeCoordinator: HTTPHandler, @unchecked Sendable {
       itself = fake
       let server = try HTTPServer(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!, handler: fake)
       fake.server = server
+      let url = CoordinatorURL("http://\(server.localAddress)")!
       let http = HTTPClient(loop: loop)
       defer {
         http.close()
         fake.server?.close()
       }
-      return try await body(ClusterClient(loop: loop, http: http, base: "http://\(server.localAddress)"), fake)
+      return try await body(CoordinatorClient(http, CoordinatorGroup([url])), fake)
     }
   }
 }
 
 extension HTTPExchange {
-  func respond(text: String, status: Int = 200) { respond(status: status, json: Array(text.utf8)) }
+  package func respond(text: String, status: Int = 200) { respond(status: status, json: Array(text.utf8)) }
 }

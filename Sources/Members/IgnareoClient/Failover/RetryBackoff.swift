@@ -4,8 +4,6 @@ import Loop
 /// Exponential backoff with a deadline. Used to retry a request while the coordinator is unavailable or is still
 /// processing an earlier attempt of the same submission.
 struct RetryBackoff: Sendable {
-  /// The default time for which a command keeps retrying.
-  static let defaultTimeout = Duration.seconds(60)
   private static let maxDelay = Duration.seconds(1)
 
   private let loop: EventLoop
@@ -13,26 +11,27 @@ struct RetryBackoff: Sendable {
   private var nextDelay: Duration
 
   /// - Parameter initialDelay: the delay before the first retry.
-  init(_ client: ClusterClient, initialDelay: Duration = .milliseconds(100), since start: Instant = MonotonicClock.now)
-  {
+  init(
+    _ client: CoordinatorClient, initialDelay: Duration = .milliseconds(100), since start: Instant = MonotonicClock.now
+  ) {
     loop = client.loop
     nextDelay = initialDelay
-    deadline = start + client.group.failoverTimeout
+    deadline = start + client.outages.timeout
   }
 
   /// Sleeps before the next attempt.
-  /// - Throws: `failure`, if the deadline has passed or the command is already cancelled.
-  mutating func wait(after failure: Failure) async throws(Failure) {
+  /// - Throws: `failure`, if the deadline has passed or the Swift task is already cancelled.
+  mutating func wait(after failure: ClientError) async throws(ClientError) {
     guard MonotonicClock.now < deadline, !Task.isCancelled else { throw failure }
     try await pause()
   }
 
   /// Sleeps without checking the deadline, and doubles the next delay up to `maxDelay`.
-  mutating func pause() async throws(Failure) {
+  mutating func pause() async throws(ClientError) {
     do {
       try await loop.sleep(for: nextDelay)
     } catch {
-      throw Failure("interrupted", status: .interrupted)
+      throw .cancelled
     }
     nextDelay = min(nextDelay * 2, Self.maxDelay)
   }

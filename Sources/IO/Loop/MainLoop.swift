@@ -1,7 +1,5 @@
-import Loop
-
 /// Runs `body` on a new event loop on the calling thread, blocks until `body` finishes, and returns its result.
-func runOnLoop<Value: Sendable>(_ body: @escaping @Sendable (EventLoop) async throws -> Value) throws -> Value {
+package func runOnLoop<Value: Sendable>(_ body: @escaping @Sendable (EventLoop) async throws -> Value) throws -> Value {
   let loop = try EventLoop(name: "main")
   let outcome = Outcome<Value>()
   loop.spawn {
