@@ -124,6 +124,7 @@ extension ValueEncoder: SingleValueEncodingContainer {
   func encode<Value: Encodable>(_ value: Value) throws {
     for custom in custom where custom.type == Value.self { return try custom.encode(value, self) }
     try value.encode(to: self)
+    if node.hasSeveralChildren, let type = Value.self as? any UnorderedCollection.Type { node.sortChildren(of: type) }
   }
 
   /// Returns the node content for `value`. If `value` is infinite or NaN, throws an error with the coding path `path`.
