@@ -152,7 +152,7 @@ let package = Package(
       [
         "Clockwork", "Digests", "JSON", "Flow", "HTTP", "Messages", "Gate", "Loop", "Charsets", "Net", "Flags",
         "Gossip", "Role",
-        "HTML", "XML", "Crawl", "Fetch", "Pagination", "Pattern", "CLinux",
+        "HTML", "XML", "Crawl", "Fetch", "Pagination", "Pattern", "IgnareoClient", "CLinux",
       ]),
     target(
       "Coordinator",
@@ -179,6 +179,7 @@ let package = Package(
     .plugin(name: "Commit", capability: .buildTool, path: "Cluster/packaging/commit"),
 
     program("Benchmark", "Benchmarks/Program", ["Ignareo"]),
+    program("LengthsExample", "Cluster/examples/lengths", ["Ignareo"]),
     program("MonitorExample", "Cluster/examples/monitor", ["Ignareo"]),
 
     sharedByTests("Contract", ["HTTP", "JSON"]),
@@ -226,7 +227,7 @@ let package = Package(
       of: "Ignareo",
       [
         "Ignareo", "Digests", "Contract", "Fetch", "Messages", "Flags", "Gossip", "Role", "Net", "Loop", "JSON", "HTTP",
-        "Clockwork",
+        "Clockwork", "IgnareoClient", "FakeCoordinators",
       ]),
     tests(
       of: "Coordinator",

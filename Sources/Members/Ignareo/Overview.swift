@@ -5,6 +5,7 @@
 // - `Library/` is the public library, which a Swift program gets with `import Ignareo`. Every `public` declaration is
 //   in that directory. A program registers its functions in `TaskTypes`, and calls `Node.main` to become a node. Each
 //   function receives a `TaskContext`, through which it sends HTTP requests (`Session`) and spawns child tasks.
+//   `Library/Cluster/` submits tasks to a cluster. `Client/` connects it to `IgnareoClient`, on a loop of its own.
 // - Everything else is the node: the cluster member that runs tasks. Its declarations are at most `package`, so they
 //   are not part of the library's API. `ignareo node` and `Node.main` run the same node.
 //

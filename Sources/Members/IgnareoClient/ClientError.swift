@@ -22,6 +22,8 @@ package struct ClientError: Error, Sendable {
     case cutOff
     /// A streamed response sent nothing for its idle timeout.
     case idleTimeout
+    /// A batch has ended, but some of its results cannot be read.
+    case resultsMissing
     case cancelled
   }
 
@@ -35,6 +37,11 @@ package struct ClientError: Error, Sendable {
     case checkCertificate
     /// A redirect to this coordinator could expose the token or the tasks, and is followed only if the user lists it.
     case listRedirectTarget(CoordinatorURL)
+
+    package static let certificateFix =
+      "Use a host name that its certificate lists (`ignareo certs issue NAME --host HOST` adds one), "
+      + "renew an expired certificate, or get the cluster's current authorities.pem."
+    package static let redirectRisk = "That redirect was not followed, because it could expose the token or the tasks."
   }
 
   package static let cancelled = ClientError(.cancelled, "cancelled")
@@ -70,7 +77,7 @@ package struct ClientError: Error, Sendable {
   package var isUnreachable: Bool {
     switch kind {
     case .notACoordinator, .unavailable, .responseLost, .bodyNotKept, .cutOff, .idleTimeout: true
-    case .invalidInput, .bodyFailed, .rejected, .cancelled: false
+    case .invalidInput, .bodyFailed, .rejected, .resultsMissing, .cancelled: false
     }
   }
 }

@@ -71,27 +71,36 @@ package struct CoordinatorClient: Sendable {
 
   /// Fetches a JSON document that is cheap to serve. It uses a short idle timeout and so is retried sooner, because
   /// health checks through a proxy cannot detect a frozen coordinator.
-  package func poll(_ path: String) async throws(ClientError) -> JSONValue {
+  package func poll<Value>(_ path: String, as convert: (JSONValue) -> Value?) async throws(ClientError) -> Value {
     var request = request(path)
     request.idleTimeout = Self.streamIdleTimeout
-    return try json(await send(request))
+    return try read(await send(request), as: convert)
   }
 
   package func json(_ response: CoordinatorCall.Response) throws(ClientError) -> JSONValue {
-    guard let value = try? JSONValue.parse(response.body) else { throw .notACoordinator(group.preferred) }
+    try read(response) { $0 }
+  }
+
+  /// - Parameter convert: converts the JSON body, and returns nil if it is not a coordinator's.
+  package func read<Value>(_ response: CoordinatorCall.Response, as convert: (JSONValue) -> Value?) throws(ClientError)
+    -> Value
+  {
+    guard let value = (try? JSONValue.parse(response.body)).flatMap(convert) else {
+      throw .notACoordinator(group.preferred)
+    }
     return value
   }
 
   /// Streams the body of a response to `onChunk`, until the body ends or `onChunk` returns false. The stream fails
   /// after `idleTimeout` without data. If the coordinator rejects the request, `onChunk` is never called.
   package func follow(
-    _ path: String, idleTimeout: Duration?, while onChunk: @escaping ([UInt8]) -> Bool
+    _ path: String, idleTimeout: Duration?, valve: StreamValve? = nil, while onChunk: @escaping ([UInt8]) -> Bool
   ) async throws(ClientError) {
     var request = request(path)
     request.timeout = nil
     request.idleTimeout = idleTimeout
     var failover = Failover(request, self)
-    _ = try await failover.run { call throws(ClientError) in try await call.stream(onChunk) }
+    _ = try await failover.run { call throws(ClientError) in try await call.stream(valve: valve, onChunk) }
   }
 
   /// Records that `url` served a request, which ends any outage.

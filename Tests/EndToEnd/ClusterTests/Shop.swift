@@ -72,6 +72,7 @@ final class Shop: HTTPHandler, @unchecked Sendable {
     let cookie = exchange.request.headers["cookie"] ?? ""
     switch (exchange.request.method, exchange.request.target) {
     case ("POST", "/login"): exchange.collectBody(upTo: 1000) { [self] in logIn(exchange, (try? $0.get()) ?? []) }
+    case ("GET", "/"): exchange.respond(json: Array(#"{"items":[42]}"#.utf8))
     case ("GET", "/items/42"): show(exchange, cookie)
     case ("POST", "/orders"):
       exchange.collectBody(upTo: 1000) { [self] in order(exchange, cookie, (try? $0.get()) ?? []) }

@@ -1,11 +1,11 @@
 internal import Clockwork
 internal import JSON
 
-/// The description of a task to add to the current batch with `TaskContext.add(_:once:)`. Its properties correspond to
-/// the JSON fields of a submitted task.
+/// The description of a task to submit with `Cluster.submit`, or to add to the current batch with
+/// `TaskContext.add(_:once:)`. Its properties correspond to the JSON fields of a submitted task.
 ///
-/// If `attempts`, `priority` or `nodeTags` is `nil`, the new task inherits that setting from the task that adds it. The
-/// new task also inherits the rate limit, and inherits the timeout if both tasks have the same type.
+/// If `attempts`, `priority` or `nodeTags` is `nil`, an added task inherits that setting from the task that adds it. It
+/// also inherits the rate limit, and inherits the timeout if both tasks have the same type.
 public struct NewTask: Sendable {
   /// The name of the task type. The type does not have to be registered on this node.
   public var type: String

@@ -43,8 +43,8 @@ package struct CoordinatorCall: Sendable {
   ///
   /// - Parameter onChunk: called with each chunk of a 2xx response's body, until it returns false.
   /// - Throws: if that body is cut off. This is not retried, because only the caller knows where to resume.
-  func stream(_ onChunk: @escaping ([UInt8]) -> Bool) async throws(ClientError) -> Outcome {
-    let stream = ResponseStream(onChunk)
+  func stream(valve: StreamValve?, _ onChunk: @escaping ([UInt8]) -> Bool) async throws(ClientError) -> Outcome {
+    let stream = ResponseStream(valve: valve, onChunk)
     let probe = LivenessProbe(url, client) { stream.cancel() }
     defer { probe.stop() }
     guard let error = await stream.run(request, client.http), !stream.isStopped else {

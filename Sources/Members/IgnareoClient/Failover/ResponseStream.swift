@@ -16,10 +16,14 @@ final class ResponseStream: @unchecked Sendable {
   /// Whether the callback has returned false to stop the stream.
   private(set) var isStopped = false
   private let onChunk: ([UInt8]) -> Bool
+  private let valve: StreamValve?
   private var transfer: HTTPTransfer?
 
   /// - Parameter onChunk: called with each chunk of the body, until it returns false.
-  init(_ onChunk: @escaping ([UInt8]) -> Bool) { self.onChunk = onChunk }
+  init(valve: StreamValve?, _ onChunk: @escaping ([UInt8]) -> Bool) {
+    self.valve = valve
+    self.onChunk = onChunk
+  }
 
   /// Sends the request and waits for the response to end. Cancelling the Swift task cancels the request.
   /// - Returns: the error, or nil if the response arrived completely.
@@ -35,11 +39,13 @@ final class ResponseStream: @unchecked Sendable {
           onBody: { [self] bytes in handleBodyChunk(bytes) },
           onEnd: { [self] result in
             transfer = nil
+            valve?.transfer = nil
             switch result {
             case .success: continuation.resume(returning: nil)
             case .failure(let error): continuation.resume(returning: error)
             }
           })
+        valve?.transfer = transfer
       }
     } onCancel: {
       client.loop.execute { [self] in cancel() }

@@ -14,11 +14,14 @@ package final class ResultReader: @unchecked Sendable {
   /// The cursor: the `seq` of the last delivered result or, if `isInOrder` is true, that result's task index
   /// plus 1.
   package private(set) var cursor: Int
+  /// The counts of the latest status check. After a read with `follow`, they are those of the ended batch.
+  private(set) var counts: BatchCounts?
   /// Only results with one of these statuses are read. Empty means all results.
   private let statuses: [String]
   /// Whether results are read in input order instead of completion order.
   private let isInOrder: Bool
   private let validates: Bool
+  private let valve: StreamValve?
   private let onResult: (ArraySlice<UInt8>) -> Void
   private let onIdle: () -> Void
   /// The stream's idle timeout. It doubles each time a stream times out without any data, because older coordinators
@@ -32,7 +35,7 @@ package final class ResultReader: @unchecked Sendable {
   ///   - onIdle: called after all data received so far has been delivered, so that the caller can flush its output.
   package init(
     _ client: CoordinatorClient, _ id: String, after: Int, statuses: [String] = [], isInOrder: Bool = false,
-    validates: Bool = true,
+    validates: Bool = true, valve: StreamValve? = nil,
     onResult: @escaping (ArraySlice<UInt8>) -> Void,
     onIdle: @escaping () -> Void = {}
   ) {
@@ -42,6 +45,7 @@ package final class ResultReader: @unchecked Sendable {
     self.statuses = statuses
     self.isInOrder = isInOrder
     self.validates = validates
+    self.valve = valve
     self.onResult = onResult
     self.onIdle = onIdle
   }
@@ -54,6 +58,12 @@ package final class ResultReader: @unchecked Sendable {
     // Whether the latest status check showed that the batch has ended.
     var hadEnded = false
     while true {
+      // A coordinator closes a stream that is not read. Reconnect only when the consumer needs more, and do not count
+      // its pause toward the retry deadline.
+      if let valve, !valve.isOpen {
+        try await valve.waitUntilOpen(on: client.loop)
+        backoff = nil
+      }
       let previousCursor = cursor
       var failure: ClientError?
       do throws(ClientError) { try await readOnce(follow: follow) } catch {
@@ -68,9 +78,8 @@ package final class ResultReader: @unchecked Sendable {
       if follow, failure == nil || cursor == previousCursor {
         // The stream either ended normally or failed without progress. A stream also ends normally when the coordinator
         // shuts down, so check the batch's status to see whether more results remain.
-        guard let batch = BatchCounts(try await client.poll("/batches/\(id)")) else {
-          throw .notACoordinator(client.group.preferred)
-        }
+        let batch = try await client.poll("/batches/\(id)", as: BatchCounts.init)
+        counts = batch
         hadEnded = batch.hasEnded
         if !hadEnded { backoff = nil }
         if hadEnded, failure == nil {
@@ -119,8 +128,8 @@ package final class ResultReader: @unchecked Sendable {
     let statusFilter = statuses.isEmpty ? "" : "&status=\(statuses.joined(separator: ","))"
     let query = "\(isInOrder ? "order=index&from" : "after")=\(cursor)\(follow ? "&follow=true" : "")\(statusFilter)"
     do throws(ClientError) {
-      try await client.follow("/batches/\(id)/results?\(query)&heartbeat=true", idleTimeout: idleTimeout) {
-        [self] chunk in
+      let path = "/batches/\(id)/results?\(query)&heartbeat=true"
+      try await client.follow(path, idleTimeout: idleTimeout, valve: valve) { [self] chunk in
         isEmpty = false
         idleTimeout = CoordinatorClient.streamIdleTimeout
         try? lines.feed(chunk) { line, _ in

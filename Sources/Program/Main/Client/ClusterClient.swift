@@ -142,7 +142,7 @@ struct ClusterClient: Sendable {
   }
 
   func poll(_ path: String) async throws(Failure) -> JSONValue {
-    do { return try await coordinator.poll(path) } catch { throw failure(error) }
+    do { return try await coordinator.poll(path) { $0 } } catch { throw failure(error) }
   }
 
   /// Sends a request and discards the response body.

@@ -43,12 +43,9 @@ extension Failure {
     case (_, .checkAddress):
       "Start a cluster with `ignareo up`, or set its address: --coordinator URL or IGNAREO_COORDINATOR."
     case (_, .provideCA): "Pass the cluster's CA: --ca FILE, or --secure DIR with the cluster's directory."
-    case (_, .checkCertificate):
-      "Use a host name that its certificate lists (`ignareo certs issue NAME --host HOST` adds one), "
-        + "renew an expired certificate, or get the cluster's current authorities.pem."
+    case (_, .checkCertificate): ClientError.Advice.certificateFix
     case (_, .listRedirectTarget(let target)):
-      "That redirect was not followed, because it could expose the token or the tasks. "
-        + "If you trust its target, list it: --coordinator \(group.text),\(target)"
+      "\(ClientError.Advice.redirectRisk) If you trust its target, list it: --coordinator \(group.text),\(target)"
     case (_, nil): nil
     }
   }
