@@ -2,7 +2,7 @@
 import PackageDescription
 
 // A user's package, with default settings. `test_programs.py` builds a copy of it outside the checkout.
-let programs = ["AnyTask", "Definitions", "FoundationTypes", "Select", "UnitTest", "Embedded", "Paced"]
+let programs = ["AnyTask", "Definitions", "FoundationTypes", "Select", "UnitTest", "Embedded", "Paced", "Client"]
 
 let package = Package(
   name: "Shop",
