@@ -184,7 +184,7 @@ let package = Package(
 
     sharedByTests("Contract", ["HTTP", "JSON"]),
     sharedByTests("Certificates", ["COpenSSL"]),
-    sharedByTests("FakeCoordinators", ["IgnareoClient", "HTTP", "Loop", "Net"]),
+    sharedByTests("FakeCoordinators", ["IgnareoClient", "Clockwork", "HTTP", "Loop", "Net"]),
     // Its `@testable import` would fail a release build, which has it only if a target of `swift test` depends on it.
     sharedByTests("Journals", ["Coordinator", "Batch", "Clockwork", "Loop", "Optimized"]),
     sharedByTests("Optimized", ["Clockwork"]),

@@ -98,4 +98,4 @@ def test_a_cancelled_batch_has_its_results_until_it_is_deleted(cluster, client):
         authorization = f"Authorization: Bearer {token.read().strip()}"
     url = f"{cluster.url.replace('http', 'https')}/batches/{next(lines)}?purge=true"
     subprocess.run(["curl", "-fsS", "--cacert", "ca/authorities.pem", "-H", authorization, "-XDELETE", url], check=True)
-    assert list(lines) == ["not_found"]
+    assert list(lines) == ["no_batch"]

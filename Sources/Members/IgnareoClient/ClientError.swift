@@ -49,13 +49,14 @@ package struct ClientError: Error, Sendable {
   package let kind: Kind
   /// What went wrong. For a request that no coordinator served, it has an entry for each one that was tried.
   package let causes: [String]
-  /// The code of the coordinator's problem document, such as `not_found`.
+  /// The code of the coordinator's problem document, such as `no_batch`.
   package var code: String?
   /// The response that rejected the request.
   package var response: CoordinatorCall.Response?
   package var advice: Advice?
   package var underlying: (any Error)?
-  /// Whether an attempt that got no response from a coordinator may have reached one.
+  /// Whether the request may have taken effect, because an attempt whose response was lost may have reached a
+  /// coordinator.
   package var mayHaveArrived = false
 
   init(_ kind: Kind, causes: [String], advice: Advice? = nil) {

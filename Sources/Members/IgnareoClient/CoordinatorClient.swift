@@ -17,6 +17,8 @@ package struct CoordinatorClient: Sendable {
   package static let streamIdleTimeout = Duration.seconds(10)
 
   let http: HTTPClient
+  /// Sends the health checks, which would time out if they had to wait for a connection.
+  let probeHTTP: HTTPClient
   /// The coordinators' URLs, and what all requests have learned about them.
   package let group: CoordinatorGroup
   package let credentials: ClientCredentials
@@ -24,9 +26,10 @@ package struct CoordinatorClient: Sendable {
 
   package init(
     _ http: HTTPClient, _ group: CoordinatorGroup, credentials: ClientCredentials = ClientCredentials(),
-    outages: OutageTimer = OutageTimer()
+    outages: OutageTimer = OutageTimer(), probeHTTP: HTTPClient? = nil
   ) {
     self.http = http
+    self.probeHTTP = probeHTTP ?? http
     self.group = group
     self.credentials = credentials
     self.outages = outages

@@ -81,4 +81,62 @@ import Testing
     }
     #expect(after == 1)
   }
+
+  @Test("the retry timeout of a results stream starts when its batch is first seen to have ended")
+  func endedWhileIdle() throws {
+    let after = try FakeCoordinator.serve { exchange, fake in
+      switch fake.targets.count {
+      case 1, 3:
+        exchange.startStream(status: 200)
+        exchange.loop.schedule(after: .milliseconds(fake.targets.count == 1 ? 10 : 600)) { exchange.abort() }
+      case 2: exchange.respond(text: #"{"id":"b","state":"running"}"#)
+      case 5: exchange.respond(text: "{\"seq\":1,\"index\":0}\n")
+      default: exchange.respond(text: #"{"id":"b","state":"done","ok":1}"#)
+      }
+    } _: { client, _ in
+      var hasty = client
+      hasty.outages = OutageTimer(timeout: .milliseconds(500))
+      let reader = ResultReader(hasty, "b", after: 0) { _ in }
+      try await reader.read(follow: true)
+      return reader.cursor
+    }
+    #expect(after == 1)
+  }
+
+  @Test("a reader that is cancelled leaves its coordinator preferred")
+  func cancelledReader() throws {
+    try FakeCoordinator.serve { exchange, _ in
+      exchange.startStream(status: 200)
+      exchange.write(Array("{\"seq\":1,\"index\":0}\n".utf8))
+    } _: { single, _ in
+      let client = CoordinatorClient(
+        single.http, CoordinatorGroup(single.group.listed + [Self.url("http://127.0.0.1:1")]))
+      let reader = ResultReader(client, "b", after: 0) { _ in }
+      let reading = client.loop.spawn { try? await reader.read(follow: true) }
+      try await client.loop.yield(until: { reader.cursor == 1 })
+      reading.cancel()
+      await reading.value
+      #expect(client.group.preferred == single.group.preferred && client.group.probes.isEmpty)
+    }
+  }
+
+  @Test("one probe ends all requests to a frozen coordinator, which may have received them")
+  func frozen() throws {
+    try FakeCoordinator.serve { _, _ in
+    } _: { single, fake in
+      var client = CoordinatorClient(
+        single.http, CoordinatorGroup(single.group.listed + [Self.url("http://127.0.0.1:1")]))
+      client.outages = OutageTimer(timeout: .zero)
+      let sends = (0..<3).map { _ in
+        client.loop.spawn { [client] in
+          await #expect(throws: ClientError.self) { try await client.send(client.request("/a", method: "POST")) }
+        }
+      }
+      for send in sends {
+        let error = await send.value
+        #expect(error?.kind == .unavailable && error?.mayHaveArrived == true && error?.advice == nil)
+      }
+      #expect(fake.targets == ["/a", "/a", "/a", "/healthz"] && client.group.probes.isEmpty)
+    }
+  }
 }

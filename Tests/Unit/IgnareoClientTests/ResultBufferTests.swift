@@ -42,7 +42,7 @@ import Testing
     } _: { client, fake in
       let buffer = ResultBuffer(batch: "b")
       let first = try await buffer.take(using: client).map(ResultReader.index)
-      while buffer.unreadBytes < ResultBuffer.highWatermark { await client.loop.yield() }
+      try await client.loop.yield(until: { buffer.unreadBytes >= ResultBuffer.highWatermark })
       if losesConnection { fake.cutConnections() }
       for _ in 0..<1_000 { await client.loop.yield() }
       #expect(buffer.unreadBytes < 2 * ResultBuffer.highWatermark && fake.targets.count == 1)
@@ -70,7 +70,7 @@ import Testing
     let (indexes, error) = try FakeCoordinator.serve { exchange, _ in
       if exchange.request.path.hasSuffix("results") { return Self.respond(exchange, indexes: [1, 0]) }
       guard isDeleted else { return exchange.respond(text: Self.status("done", ok: 3)) }
-      exchange.respond(Problem(status: 404, code: "not_found", title: "No such batch", detail: "b"))
+      exchange.respond(Problem(status: 404, code: "no_batch", title: "No such batch", detail: "b"))
     } _: { client, _ in
       await Self.takeAll(ResultBuffer(batch: "b"), client)
     }

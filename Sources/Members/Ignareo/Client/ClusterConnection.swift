@@ -70,7 +70,9 @@ final class ClusterConnection: Sendable {
     return loop.spawn { [self] in
       // A service outlives any outage, so each call waits for the full timeout.
       let outages = OutageTimer(timeout: timeout)
-      let client = CoordinatorClient(pools.client(pool, on: loop), group, credentials: credentials, outages: outages)
+      let client = CoordinatorClient(
+        pools.client(pool, on: loop), group, credentials: credentials, outages: outages,
+        probeHTTP: pools.client(.longLived, on: loop))
       do { return try await body(client) } catch let error as ClientError {
         try Task.checkCancellation()
         throw ClusterError(error, in: group, idempotencyKey: idempotencyKey)

@@ -6,7 +6,7 @@ internal import Loop
 struct TaskChunks<Elements: IteratorProtocol> {
   /// Bounds the work of the caller between two suspensions, because it may run on a node's event loop.
   private static var chunkBytes: Int { 64 << 10 }
-  /// A slow sequence still sends this often, so that the request does not reach its idle timeout.
+  /// A slow sequence still sends this often, because a coordinator ends a request whose body stalls.
   private static var flushInterval: Duration { .seconds(1) }
 
   private var elements: Elements

@@ -33,7 +33,13 @@ struct TaskUpload: Sendable {
       defer { channel?.close() }
       let body = channel.map { channel in ReplayableBody { () async throws(ClientError) in try await channel.read() } }
       let upload = IdempotentUpload(request(body: channel == nil ? .bytes(first) : .none, client), key: key, client)
-      return try client.read(await upload.send(body), as: receipt)
+      let response = try await upload.send(body)
+      do throws(ClientError) { return try client.read(response, as: receipt) } catch {
+        // A proxy may have replaced the body of a coordinator's 2xx response.
+        var error = error
+        error.mayHaveArrived = true
+        throw error
+      }
     }
     do {
       if let channel { try await feed(channel, from: &chunks) }

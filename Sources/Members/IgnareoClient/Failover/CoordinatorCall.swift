@@ -30,13 +30,13 @@ package struct CoordinatorCall: Sendable {
 
   package func fetch() async -> Outcome {
     let transfer = client.http.transfer(for: request)
-    let probe = LivenessProbe(url, client) { transfer.cancel() }
-    defer { probe.stop() }
+    let watch = LivenessProbe.Watch(url, client) { transfer.cancel() }
+    defer { watch.stop() }
     await client.http.run(transfer)
     do throws(HTTPClientError) {
       let response = try transfer.takeResponse()
       return .success(Response(status: response.status, headers: response.headers, body: response.body))
-    } catch { return .failure(probe.failure ?? error) }
+    } catch { return .failure(watch.explaining(error)) }
   }
 
   /// Sends the request and streams the response.
@@ -45,17 +45,18 @@ package struct CoordinatorCall: Sendable {
   /// - Throws: if that body is cut off. This is not retried, because only the caller knows where to resume.
   func stream(valve: StreamValve?, _ onChunk: @escaping ([UInt8]) -> Bool) async throws(ClientError) -> Outcome {
     let stream = ResponseStream(valve: valve, onChunk)
-    let probe = LivenessProbe(url, client) { stream.cancel() }
-    defer { probe.stop() }
+    let watch = LivenessProbe.Watch(url, client) { stream.cancel() }
+    defer { watch.stop() }
     guard let error = await stream.run(request, client.http), !stream.isStopped else {
       return .success(Response(status: stream.status, headers: stream.headers, body: stream.errorBody))
     }
     // Before a 2xx response begins, a failure can still be retried. After that, the body has been cut off.
-    guard (200..<300).contains(stream.status) else { return .failure(probe.failure ?? error) }
+    guard (200..<300).contains(stream.status) else { return .failure(watch.explaining(error)) }
     client.recordActive(url)
-    client.group.recordInterruption(url)
+    // A caller that stops reading says nothing about the coordinator.
+    if !Task.isCancelled { client.group.recordInterruption(url) }
     throw ClientError(
       error.code == .timeout ? .idleTimeout : .cutOff,
-      "the response of the coordinator at \(url) was cut off: \((probe.failure ?? error).message)")
+      "the response of the coordinator at \(url) was cut off: \(watch.explaining(error).message)")
   }
 }

@@ -12,6 +12,8 @@ package final class CoordinatorGroup: @unchecked Sendable {
   private(set) var hasResponded = false
   /// The `journal_id` of each coordinator that has reported one. Coordinators with the same ID share a journal.
   var journalIDs: [CoordinatorURL: String] = [:]
+  /// The probes of the coordinators that have requests in flight.
+  var probes: [CoordinatorURL: LivenessProbe] = [:]
 
   package init(_ listed: [CoordinatorURL]) {
     self.listed = listed

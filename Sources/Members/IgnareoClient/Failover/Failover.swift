@@ -47,7 +47,9 @@ struct Failover {
   ) async throws(ClientError) -> Response {
     do { return try await runRounds(rewind: rewind, attempt) } catch {
       var error = error
-      error.mayHaveArrived = mayHaveArrived
+      // A coordinator that finds the request invalid has also rejected any earlier attempt.
+      let isInvalid = error.code != nil && [400, 413, 422].contains(error.response?.status)
+      error.mayHaveArrived = mayHaveArrived && request.method != "GET" && !isInvalid
       throw error
     }
   }
@@ -67,14 +69,12 @@ struct Failover {
           // `isRefused` means that the TCP connection was refused, so the request cannot have arrived.
           hasConnected = hasConnected || !error.isRefused
           if !error.isRefused { resendGuard.recordLostResponse(from: url, journal: client.group.journalIDs[url]) }
-          // After a timeout or a closed connection, the request may have arrived, unless the HTTP client knows that the
-          // server did not process it. A write that may have arrived is retried so that its outcome becomes known.
-          if error.code == .timeout || error.code == .closed {
-            mayHaveArrived = mayHaveArrived || !error.isKnownUnprocessed
-            if mayHaveArrived, request.method != "GET" { isWorthWaiting = true }
+          mayHaveArrived = mayHaveArrived || !error.isKnownUnprocessed
+          // A write whose response was lost is retried, so that its outcome becomes known.
+          if mayHaveArrived, request.method != "GET", error.code == .timeout || error.code == .closed {
+            isWorthWaiting = true
           }
           try recordFailure(error, at: url)
-          if sendsOnce, !error.isKnownUnprocessed { throw ClientError(.responseLost, causes: causes) }
         }
         if sendsOnce, mayHaveArrived { throw ClientError(.responseLost, causes: causes) }
         guard !Task.isCancelled else { throw .cancelled }

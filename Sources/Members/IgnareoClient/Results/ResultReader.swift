@@ -80,8 +80,8 @@ package final class ResultReader: @unchecked Sendable {
         // shuts down, so check the batch's status to see whether more results remain.
         let batch = try await client.poll("/batches/\(id)", as: BatchCounts.init)
         counts = batch
-        hadEnded = batch.hasEnded
         if !hadEnded { backoff = nil }
+        hadEnded = batch.hasEnded
         if hadEnded, failure == nil {
           // With a status filter, the cursor may never reach `batch.done`, so read once more instead.
           if statuses.isEmpty, cursor >= batch.done { return }

@@ -109,9 +109,9 @@ final class Upload: @unchecked Sendable {
     do { response = try await upload.send(chunks) } catch {
       let failure = client.failure(error)
       if let advice = CoordinatorFeatures(client).upgradeAdvice(for: failure) { throw Failure(advice) }
-      guard failure.status == .unreachable, error.mayHaveArrived, submission.idempotencyKey == nil else {
-        throw failure
-      }
+      // If no server has ever sent a valid response, the address is the likelier cause.
+      let isInDoubt = failure.status == .unreachable && error.mayHaveArrived && error.advice != .checkAddress
+      guard isInDoubt, submission.idempotencyKey == nil else { throw failure }
       let advice = "It may have been accepted: with --idempotency-key \(key), nothing runs twice."
       throw Failure("\(failure)\n\(advice)", status: .unreachable)
     }

@@ -23,7 +23,7 @@ func pause(after step: String) {
   _ = readLine()
 }
 
-var peakMemory: Int {
+func peakMemory() -> Int {
   let status = (try? String(contentsOfFile: "/proc/self/status", encoding: .utf8)) ?? ""
   let line = status.split(separator: "\n").first { $0.hasPrefix("VmHWM") }
   return line.flatMap { Int($0.filter(\.isNumber)) }.map { $0 << 10 } ?? .max
@@ -62,7 +62,7 @@ func runBatch(of count: Int) async throws {
     if total == 1_000 { pause(after: "reading") }
   }
   report("\(counts.count { $0 == 1 }) of \(total) on \(nodes.count) nodes")
-  report("\(peakMemory)")
+  report("\(peakMemory())")
 }
 
 func runQueue() async throws {
@@ -91,7 +91,7 @@ func runNested() async throws {
 func runCancelled() async throws {
   let batch = try await Cluster().submit([NewTask("sleep", ["seconds": 600])])
   try await batch.cancel()
-  for try await result in batch.results { report("\(result.status) \(try await batch.status().state)") }
+  for try await result in batch.results { pause(after: "\(result.status) \(try await batch.status().state)") }
   pause(after: batch.id)
   do { for try await _ in batch.results {} } catch let error as ClusterError { report(error.code ?? "") }
 }

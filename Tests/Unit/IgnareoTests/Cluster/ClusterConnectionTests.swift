@@ -20,7 +20,7 @@ import Testing
       #expect(node?.name == "n1" && node?.tags == ["zone": "eu"] && node?.taskTypes == ["echo"])
       #expect(withExtendedLifetime(cluster) { fake.connectionCount } == 1)
       cluster = nil
-      while fake.connectionCount > 0 { await client.loop.yield() }
+      try await client.loop.yield(until: { fake.connectionCount == 0 })
     }
   }
 

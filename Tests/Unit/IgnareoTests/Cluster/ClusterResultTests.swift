@@ -51,14 +51,14 @@ import Testing
     } _: { client, fake in
       let batch = try await Cluster(client.group.text).batch(id: FakeCoordinator.batchID)
       let reading = client.loop.spawn { try await batch.results.first { _ in true }?.index }
-      while fake.targets.count < 2 { await client.loop.yield() }
+      try await client.loop.yield(until: { fake.targets.count >= 2 })
       if isCancelled {
         reading.cancel()
         await #expect(throws: CancellationError.self) { try await reading.value }
       } else {
         #expect(try await reading.value == 4)
       }
-      while fake.connectionCount > 1 { await client.loop.yield() }
+      try await client.loop.yield(until: { fake.connectionCount <= 1 })
       #expect(fake.targets.count == 2)
       #expect(try await batch.status().state == "running")
     }

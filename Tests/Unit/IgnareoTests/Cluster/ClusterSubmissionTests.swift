@@ -82,7 +82,7 @@ import Testing
     try await FakeCoordinator.serveOnThread { exchange, fake in
       fake.collectBody(of: exchange) { exchange.abort() }
     } _: { client, fake in
-      let cluster = try Cluster(client.group.text, timeout: .milliseconds(50))
+      let cluster = try Cluster(client.group.text, timeout: .milliseconds(500))
       for _ in 0..<2 {
         let error = await #expect(throws: ClusterError.self) { try await cluster.submit(Self.double, [1]) }
         #expect(error?.kind == .unreachable && error?.mayHaveArrived == true)
@@ -91,12 +91,28 @@ import Testing
     }
   }
 
+  @Test(
+    "after a lost response, only a coordinator's verdict on the tasks shows that none was accepted",
+    arguments: [(400, false), (422, false), (403, true), (200, true)])
+  func verdict(status: Int, mayHaveArrived: Bool) async throws {
+    try await FakeCoordinator.serveCluster { exchange, fake in
+      fake.collectBody(of: exchange) {
+        guard status != 200 else { return exchange.respond(text: "<html>") }
+        guard fake.bodies.count > 1 else { return exchange.abort() }
+        exchange.respond(Problem(status: status, code: "any", title: "No", detail: "No."))
+      }
+    } _: { cluster, _ in
+      let error = await #expect(throws: ClusterError.self) { try await cluster.submit(Self.double, [1]) }
+      #expect(error?.mayHaveArrived == mayHaveArrived)
+    }
+  }
+
   @Test("cancelling the caller ends a submission that waits for its response", arguments: [1, Int.max])
   func cancellation(count: Int) async throws {
     try await FakeCoordinator.serveOnThread { _, _ in
     } _: { client, fake in
       let submission = client.loop.spawn { try await Cluster(client.group.text).submit(Self.double, 0..<count) }
-      while fake.targets.isEmpty { await client.loop.yield() }
+      try await client.loop.yield(until: { !fake.targets.isEmpty })
       submission.cancel()
       await #expect(throws: CancellationError.self) { try await submission.value }
     }

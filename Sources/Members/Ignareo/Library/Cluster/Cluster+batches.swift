@@ -45,7 +45,7 @@ extension Cluster {
 
   /// Finds a batch that this or another program has submitted. The values of its results are JSON.
   ///
-  /// - Throws: `ClusterError` with the code `not_found` if the coordinator does not have the batch.
+  /// - Throws: `ClusterError` with the code `no_batch` if the coordinator does not have the batch.
   public func batch(id: String) async throws -> SubmittedBatch<AnyJSON> {
     try await find(id, decode: AnyJSON.init)
   }

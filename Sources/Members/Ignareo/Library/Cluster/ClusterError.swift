@@ -22,7 +22,7 @@ public struct ClusterError: Error, Sendable, CustomStringConvertible {
   public let kind: Kind
   /// The cause, and how to fix it.
   public let description: String
-  /// The coordinator's error code, such as `not_found`, `key_reused` or `full`.
+  /// The coordinator's error code, such as `no_batch`, `key_reused` or `full`.
   public private(set) var code: String?
   /// The coordinator's whole error response: a problem document (RFC 9457), with fields such as `status` and `errors`.
   public private(set) var problem: AnyJSON?
@@ -40,6 +40,9 @@ public struct ClusterError: Error, Sendable, CustomStringConvertible {
   init(_ error: ClientError, in group: CoordinatorGroup, idempotencyKey key: String?) {
     var lines = error.causes
     if error.kind == .bodyNotKept { lines.append("The tasks were too large to keep for another attempt.") }
+    if key != nil, error.response?.status == 408 {
+      lines.append("The sequence was too slow. Collect its tasks in an array first, or add them to a queue.")
+    }
     if let advice = error.advice { lines.append(Self.sentence(for: advice, in: group)) }
     if let key, error.mayHaveArrived {
       lines.append("The tasks may have been accepted: with idempotencyKey: \"\(key)\", nothing runs twice.")
