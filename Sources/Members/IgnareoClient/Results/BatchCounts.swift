@@ -2,16 +2,18 @@ package import JSON
 
 /// The state and the task counts in a batch's document, such as the response to `GET /batches/{id}`.
 package struct BatchCounts: Equatable, Sendable {
-  package let id: String
+  package private(set) var id = ""
   package let state: String
-  package let total: Int
-  package let ok: Int
-  package let error: Int
-  package let cancelled: Int
+  package var total = 0
+  package var ok = 0
+  package var error = 0
+  package var cancelled = 0
   /// The number of tasks whose outcome is unknown: they may or may not have run.
-  package let unknown: Int
-  package let running: Int
-  package let queued: Int
+  package var unknown = 0
+  package var running = 0
+  package var queued = 0
+
+  package init(state: String) { self.state = state }
 
   /// Returns nil unless `json` is an object with an `id` and a `state`. A missing count is zero.
   package init?(_ json: JSONValue) {

@@ -1,30 +1,22 @@
+import IgnareoClient
 import JSON
 import Messages
 
 /// The fields of a `GET /batches/{id}` response that the command line displays. A missing field becomes zero, empty or
 /// nil.
 struct BatchStatus {
-  var id = ""
+  /// The batch's state and task counts, which the properties below expose.
+  var tasks: BatchCounts
   var name: String?
   var owner: String?
-  var state = ""
   var isPaused = false
   /// Whether the batch was paused because it comes from restored or outdated data, so its unfinished tasks may already
   /// have run.
   var isInDoubt = false
-  var total = 0
   /// How many of `total` were added by the results of other tasks, such as links found by a crawl.
   var added = 0
-  // Counts of tasks by state.
   /// The number of follow-up tasks that were skipped instead of added, by reason, most frequent first.
   var skipped: [(reason: String, count: Int)] = []
-  var ok = 0
-  var error = 0
-  var cancelled = 0
-  /// The number of tasks whose outcome is unknown: they may or may not have run.
-  var unknown = 0
-  var running = 0
-  var queued = 0
   var retried = 0
   /// The number of hedges: duplicate attempts that are started for slow tasks.
   var hedged = 0
@@ -95,18 +87,10 @@ struct BatchStatus {
 
   /// Returns nil unless `json` is an object with an `id` and a `state`.
   init?(_ json: JSONValue) {
+    guard let tasks = BatchCounts(json) else { return nil }
+    self.tasks = tasks
     let value = json.fields
-    guard let id = value["id"]?.string, let state = value["state"]?.string else { return nil }
-    self.id = id
-    self.state = state
     func count(_ key: String) -> Int { value[key]?.int ?? 0 }
-    total = count("total")
-    ok = count("ok")
-    error = count("error")
-    cancelled = count("cancelled")
-    unknown = count("unknown")
-    running = count("running")
-    queued = count("queued")
     retried = count("retried")
     hedged = count("hedged")
     added = count("added")
@@ -154,13 +138,20 @@ struct BatchStatus {
     }
   }
 
-  /// Whether the batch has ended. A cancelled batch ends only when none of its tasks is running or queued.
-  var hasEnded: Bool { state != "running" && running == 0 && queued == 0 }
+  var id: String { tasks.id }
+  var state: String { tasks.state }
+  var total: Int { tasks.total }
+  var ok: Int { tasks.ok }
+  var error: Int { tasks.error }
+  var cancelled: Int { tasks.cancelled }
+  var unknown: Int { tasks.unknown }
+  var running: Int { tasks.running }
+  var queued: Int { tasks.queued }
+  var done: Int { tasks.done }
+  var notOK: Int { tasks.notOK }
+  var hasEnded: Bool { tasks.hasEnded }
   /// Whether `total` may still rise, because results are adding tasks.
   var isGrowing: Bool { added > 0 && !hasEnded }
-  var done: Int { ok + notOK }
-  /// The number of tasks that ended without success.
-  var notOK: Int { error + cancelled + unknown }
 
   /// The exit code of a command that followed this batch to its end.
   var exitCode: ExitCode { state == "done" && notOK == 0 ? .success : .failed }

@@ -1,5 +1,6 @@
 import Crawl
 import Flags
+import IgnareoClient
 import JSON
 import Job
 import Messages
@@ -317,12 +318,12 @@ struct JobRun: Sendable {
     var status = last ?? BatchStatus(state: "done")
     // If the last batch covered only part of the job, use durations and retry counts computed from all results.
     if last?.total != totals.results { statistics?.apply(to: &status) }
-    status.cancelled = totals.cancelled
-    status.total = totals.results
-    status.ok = totals.ok
+    status.tasks.cancelled = totals.cancelled
+    status.tasks.total = totals.results
+    status.tasks.ok = totals.ok
     // A resend that failed without taking effect counts as an error, although its row keeps the earlier result.
-    status.error = max(status.error, totals.failed - status.cancelled)
-    status.unknown = totals.unknown
+    status.tasks.error = max(status.error, totals.failed - status.cancelled)
+    status.tasks.unknown = totals.unknown
     status.warnings = warnings
     status.outputWarnings = jobWarnings
     return status
@@ -348,5 +349,5 @@ struct JobRun: Sendable {
 }
 
 extension BatchStatus {
-  fileprivate init(state: String) { self.state = state }
+  fileprivate init(state: String) { tasks = BatchCounts(state: state) }
 }
