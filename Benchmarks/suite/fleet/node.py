@@ -10,7 +10,7 @@ import time
 from .connection import Connection, Request
 from .gate import Gate
 
-TASK = re.compile(rb'^\{"index":(\d+),.*?"url":"http://([^/]+)(.*)$', re.MULTILINE)
+TASK = re.compile(rb'^\{"index":(\d+),(?:.*?"url":"http://([^/]+))?(.*)$', re.MULTILINE)
 RESULT = b'{"index":%d,"status":"ok","value":{"status":200},"started_ms":0.1,"duration_ms":%d}\n'
 DURATIONS_MS = (100, 150, 200, 250, 300)
 # All that a real node reports, because the coordinator has to parse it.
