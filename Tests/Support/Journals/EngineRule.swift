@@ -9,7 +9,7 @@ import Testing
 /// The conformance checks that every storage engine of the journal must pass. `CoordinatorTests` runs them on the
 /// memory and file engines, and `DatabaseTests` runs them on PostgreSQL.
 enum EngineRule: CaseIterable, Sendable {
-  case reads, truncation, drops, order, smallWriteDuringLarge, readTransforms
+  case reads, truncation, drops, order, cumulativeCommits, smallWriteDuringLarge, readTransforms
 
   static let batch = UUIDv7("0197a000-0000-7000-8000-000000000001")!
   static let log = LogID(batch, .results)
@@ -21,6 +21,7 @@ enum EngineRule: CaseIterable, Sendable {
     case .truncation: await checkTruncation(engine)
     case .drops: await checkDrops(engine)
     case .order: await checkOrder(engine)
+    case .cumulativeCommits: await checkCumulativeCommits(engine)
     case .smallWriteDuringLarge: await checkSmallWriteDuringLarge(engine)
     case .readTransforms: try await checkReadTransforms(engine)
     }
@@ -84,6 +85,20 @@ enum EngineRule: CaseIterable, Sendable {
     }
     await engine.makeDurable(Self.log)
     #expect(callbacks.count == 20)
+  }
+
+  /// Of the commits that one write completes, only the last is reported. Other callbacks are not affected.
+  private func checkCumulativeCommits(_ engine: TestEngine) async {
+    engine.engine.create(Self.log)
+    var reported: [Int] = []
+    for number in 0..<5 {
+      engine.engine.append([UInt8(number)], to: Self.log)
+      let complete = number == 1 ? engine.engine.makeDurable : engine.engine.commit
+      complete(Self.log) { reported.append(number) }
+    }
+    await engine.makeDurable(Self.log)
+    // The memory engine completes every write immediately.
+    #expect(reported == (engine.engine is MemoryEngine ? [0, 1, 2, 3, 4] : [1, 4]))
   }
 
   /// A small write to one log becomes durable without waiting for a large write to another log.

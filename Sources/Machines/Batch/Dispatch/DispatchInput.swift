@@ -17,6 +17,8 @@ extension DispatchMachine {
     case batchAdded(UUIDv7, TaskTable, BatchChange = BatchChange())
     /// More tasks are durable in the journal. They were added to an open batch, or are child tasks that results added.
     case tasksAdded(UUIDv7, TaskTable)
+    /// Begins (true) or ends (false) the additions of one commit, whose tasks are planned together and share shards.
+    case grouping(Bool)
     /// `count` more parents are settled. A parent is a task whose result adds child tasks, and it is settled once none
     /// of its children remain to be added.
     case parentsSettled(UUIDv7, count: Int)

@@ -93,6 +93,7 @@ package struct DispatchMachine: Sendable {
     case .batchAdded(let id, let table, let change): add(id, table, change)
     case .tasksAdded(let id, let part):
       if takeover.holds(id) { takeover.add(part, to: id, at: now) } else { notifyScheduler(.tasksAdded(id, part)) }
+    case .grouping(let isGrouping): notifyScheduler(.grouping(isGrouping))
     case .parentsSettled(let id, let count):
       if !takeover.settleParents(count, of: id) { notifyScheduler(.parentsSettled(id, count: count)) }
     case .batchClosed(let id): if !takeover.close(id) { notifyScheduler(.batchClosed(id)) }
@@ -140,12 +141,11 @@ package struct DispatchMachine: Sendable {
   /// Passes a new batch to the scheduler, together with `change`, the batch's settings that are not part of its tasks.
   private mutating func add(_ id: UUIDv7, _ table: consuming TaskTable, _ change: BatchChange) {
     guard !change.isEmpty else { return notifyScheduler(.batchAdded(id, table)) }
-    // Suspend sending until the change is applied, so that no task is sent with the old settings. `resultStorageFull`
-    // is the scheduler's switch for suspending all sends, whatever the reason.
-    notifyScheduler(.resultStorageFull(true))
+    // No task may be sent with the old settings.
+    notifyScheduler(.grouping(true))
     notifyScheduler(.batchAdded(id, table))
     notifyScheduler(.change(id, change))
-    notifyScheduler(.resultStorageFull(isSendingSuspended))
+    notifyScheduler(.grouping(false))
   }
 
   var isSendingSuspended: Bool { isFull || isHeld }

@@ -11,6 +11,7 @@ package import Messages
 /// The order of the effects guarantees the following:
 /// - Tasks and items are published, scheduled and acknowledged only after they are durable. A batch also waits until
 ///   the pools that it names are durable.
+/// - The offers that one commit makes durable are acknowledged one by one, but their shards are planned together.
 /// - A request is rejected because of a store failure only after all its records have been removed.
 /// - A non-repeatable task (one that must not run twice) is sent only after the intent to send it is durable.
 /// - Results are published only after they are durable, in their order of arrival, with consecutive `seq`s.
@@ -114,8 +115,7 @@ package struct JournalMachine {
       batches[id]?.commitAfterResults(then: .conclude(progress), into: &output)
       batches[id]?.flush(into: &output)
     case .itemsSettled(let id, let settlements): append(settlements, to: id)
-    case .committed(let commit):
-      for (_, step) in output.takeSteps(through: commit) { perform(step, of: commit.log.owner, at: time) }
+    case .committed(let commit): complete(commit, at: time)
     case .erased(let erasure): output.complete(erasure)
     case .resume(let id): batches[id]?.resume(into: &output) ?? pools[id]?.resume(into: &output)
     case .flush(let id): update(id) { $0.flush(into: &$1) }
@@ -125,6 +125,16 @@ package struct JournalMachine {
     case .concluded(let id, let outcome): batches[id]?.end(outcome, into: &output)
     case .storeFailed: rollBack()
     }
+  }
+
+  /// Takes the steps that were waiting for the commit, or for earlier commits of its log.
+  private mutating func complete(_ commit: Commit, at time: Timestamp) {
+    let steps = output.takeSteps(through: commit)
+    // Planned one by one, each offer would become a shard, which costs far more than a task.
+    let isGroup = commit.log.kind == .tasks && steps.count > 1
+    if isGroup { output.emit(.schedule(.grouping(true))) }
+    for (_, step) in steps { perform(step, of: commit.log.owner, at: time) }
+    if isGroup { output.emit(.schedule(.grouping(false))) }
   }
 
   /// Takes a step that was waiting for a commit. `id` is the batch or pool whose log was committed.

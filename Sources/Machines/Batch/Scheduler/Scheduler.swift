@@ -29,6 +29,8 @@ package struct Scheduler: Sendable {
   private var quarantine = Quarantine()
   /// Whether there is no space left to store results. While true, no new shards are sent.
   private var isResultStorageFull = false
+  /// Whether more inputs of the same group follow, so that sending waits for them.
+  private var isGrouping = false
   /// Whether `Recaller` should look for held tasks to move.
   private var isReviewDue = false
 
@@ -56,6 +58,13 @@ package struct Scheduler: Sendable {
     }
     handleEvents()
     planner.route(&ledger)
+    if !isGrouping { dispatch() }
+    starts.arm(&ledger)
+    if let due = ledger.timers.takeWakeupRequest() { ledger.effects.append(.wake(at: due)) }
+    assert(Audit.smallBatchesAreConsistent(ledger), "the scheduler's counts do not match its tasks")
+  }
+
+  private mutating func dispatch() {
     if !isResultStorageFull {
       quarantine.sendTrials(&ledger)
       for batch in planner.dispatch(&ledger) { hedger.watch(batch, &ledger) }
@@ -69,9 +78,6 @@ package struct Scheduler: Sendable {
       if exchange(&isReviewDue, with: false) { recaller.review(mayMove: !isResultStorageFull, &ledger) }
     }
     handleEvents()
-    starts.arm(&ledger)
-    if let due = ledger.timers.takeWakeupRequest() { ledger.effects.append(.wake(at: due)) }
-    assert(Audit.smallBatchesAreConsistent(ledger), "the scheduler's counts do not match its tasks")
   }
 
   /// The arrival time of the batch's oldest task that is waiting for its first attempt and never had a delay.
@@ -124,6 +130,7 @@ package struct Scheduler: Sendable {
       guard exchange(&self.isResultStorageFull, with: isFull), !isFull else { return }
       ledger.agenda.touchAllNodes()
       hedger.unblock(&ledger)
+    case .grouping(let isGrouping): self.isGrouping = isGrouping
     case .wake: break
     }
   }

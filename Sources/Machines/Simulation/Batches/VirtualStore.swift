@@ -75,7 +75,7 @@ struct VirtualStore {
 
   /// Ends the group commit in progress, which has either reached the disk or failed.
   ///
-  /// - Returns: the commits that are complete.
+  /// - Returns: the last complete commit of each log, which covers its earlier ones.
   mutating func endGroup(failed: Bool) -> [JournalMachine.Commit] {
     defer { group = [] }
     isFailing = failed
@@ -87,7 +87,7 @@ struct VirtualStore {
       tail.durable += write.bytes.count
       let done = tail.commits.prefix { $0.end <= tail.durable }.map(\.commit)
       tail.commits.removeFirst(done.count)
-      complete += done
+      complete += done.suffix(1)
       tails[write.log] = tail
     }
     needsCommit = tails.values.contains { !$0.bytes.isEmpty }

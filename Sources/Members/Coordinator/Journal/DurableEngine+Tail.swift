@@ -6,6 +6,8 @@ extension DurableEngine {
   /// A callback to run once the log is durable up to the offset `end`.
   struct Waiter {
     let end: Int
+    /// Whether the callback of a later cumulative waiter replaces this one.
+    let isCumulative: Bool
     let then: () -> Void
   }
 

@@ -119,10 +119,14 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
 
   func pendingBytes(of log: LogID) -> Int { tails[log].map { $0.end - $0.durableEnd } ?? 0 }
 
-  func makeDurable(_ log: LogID, _ then: @escaping () -> Void) {
+  func makeDurable(_ log: LogID, _ then: @escaping () -> Void) { wait(for: log, isCumulative: false, then) }
+
+  func commit(_ log: LogID, _ then: @escaping () -> Void) { wait(for: log, isCumulative: true, then) }
+
+  private func wait(for log: LogID, isCumulative: Bool, _ then: @escaping () -> Void) {
     loop.assertCurrent()
     guard let tail = tails[log], !tail.isDurable else { return then() }
-    tail.waiters.append(Waiter(end: tail.end, then: then))
+    tail.waiters.append(Waiter(end: tail.end, isCumulative: isCumulative, then: then))
     scheduleCommit()
   }
 
@@ -226,14 +230,15 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
 
   /// Frees durable bytes from memory, except for the most recent ones, which are the most likely to be read.
   ///
-  /// - Returns: the waiters whose bytes have become durable, which are removed from the tail.
-  private func releaseDurable(_ tail: Tail) -> ArraySlice<Waiter> {
+  /// - Returns: the waiters to call. All whose bytes have become durable are removed from the tail.
+  private func releaseDurable(_ tail: Tail) -> [Waiter] {
     let retainedStart = tail.durableEnd - JournalLimits.retainedBytes
     // Wait until twice the retained amount has accumulated, so that not every commit has to discard bytes.
     if retainedStart - tail.bytes.start > JournalLimits.retainedBytes { tail.bytes.discard(before: retainedStart) }
-    let ready = tail.waiters.prefix { $0.end <= tail.durableEnd }
-    tail.waiters.removeFirst(ready.count)
-    return ready
+    let durable = 0..<(tail.waiters.firstIndex { $0.end > tail.durableEnd } ?? tail.waiters.count)
+    let lastCumulative = durable.last { tail.waiters[$0].isCumulative }
+    defer { tail.waiters.removeSubrange(durable) }
+    return durable.filter { $0 == lastCumulative || !tail.waiters[$0].isCumulative }.map { tail.waiters[$0] }
   }
 
   /// Recomputes `failure` from the lanes and the store. Logs a change and reports it.

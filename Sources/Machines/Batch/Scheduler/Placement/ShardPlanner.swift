@@ -183,10 +183,14 @@ struct ShardPlanner: Sendable {
     }
     if shares[turn.batch] == nil {
       let preference = NodePreference(turn.queue.type, of: turn.batch, ledger)
-      let open = ledger.nodes[turn.queue.type].nodes.filter {
-        ledger.nodes[$0].isOpen(at: ledger.now) && preference.permits($0, ledger)
+      var capacities: [Int] = []
+      for node in ledger.nodes[turn.queue.type].nodes
+      where ledger.nodes[node].isOpen(at: ledger.now) && preference.permits(node, ledger) {
+        capacities.append(max(1, ledger.nodes[node].report.capacity))
+        // With more nodes than tasks, every share is one task, however many nodes follow.
+        if capacities.count > ready { break }
       }
-      shares[turn.batch] = BatchShares(ready: ready, capacities: open.map { max(1, ledger.nodes[$0].report.capacity) })
+      shares[turn.batch] = BatchShares(ready: ready, capacities: capacities)
     }
     return max(
       1, min(ready, shares[turn.batch]?.share(of: node, capacity: ledger.nodes[node].report.capacity) ?? ready))
