@@ -62,16 +62,18 @@ def measure(rounds: int, quiet: bool) -> list[Figure]:
     _, open_files = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (open_files, open_files))
 
-    def contest(producers: int) -> Contest:
-        return Contest(rounds, quiet).run(
+    def compare(producers: int) -> Contest:
+        contest = Contest(rounds, quiet)
+        contest.run(
             {
                 "no keys": functools.partial(add, producers, REQUEST),
                 "keys": functools.partial(add, producers, REQUEST + KEYS),
                 "postgresql": functools.partial(insert, producers, programs),
             }
         )
+        return contest
 
-    one, many = contest(1), contest(PRODUCERS)
+    one, many = compare(1), compare(PRODUCERS)
     fleet = Contest(rounds, quiet).run(
         {"1000 nodes": lambda: asyncio.run(cost(1000)), "10 nodes": lambda: asyncio.run(cost(10))}
     )

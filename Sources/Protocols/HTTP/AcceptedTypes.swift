@@ -54,7 +54,14 @@ package struct AcceptedTypes: Sendable {
 
 extension HTTPHeaders {
   /// The parsed `Content-Type` field, or nil if it is missing or not a valid media type.
-  package var contentType: MediaType? { self["content-type"].flatMap { MediaType($0) } }
+  package var contentType: MediaType? {
+    // Nearly every request to a member has one of the first two, which need no parsing.
+    switch self["content-type"] {
+    case "application/json": .json
+    case "application/x-ndjson": .ndjson
+    case let text: text.flatMap { MediaType($0) }
+    }
+  }
 
   package var accept: AcceptedTypes { AcceptedTypes(self["accept"]) }
 }

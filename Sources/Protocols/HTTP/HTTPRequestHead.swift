@@ -42,10 +42,17 @@ package struct HTTPRequestHead: Sendable {
   /// The percent-decoded segments of the path: `/tasks/a%2Fb` yields `["tasks", "a/b"]` and `/` yields `[]`. A trailing
   /// slash yields an empty last segment.
   package var pathSegments: [String] {
-    let parts = headers.bytes[pathRange.range].split(separator: Octet.slash, omittingEmptySubsequences: false)
-      .dropFirst()
-    if parts.count == 1, parts.first?.isEmpty == true { return [] }
-    return parts.map { String(decoding: PercentEncoding.decoded($0, plusIsSpace: false), as: UTF8.self) }
+    var segments: [String] = []
+    var rest = headers.bytes[pathRange.range].drop { $0 != Octet.slash }
+    guard rest.count > 1 else { return [] }
+    segments.reserveCapacity(4)
+    while rest.popFirst() != nil {
+      let part = rest.prefix { $0 != Octet.slash }
+      rest = rest[part.endIndex...]
+      let decoded = part.contains(Octet.percent) ? PercentEncoding.decoded(part, plusIsSpace: false)[...] : part
+      segments.append(String(decoding: decoded, as: UTF8.self))
+    }
+    return segments
   }
 
   /// The host and optional port that the request is addressed to. They come from the request target if it has an

@@ -4,12 +4,15 @@ package struct MediaType: Sendable, Equatable, CustomStringConvertible {
   package let type: String
   /// The subtype, in lowercase.
   package let subtype: String
+  /// The `type/subtype` string without parameters.
+  package let essence: String
   /// The parameters, with lowercase names.
   package let parameters: [Query.Item]
 
   package init(type: String, subtype: String, parameters: [Query.Item] = []) {
     self.type = type.lowercased()
     self.subtype = subtype.lowercased()
+    essence = "\(self.type)/\(self.subtype)"
     self.parameters = parameters
   }
 
@@ -27,9 +30,6 @@ package struct MediaType: Sendable, Equatable, CustomStringConvertible {
       type: String(decoding: names[0], as: UTF8.self), subtype: String(decoding: names[1], as: UTF8.self),
       parameters: parameters)
   }
-
-  /// The `type/subtype` string without parameters.
-  package var essence: String { "\(type)/\(subtype)" }
 
   package subscript(parameter: String) -> String? { parameters.first { $0.name == parameter }?.value }
 

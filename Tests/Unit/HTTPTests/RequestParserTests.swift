@@ -23,6 +23,7 @@ struct RequestParserTests {
     arguments: [
       ("GET / HTTP/1.1", "/", [], "h"), ("GET /a/b/ HTTP/1.1", "/a/b/", ["a", "b", ""], "h"),
       ("GET //x HTTP/1.1", "//x", ["", "x"], "h"), ("GET /a%2Fb?q=/x?y HTTP/1.1", "/a%2Fb", ["a/b"], "h"),
+      ("GET // HTTP/1.1", "//", ["", ""], "h"),
       ("GET http://o:81/p?q HTTP/1.1", "/p", ["p"], "o:81"), ("GET HTTP://o?q HTTP/1.1", "", [], "o"),
       ("OPTIONS * HTTP/1.1", "", [], "h"), ("CONNECT o:443 HTTP/1.1", "", [], "o:443"),
       ("GET /:@!$&'()*+,;=~\"<>^`{|}\\ HTTP/1.1", "/:@!$&'()*+,;=~\"<>^`{|}\\", [":@!$&'()*+,;=~\"<>^`{|}\\"], "h"),

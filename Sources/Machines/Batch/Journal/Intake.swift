@@ -32,8 +32,8 @@ struct Intake<Log: IntakeLog> {
   struct Entry {
     /// Nil if the entry closes the log.
     var offer: Log.Offer?
-    /// The client requests to acknowledge. There are several if more than one client asked to close the log, and none
-    /// for child tasks that results add.
+    /// The client requests to acknowledge. There are none for child tasks that results add. A closing gets those of all
+    /// clients that asked for it when it is settled.
     var requests: [JournalMachine.Request]
     /// The capacity reserved for the offer until it is written.
     fileprivate var reserved = 0
@@ -49,10 +49,12 @@ struct Intake<Log: IntakeLog> {
   /// The number of tasks or items, including those that are not durable yet.
   private(set) var offered: Int
   private let limits: JournalMachine.Limits
-  /// The entries that are not durable yet, oldest first.
-  private var entries: [Entry] = []
-  /// The number of entries that are completely written.
-  private var written = 0
+  /// The entries that are completely written but not durable yet, oldest first.
+  private var written = FIFO<Entry>()
+  /// The entries that follow them. There are any only while a large offer is being written.
+  private var unwritten: [Entry] = []
+  /// The clients that have asked to close the log; empty unless a closing is pending.
+  private var closingRequests: [JournalMachine.Request] = []
   /// The position within the next entry's offer at which writing continues.
   private var position = 0
   /// Whether writing is suspended until `resume` is called in a later event loop iteration.
@@ -65,12 +67,13 @@ struct Intake<Log: IntakeLog> {
     self.limits = limits
   }
 
-  var isIdle: Bool { entries.isEmpty }
-  var offers: some Sequence<Log.Offer> { entries.lazy.compactMap(\.offer) }
-  var requests: [JournalMachine.Request] { entries.flatMap(\.requests) }
+  var isIdle: Bool { written.isEmpty && unwritten.isEmpty }
+  var offers: [Log.Offer] { (written + unwritten).compactMap(\.offer) }
+  var requests: [JournalMachine.Request] { (written + unwritten).flatMap(\.requests) + closingRequests }
+  var hasRequests: Bool {
+    !closingRequests.isEmpty || written.contains { !$0.requests.isEmpty } || unwritten.contains { !$0.requests.isEmpty }
+  }
   var freeCapacity: Int { Log.capacity - offered }
-  /// The position in `entries` of the pending request to close the log, if there is one.
-  private var closingIndex: Int? { entries.lastIndex { $0.offer == nil } }
 
   /// Queues a client's offer of `count` tasks or items, or rejects it if the log is closed or lacks capacity.
   mutating func add(
@@ -87,15 +90,16 @@ struct Intake<Log: IntakeLog> {
     into output: inout JournalOutput
   ) {
     offered += count
-    entries.append(Entry(offer: offer, requests: requests, reserved: count))
+    unwritten.append(Entry(offer: offer, requests: requests, reserved: count))
     write(into: &output)
   }
 
   mutating func close(_ request: JournalMachine.Request, into output: inout JournalOutput) {
-    if let closingIndex { return entries[closingIndex].requests.append(request) }
+    guard closingRequests.isEmpty else { return closingRequests.append(request) }
     guard state == .open else { return output.emit(.acknowledge(request, nil)) }
     state = .closed
-    entries.append(Entry(offer: nil, requests: [request]))
+    closingRequests = [request]
+    unwritten.append(Entry(offer: nil, requests: []))
     write(into: &output)
   }
 
@@ -115,18 +119,18 @@ struct Intake<Log: IntakeLog> {
   /// Writes and commits the queued entries in order. Yields in the middle of a large offer, to avoid blocking the event
   /// loop.
   private mutating func write(into output: inout JournalOutput) {
-    while !hasYielded, written < entries.count {
-      if position == 0 { entries[written].mark = log.writer.mark }
-      if entries[written].offer == nil {
+    while !hasYielded, !unwritten.isEmpty {
+      if position == 0 { unwritten[0].mark = log.writer.mark }
+      if unwritten[0].offer == nil {
         log.writer.append(Log.closingRecord)
-      } else if let next = log.write(&entries[written].offer!, from: position, limits, into: &output) {
+      } else if let next = log.write(&unwritten[0].offer!, from: position, limits, into: &output) {
         position = next
         hasYielded = true
         return output.emit(.yield(log.writer.log.owner))
       }
       // Release the reserved capacity that the offer did not use, such as that of dropped duplicates.
-      offered -= entries[written].reserved - (log.writer.total - entries[written].firstIndex)
-      written = written + 1
+      offered -= unwritten[0].reserved - (log.writer.total - unwritten[0].firstIndex)
+      written.append(unwritten.removeFirst())
       position = 0
       commit(then: .settleOffer, into: &output)
     }
@@ -134,9 +138,8 @@ struct Intake<Log: IntakeLog> {
 
   /// Removes and returns the oldest entry, which has become durable.
   mutating func settle() -> Entry {
-    written -= 1
-    let entry = entries.removeFirst()
-    if let offer = entry.offer { log.didCommit(offer) }
+    guard var entry = written.popFirst() else { preconditionFailure("no entry of \(log.writer.log) awaits a commit") }
+    if entry.offer == nil { entry.requests = exchange(&closingRequests, with: []) } else { log.didCommit(entry.offer!) }
     return entry
   }
 
@@ -145,12 +148,13 @@ struct Intake<Log: IntakeLog> {
   ///
   /// - Parameter retry: an effect to emit after the truncation.
   mutating func rollBack(retry: JournalMachine.Effect? = nil, into output: inout JournalOutput) {
-    guard let mark = entries.first?.mark else { return }
+    guard let mark = (written.first ?? unwritten.first)?.mark else { return }
     let refused = requests
-    if closingIndex != nil, state == .closed { state = .open }
+    if !closingRequests.isEmpty, state == .closed { state = .open }
     // A `resume` call for a rejected offer may still arrive, which is harmless.
-    entries = []
-    written = 0
+    written = FIFO()
+    unwritten = []
+    closingRequests = []
     position = 0
     hasYielded = false
     output.abandonCommits(of: log.writer.log)

@@ -87,7 +87,8 @@ package struct JournalMachine {
     switch consume input {
     case .submit(let submission, let request): submit(submission, request)
     case .addTasks(let id, let offer, let added, let request):
-      batches[id]?.add(offer, request, at: added, into: &output) ?? output.emit(.acknowledge(request, .closed))
+      guard let index = batches.index(forKey: id) else { return output.emit(.acknowledge(request, .closed)) }
+      batches.values[index].add(offer, request, at: added, into: &output)
     case .addItems(let id, let offer, let request):
       pools[id]?.add(offer, count: offer.count, request, into: &output) ?? output.emit(.acknowledge(request, .closed))
     case .close(let id, let request):
@@ -145,7 +146,9 @@ package struct JournalMachine {
       submissions[batch]?.pendingPoolCount -= 1
       writeAcceptanceIfDue(of: batch)
     case .accept: accept(id)
-    case .settleOffer: batches[id]?.settleOffer(at: time, into: &output) ?? settleItems(of: id)
+    case .settleOffer:
+      guard let index = batches.index(forKey: id) else { return settleItems(of: id) }
+      batches.values[index].settleOffer(at: time, into: &output)
     case .send(let shard): output.emit(.schedule(.intentRecorded(shard)))
     case .publish(let results): update(id) { $0.publish(results, into: &$1) }
     case .conclude(let progress): batches[id]?.conclude(progress, into: &output)

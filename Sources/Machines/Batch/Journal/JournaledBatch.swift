@@ -26,6 +26,8 @@ struct JournaledBatch {
   }
 
   private var manifest: BatchManifest
+  /// Created from `manifest` when an offer needs it.
+  private var encoder: BatchManifest.AdditionEncoder?
   /// The batch's task log, with its queue of offers.
   private var intake: Intake<TaskLog>
   private var results: ResultLog
@@ -85,10 +87,13 @@ struct JournaledBatch {
 
   /// Prepares an offer for writing, with the updated manifest that will be recorded along with it.
   private mutating func stage(_ offer: consuming TaskOffer, at time: Timestamp) -> StagedOffer {
-    manifest.hasIDs = manifest.hasIDs || offer.hasIDs
-    var accepted = manifest
-    accepted.addedAt = time
-    return StagedOffer(offer, accepted, capacity: intake.freeCapacity)
+    if offer.hasIDs, !manifest.hasIDs {
+      manifest.hasIDs = true
+      encoder = nil
+    }
+    let encoder = encoder ?? BatchManifest.AdditionEncoder(manifest)
+    self.encoder = encoder
+    return StagedOffer(offer, encoder, addedAt: time, capacity: intake.freeCapacity)
   }
 
   mutating func close(_ request: JournalMachine.Request, into output: inout JournalOutput) {
@@ -123,7 +128,7 @@ struct JournaledBatch {
     let refused = ResultGroup(
       staged.refusals.map { TaskEnd(batch: id, index: first + $0.position, status: .error, detail: $0.detail) })
     let tasks = JournalMachine.PublishedTasks(
-      indexes: first..<total, hasIDs: staged.offer.hasIDs, addition: staged.manifest.addition,
+      indexes: first..<total, hasIDs: staged.offer.hasIDs, addition: staged.offer.addition,
       receipt: TaskReceipt(first: first, duplicates: staged.offer.count - staged.table.count),
       taken: staged.offer.takenItems, refused: refused.counts)
     output.emit(.publish(id, .tasks(tasks)))
@@ -169,7 +174,7 @@ struct JournaledBatch {
   }
 
   private mutating func cancelIfDue(into output: inout JournalOutput) {
-    guard isCancelWaiting, intake.requests.isEmpty else { return }
+    guard isCancelWaiting, !intake.hasRequests else { return }
     isCancelWaiting = false
     output.emit(.schedule(.cancel(id)))
   }

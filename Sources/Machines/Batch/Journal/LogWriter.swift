@@ -84,6 +84,9 @@ struct LogWriter {
 
   var mark: Mark { Mark(total: total, offset: flushedBytes + records.bytes.count) }
 
+  /// Makes space for a task and its `accepted` record at once, instead of growing the buffer field by field.
+  mutating func reserveSmallChunk() { records.bytes.reserveCapacity(960) }
+
   mutating func append(_ record: JournalRecord) { record.write(into: &records) }
 
   /// Appends a task or an item, whose number must be `total`.

@@ -6,8 +6,9 @@ import Messages
 /// log.
 struct StagedOffer {
   var offer: TaskOffer
-  /// The manifest to write in the `accepted` record, which marks the offer as complete.
-  var manifest: BatchManifest
+  /// Encodes the manifest for the `accepted` record, which marks the offer as complete.
+  let manifest: BatchManifest.AdditionEncoder
+  let addedAt: Timestamp
   /// The number of additional tasks that the batch has capacity for.
   let capacity: Int
   /// The offer's tasks that were accepted, which excludes duplicates and tasks over a quota.
@@ -17,9 +18,10 @@ struct StagedOffer {
   /// The offer's changes to `TaskLog.frontier`, which are applied once the offer is durable.
   fileprivate var update = Frontier.Update()
 
-  init(_ offer: consuming TaskOffer, _ manifest: BatchManifest, capacity: Int) {
+  init(_ offer: consuming TaskOffer, _ manifest: BatchManifest.AdditionEncoder, addedAt: Timestamp, capacity: Int) {
     self.offer = offer
     self.manifest = manifest
+    self.addedAt = addedAt
     self.capacity = capacity
   }
 }
@@ -130,6 +132,7 @@ package struct TaskLog: IntakeLog {
       staged.update.context = staged.offer.context(after: frontier.context?.value)
       staged.update.growth?.advance(to: cursor)
     }
+    writer.reserveSmallChunk()
     let last = min(start + limits.tasksPerTurn, staged.offer.entries.count)
     let offset = writer.mark.offset
     var end = start
@@ -182,9 +185,10 @@ package struct TaskLog: IntakeLog {
       writer.append(.code(code))
       staged.update.code = [code]
     }
-    staged.manifest.addition = staged.offer.addition
-    staged.manifest.addition?.receipt = TaskReceipt(first: first, duplicates: staged.offer.count - staged.table.count)
-    writer.append(.accepted(total: writer.total, manifest: staged.manifest.bytes[...]))
+    let receipt = TaskReceipt(first: first, duplicates: staged.offer.count - staged.table.count)
+    staged.offer.addition?.receipt = receipt
+    let manifest = staged.manifest.bytes(addedAt: staged.addedAt, staged.offer.addition)
+    writer.append(.accepted(total: writer.total, manifest: manifest[...]))
   }
 
   mutating func didCommit(_ staged: StagedOffer) { frontier.commit(staged.update) }

@@ -188,6 +188,11 @@ package struct BatchManifest: Sendable, Equatable {
     }
     if let resultsTo { writer.object("results_to") { $0.member(resultsTo.name, resultsTo.pool.text) } }
     if let queue { writer.object("queue") { queue.write(into: &$0) } }
+    Self.write(addedAt: addedAt, addition, into: &writer)
+  }
+
+  /// Writes the last members, which are the only ones that differ from one addition to the next.
+  private static func write(addedAt: Timestamp?, _ addition: Addition?, into writer: inout JSONWriter) {
     if let addedAt { writer.member("added_ms", addedAt.milliseconds) }
     if let addition {
       writer.member("added_key", addition.key)
@@ -201,6 +206,27 @@ package struct BatchManifest: Sendable, Equatable {
     var writer = JSONWriter()
     writer.object { write(into: &$0) }
     return writer.bytes
+  }
+
+  /// Encodes the manifest that each addition repeats, and serializes the members that they share only once.
+  struct AdditionEncoder: Sendable {
+    /// The JSON object up to the members of the addition.
+    private let prefix: [UInt8]
+
+    init(_ manifest: consuming BatchManifest) {
+      manifest.addedAt = nil
+      manifest.addition = nil
+      prefix = manifest.bytes.dropLast() + [UInt8(ascii: ",")]
+    }
+
+    func bytes(addedAt: Timestamp, _ addition: Addition?) -> [UInt8] {
+      var writer = JSONWriter()
+      writer.bytes.reserveCapacity(prefix.count + (addition == nil ? 64 : 256))
+      writer.bytes += prefix
+      BatchManifest.write(addedAt: addedAt, addition, into: &writer)
+      writer.bytes.append(UInt8(ascii: "}"))
+      return writer.bytes
+    }
   }
 }
 

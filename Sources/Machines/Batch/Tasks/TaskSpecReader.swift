@@ -1,3 +1,4 @@
+import Clockwork
 import Fetch
 import JSON
 package import Messages
@@ -9,13 +10,17 @@ package struct TaskSpecReader: Sendable {
   private var variants = URLVariants()
   /// The parsed task that `variants` matches lines against.
   private var template: TaskSpec?
+  /// The first line does not become a model, because many requests have no second one.
+  private var hasRead = false
 
   package init(defaults: TaskFields?) { self.defaults = defaults }
 
   package mutating func read(_ line: ArraySlice<UInt8>) throws(TaskSpecError) -> TaskSpec {
     if let variant = variants.match(line), var task = template, task.applyVariant(variant, of: line) { return task }
     let task = try TaskSpec(parsing: line, defaults: defaults)
-    if defaults == nil, variants.adopt(JSONValue(trusted: task.bytes)) { template = task }
+    if exchange(&hasRead, with: true), defaults == nil, variants.adopt(JSONValue(trusted: task.bytes)) {
+      template = task
+    }
     return task
   }
 }

@@ -40,6 +40,7 @@ final class BatchRenderer {
     of batch: BatchRecord, receipt: TaskReceipt? = nil, isDetailed: Bool = false
   ) -> [UInt8] {
     var writer = JSONWriter()
+    writer.bytes.reserveCapacity(768)
     write(batch, receipt: receipt, isDetailed: isDetailed, into: &writer)
     return writer.bytes
   }

@@ -34,7 +34,7 @@ struct LineParser<Value: Sendable>: Sendable {
   }
 
   /// Parses the last line, which may lack a line break. Returns false if that line is too long.
-  mutating func finish(_ read: Reader) -> Bool {
+  mutating func finish(_ read: (ArraySlice<UInt8>) -> Result<Value, TaskSpecError>) -> Bool {
     do throws(LineSplitter.TooLong) { try lines.finish { parsedLines.append(($1, read($0))) } } catch {
       return recordLineTooLong()
     }

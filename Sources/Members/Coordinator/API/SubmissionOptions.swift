@@ -19,11 +19,6 @@ struct SubmissionOptions {
     case file(name: String)
   }
 
-  /// The file name to assume for each media type of a file upload.
-  private static let fileNames = [
-    "application/octet-stream": "input", "text/csv": "input.csv", "text/tab-separated-values": "input.tsv",
-  ]
-
   let format: BodyFormat
   let coding: ContentCoding
   /// Whether the response streams the batch's results (`?follow=`).
@@ -53,9 +48,7 @@ struct SubmissionOptions {
   init(_ exchange: HTTPExchange) throws(Problem) {
     let headers = exchange.request.headers
     let coding = try Self.coding(headers)
-    let fileName = Self.fileNames[headers.contentType?.essence ?? ""]
-    let format: BodyFormat = if let fileName { .file(name: fileName) } else { try Self.form(headers) }
-    try self.init(headers, RequestQuery(exchange), format, coding)
+    try self.init(headers, RequestQuery(exchange), Self.format(headers, acceptsFiles: true), coding)
   }
 
   /// The options of a request that adds tasks to an open batch or a queue.
@@ -104,7 +97,7 @@ struct SubmissionOptions {
       throw .badRequest("?\(other.name)= is not a known parameter; adding items accepts only ?reuse=.")
     }
     coding = try Self.coding(headers)
-    format = try Self.form(headers, of: "an item")
+    format = try Self.format(headers, of: "an item")
     reuse = query["reuse"] == nil ? nil : try query.integer("reuse", in: PoolLimits.reuseRange, fallback: 1)
     follows = false
     name = nil
@@ -182,9 +175,14 @@ struct SubmissionOptions {
 
   private static func signature(_ format: BodyFormat, _ query: RequestQuery) -> String {
     let items = query.items.filter { $0.name != "follow" }.map { "\($0.name)=\($0.value)" }.sorted()
-    // Spell out the common case, because interpolating an enum loads its reflection metadata, which takes a
-    // millisecond.
-    return "\(format == .lines ? "lines" : "\(format)")?\(items.joined(separator: "&"))\n"
+    // Stored digests depend on these spellings. Interpolating the enum would use reflection, which is slow.
+    let name =
+      switch format {
+      case .lines: "lines"
+      case .document: "document"
+      case .file(let name): "file(name: \"\(name)\")"
+      }
+    return name + "?" + items.joined(separator: "&") + "\n"
   }
 
   static func checked(name: String) throws(Problem) -> String {
@@ -216,13 +214,18 @@ struct SubmissionOptions {
     }
   }
 
-  /// Chooses between a JSON document and NDJSON by the request's content type.
+  /// Chooses the format by the request's content type.
   ///
   /// - Parameter lineContent: what one NDJSON line holds, for the error message.
-  private static func form(_ headers: HTTPHeaders, of lineContent: String = "a task") throws(Problem) -> BodyFormat {
+  private static func format(_ headers: HTTPHeaders, of lineContent: String = "a task", acceptsFiles: Bool = false)
+    throws(Problem) -> BodyFormat
+  {
     switch headers.contentType?.essence {
     case "application/json": return .document
     case "application/x-ndjson", "application/ndjson", "application/jsonl": return .lines
+    case "application/octet-stream" where acceptsFiles: return .file(name: "input")
+    case "text/csv" where acceptsFiles: return .file(name: "input.csv")
+    case "text/tab-separated-values" where acceptsFiles: return .file(name: "input.tsv")
     default:
       throw .unsupportedMediaType(
         headers["Content-Type"], expected: "application/json, or application/x-ndjson with \(lineContent) per line")
@@ -232,6 +235,7 @@ struct SubmissionOptions {
   /// Parses task defaults from the query string. String fields are taken literally, and all other fields are parsed as
   /// JSON.
   private static func defaults(_ query: RequestQuery, ignoring: [String]) throws(Problem) -> TaskFields? {
+    guard !query.items.isEmpty else { return nil }
     var members: [(String, JSONValue)] = []
     let optionNames =
       ["follow", "name", "callback_url", "results_to", "open", "stop_after", "inherit", "retries"] + ignoring

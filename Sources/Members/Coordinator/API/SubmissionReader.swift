@@ -178,7 +178,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
     switch event {
     case .chunk(let bytes): parseChunk(bytes)
     case .end:
-      let canContinue = lines.finish(receiver.draft.reader)
+      let canContinue = lines.finish { receiver.draft.reader($0) }
       if addParsedLines(canContinue: canContinue) { accept() }
     case .failed(let error): refuse(Problem(error))
     }

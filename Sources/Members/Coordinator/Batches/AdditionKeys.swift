@@ -24,7 +24,7 @@ struct AdditionKeys {
   var isEmpty: Bool { uses.isEmpty }
 
   /// Looks up a client's key. A stored key without an owner matches every client.
-  subscript(key: ScopedKey) -> Use? { uses[key] ?? uses[key.unowned] }
+  subscript(key: ScopedKey) -> Use? { uses[key] ?? (key.owner == nil ? nil : uses[key.unowned]) }
 
   mutating func reserve(_ key: ScopedKey) { uses[key] = .inProgress }
 

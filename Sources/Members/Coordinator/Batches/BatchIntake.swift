@@ -30,7 +30,7 @@ final class BatchIntake: @unchecked Sendable {
     keys = AdditionKeys(batch.manifest.queue == nil ? additions : [])
   }
 
-  var state: IntakeState { writer.machine.intakeState(of: id) }
+  var state: IntakeState { writer.query { $0.intakeState(of: id) } }
 
   func reserve(key: ScopedKey) { keys.reserve(key) }
   func release(key: ScopedKey) { keys.release(key) }

@@ -32,7 +32,8 @@ struct LostKeys {
   }
 
   /// Throws if the key belongs to a lost request.
-  func check(_ key: ScopedKey) throws(Problem) {
+  func check(_ key: @autoclosure () -> ScopedKey) throws(Problem) {
+    guard !recordCounts.isEmpty, case let key = key() else { return }
     // A key that was stored without an owner (`unowned`) matches every client.
     guard recordCounts[key] ?? recordCounts[key.unowned] != nil else { return }
     throw Problem(

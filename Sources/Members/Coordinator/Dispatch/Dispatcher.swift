@@ -194,10 +194,11 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
 
   func isRecovering(_ batch: UUIDv7) -> Bool { machine.takeover.holds(batch) }
 
-  func progress(of batch: BatchRecord) -> BatchProgress {
+  /// - Parameter explainsWaiting: pass false if only the counts and `missingTaskTypes` are needed.
+  func progress(of batch: BatchRecord, explainsWaiting: Bool = true) -> BatchProgress {
     if let outcome = batch.outcome { return outcome.progress }
-    var progress = (machine.scheduler.progress(of: batch.id) ?? batch.lastKnownProgress).adding(
-      retried: batch.retriedBefore)
+    let scheduled = query { $0.scheduler.progress(of: batch.id, explainsWaiting: explainsWaiting) }
+    var progress = (scheduled ?? batch.lastKnownProgress).adding(retried: batch.retriedBefore)
     // The scheduler receives a restored batch only after a node has responded.
     if progress.isPaused, progress.waitingFor == .capacity { progress.waitingFor = .paused }
     // Tasks whose results are not durable yet still count as running.

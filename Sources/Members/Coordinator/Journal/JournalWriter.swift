@@ -42,6 +42,10 @@ final class JournalWriter {
 
   init(_ engine: any JournalEngine) { self.engine = engine }
 
+  /// Reads the machine's state on hot paths, without the copy of the machine that calling a method on the property
+  /// makes. `body` must not mutate the machine.
+  func query<Value>(_ body: (inout JournalMachine) -> Value) -> Value { body(&machine) }
+
   /// Passes an input to the machine immediately, so that queries always see current state. If an effect caused the
   /// input, the new effects are performed after the earlier ones.
   func feed(_ input: consuming JournalMachine.Input) {

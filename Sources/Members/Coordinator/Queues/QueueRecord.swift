@@ -52,6 +52,8 @@ final class QueueRecord: BatchFollower {
   /// Whether the newest segment is known to have the queue's current configuration. No segment accepts tasks until it
   /// does.
   private var isHandedOver = false
+  /// The newest segment of each kind, until it finishes. Every addition needs them several times.
+  private var heads = PerKind<BatchRecord?> { _ in nil }
   /// The requests that wait for a rotation to finish.
   private let rotationWaiters: WaitList
   private var consumers: [ObjectIdentifier: any QueueConsumer] = [:]
@@ -138,7 +140,12 @@ final class QueueRecord: BatchFollower {
   private func isNewestOfItsKind(_ id: UUIDv7) -> Bool { SegmentKind.allCases.contains { chain.newest($0)?.id == id } }
 
   private func openSegment(_ kind: SegmentKind) -> BatchRecord? {
-    chain.newest(kind).flatMap { registry[$0.id] }.flatMap { $0.isOpen ? $0 : nil }
+    heads[kind].flatMap { $0.isOpen ? $0 : nil }
+  }
+
+  /// Call this after the chain has gained, finished or lost a segment.
+  private func updateHeads() {
+    heads = PerKind { kind in chain.newest(kind).flatMap { $0.end == nil ? registry[$0.id] : nil } }
   }
 
   /// Adds a new or restored segment. The segment is pinned (protected from deletion) until the chain releases it.
@@ -146,6 +153,7 @@ final class QueueRecord: BatchFollower {
     let number = record.membership.number
     registry.pin(id)
     chain.insert(id, number: number, kind: record.membership.kind, at: registry.uptime.now)
+    updateHeads()
     isHandedOver = false
     if let summary = record.summary { return finish(number, summary) }
     guard let segment = registry[id] else { return }
@@ -177,12 +185,14 @@ final class QueueRecord: BatchFollower {
     let end = QueueChain.End(
       counts: summary.counts, isCancelled: summary.isCancelled, bytes: registry.storedBytes(of: id))
     chain.finish(number, end)
+    updateHeads()
     updateAccount()
     notifyConsumers()
   }
 
   func remove(_ number: Int) {
     chain.remove(number)
+    updateHeads()
     updateAccount()
   }
 
@@ -207,15 +217,15 @@ final class QueueRecord: BatchFollower {
 
   /// A snapshot of the open segments, which decides where new tasks go and whether a rotation is due.
   private var rotationState: QueueRotation {
-    let heads = PerKind { kind in
+    let snapshots = PerKind { kind in
       openSegment(kind).map { segment in
         QueueRotation.Head(
-          tasks: registry.journal.writer.machine.offered(to: segment.id), results: segment.resultCount,
+          tasks: registry.journal.writer.query { $0.offered(to: segment.id) }, results: segment.resultCount,
           bytes: segment.journal.account.footprint.stored,
           age: (loop.now - segment.createdInstant).inNanoseconds / 1_000_000, isPaused: segment.isPaused)
       }
     }
-    return chain.rotation(of: heads)
+    return chain.rotation(of: snapshots)
   }
 
   /// Calls `body` with the segment that accepts the next tasks of this kind, after a rotation if one is due.

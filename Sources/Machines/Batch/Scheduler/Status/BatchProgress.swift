@@ -32,8 +32,13 @@ package struct BatchProgress: Sendable, Equatable {
 
   /// Takes a snapshot of the batch from the ledger (the scheduler's state). Reads only counters, so the cost does not
   /// depend on the number of tasks or hosts.
-  init(_ id: BatchID, in ledger: Ledger) {
-    let batch = ledger.batches[id]
+  ///
+  /// - Parameter explainsWaiting: pass false if only the counts and `missingTaskTypes` are needed.
+  init(_ id: BatchID, in ledger: borrowing Ledger, explainsWaiting: Bool = true) {
+    self.init(ledger.batches[id], ledger.nodes, explainsWaiting: explainsWaiting)
+  }
+
+  private init(_ batch: borrowing BatchState, _ nodes: borrowing NodeTable, explainsWaiting: Bool) {
     counts = batch.counts
     retried = batch.retried
     hedged = batch.stragglers.totalCopies
@@ -43,12 +48,13 @@ package struct BatchProgress: Sendable, Equatable {
     guard counts.waiting > 0, !isCancelled else { return }
     // The task types that have waiting tasks but no available node.
     let unserved = batch.types.filter { $0.waiting > 0 }.compactMap { use in
-      WaitingReason(ofType: use.type, ledger.nodes).map { (use: use, reason: $0) }
+      WaitingReason(ofType: use.type, nodes).map { (use: use, reason: $0) }
     }
-    missingTaskTypes = unserved.filter { $0.reason == .taskType }.map { ledger.nodes[$0.use.type].constraint.type }
+    missingTaskTypes = unserved.filter { $0.reason == .taskType }.map { nodes[$0.use.type].constraint.type }
+    guard explainsWaiting else { return }
     missingFeature =
-      unserved.filter { $0.reason == .tags }.flatMap { ledger.nodes[$0.use.type].constraint.tags }
-      .filter { tag in !ledger.nodes.ids.contains { ledger.nodes[$0].report.tags[tag.name] != nil } }
+      unserved.filter { $0.reason == .tags }.flatMap { nodes[$0.use.type].constraint.tags }
+      .filter { tag in !nodes.ids.contains { nodes[$0].report.tags[tag.name] != nil } }
       .compactMap(\.remedy).first
     needsNewerNode = batch.queued.unroutable > 0 && unserved.isEmpty
 

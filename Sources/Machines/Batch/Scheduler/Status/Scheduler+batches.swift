@@ -31,8 +31,9 @@ package struct UnresponsiveNode: Sendable {
 extension Scheduler {
   package var batchCount: Int { ledger.batches.count }
 
-  package func progress(of id: UUIDv7) -> BatchProgress? {
-    ledger.batches.id(of: id).map { BatchProgress($0, in: ledger) }
+  package func progress(of id: UUIDv7, explainsWaiting: Bool = true) -> BatchProgress? {
+    guard let batch = ledger.batches.id(of: id) else { return nil }
+    return BatchProgress(batch, in: ledger, explainsWaiting: explainsWaiting)
   }
 
   package func task(_ index: Int, of id: UUIDv7) -> TaskProgress? {

@@ -23,6 +23,7 @@ struct QueueDocument {
   ///   - segment: the segment that accepted those tasks.
   func bytes(receipt: TaskReceipt?, in segment: UUIDv7?) -> [UInt8] {
     var writer = JSONWriter()
+    writer.bytes.reserveCapacity(512)
     writer.object {
       writeSummary(into: &$0)
       $0.member("batch", ifPresent: segment?.text)
@@ -50,7 +51,7 @@ struct QueueDocument {
     var counts = finished.counts
     var missingTypes = Set<String>()
     for segment in unfinished {
-      let progress = dispatcher.progress(of: segment)
+      let progress = dispatcher.progress(of: segment, explainsWaiting: false)
       counts.add(progress.counts)
       missingTypes.formUnion(progress.missingTaskTypes)
     }
