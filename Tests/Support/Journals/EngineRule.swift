@@ -89,16 +89,16 @@ enum EngineRule: CaseIterable, Sendable {
 
   /// Of the commits that one write completes, only the last is reported. Other callbacks are not affected.
   private func checkCumulativeCommits(_ engine: TestEngine) async {
-    engine.engine.create(Self.log)
+    let log = LogID(Self.batch, .tasks)
+    engine.engine.create(log)
     var reported: [Int] = []
-    for number in 0..<5 {
-      engine.engine.append([UInt8(number)], to: Self.log)
+    for number in 0..<4 {
+      engine.engine.append([UInt8(number)], to: log)
       let complete = number == 1 ? engine.engine.makeDurable : engine.engine.commit
-      complete(Self.log) { reported.append(number) }
+      complete(log) { reported.append(number) }
     }
-    await engine.makeDurable(Self.log)
-    // The memory engine completes every write immediately.
-    #expect(reported == (engine.engine is MemoryEngine ? [0, 1, 2, 3, 4] : [1, 4]))
+    await withUnsafeContinuation { continuation in engine.engine.commit(log) { continuation.resume() } }
+    #expect(reported == [1])
   }
 
   /// A small write to one log becomes durable without waiting for a large write to another log.

@@ -5,13 +5,15 @@ import Loop
 /// A journal engine that keeps its logs only in memory, so they are lost when the process exits.
 ///
 /// Guarded by: the loop's thread.
-final class MemoryEngine: JournalEngine {
+final class MemoryEngine: JournalEngine, @unchecked Sendable {
   private let loop: EventLoop
   /// Processes large reads off the event loop.
   private let memoryReader: BackgroundThread
   private var logs: [LogID: LogPieces] = [:]
   /// The number of background reads in progress for each log. Later reads queue up after them, to complete in order.
   private var reads: [LogID: Int] = [:]
+  /// For each task log, the completion of its latest commit, until the loop has handled its current events.
+  private var pendingCommits: [LogID: () -> Void] = [:]
   private(set) var byteCount = 0
 
   let isDurable = false
@@ -44,6 +46,13 @@ final class MemoryEngine: JournalEngine {
   func pendingBytes(of log: LogID) -> Int { 0 }
   let pendingBytes = 0
   func makeDurable(_ log: LogID, _ then: @escaping () -> Void) { then() }
+
+  /// The additions that the loop reads together share a commit, as they would on a disk, and therefore their shards.
+  func commit(_ log: LogID, _ then: @escaping () -> Void) {
+    guard log.kind == .tasks else { return then() }
+    guard pendingCommits.updateValue(then, forKey: log) == nil else { return }
+    loop.execute { [self] in pendingCommits.removeValue(forKey: log)?() }
+  }
 
   func read<Found: Sendable>(
     _ log: LogID, _ ranges: [Range<Int>], transform: @escaping @Sendable (LogRanges) -> Found,
