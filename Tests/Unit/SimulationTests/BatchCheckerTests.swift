@@ -28,6 +28,9 @@ struct BatchCheckerTests {
   @Test("sums: tasks that are added to an open batch do not reach the scheduler")
   func sumsOfOpenBatches() throws { try expect("sums", .losesAddition, in: "calm") }
 
+  @Test("liveness: the scheduler keeps waiting for more additions of a commit")
+  func livenessOfGroups() throws { try expect("liveness", .neverEndsGroup, in: "producers") }
+
   @Test("growth: child tasks are lost, or added twice", arguments: [PlantedBatchFault.losesChildren, .addsTwice])
   func growth(_ fault: PlantedBatchFault) throws { try expect("growth", fault, in: "crawl") }
 

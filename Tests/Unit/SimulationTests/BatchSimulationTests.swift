@@ -21,6 +21,9 @@ struct BatchSimulationTests {
   @Test("nodes that reach only the coordinator repeat no task and stay busy, on up to 200 seeds", arguments: 0..<10)
   func star(part: Int) throws { try expectSuccess("star", Seeds.of(1...20).map { (20 * part + $0, 8) }) }
 
+  @Test("additions that share commits survive a pause, a cancellation, a full disk and crashes, on up to 40 seeds")
+  func producers() throws { try expectSuccess("producers", Seeds.of(1...40).map { ($0, 3) }) }
+
   @Test("a node that restarts as a release without a rate limiter accepts no shard that relies on one")
   func rollback() throws { try expectSuccess("chaos", [(76, 3)]) }
 

@@ -66,6 +66,8 @@ extension BatchScenario {
     switch (words[0], words.count) {
     case ("submit", 2):
       return Int(words[1]).flatMap { 1...BatchSimulation.maxTasksPerBatch ~= $0 ? .submit(tasks: $0) : nil }
+    case ("produce", 2):
+      return Int(words[1]).flatMap { 1...BatchSimulation.maxTasksPerBatch ~= $0 ? .produce(tasks: $0) : nil }
     // `join` submits a batch that creates its tasks from pools (named lists of inputs).
     case ("join", 2):
       return Int(words[1]).flatMap { 1...BatchSimulation.maxTasksPerBatch ~= $0 ? .join(items: $0) : nil }

@@ -25,6 +25,8 @@ package struct BatchScenario: Sendable {
     case drift(Double)
     /// Submits a random batch of up to this many tasks.
     case submit(tasks: Int)
+    /// Like `submit`, but concurrent producers add the tasks to an open batch, one per request.
+    case produce(tasks: Int)
     /// Submits HTTP tasks with a per-host limit. Some follow redirects.
     case fetch(tasks: Int, TaskLimit)
     /// Submits GETs and POSTs that are spread over new hosts.

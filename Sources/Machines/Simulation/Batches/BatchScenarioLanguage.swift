@@ -23,6 +23,7 @@ extension BatchScenario {
       repeats none             no task may start twice, not even a repeatable one
       drift 2%                 maximum clock drift of the coordinator
       at 2s submit 60          submits a batch of up to 60 tasks; `cancel 0` cancels the first batch
+      at 2s produce 60         the same, but concurrent producers add the tasks one by one
       at 2s fetch 200 5/s,2    submits 200 HTTP tasks with this limit per host; some have redirects or
                                several steps
       at 2s sweep 60 20        submits 60 GETs and POSTs for 20 new hosts, with the defaults of `run`

@@ -24,6 +24,9 @@ extension BatchWorld {
     case .drift(let maxDrift): setClockDrift(maxDrift)
     case .submit(let tasks):
       submit(Workload.batch(batches.count, upTo: tasks, poison: chance(.poison), using: &generator))
+    case .produce(let tasks):
+      let drawn = Workload.batch(batches.count, upTo: tasks, poison: chance(.poison), using: &generator).tasks
+      submit(VirtualBatch(number: batches.count, tasks: drawn, initialTaskCount: 0, producers: 8))
     case .fetch(let tasks, let limit): submit(Workload.fetch(batches.count, tasks, limit, using: &generator))
     case .sweep(let tasks, let hosts): submit(Workload.sweep(batches.count, tasks, hosts: hosts, using: &generator))
     case .post(let tasks, let limit): submit(Workload.post(batches.count, tasks, limit, to: hostOfDefectiveNode))

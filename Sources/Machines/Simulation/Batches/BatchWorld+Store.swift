@@ -68,6 +68,7 @@ extension BatchWorld {
     case .intakeStopped(let id): stopTaking(for: id)
     case .publish(let id, let publication): publish(publication, of: id)
     case .schedule(.tasksAdded) where fault == .losesAddition: break
+    case .schedule(.grouping(false)) where fault == .neverEndsGroup: break
     case .schedule(.pause) where fault == .ignoresPauses: break
     case .schedule(let input): feedDispatcher(input)
     case .acknowledge(let request, let refusal):

@@ -7,6 +7,7 @@ import Clockwork
 /// create tasks. `fault` is a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
   private static let retryInterval = Duration.seconds(2)
+  private static let producerPause = Duration.milliseconds(60)
 
   /// Sends the batch's submission, and schedules a retry. A retry has the same idempotency key, so it gets the same
   /// batch.
@@ -125,14 +126,25 @@ extension BatchWorld {
     guard !batch.isClosed else { return }
     let first = coordinator.journal.offered(to: id)
     let count = batches[number].tasks.count
+    if let producers = batches[number].producers {
+      // These requests share a commit. The one after the last task closes the batch.
+      for index in first...min(count, first + Int.random(in: 0..<producers, using: &generator)) {
+        if index < count { offerTasks(index..<index + 1, to: id) } else { requestClose(of: id) }
+      }
+      return eventQueue.plan(.addTasks(number), at: now + generator.jitter(upTo: Self.producerPause))
+    }
     if first < count {
       offerTasks(first..<Int.random(in: first + 1...count, using: &generator), to: id)
     } else {
-      feedJournal(.close(id, coordinator.makeRequest(of: .closer(id))))
+      requestClose(of: id)
     }
     // Sometimes the next request is sent before this one is durable.
     eventQueue.plan(
       .addTasks(number), at: now + (generator.happens(0.3) ? delay() : generator.jitter(upTo: Self.retryInterval)))
+  }
+
+  private mutating func requestClose(of id: UUIDv7) {
+    if let coordinator { feedJournal(.close(id, coordinator.makeRequest(of: .closer(id)))) }
   }
 
   // MARK: Canceling and pausing

@@ -59,6 +59,12 @@ extension BatchScenario {
         + "at 2.1s power 2\nat 2.4s start 2\nat 3s restart a\nat 3s submit 70\nat 3.1s submit 70\nuntil 6s"
     ),
     (
+      "producers",
+      "sync 5ms 60ms\nat 0.1s produce 120\nat 0.1s produce 60\nat 0.15s produce 60\nat 0.25s pause 0\nat 0.3s cancel 1\n"
+        + "at 0.35s resume 0\nat 0.4s kill\nat 0.5s start\nat 2s produce 120\nat 2.3s full\nat 2.8s room\n"
+        + "at 4s produce 120\nat 4.3s crash a\nat 4.5s power\nat 4.7s start\nat 6s restart a\nuntil 8s"
+    ),
+    (
       "pools",
       "at 0.1s join 60\nat 0.2s join 40\nat 0.3s submit 30\nat 0.4s join 60\nat 0.7s kill\nat 1.2s start\n"
         + "at 1.5s crash a\nat 1.6s power\nat 1.9s start\nat 2.5s cancel 1\nat 3s restart a\nat 3.2s kill\n"

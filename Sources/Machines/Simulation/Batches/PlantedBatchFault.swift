@@ -48,6 +48,8 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   case countsAttemptTwice
   /// Tasks that are added to a running batch do not reach the scheduler.
   case losesAddition
+  /// The scheduler never learns that the additions of a commit have ended.
+  case neverEndsGroup
   /// Some results arrive without the child tasks that they add.
   case losesChildren
   /// Results list each of their child tasks twice.

@@ -84,6 +84,8 @@ struct VirtualBatch {
   var tasks: [VirtualTask]
   /// The number of tasks in the initial submission. The remaining tasks are added later.
   let initialTaskCount: Int
+  /// How many clients add the remaining tasks concurrently, one per request. Nil if one client adds them in parts.
+  var producers: Int?
   /// The pools (named lists of items) from which the coordinator creates the batch's tasks. Usually empty.
   var sources: [Int] = []
   /// The website that the batch crawls, or nil if the batch is not a crawl.
