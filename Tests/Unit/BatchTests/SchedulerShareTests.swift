@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Messages
 import Testing
 
 @Suite struct SchedulerShareTests {
@@ -52,6 +53,29 @@ import Testing
     #expect((150...199).contains(once), "\(once)")
     driver.pass(.seconds(1))
     #expect(driver.scheduler.progress(of: id)?.counts.running ?? 0 >= 198)
+  }
+
+  @Test(
+    "no new task is kept for a node that has no capacity for it",
+    arguments: [[200, 200, 0], [200, 200, 200, 200, 200, 200, 200, 0], [199, 195, 0], [188, 188, 188, 170]])
+  func busyNodes(loads: [Int]) {
+    var driver = Driver()
+    for (index, load) in loads.enumerated() { driver.node("n\(index)", capacity: 200, load: load) }
+    let id = driver.batch(of: 50)
+    #expect(driver.sent(of: id) == 50)
+  }
+
+  @Test("new tasks for workers fill the free slots before any waits on a busy node", arguments: [3, 8, 10])
+  func busyWorkers(tasks: Int) {
+    var driver = Driver()
+    for name in ["a", "b"] { driver.gatedNode(name, workers: ["w": 4]) }
+    _ = driver.batch(of: 8, type: "w")
+    for shard in driver.open { driver.hold(shard, .capacity, started: shard.entries.count) }
+    for name in ["c", "d"] { driver.gatedNode(name, workers: ["w": 4]) }
+    let id = driver.batch(of: tasks, type: "w")
+    let started = ["c", "d"].map { min(4, driver.sent(to: $0, of: id)) }
+    #expect(driver.sent(of: id) == tasks)
+    #expect(started.reduce(0, +) == min(8, tasks) && abs(started[0] - started[1]) <= 1)
   }
 
   @Test("the number of open shards per node is bounded, and the next shard is sent when one ends")

@@ -32,6 +32,8 @@ struct ShardPlanner: Sendable {
   private var shares: [BatchID: BatchShares] = [:]
   /// The nodes of an unfinished round, which continues when the `dispatch` timer fires.
   private var postponed = NodeSet()
+  /// Whether the current pass visits all nodes, as it does when tasks arrive, and not only those that gained credit.
+  private var isServingAll = false
   /// How many more shards the current input may send.
   private var shardsLeft = 0
   /// The batches for which the current input has sent a shard.
@@ -76,12 +78,12 @@ struct ShardPlanner: Sendable {
   /// Serves the nodes that were marked ("touched") as possibly able to take a shard.
   private mutating func serveTouched(_ ledger: inout Ledger) {
     while case let touched = ledger.agenda.drainTouched(), !touched.isEmpty {
-      let includesAll = touched.includesAll || touched.includesSharedQueues && router.queues.hasSharedQueues
-      let set = includesAll ? NodeSet(ledger.nodes.ids) : touched.nodes
+      isServingAll = touched.includesAll || touched.includesSharedQueues && router.queues.hasSharedQueues
+      let set = isServingAll ? NodeSet(ledger.nodes.ids) : touched.nodes
       relief.addHelpers(set)
       guard !router.queues.isEmpty else { break }
-      let nodes = includesAll ? ledger.nodes.ids : set.members(in: ledger.nodes)
-      if includesAll { for node in nodes { ledger.nodes[node].linger.recheck() } }
+      let nodes = isServingAll ? ledger.nodes.ids : set.members(in: ledger.nodes)
+      if isServingAll { for node in nodes { ledger.nodes[node].linger.recheck() } }
       serve(nodes, &ledger)
       if shardsLeft > 0, router.queues.hasHomeQueues { relieve(after: nodes, &ledger) }
       guard shardsLeft <= 0 else { continue }
@@ -107,7 +109,8 @@ struct ShardPlanner: Sendable {
 
   /// Sends the node one shard from the batch whose turn it is, or makes the node linger.
   ///
-  /// - Returns: whether a shard was sent, or a blocked or empty lane was removed from its run queue.
+  /// - Returns: whether to serve the node again: a shard was sent, a blocked or empty lane was removed from its run
+  ///   queue, or the batch turned out to have no share for the node.
   private mutating func serve(_ node: NodeID, _ ledger: inout Ledger) -> Bool {
     guard ledger.nodes[node].acceptsShards(at: ledger.now) else { return false }
     let queues = (router.queues.queues(at: .none) + router.queues.queues(at: node)).filter { canRun($0, node, ledger) }
@@ -127,6 +130,7 @@ struct ShardPlanner: Sendable {
     }
     let credit = credit(of: node, for: turn.batch, ledger)
     let share = share(of: turn, for: node, ledger)
+    guard share > 0 else { return true }
     guard credit >= min(minShardSize, share) || hasLingered(node, ledger) else {
       // `nodeCredit - credit` is the node's reserve, which this batch may not use.
       linger(node, for: min(minShardSize, share) + nodeCredit - credit, &ledger)
@@ -174,7 +178,7 @@ struct ShardPlanner: Sendable {
     return isLarge ? credit - reserve : credit
   }
 
-  /// How many of the batch's ready tasks the node may get in this round. Always at least 1.
+  /// How many of the batch's ready tasks the node may get in this round.
   private mutating func share(of turn: Turn, for node: NodeID, _ ledger: borrowing Ledger) -> Int {
     let ready = max(1, ledger.batches[turn.batch].queued.ready)
     // Skip computing shares if an equal split would far exceed the node's send window anyway.
@@ -183,17 +187,31 @@ struct ShardPlanner: Sendable {
     }
     if shares[turn.batch] == nil {
       let preference = NodePreference(turn.queue.type, of: turn.batch, ledger)
-      var capacities: [Int] = []
+      var capacities: [BatchShares.Capacity] = []
+      var freeNodes = 0
       for node in ledger.nodes[turn.queue.type].nodes
       where ledger.nodes[node].isOpen(at: ledger.now) && preference.permits(node, ledger) {
-        capacities.append(max(1, ledger.nodes[node].report.capacity))
-        // With more nodes than tasks, every share is one task, however many nodes follow.
-        if capacities.count > ready { break }
+        let capacity = capacity(of: node, for: turn.queue.type, ledger)
+        capacities.append(capacity)
+        if capacity.free > 0 { freeNodes += 1 }
+        // With more free nodes than tasks, every share is one task, however many nodes follow.
+        if freeNodes > ready { break }
       }
-      shares[turn.batch] = BatchShares(ready: ready, capacities: capacities)
+      shares[turn.batch] = BatchShares(ready: ready, of: turn.queue.type, capacities: capacities)
     }
-    return max(
-      1, min(ready, shares[turn.batch]?.share(of: node, capacity: ledger.nodes[node].report.capacity) ?? ready))
+    let capacity = capacity(of: node, for: shares[turn.batch]?.type ?? turn.queue.type, ledger)
+    return min(ready, shares[turn.batch]?.share(of: node, capacity: capacity) ?? ready)
+  }
+
+  /// What the node's share may hold. If only some nodes have gained credit, the others probably will in a moment, so
+  /// their whole capacity counts as free. When tasks arrive, nothing suggests that.
+  private func capacity(of node: NodeID, for type: TypeID, _ ledger: borrowing Ledger) -> BatchShares.Capacity {
+    let total = max(1, ledger.nodes[node].report.capacity)
+    guard isServingAll else { return BatchShares.Capacity(free: total, busy: 0) }
+    let credit = ledger.nodes[node].acceptsShards(at: ledger.now) ? ledger.nodes[node].credit : 0
+    let slots = ledger.nodes[node].freeWorkerSlots(for: ledger.nodes[type].name)
+    let free = max(0, min(credit - ledger.nodes[node].reserve, slots))
+    return BatchShares.Capacity(free: free, busy: total - free)
   }
 
   /// Whether the node has waited long enough to be sent a small shard, and has few enough open shards.
