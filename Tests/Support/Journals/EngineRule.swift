@@ -97,7 +97,8 @@ enum EngineRule: CaseIterable, Sendable {
       let complete = number == 1 ? engine.engine.makeDurable : engine.engine.commit
       complete(log) { reported.append(number) }
     }
-    await withUnsafeContinuation { continuation in engine.engine.commit(log) { continuation.resume() } }
+    await withUnsafeContinuation { continuation in engine.engine.makeDurableCumulatively(log) { continuation.resume() }
+    }
     #expect(reported == [1])
   }
 

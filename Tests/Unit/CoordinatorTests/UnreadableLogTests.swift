@@ -226,6 +226,7 @@ private final class CountingEngine: JournalEngine {
   func end(of log: LogID) -> Int { memory.end(of: log) }
   func pendingBytes(of log: LogID) -> Int { 0 }
   func makeDurable(_ log: LogID, _ then: @escaping () -> Void) { then() }
+  func makeDurableCumulatively(_ log: LogID, _ then: @escaping () -> Void) { then() }
   func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) { memory.truncate(log, at: offset, then) }
   func close(_ then: @escaping () -> Void) { then() }
   func drop(_ batch: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {

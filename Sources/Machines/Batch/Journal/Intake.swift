@@ -139,7 +139,7 @@ struct Intake<Log: IntakeLog> {
   /// Removes and returns the oldest entry, which has become durable.
   mutating func settle() -> Entry {
     guard var entry = written.popFirst() else { preconditionFailure("no entry of \(log.writer.log) awaits a commit") }
-    if entry.offer == nil { entry.requests = exchange(&closingRequests, with: []) } else { log.didCommit(entry.offer!) }
+    if let offer = entry.offer { log.didCommit(offer) } else { entry.requests = exchange(&closingRequests, with: []) }
     return entry
   }
 

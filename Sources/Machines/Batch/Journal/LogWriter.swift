@@ -84,7 +84,8 @@ struct LogWriter {
 
   var mark: Mark { Mark(total: total, offset: flushedBytes + records.bytes.count) }
 
-  /// Makes space for a task and its `accepted` record at once, instead of growing the buffer field by field.
+  /// Makes space for a task and its `accepted` record at once, instead of growing the buffer field by field. With its
+  /// header, the buffer stays below 1 KiB, the largest size in `malloc`'s per-thread cache.
   mutating func reserveSmallChunk() { records.bytes.reserveCapacity(960) }
 
   mutating func append(_ record: JournalRecord) { record.write(into: &records) }

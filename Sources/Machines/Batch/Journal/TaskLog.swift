@@ -7,7 +7,7 @@ import Messages
 struct StagedOffer {
   var offer: TaskOffer
   /// Encodes the manifest for the `accepted` record, which marks the offer as complete.
-  let manifest: BatchManifest.AdditionEncoder
+  let encoder: BatchManifest.AdditionEncoder
   let addedAt: Timestamp
   /// The number of additional tasks that the batch has capacity for.
   let capacity: Int
@@ -18,9 +18,9 @@ struct StagedOffer {
   /// The offer's changes to `TaskLog.frontier`, which are applied once the offer is durable.
   fileprivate var update = Frontier.Update()
 
-  init(_ offer: consuming TaskOffer, _ manifest: BatchManifest.AdditionEncoder, addedAt: Timestamp, capacity: Int) {
+  init(_ offer: consuming TaskOffer, _ encoder: BatchManifest.AdditionEncoder, addedAt: Timestamp, capacity: Int) {
     self.offer = offer
-    self.manifest = manifest
+    self.encoder = encoder
     self.addedAt = addedAt
     self.capacity = capacity
   }
@@ -187,7 +187,7 @@ package struct TaskLog: IntakeLog {
     }
     let receipt = TaskReceipt(first: first, duplicates: staged.offer.count - staged.table.count)
     staged.offer.addition?.receipt = receipt
-    let manifest = staged.manifest.bytes(addedAt: staged.addedAt, staged.offer.addition)
+    let manifest = staged.encoder.bytes(addedAt: staged.addedAt, staged.offer.addition)
     writer.append(.accepted(total: writer.total, manifest: manifest[...]))
   }
 

@@ -45,7 +45,7 @@ extension Scheduler {
     /// Whether the storage for results is full. No tasks are sent while it is full.
     case resultStorageFull(Bool)
     /// Begins (true) or ends (false) a group of inputs. Each takes effect at once, but shards are planned only at the
-    /// end, for all of them together.
+    /// end, for all of them together. Groups do not nest.
     case grouping(Bool)
     /// The time that `Effect.wake` requested has come.
     case wake

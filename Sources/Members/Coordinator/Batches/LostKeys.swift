@@ -31,9 +31,10 @@ struct LostKeys {
     return first.id
   }
 
-  /// Throws if the key belongs to a lost request.
+  /// Throws if the key belongs to a lost request. Usually none is lost, and the key need not be built.
   func check(_ key: @autoclosure () -> ScopedKey) throws(Problem) {
-    guard !recordCounts.isEmpty, case let key = key() else { return }
+    guard !recordCounts.isEmpty else { return }
+    let key = key()
     // A key that was stored without an owner (`unowned`) matches every client.
     guard recordCounts[key] ?? recordCounts[key.unowned] != nil else { return }
     throw Problem(

@@ -121,7 +121,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
 
   func makeDurable(_ log: LogID, _ then: @escaping () -> Void) { wait(for: log, isCumulative: false, then) }
 
-  func commit(_ log: LogID, _ then: @escaping () -> Void) { wait(for: log, isCumulative: true, then) }
+  func makeDurableCumulatively(_ log: LogID, _ then: @escaping () -> Void) { wait(for: log, isCumulative: true, then) }
 
   private func wait(for log: LogID, isCumulative: Bool, _ then: @escaping () -> Void) {
     loop.assertCurrent()

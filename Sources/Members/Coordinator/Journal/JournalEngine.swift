@@ -39,9 +39,9 @@ protocol JournalEngine: AnyObject {
   /// Calls `then` once everything that was appended to the log so far would survive a crash. During a failure, the
   /// callback waits until writes succeed again.
   func makeDurable(_ log: LogID, _ then: @escaping () -> Void)
-  /// Like `makeDurable`, but cumulative: of the calls for one log that become durable together, only the last needs to
-  /// complete. The caller can then act on all of them at once.
-  func commit(_ log: LogID, _ then: @escaping () -> Void)
+  /// Like `makeDurable`, but of the calls for one log that become durable together, only the last calls its `then`. The
+  /// caller can then act on all of them at once.
+  func makeDurableCumulatively(_ log: LogID, _ then: @escaping () -> Void)
   /// Reads several ranges of a log in one operation. The reads of one log complete in the order of the calls.
   ///
   /// - Parameter transform: transforms the bytes into the value for `then`. For a large read it runs off the event
@@ -90,7 +90,6 @@ extension JournalEngine {
 
 extension JournalEngine {
   var commitTimes: DurationHistogram { DurationHistogram() }
-  func commit(_ log: LogID, _ then: @escaping () -> Void) { makeDurable(log, then) }
   func hasFailedToDrop(_ batch: UUIDv7) -> Bool { false }
   func drop(_ batch: UUIDv7, _ then: @escaping () -> Void) { drop(batch, leavesTombstone: false, then) }
 }

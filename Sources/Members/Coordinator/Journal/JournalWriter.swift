@@ -89,7 +89,7 @@ final class JournalWriter {
       index(chunk.log.owner)?.appended(chunk, at: offset)
       if !chunk.indexes.isEmpty { onResultsAppended() }
     case .commit(let commit):
-      engine.commit(commit.log) { [weak self] in self?.feed(.committed(commit)) }
+      engine.makeDurableCumulatively(commit.log) { [weak self] in self?.feed(.committed(commit)) }
     case .truncate(let log, let bytes, let total, let erasure):
       let offset = engine.end(of: log) - bytes
       index(log.owner)?.truncated(by: bytes, at: offset, total: total)

@@ -48,7 +48,7 @@ final class MemoryEngine: JournalEngine, @unchecked Sendable {
   func makeDurable(_ log: LogID, _ then: @escaping () -> Void) { then() }
 
   /// The additions that the loop reads together share a commit, as they would on a disk, and therefore their shards.
-  func commit(_ log: LogID, _ then: @escaping () -> Void) {
+  func makeDurableCumulatively(_ log: LogID, _ then: @escaping () -> Void) {
     guard log.kind == .tasks else { return then() }
     guard pendingCommits.updateValue(then, forKey: log) == nil else { return }
     loop.execute { [self] in pendingCommits.removeValue(forKey: log)?() }
