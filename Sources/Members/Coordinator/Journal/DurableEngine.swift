@@ -214,7 +214,9 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     let failure = failures.lazy.compactMap { $0 }.first
     lanes[kind.rawValue].failure = failure
     if failure != nil, !isClosed { retryTimer = retryTimer ?? scheduleRetry() }
-    // Notify the waiters first, because the failure handler rolls back every request that is not yet known to be
+    // The disk can write what arrived during this commit while the waiters are served.
+    if retryTimer == nil, failure == nil { commit(kind) }
+    // Notify the waiters before the failure handler, because it rolls back every request that is not yet known to be
     // durable.
     for waiter in ready { waiter.then() }
     if retryTimer == nil, failure == nil { commit() } else { updateFailure() }
