@@ -7,6 +7,7 @@ with the index that a job queue needs. Every process shares the same cores and d
 """
 
 import asyncio
+import contextlib
 import functools
 import json
 import re
@@ -140,5 +141,7 @@ async def cost(nodes: int) -> dict[str, float]:
         idle = (busy_from - start) / IDLE_SECONDS
         began = time.monotonic()
         count, _ = await asyncio.to_thread(produce, f"http://{coordinator.http}/queues/q", PRODUCERS, REQUEST)
-        await trial.settle()
+        # A coordinator drops acknowledgements when a node has too many pending, so some may never come.
+        with contextlib.suppress(TimeoutError):
+            await asyncio.wait_for(trial.settle(), SECONDS)
         return {"cpu": (coordinator.cpu_seconds - busy_from - idle * (time.monotonic() - began)) / count * 1e6}
