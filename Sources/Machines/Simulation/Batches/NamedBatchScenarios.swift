@@ -60,9 +60,9 @@ extension BatchScenario {
     ),
     (
       "producers",
-      "sync 5ms 60ms\nat 0.1s produce 120\nat 0.1s produce 60\nat 0.15s produce 60\nat 0.25s pause 0\nat 0.3s cancel 1\n"
-        + "at 0.35s resume 0\nat 0.4s kill\nat 0.5s start\nat 2s produce 120\nat 2.3s full\nat 2.8s room\n"
-        + "at 4s produce 120\nat 4.3s crash a\nat 4.5s power\nat 4.7s start\nat 6s restart a\nuntil 8s"
+      "sync 5ms 60ms\nat 0.1s produce 120\nat 0.1s produce 60\nat 0.15s produce 60\nat 0.25s pause 0\n"
+        + "at 0.3s cancel 1\nat 0.35s resume 0\nat 0.4s kill\nat 0.5s start\nat 2s produce 120\nat 2.3s full\n"
+        + "at 2.8s room\nat 4s produce 120\nat 4.3s crash a\nat 4.5s power\nat 4.7s start\nat 6s restart a\nuntil 8s"
     ),
     (
       "pools",
