@@ -94,7 +94,7 @@ enum EngineRule: CaseIterable, Sendable {
     var reported: [Int] = []
     for number in 0..<4 {
       engine.engine.append([UInt8(number)], to: log)
-      let complete = number == 1 ? engine.engine.makeDurable : engine.engine.commit
+      let complete = number == 1 ? engine.engine.makeDurable : engine.engine.makeDurableCumulatively
       complete(log) { reported.append(number) }
     }
     await withUnsafeContinuation { continuation in engine.engine.makeDurableCumulatively(log) { continuation.resume() }
