@@ -123,7 +123,8 @@ def test_the_two_signals_of_timeout_count_as_one(start, tmp_path):
     [
         ("signal.signal(signal.SIGTERM, lambda *_: None)", ""),
         ("signal.signal(signal.SIGTERM, signal.SIG_IGN)", ""),
-        ("import faulthandler; faulthandler.register(signal.SIGTERM)", ""),
+        # CPython may crash when it dumps the frames of threads that are running.
+        ("import faulthandler; faulthandler.register(signal.SIGTERM, all_threads=False)", ""),
         ("", "old = signal.signal(signal.SIGTERM, lambda *args: callable(old) and old(*args))"),
     ],
 )
