@@ -203,7 +203,7 @@ struct ShardPlanner: Sendable {
     return min(ready, shares[turn.batch]?.share(of: node, capacity: capacity) ?? ready)
   }
 
-  /// What the node's share may hold. If only some nodes have gained credit, the others probably will in a moment, so
+  /// The node's capacity for a share. If only some nodes have gained credit, the others probably will in a moment, so
   /// their whole capacity counts as free. When tasks arrive, nothing suggests that.
   private func capacity(of node: NodeID, for type: TypeID, _ ledger: borrowing Ledger) -> BatchShares.Capacity {
     let total = max(1, ledger.nodes[node].report.capacity)
