@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import json
+import os
 import subprocess
 import sys
 
@@ -49,6 +50,17 @@ def test_a_changed_local_module_is_loaded_again(tmp_path, target):
         until(lambda: "SyntaxError" in ask())
         write_files(tmp_path, {"new.py": "RATE = 3"})
         until(lambda: ask() == [30, "b"])
+
+
+def test_a_change_in_the_clock_tick_of_the_import_is_noticed(tmp_path):
+    now = 2 * 10**18
+    job = f"import time\ntime.time_ns = lambda: {now}\ndef work():\n    import lazy\n    return lazy.UNIT\n"
+    write_files(tmp_path, {"job.py": job, "lazy.py": "UNIT = 'a'"})
+    with worker(tmp_path, "job:work") as ask:
+        assert ask() == "a"
+        write_files(tmp_path, {"lazy.py": "UNIT = 'b'"})
+        os.utime(tmp_path / "lazy.py", ns=(now, now - 3_000_000))
+        assert ask() == "b"
 
 
 @pytest.mark.parametrize("changed", ["job.py", "namespace/rates.py"])

@@ -18,6 +18,8 @@ FEW_FILES = 32
 """So many are checked before each task."""
 CHECK_S = 0.05
 """Between the checks of a larger project."""
+TICK_NS = 10_000_000
+"""The kernel stamps files with a coarse clock, which is up to this far behind."""
 
 
 class _ImportTimes:
@@ -27,7 +29,7 @@ class _ImportTimes:
         self.by_name: dict[str, int] = {}
 
     def find_spec(self, name: str, *_: object) -> None:
-        self.by_name[name] = time.time_ns()
+        self.by_name[name] = time.time_ns() - TICK_NS
 
 
 class Watch:
