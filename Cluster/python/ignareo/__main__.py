@@ -9,7 +9,6 @@ import os
 import shlex
 import signal
 import sys
-from collections.abc import Callable
 from typing import Any, NoReturn
 
 from ignareo import classes, loading
@@ -123,9 +122,8 @@ def tasks_of(module: Any) -> dict[str, str]:
     """Task types and the functions' names in the module; imported ones, too."""
     found: dict[str, str] = {}
     seen: set[int] = set()
-    for name, value in vars(module).items():
-        function: Callable[..., Any] | None = value if callable(value) and hasattr(value, MARK) else None
-        if function is None or id(function) in seen:
+    for name, function in list(vars(module).items()):
+        if not is_task(function) or id(function) in seen:
             continue
         seen.add(id(function))
         task = declaration(function).name
@@ -133,6 +131,13 @@ def tasks_of(module: Any) -> dict[str, str]:
             give_up(f"two tasks have the name {task!r}; rename one with @task(name=…)")
         found[task] = name
     return found
+
+
+def is_task(value: object) -> bool:
+    try:
+        return callable(value) and hasattr(value, MARK)
+    except Exception:  # A proxy such as `flask.request` raises outside of a request.
+        return False
 
 
 def find_program() -> str:
