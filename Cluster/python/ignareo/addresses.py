@@ -84,7 +84,15 @@ class Coordinator:
         self.is_private = False
         """Whether it is this program's local cluster. Set before the first task."""
         has_tls = any(address.is_https for address in self.listed)
-        self._context = ssl.create_default_context(cafile=self._ca) if has_tls else None
+        self._context = self._create_context() if has_tls else None
+
+    def _create_context(self) -> ssl.SSLContext:
+        try:
+            return ssl.create_default_context(cafile=self._ca)
+        except FileNotFoundError as error:
+            # OpenSSL does not name the file.
+            reason = "the CA bundle is missing; check secure= or ca="
+            raise FileNotFoundError(error.errno, reason, self._ca) from None
 
     def environment(self) -> dict[str, str]:
         """The variables with which a command reaches the same cluster."""
@@ -123,7 +131,7 @@ class Coordinator:
     def connect(self, address: Address, timeout: float) -> http.client.HTTPConnection:
         if not address.is_https:
             return http.client.HTTPConnection(address.host, address.port, timeout=timeout)
-        context = self._context or ssl.create_default_context(cafile=self._ca)
+        context = self._context or self._create_context()
         return http.client.HTTPSConnection(address.host, address.port, timeout=timeout, context=context)
 
     def may_redirect(self, source: Address, target: Address) -> bool:

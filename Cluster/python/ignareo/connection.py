@@ -6,28 +6,40 @@ import contextlib
 import http.client
 import json
 import random
+import socket
 import ssl
 import threading
 import time
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, Union
 
+from ignareo import values
 from ignareo.addresses import Address, Coordinator, Round
 from ignareo.errors import ClusterError, Unreachable
 
 SILENCE_S = 10.0
 """A connection that is silent for longer is given up, and the call is made again. Results come with heartbeats."""
+SHORTEST_SILENCE_S = 1.0
+"""Even a call without any patience gets this long for its response."""
 LONGEST_PAUSE_S = 1.0
 PIECE_BYTES = 1 << 18
 SENT_BYTES = 1 << 16
 """A socket's timeout covers a whole `sendall`, so a body goes in pieces that a slow link takes in time."""
 REDIRECTS = (301, 302, 307, 308)
-BODY_TYPES = {"POST": "application/x-ndjson", "PUT": "application/octet-stream", "PATCH": "application/json"}
+BODY_TYPES = {"POST": "application/x-ndjson", "PUT": "application/octet-stream"}
+TCP_ESTABLISHED = 1
+"""A value of `tcpi_state`, the first byte of Linux's `TCP_INFO`."""
 PROXY_ERRORS = {
     401: "a proxy requires a valid user name and password (401); for basic auth, use https://USER:PASSWORD@HOST/PATH",
     413: "a proxy rejects the request as too large (413); in nginx, raise client_max_body_size",
 }
 """A coordinator's errors are problem documents, so an error without one comes from a proxy."""
+CLUSTER_ADVICE = (
+    "use Cluster.local(), start a cluster with `ignareo up`, or specify yours with Cluster(URL) or IGNAREO_COORDINATOR"
+)
+
+Body = Union[bytes, dict[str, Any]]
+"""Bytes have their method's type in `BODY_TYPES`, and a dictionary is sent as JSON."""
 
 
 class Refusal(ClusterError):
@@ -46,6 +58,10 @@ class Refusal(ClusterError):
     @property
     def code(self) -> str:
         return str(self.problem.get("type", "")).rpartition(":")[2]
+
+    @property
+    def is_full(self) -> bool:
+        return self.code in ("full", "no_space")
 
     @property
     def is_over_quota(self) -> bool:
@@ -86,8 +102,8 @@ class Stopped(Exception):
 
 def may_have_arrived(error: Exception) -> bool:
     if isinstance(error, Refusal):
-        # A proxy's error, not the coordinator's own.
-        return error.status in (502, 503, 504) and not str(error.problem.get("type")).startswith("urn:ignareo:")
+        is_from_proxy = not str(error.problem.get("type")).startswith("urn:ignareo:")
+        return error.code == "key_in_use" or (is_from_proxy and error.status in (502, 503, 504))
     return not isinstance(error, ConnectionRefusedError)
 
 
@@ -97,9 +113,13 @@ class Line:
     Guarded by: only one thread uses it.
     """
 
-    def __init__(self, coordinator: Coordinator, stopped: threading.Event | None = None) -> None:
+    def __init__(
+        self, coordinator: Coordinator, stopped: threading.Event | None = None, *, advice: str = CLUSTER_ADVICE
+    ) -> None:
+        """`advice` is the fix in the error for a single coordinator that does not respond."""
         self._coordinator = coordinator
-        self._stopped = stopped or threading.Event()
+        self._stopped = stopped
+        self._advice = advice
         self._connection: http.client.HTTPConnection | None = None
         self._address = coordinator.preferred
 
@@ -108,12 +128,27 @@ class Line:
             self._connection.close()
             self._connection = None
 
+    def close_if_stale(self) -> None:
+        """On a connection that the peer has closed, a request would fail like one whose response is lost."""
+        sock = self._connection and self._connection.sock
+        with contextlib.suppress(OSError):
+            if sock and sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1)[0] != TCP_ESTABLISHED:
+                self.close()
+
     def call(
-        self, method: str, path: str, body: bytes = b"", *, key: str | None = None, patience: float = 0
+        self,
+        method: str,
+        path: str,
+        body: Body = b"",
+        *,
+        key: str | None = None,
+        patience: float = 0,
+        is_prompt: bool = False,
     ) -> dict[str, Any]:
         """Makes a call at each coordinator in turn until it is answered, or `patience` seconds have passed.
 
         It may be sent more than once, so it must be one that changes nothing twice: a POST of tasks needs a `key`.
+        With `is_prompt`, the patience also limits the wait for a silent coordinator, and full storage raises at once.
         """
         deadline = time.monotonic() + patience
         pause = 0.0
@@ -125,12 +160,15 @@ class Line:
             for address in order:
                 is_sent = False
                 try:
+                    connection = self._connect(address, self._silence(deadline) if is_prompt else SILENCE_S)
                     if key and len(self._coordinator.listed) > 1:
-                        self._check_journal(address, origin)
+                        self._check_journal(connection, origin)
                     is_sent = True
-                    document = self._exchange(address, method, path, body, key)
+                    document = self._exchange(connection, method, path, body, key)
                 except (OSError, http.client.HTTPException, Refusal) as error:
-                    if isinstance(error, Refusal) and (not error.passes or error.is_over_quota):
+                    if isinstance(error, Refusal) and (
+                        not error.passes or error.is_over_quota or (is_prompt and error.is_full)
+                    ):
                         self._coordinator.preferred = address
                         raise
                     if is_sent and may_have_arrived(error):
@@ -146,39 +184,63 @@ class Line:
             # At first at once: a connection that was idle is often found closed.
             if time.monotonic() + pause >= deadline:
                 kind = Unavailable if any(isinstance(error, Refusal) for error in causes.values()) else Unreachable
-                raise kind("; ".join(self._explain(*item) for item in causes.items())) from cause
-            if self._stopped.wait(pause):
-                raise Stopped
+                failure = kind("; ".join(self._explain(*item) for item in causes.items()))
+                failure.may_have_arrived = origin is not None
+                raise failure from cause
+            self._wait(pause)
             pause = random.uniform(0.5, 1) * min(LONGEST_PAUSE_S, max(0.1, pause * 3))
 
-    def _check_journal(self, address: Address, origin: Address | None) -> None:
+    def _silence(self, deadline: float) -> float:
+        """A frozen coordinator must leave time for the others."""
+        share = (deadline - time.monotonic()) / len(self._coordinator.listed)
+        return min(SILENCE_S, max(SHORTEST_SILENCE_S, share))
+
+    def _wait(self, seconds: float) -> None:
+        if self._stopped is None:
+            time.sleep(seconds)
+        elif self._stopped.wait(seconds):
+            raise Stopped
+
+    def _connect(self, address: Address, silence: float) -> http.client.HTTPConnection:
+        if address != self._address:
+            self.close()
+        self._address = address
+        connection = self._connection = self._connection or self._coordinator.connect(address, silence)
+        connection.timeout = silence
+        if connection.sock is None:
+            connection.connect()
+        connection.sock.settimeout(silence)
+        return connection
+
+    def _check_journal(self, connection: http.client.HTTPConnection, origin: Address | None) -> None:
         """Only coordinators of one journal share idempotency keys. Each is asked before its first attempt, because
         after a lost response it may be gone."""
-        journals = self._coordinator.journals
+        address, journals = self._address, self._coordinator.journals
         if address not in journals:
-            status = self._exchange(address, "GET", "/status", b"", None)
+            status = self._exchange(connection, "GET", "/status", b"", None)
             if "journal_id" in status:
                 journals[address] = status["journal_id"]
         if origin and origin != address and (origin not in journals or journals[origin] != journals.get(address)):
             detail = f"it does not share the journal of {origin.url}, which may have accepted the request"
             raise Refusal(503, {"detail": detail})
 
-    def _exchange(self, address: Address, method: str, path: str, body: bytes, key: str | None) -> dict[str, Any]:
-        headers = self._coordinator.headers(address)
-        if method in BODY_TYPES:
-            headers.update({"Content-Type": BODY_TYPES[method], "Content-Length": str(len(body))})
+    def _exchange(
+        self, connection: http.client.HTTPConnection, method: str, path: str, body: Body, key: str | None
+    ) -> dict[str, Any]:
+        headers = self._coordinator.headers(self._address)
+        if isinstance(body, bytes):
+            content_type = BODY_TYPES.get(method)
+        else:
+            content_type, body = "application/json", values.dump(body)
+        if content_type:
+            headers.update({"Content-Type": content_type, "Content-Length": str(len(body))})
         if key:
-            headers["Idempotency-Key"] = key
-        if address != self._address:
-            self.close()
-        self._address = address
-        connection = self._connection = self._connection or self._coordinator.connect(address, SILENCE_S)
-        if connection.sock is None:
-            connection.connect()
+            # http.client encodes headers as Latin-1.
+            headers["Idempotency-Key"] = key.encode().decode("latin-1")
         pieces = [body[start : start + SENT_BYTES] for start in range(0, len(body), SENT_BYTES)]
         # A standby responds and closes without reading the body.
         with contextlib.suppress(BrokenPipeError, ConnectionResetError) if body else contextlib.nullcontext():
-            connection.request(method, address.path + path, pieces or None, headers)
+            connection.request(method, self._address.path + path, pieces or None, headers)
         with connection.getresponse() as answer:
             return self._document(answer, path)
 
@@ -234,7 +296,7 @@ class Line:
         if isinstance(cause, Redirect) and not self._coordinator.may_redirect(address, cause.target):
             return (
                 f"{url} redirects to {cause.target.url}, which could expose the token or the tasks; if you trust it, "
-                f"list it: Cluster('{self._coordinator.url},{cause.target.url}')"
+                f"list it: '{self._coordinator.url},{cause.target.url}'"
             )
         if isinstance(cause, Refusal):
             return f"the coordinator at {url} is not accepting requests: {cause}"
@@ -243,8 +305,5 @@ class Line:
                 f"the certificate of {url} is not trusted: {cause.verify_message}; set SSL_CERT_FILE "
                 "to your CA certificate file"
             )
-        advice = (
-            "; use Cluster.local(), start a cluster with `ignareo up`, or specify yours with Cluster(URL) or "
-            "IGNAREO_COORDINATOR"
-        )
-        return f"no coordinator responds at {url} ({cause}){advice if len(self._coordinator.listed) == 1 else ''}"
+        advice = f"; {self._advice}" if len(self._coordinator.listed) == 1 else ""
+        return f"no coordinator responds at {url} ({cause}){advice}"

@@ -79,7 +79,7 @@ class TaskControl:
     def pause(self, batch: str) -> None:
         # On its own connection, so that it does not wait for the withdrawal of a large `map`.
         with contextlib.closing(Line(self._coordinator)) as line, contextlib.suppress(ClusterError):
-            line.call("PATCH", f"/batches/{batch}", b'{"paused":true}')
+            line.call("PATCH", f"/batches/{batch}", {"paused": True})
 
     def count_interrupted(self, batch: str, after: int) -> int:
         """Of the tasks that were cancelled after the result `after`, those that had started.

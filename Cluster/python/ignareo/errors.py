@@ -46,6 +46,19 @@ class ClusterError(Exception):
 class Unreachable(ClusterError, ConnectionError):
     """No coordinator answers."""
 
+    may_have_arrived = True
+    """False only if no coordinator can have acted on the request."""
+    idempotency_key: str | None = None
+    """Of a `Queue.put`. Repeating that call with this key adds no second task."""
+
+
+class QueueFull(ClusterError):
+    """The queue has used its storage, and has accepted none of the call's tasks."""
+
+
+class NoSuchJob(ClusterError):
+    """The id is not that of a job which the queue still has."""
+
 
 class JobError(Exception):
     """`fetch`, `crawl` or a resumable `map` could not give all results, or its `fail_if` holds."""
