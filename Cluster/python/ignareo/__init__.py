@@ -12,6 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 from ignareo.adding import add
 from ignareo.errors import ClusterError, JobError, JobWarning, TaskError, UnknownOutcome, Unreachable
+from ignareo.errors import NoSuchJob as NoSuchJob
+from ignareo.errors import QueueFull as QueueFull
 from ignareo.tasks import task
 
 if TYPE_CHECKING:
@@ -23,7 +25,11 @@ if TYPE_CHECKING:
     from ignareo.jobs.commands import crawl, fetch
     from ignareo.jobs.result import Result
     from ignareo.jobs.results import Results
+    from ignareo.queues.job import Job as Job
+    from ignareo.queues.job import JobResult as JobResult
+    from ignareo.queues.queue import Queue as Queue
 
+# Without the names of queues: `import *` would replace a script's own, such as `queue.Queue` or `asyncio.QueueFull`.
 __all__ = [
     "AddedResult",
     "AsyncTransport",
@@ -52,6 +58,9 @@ _CLIENT = {
     "AsyncTransport": "gate.transport",
     "Cluster": "cluster",
     "Handle": "handles",
+    "Job": "queues.job",
+    "JobResult": "queues.job",
+    "Queue": "queues.queue",
     "Result": "jobs.result",
     "Results": "jobs.results",
     "Session": "gate.session",

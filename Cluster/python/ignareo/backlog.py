@@ -13,11 +13,10 @@ from typing import NamedTuple
 from ignareo.connection import Refusal, Stopped
 from ignareo.errors import ClusterError, Unreachable
 from ignareo.futures import TaskFuture
+from ignareo.tasks import TASK_COST
 
 REQUEST_BYTES = 4 << 20
 """Tasks of one request; the coordinator takes 64 MiB, but responds sooner for less."""
-TASK_COST = 256
-"""Counted for a task in addition to its own bytes, as the coordinator does."""
 QUEUED_BYTES = 16 << 20
 """Backpressure: `add` waits while more than that is unsent."""
 SENDER, READER = "ignareo-tasks", "ignareo-results"

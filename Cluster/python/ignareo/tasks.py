@@ -27,6 +27,8 @@ TAGGED_ARGUMENTS = "$arguments"
 MARK = "__ignareo_task__"
 TASK_BYTES = 1 << 20
 """A task's size that the coordinator takes."""
+TASK_COST = 256
+"""Counted for a task in addition to its own bytes, as the coordinator does."""
 
 
 class Declaration(NamedTuple):
@@ -103,11 +105,14 @@ def checked_fields(fields: Mapping[str, Any]) -> dict[str, Any]:
     return {name: limits.parse(value) if name == "limit" else value for name, value in fields.items()}
 
 
-def merged_fields(fn: Callee, declared: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any]:
-    """A limit without a key counts the tasks of whatever set it, a program or a function; for requests, each host."""
+def merged_fields(
+    fn: Callee, declared: Mapping[str, Any], given: Mapping[str, Any], queue: str | None = None
+) -> dict[str, Any]:
+    """A limit without a key counts the tasks of whatever set it: a queue, a program or a function. For requests, it
+    counts each host."""
     fields = {**declared, **given}
     if fields.get("limit") is not None and fields.get("key") is None:
-        own = program_name() if "limit" in given or isinstance(fn, str) else declaration(fn).name
+        own = (queue or program_name()) if "limit" in given or isinstance(fn, str) else declaration(fn).name
         fields["key"] = "@host" if isinstance(fn, str) and fn in ("http", "flow") else own
     return fields
 
@@ -191,7 +196,7 @@ def arguments(function: Callable[..., Any], args: tuple[Any, ...], kwargs: Mappi
     return given
 
 
-def prepare(fn: Callee, fields: Mapping[str, Any]) -> Prepared:
+def prepare(fn: Callee, fields: Mapping[str, Any], queue: str | None = None) -> Prepared:
     """For a task type's name, or a function that nodes have as a worker. `fields` override those of its `@task`."""
     declared: dict[str, Any]
     if isinstance(fn, str):
@@ -201,7 +206,7 @@ def prepare(fn: Callee, fields: Mapping[str, Any]) -> Prepared:
         name, declared = declaration(fn)
         kind = Kind(name, is_function=True, source=fingerprint(fn), may_add=refers_to_add(fn), is_preinstalled=True)
     kind = kind._replace(is_serial=True) if is_serial(fn, fields) else kind
-    head = task_head(name, merged_fields(fn, declared, fields))
+    head = task_head(name, merged_fields(fn, declared, fields, queue))
 
     def encode(args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> tuple[bytes, Kind]:
         if not isinstance(fn, str):

@@ -28,8 +28,9 @@ class Members:
         for name in list(self._processes):
             self.kill(name)
 
-    def start_coordinator(self, name):
-        self.address = self._start("coordinator", name, "boss-any", "--journal", "files", "--data", "data")["http"]
+    def start_coordinator(self, name, *more):
+        flags = ["--journal", "files", "--data", "data", *more]
+        self.address = self._start("coordinator", name, "boss-any", *flags)["http"]
 
     def start_node(self, name, *more, runs_python=True, **variables):
         flags = ["--python", "--python-interpreter", sys.executable, "--python-processes", "1"] if runs_python else []

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import contextlib
-import os
 import sqlite3
 from collections.abc import Iterator
 from pathlib import Path
+
+from ignareo.durability import sync_directory
 
 FILE = "map.sqlite3"
 FORMAT = 1
@@ -34,12 +35,7 @@ def create(directory: str) -> None:
         for statement in SCHEMA:
             connection.execute(statement)
     draft.rename(Path(directory, FILE))
-    descriptor = os.open(directory, os.O_RDONLY)
-    try:
-        with contextlib.suppress(OSError):  # Some file systems cannot sync a directory.
-            os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
+    sync_directory(directory)
 
 
 def connect(directory: str, file: str = FILE) -> sqlite3.Connection:

@@ -1,0 +1,79 @@
+"""Requests about one queue."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ignareo.connection import Body, Refusal
+from ignareo.errors import ClusterError
+from ignareo.futures import log
+from ignareo.queues.lines import LinePool
+
+KNOWN_SEGMENTS = 1_024
+
+
+class QueueClient:
+    """Guarded by: the GIL. A race for one of the sets costs a request, or repeats a warning."""
+
+    def __init__(self, name: str, lines: LinePool, patience: float) -> None:
+        self.name = name
+        self.path = f"/queues/{name}"
+        self.patience = patience
+        """Seconds for which requests are retried."""
+        self._lines = lines
+        self._segments: set[str] = set()
+        self._missing_types: set[str] = set()
+
+    def call(
+        self, method: str, path: str, body: Body = b"", *, key: str | None = None, patience: float | None = None
+    ) -> dict[str, Any]:
+        """Ends about when its patience does, since a service's own client may be waiting."""
+        patience = self.patience if patience is None else patience
+        return self._call(method, path, body, key=key, patience=patience, is_prompt=True)
+
+    def long_poll(self, path: str, wait_s: float) -> dict[str, Any]:
+        return self._call("GET", path, b"", patience=wait_s + self.patience)
+
+    def _call(self, method: str, path: str, body: Body, **options: Any) -> dict[str, Any]:
+        try:
+            with self._lines.borrow() as line:
+                return line.call(method, path, body, **options)
+        except Refusal as refusal:
+            raise Refusal(refusal.status, {**refusal.problem, "detail": self._explain(refusal)}) from None
+
+    def _explain(self, refusal: Refusal) -> str:
+        if refusal.code == "no_queue":
+            return f"there is no queue {self.name!r}; call create(), or run `ignareo queue {self.name} create`"
+        if refusal.status == 404 and refusal.code not in ("no_batch", "no_task"):
+            return "the server has no queues; check that the URL is a coordinator's, of version 0.6.0 or newer"
+        title = f"{refusal.problem['title']}: " if {"title", "detail"} <= refusal.problem.keys() else ""
+        return f"queue {self.name!r}: {title}{refusal}"
+
+    def add(self, tasks: bytes, key: str) -> tuple[str, int]:
+        """Returns the batch id of the tasks' segment, and the index of the first one."""
+        receipt = self.call("POST", f"{self.path}/tasks", tasks, key=key)
+        if not {"batch", "first_index"} <= receipt.keys():
+            raise ClusterError(f"the response is not from a coordinator: {str(receipt)[:80]}")
+        self._remember(receipt["batch"])
+        for name in set(receipt.get("missing_task_types", ())) - self._missing_types:
+            self._missing_types.add(name)
+            log.warning(
+                "tasks of queue %r wait: no node has the task type %r; `python3 -m ignareo up FILE.py` starts nodes "
+                "that have those of FILE.py, and `ignareo tasks` lists the task types",
+                self.name,
+                name,
+            )
+        return receipt["batch"], receipt["first_index"]
+
+    def has_segment(self, batch: str, patience: float) -> bool:
+        """Raises `Refusal` if the coordinator has no such batch."""
+        if batch not in self._segments:
+            if self.call("GET", f"/batches/{batch}", patience=patience).get("queue") != self.name:
+                return False
+            self._remember(batch)
+        return True
+
+    def _remember(self, batch: str) -> None:
+        if len(self._segments) >= KNOWN_SEGMENTS:
+            self._segments.clear()
+        self._segments.add(batch)
