@@ -16,7 +16,8 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast, overload
 
 from ignareo import classes, loading, tasks
 from ignareo.addresses import Coordinator
-from ignareo.batches import Batches
+from ignareo.batching.batches import Batches
+from ignareo.batching.settings import Settings
 from ignareo.capture.shipper import ShippedFunction, Shipper
 from ignareo.futures import Add, AddedResult, Submit
 from ignareo.handles import Handle
@@ -25,7 +26,6 @@ from ignareo.inprocess.calls import Calls
 from ignareo.inprocess.host import Host
 from ignareo.local import LocalCluster
 from ignareo.mapping import Inputs, MapOptions, PlainTasks, Results
-from ignareo.settings import Settings
 from ignareo.tasks import Callee, Prepared, checked_fields, program_name
 
 if TYPE_CHECKING:

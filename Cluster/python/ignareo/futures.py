@@ -7,15 +7,12 @@ import logging
 import threading
 from collections.abc import Callable, Mapping
 from concurrent.futures import CancelledError, Future, InvalidStateError
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import Any, Protocol
 
 from ignareo import exceptions, pickled_values, values
 from ignareo.errors import TaskError, UnknownOutcome
 from ignareo.inprocess.invocations import Invocation, Outcome
 from ignareo.tasks import PLAIN, Kind
-
-if TYPE_CHECKING:
-    from ignareo.chain import Chain
 
 log = logging.getLogger("ignareo")
 _notifying = threading.Lock()
@@ -50,13 +47,23 @@ class _LazyCondition:
             self._awaited.notify_all()
 
 
+class Owner(Protocol):
+    """The chain that has a future's task."""
+
+    def is_running(self, future: TaskFuture) -> bool: ...
+    def withdraw(self, future: TaskFuture, *, interrupts: bool = False) -> bool: ...
+    def withdraw_later(self, future: TaskFuture) -> None: ...
+    def interrupt(self, futures: list[TaskFuture]) -> bool: ...
+    def run_callbacks(self, invoke: Callable[[], object]) -> None: ...
+
+
 class TaskFuture(Future):  # type: ignore[type-arg]
     """Stays pending until its result comes. `running` and `cancel` ask the coordinator.
 
     Guarded by: its backlog's lock, for the fields below; `_notifying` for `_is_notified`.
     """
 
-    owner: Chain
+    owner: Owner
     kind = PLAIN
     invocation: Invocation | None = None
     """Set if its function runs in this process."""
@@ -110,8 +117,8 @@ class TaskFuture(Future):  # type: ignore[type-arg]
 
     def _invoke_callbacks(self) -> None:
         invoke = super()._invoke_callbacks  # type: ignore[misc]
-        if self._may_block and self.owner.calls and not super().cancelled():
-            self.owner.calls.callbacks.run(invoke)
+        if self._may_block and not super().cancelled():
+            self.owner.run_callbacks(invoke)
         else:
             invoke()
 

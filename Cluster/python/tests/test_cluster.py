@@ -12,9 +12,9 @@ import pytest
 from conftest import until
 from functions import add, fails, inner, loud, meet, square, together, wrapped
 
-import ignareo.backlog
-import ignareo.batch
-import ignareo.sender
+import ignareo.batching.backlog
+import ignareo.batching.batch
+import ignareo.batching.sender
 from ignareo import Cluster, TaskError, Unreachable
 from ignareo.addresses import Coordinator
 from ignareo.connection import Line
@@ -167,7 +167,7 @@ def test_a_lazy_map_that_nobody_can_read_keeps_few_futures(url):
 
 
 def test_many_threads_submit(cluster, monkeypatch):
-    monkeypatch.setattr(ignareo.batch, "TASKS", 50)
+    monkeypatch.setattr(ignareo.batching.batch, "TASKS", 50)
     with ThreadPoolExecutor(8) as threads:
         futures = threads.map(lambda n: cluster.submit("echo", n), range(1000))
         assert [future.result(WAIT_S) for future in futures] == list(range(1000))
@@ -199,7 +199,7 @@ def test_leaving_the_block_waits_and_ends_the_batch(url):
 
 
 def test_a_cluster_that_nobody_closes(url, monkeypatch):
-    monkeypatch.setattr(ignareo.sender, "WATCH_S", 0.02)
+    monkeypatch.setattr(ignareo.batching.sender, "WATCH_S", 0.02)
     before = threading.active_count()
     future = Cluster(url).submit("sleep", seconds=0.1)
     assert future.result(WAIT_S) == {"seconds": 0.1}
@@ -208,7 +208,7 @@ def test_a_cluster_that_nobody_closes(url, monkeypatch):
 
 
 def test_callbacks_may_submit_and_fail(cluster, monkeypatch):
-    monkeypatch.setattr(ignareo.backlog, "QUEUED_BYTES", 1)
+    monkeypatch.setattr(ignareo.batching.backlog, "QUEUED_BYTES", 1)
     last = threading.Event()
 
     def again(future):
@@ -234,12 +234,12 @@ def test_a_task_may_submit_tasks(cluster, url):
 
 
 def test_a_batch_that_is_full_is_followed_by_another(cluster, monkeypatch):
-    monkeypatch.setattr(ignareo.batch, "TASKS", 10)
+    monkeypatch.setattr(ignareo.batching.batch, "TASKS", 10)
     assert list(cluster.map("echo", range(95))) == list(range(95))
 
 
 def test_a_type_that_no_node_has_is_told(cluster, monkeypatch, caplog):
-    monkeypatch.setattr(ignareo.sender, "WATCH_S", 0.02)
+    monkeypatch.setattr(ignareo.batching.sender, "WATCH_S", 0.02)
     told = threading.Event()
     monkeypatch.setattr(logging.getLogger("ignareo"), "warning", lambda *_: told.set())
     cluster.submit("sqare", x=1)

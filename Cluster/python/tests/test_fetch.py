@@ -10,7 +10,8 @@ import pytest
 from conftest import job_processes, python
 from shop import BINARY, PAGES
 
-from ignareo import Cluster, JobError, JobWarning, TaskError, Unreachable, batches, crawl, fetch
+from ignareo import Cluster, JobError, JobWarning, TaskError, Unreachable, crawl, fetch
+from ignareo.batching import batches
 
 pytestmark = pytest.mark.filterwarnings("error::ignareo.JobWarning")
 

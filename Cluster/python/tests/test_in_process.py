@@ -52,7 +52,7 @@ def fail_with(error, *_):
 
 
 def test_the_objects_are_the_callers_and_are_not_kept(pool, monkeypatch):
-    monkeypatch.setattr("ignareo.sender.WATCH_S", 3600)
+    monkeypatch.setattr("ignareo.batching.sender.WATCH_S", 3600)
 
     async def echo(thing):
         return thing

@@ -12,10 +12,10 @@ import pytest
 from conftest import PROGRAM, WAIT_S, environment, until
 
 import ignareo
-import ignareo.backlog
-import ignareo.batch
-import ignareo.rotation
-import ignareo.sender
+import ignareo.batching.backlog
+import ignareo.batching.batch
+import ignareo.batching.rotation
+import ignareo.batching.sender
 from ignareo import Cluster
 from ignareo.addresses import Coordinator
 from ignareo.connection import Line
@@ -26,7 +26,7 @@ calls = {"initializer": 0, "task": 0}
 
 @pytest.fixture(autouse=True)
 def small_batches(monkeypatch):
-    monkeypatch.setattr(ignareo.batch, "DELIVERED_BYTES", 20_000)
+    monkeypatch.setattr(ignareo.batching.batch, "DELIVERED_BYTES", 20_000)
 
 
 def call(cluster, method, path):
@@ -61,7 +61,7 @@ def count_calls(_):
 
 
 def test_a_local_cluster_purges_delivered_batches_and_keeps_its_workers(program, tmp_path, monkeypatch):
-    monkeypatch.setattr(ignareo.batch, "DELIVERED_BYTES", 500_000)
+    monkeypatch.setattr(ignareo.batching.batch, "DELIVERED_BYTES", 500_000)
     monkeypatch.setenv("TMPDIR", str(tmp_path))
     with Cluster.local(processes=1, initializer=initialize) as cluster:
         seen = [counts for _ in range(10) for counts, _ in cluster.map(count_calls, range(100))]
@@ -102,7 +102,7 @@ def test_shutdown_reaches_the_tasks_of_older_batches(url):
 
 
 def test_the_number_of_older_batches_is_bounded(url, monkeypatch):
-    monkeypatch.setattr(ignareo.rotation, "OLDER_BATCHES", 2)
+    monkeypatch.setattr(ignareo.batching.rotation, "OLDER_BATCHES", 2)
     cluster, ids = Cluster(url), set()
     for _ in range(12):
         cluster.submit("sleep", seconds=3_600)
@@ -210,8 +210,8 @@ def test_a_changed_batch_is_not_replaced(cluster):
 @pytest.fixture
 def small_store(program, tmp_path, monkeypatch):
     """The URL of a coordinator that keeps 2 MB, and functions that start its node and restart it."""
-    monkeypatch.setattr(ignareo.batch, "DELIVERED_BYTES", 64 << 20)
-    monkeypatch.setattr(ignareo.sender, "BACKOFF_S", 0.02)
+    monkeypatch.setattr(ignareo.batching.batch, "DELIVERED_BYTES", 64 << 20)
+    monkeypatch.setattr(ignareo.batching.sender, "BACKOFF_S", 0.02)
     with contextlib.ExitStack() as members:
 
         def start(*words, http="127.0.0.1:0", gossip="127.0.0.1:0"):
@@ -245,8 +245,8 @@ def test_a_service_outlives_a_small_store(small_store):
 
 def test_refused_tasks_wait_for_accepted_ones_beyond_the_timeout(small_store, monkeypatch):
     url, start_node, restart = small_store
-    monkeypatch.setattr(ignareo.backlog, "REQUEST_BYTES", 50_000)
-    monkeypatch.setattr(ignareo.sender, "WATCH_S", 0.1)
+    monkeypatch.setattr(ignareo.batching.backlog, "REQUEST_BYTES", 50_000)
+    monkeypatch.setattr(ignareo.batching.sender, "WATCH_S", 0.1)
     warned = threading.Event()
     monkeypatch.setattr(logging.getLogger("ignareo"), "warning", lambda text, *_: "--keep" in text and warned.set())
     with Cluster(url, timeout=3) as cluster:

@@ -6,7 +6,7 @@ import pytest
 from conftest import until
 
 from ignareo import Cluster
-from ignareo.saturation import Saturation
+from ignareo.batching.saturation import Saturation
 
 FULL = {"running": 100, "waiting": {"capacity": 50}}
 
@@ -35,8 +35,8 @@ def test_it_comes_once_after_ten_seconds_without_progress(caplog, events, warned
 
 
 def test_only_a_local_cluster_without_max_workers_warns(program, caplog, monkeypatch):
-    monkeypatch.setattr("ignareo.sender.WATCH_S", 0.05)
-    monkeypatch.setattr("ignareo.saturation.PATIENCE_S", 1)
+    monkeypatch.setattr("ignareo.batching.sender.WATCH_S", 0.05)
+    monkeypatch.setattr("ignareo.batching.saturation.PATIENCE_S", 1)
     sale, started = threading.Event(), []
 
     def buy():

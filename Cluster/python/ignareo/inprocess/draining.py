@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import InvalidStateError
 
-from ignareo.chain import Chain
+from ignareo.batching.chain import Chain
 from ignareo.futures import TaskFuture, counted, log
 from ignareo.inprocess.invocations import Invocation
 

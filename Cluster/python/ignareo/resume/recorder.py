@@ -9,8 +9,10 @@ import re
 import threading
 from collections.abc import Callable, Sequence
 from concurrent.futures import CancelledError, InvalidStateError
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from ignareo.batching.backlog import Outgoing
+from ignareo.batching.chain import Chain
 from ignareo.errors import JobError
 from ignareo.futures import TaskFuture, log, outcome_of
 from ignareo.inprocess.invocations import Invocation, Outcome
@@ -20,10 +22,6 @@ from ignareo.resume.records import Record
 from ignareo.resume.store import Store
 from ignareo.resume.termination import termination
 from ignareo.tasks import Kind
-
-if TYPE_CHECKING:
-    from ignareo.backlog import Outgoing
-    from ignareo.chain import Chain
 
 SILENT_S = 1.0
 """A longer wait for running calls is explained."""

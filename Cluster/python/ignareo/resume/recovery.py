@@ -8,16 +8,16 @@ import json
 import time
 from typing import Any
 
+from ignareo.batching.control import TaskControl
+from ignareo.batching.reader import ended_count
+from ignareo.batching.settings import Settings
 from ignareo.connection import Line, Refusal
-from ignareo.control import TaskControl
 from ignareo.errors import Unreachable
 from ignareo.futures import counted, log
-from ignareo.reader import ended_count
 from ignareo.resume import records
 from ignareo.resume.database import STARTED
 from ignareo.resume.records import Record
 from ignareo.resume.store import Store
-from ignareo.settings import Settings
 
 SHORTEST_POLL_S, LONGEST_POLL_S = 0.02, 1.0
 SILENT_S = 2.0

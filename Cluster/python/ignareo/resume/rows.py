@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
 from ignareo import tasks
-from ignareo.batches import Batches
+from ignareo.batching.batches import Batches
 from ignareo.errors import JobError
 from ignareo.futures import Add, Submit, TaskFuture, log
 from ignareo.inprocess.invocations import Invocation

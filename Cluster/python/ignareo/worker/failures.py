@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import contextlib
 import os
+import sys
 import traceback
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-import ignareo
 from ignareo import classes, exceptions
 from ignareo.errors import TaskError
 from ignareo.gate import feedback
@@ -16,7 +16,8 @@ from ignareo.gate import feedback
 MESSAGE_CHARACTERS = 10_000
 ENTRY_CHARACTERS = 2_000
 PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
-EXTRACTED = os.path.dirname(os.path.dirname(ignareo.__file__)) + os.sep
+EXTRACTED = os.path.dirname(os.path.dirname(sys.modules["ignareo"].__file__ or "")) + os.sep
+"""In a local cluster, the package's `__init__.py` comes from the archive, and its other modules are installed."""
 CODES = {
     **dict.fromkeys(("Timeout", "TimeoutError", "TimeoutException", "timeout"), "timeout"),
     **dict.fromkeys(("gaierror", "NameResolutionError", "ClientConnectorDNSError"), "dns"),

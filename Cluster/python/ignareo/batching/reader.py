@@ -9,12 +9,12 @@ import time
 from concurrent.futures import InvalidStateError
 from typing import Any
 
-from ignareo.backlog import READER, Backlog
+from ignareo.batching.backlog import READER, Backlog
+from ignareo.batching.notices import Notices
+from ignareo.batching.settings import Settings
 from ignareo.connection import Line, Refusal, Stopped
 from ignareo.errors import Unreachable
 from ignareo.futures import AddedResult, TaskFuture, error_of, log, outcome_of
-from ignareo.notices import Notices
-from ignareo.settings import Settings
 from ignareo.tasks import PLAIN
 from ignareo.values import TAG_BYTES
 

@@ -6,14 +6,15 @@ import itertools
 import os
 import time
 import weakref
+from collections.abc import Callable
 
-from ignareo.backlog import Backlog
-from ignareo.control import TaskControl
+from ignareo.batching.backlog import Backlog
+from ignareo.batching.control import TaskControl
+from ignareo.batching.sender import CANCEL_S, Sender
+from ignareo.batching.settings import Settings
 from ignareo.futures import TaskFuture, counted, log
 from ignareo.inprocess.invocations import Invocation
 from ignareo.resume.termination import termination
-from ignareo.sender import CANCEL_S, Sender
-from ignareo.settings import Settings
 from ignareo.tasks import Kind
 
 START_REPORT_S = 0.25
@@ -117,6 +118,13 @@ class Chain:
 
     def withdraw_later(self, future: TaskFuture) -> None:
         self._backlog.withdraw_later(future)
+
+    def run_callbacks(self, invoke: Callable[[], object]) -> None:
+        """Those of a future. With calls in this process they may block, as on a pool of threads."""
+        if self.calls:
+            self.calls.callbacks.run(invoke)
+        else:
+            invoke()
 
     def discard(self, future: TaskFuture) -> None:
         """Cancels the future of a task that cannot start any more, without asking the coordinator."""

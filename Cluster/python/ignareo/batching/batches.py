@@ -10,11 +10,12 @@ import sys
 import threading
 import weakref
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ignareo import local, unread
-from ignareo.backlog import READER, SENDER, Closed
-from ignareo.chain import Chain, open_chains
+from ignareo.batching.backlog import READER, SENDER, Closed
+from ignareo.batching.chain import Chain, open_chains
+from ignareo.batching.settings import Recording, Settings
 from ignareo.connection import Line, Refusal, Unavailable
 from ignareo.errors import ClusterError
 from ignareo.futures import AddedResult, TaskFuture, log
@@ -24,11 +25,7 @@ from ignareo.inprocess.invocations import Invocation
 from ignareo.links import Links
 from ignareo.mapping import Inputs, Results
 from ignareo.resume.termination import termination
-from ignareo.settings import Settings
 from ignareo.tasks import Kind
-
-if TYPE_CHECKING:
-    from ignareo.resume.recorder import Recorder
 
 CRAWLS = 32
 """How many run at once, each with two threads and two connections. Another one waits in `submit`."""
@@ -79,7 +76,7 @@ class Batches:
     def settings(self) -> Settings:
         return self._settings
 
-    def open_chain(self, recorder: Recorder) -> Chain:
+    def open_chain(self, recorder: Recording) -> Chain:
         """A later run closes and cancels the batches of a resumable `map`, so they have no other tasks."""
         with self._lock:
             self.check_open()

@@ -10,15 +10,15 @@ import uuid
 from collections.abc import Callable
 from typing import Any
 
-from ignareo.backlog import SENDER, Backlog, Outgoing, copier
+from ignareo.batching.backlog import SENDER, Backlog, Outgoing, copier
+from ignareo.batching.control import TaskControl
+from ignareo.batching.notices import Notices
+from ignareo.batching.rotation import Rotation
+from ignareo.batching.saturation import Saturation
+from ignareo.batching.settings import Settings
 from ignareo.connection import Line, Refusal, Stopped, Unavailable
-from ignareo.control import TaskControl
 from ignareo.errors import ClusterError, TaskError
 from ignareo.futures import log
-from ignareo.notices import Notices
-from ignareo.rotation import Rotation
-from ignareo.saturation import Saturation
-from ignareo.settings import Settings
 
 CANCEL_S = 10.0
 WATCH_S = 5.0

@@ -7,13 +7,13 @@ import contextlib
 import uuid
 from urllib.parse import quote
 
-from ignareo.backlog import Backlog
-from ignareo.batch import Batch
+from ignareo.batching.backlog import Backlog
+from ignareo.batching.batch import Batch
+from ignareo.batching.notices import Notices
+from ignareo.batching.reader import Reader
+from ignareo.batching.settings import Settings
 from ignareo.connection import Line
 from ignareo.errors import ClusterError
-from ignareo.notices import Notices
-from ignareo.reader import Reader
-from ignareo.settings import Settings
 
 OLDER_BATCHES = 32
 """Replaced batches that may still run, each with a thread and two connections."""

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from ignareo.backlog import Outgoing
-from ignareo.reader import Reader
+from ignareo.batching.backlog import Outgoing
+from ignareo.batching.reader import Reader
 from ignareo.uploads import Uploads
 
 TASKS = 1_000_000
