@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import decimal
 import http.client
 import json
 import random
@@ -54,10 +55,14 @@ class Refusal(ClusterError):
         super().__init__(text)
         self.status = status
         self.problem = problem
+        self.code = str(problem.get("type", "")).rpartition(":")[2]
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Refusal, (self.status, self.problem)
 
     @property
-    def code(self) -> str:
-        return str(self.problem.get("type", "")).rpartition(":")[2]
+    def is_from_proxy(self) -> bool:
+        return not str(self.problem.get("type")).startswith("urn:ignareo:")
 
     @property
     def is_full(self) -> bool:
@@ -102,9 +107,31 @@ class Stopped(Exception):
 
 def may_have_arrived(error: Exception) -> bool:
     if isinstance(error, Refusal):
-        is_from_proxy = not str(error.problem.get("type")).startswith("urn:ignareo:")
-        return error.code == "key_in_use" or (is_from_proxy and error.status in (502, 503, 504))
+        return error.code == "key_in_use" or (error.is_from_proxy and error.status >= 500)
     return not isinstance(error, ConnectionRefusedError)
+
+
+def is_final(refusal: Refusal, *, is_prompt: bool, is_in_doubt: bool) -> bool:
+    """Whether a call ends with this refusal. `is_in_doubt` says that a response of the call has been lost."""
+    if not is_prompt:
+        return not refusal.passes or refusal.is_over_quota
+    # Only the coordinator can say what has become of the request.
+    return not (refusal.is_from_proxy and is_in_doubt) and (not refusal.passes or refusal.is_full)
+
+
+def parse_json(text: bytes) -> Any:
+    """None if it is not JSON. An integer that is too long for `int` becomes a `Decimal`, since a site may send one."""
+
+    def integer(digits: str) -> int | decimal.Decimal:
+        try:
+            return int(digits)
+        except ValueError:
+            return decimal.Decimal(digits)
+
+    for parse_int in (None, integer):
+        with contextlib.suppress(ValueError):
+            return json.loads(text, parse_int=parse_int)
+    return None
 
 
 class Line:
@@ -144,11 +171,13 @@ class Line:
         key: str | None = None,
         patience: float = 0,
         is_prompt: bool = False,
+        wait_s: float = 0,
     ) -> dict[str, Any]:
         """Makes a call at each coordinator in turn until it is answered, or `patience` seconds have passed.
 
         It may be sent more than once, so it must be one that changes nothing twice: a POST of tasks needs a `key`.
         With `is_prompt`, the patience also limits the wait for a silent coordinator, and full storage raises at once.
+        `wait_s` is then the time for which a healthy coordinator may hold its response back.
         """
         deadline = time.monotonic() + patience
         pause = 0.0
@@ -160,19 +189,17 @@ class Line:
             for address in order:
                 is_sent = False
                 try:
-                    connection = self._connect(address, self._silence(deadline) if is_prompt else SILENCE_S)
+                    connection = self._connect(address, self._silence(deadline, wait_s) if is_prompt else SILENCE_S)
                     if key and len(self._coordinator.listed) > 1:
                         self._check_journal(connection, origin)
                     is_sent = True
                     document = self._exchange(connection, method, path, body, key)
                 except (OSError, http.client.HTTPException, Refusal) as error:
-                    if isinstance(error, Refusal) and (
-                        not error.passes or error.is_over_quota or (is_prompt and error.is_full)
-                    ):
-                        self._coordinator.preferred = address
-                        raise
                     if is_sent and may_have_arrived(error):
                         origin = origin or address
+                    if isinstance(error, Refusal) and is_final(error, is_prompt=is_prompt, is_in_doubt=bool(origin)):
+                        self._coordinator.preferred = address
+                        raise
                     # Also after a response: a load balancer chooses its coordinator for each connection.
                     self.close()
                     causes[address] = cause = error
@@ -190,10 +217,10 @@ class Line:
             self._wait(pause)
             pause = random.uniform(0.5, 1) * min(LONGEST_PAUSE_S, max(0.1, pause * 3))
 
-    def _silence(self, deadline: float) -> float:
+    def _silence(self, deadline: float, wait_s: float) -> float:
         """A frozen coordinator must leave time for the others."""
         share = (deadline - time.monotonic()) / len(self._coordinator.listed)
-        return min(SILENCE_S, max(SHORTEST_SILENCE_S, share))
+        return min(SILENCE_S, max(wait_s + SHORTEST_SILENCE_S, share))
 
     def _wait(self, seconds: float) -> None:
         if self._stopped is None:
@@ -247,10 +274,7 @@ class Line:
     @staticmethod
     def _document(answer: http.client.HTTPResponse, path: str) -> dict[str, Any]:
         text = answer.read()
-        try:
-            document = json.loads(text)
-        except ValueError:
-            document = None
+        document = parse_json(text)
         if answer.status in REDIRECTS and (target := Address.of_redirect(answer.headers.get("Location", ""), path)):
             raise Redirect(answer.status, target)
         if answer.status >= 300:

@@ -42,6 +42,9 @@ class UnknownOutcome(TaskError):
 class ClusterError(Exception):
     """The cluster refused a call, or no longer knows the batch."""
 
+    code = ""
+    """That of the coordinator's error response, such as "key_reused"; empty for other errors."""
+
 
 class Unreachable(ClusterError, ConnectionError):
     """No coordinator answers."""

@@ -215,7 +215,9 @@ def error_of(result: dict[str, Any], *, is_shipped: bool = False) -> BaseExcepti
     description = details.get("exception")
     raised = _with_own_class(error, description, is_shipped) if _is_description(description) else error
     if "traceback" in details:
-        raised.__cause__ = RemoteTraceback(f"on node {error.node}\n{details['traceback'].rstrip()}")
+        cause = RemoteTraceback(f"on node {error.node}\n{details['traceback'].rstrip()}")
+        # The exception's class may be frozen.
+        object.__setattr__(raised, "__cause__", cause)
     return raised
 
 
@@ -240,5 +242,6 @@ def _with_own_class(error: TaskError, description: dict[str, Any], is_shipped: b
     own = description["attributes"] if is_shipped and "ignareo.errors:TaskError" not in description["classes"] else ()
     vars(raised).update({name: value for name, value in vars(error).items() if name not in own})
     if not is_shipped:
-        raised.args = error.args
+        with contextlib.suppress(AttributeError):  # The class has a property of that name.
+            object.__setattr__(raised, "args", error.args)
     return raised

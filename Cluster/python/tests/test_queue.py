@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import itertools
 import pickle
 import socket
 import uuid
@@ -10,7 +11,7 @@ from functools import partial
 
 import pytest
 from conftest import WAIT_S, preinstalled, python, until, write_files
-from functions import Price, add, fails, identity, square
+from functions import Declined, Price, add, declines, fails, identity, square
 from test_connection import Breaker
 
 from ignareo import ClusterError, NoSuchJob, Queue, QueueFull, TaskError, Unreachable, connection, values
@@ -107,12 +108,16 @@ def test_put_many_adds_all_or_nothing(url, jobs, monkeypatch):
 def test_a_key_adds_its_task_once(url, jobs):
     ids = [jobs.options(idempotency_key="заказ 1").options(attempts=2).put(square, 2) for _ in range(2)]
     assert ids[0] == ids[1]
-    with pytest.raises(ClusterError, match="different submission"):
+    with pytest.raises(ClusterError, match="different submission") as raised:
         jobs.options(idempotency_key="заказ 1").put(square, 3)
-    assert len({jobs.options(idempotency_key=key).put(square, 2) for key in (None, None, "", "")}) == 4
-    assert total(url, jobs) == 5
+    assert raised.value.code == "key_reused"
+    # As WSGI decodes a header.
+    jobs.options(idempotency_key="李".encode().decode("latin-1")).put(square, 2)
+    keyed = jobs.options(idempotency_key="replaced")
+    assert len({keyed.options(idempotency_key=key).put(square, 2) for key in (None, None, "", "")}) == 4
+    assert total(url, jobs) == 6
     for key in ("a\r\nCookie: b", "x" * 257, " "):
-        with pytest.raises(ValueError, match="printable text"):
+        with pytest.raises(ValueError, match="no control characters"):
             jobs.options(idempotency_key=key)
 
 
@@ -122,8 +127,9 @@ def test_create_is_harmless_to_repeat(url, jobs):
     with pytest.raises(ClusterError, match="exists with other options"):
         jobs.create(hold=True)
     assert total(url, jobs) == 1
-    with pytest.raises(ClusterError, match=r"no queue 'absent'; call create"):
+    with pytest.raises(ClusterError, match=r"no queue 'absent'; call create") as raised:
         Queue("absent", url).put(square, 1)
+    assert str(pickle.loads(pickle.dumps(raised.value))) == str(raised.value)
     with pytest.raises(ValueError, match="not a valid queue name"):
         Queue(url)
 
@@ -132,6 +138,18 @@ def test_a_lost_response_adds_no_second_task(url, jobs, breaker):
     breaker.only, breaker.breaks = b"POST", 2
     id = Queue(jobs.name, breaker.url).put(square, 3)
     assert (breaker.breaks < 0, total(url, jobs), jobs.job(id).result(WAIT_S)) == (True, 1, 9)
+
+
+@pytest.mark.parametrize("statuses", [[500], [524], [502, 404]])
+def test_a_proxy_cannot_say_that_a_task_has_not_arrived(url, monkeypatch, statuses):
+    responses = itertools.chain(statuses, itertools.repeat(statuses[-1]))
+
+    def respond(*_):
+        raise connection.Refusal(next(responses), {})
+
+    with monkeypatch.context() as patch, pytest.raises(Unreachable, match="may have arrived"):
+        patch.setattr(connection.Line, "_exchange", respond)
+        Queue("q", url, timeout=0.2).put(square, 3)
 
 
 def test_unreachable_has_the_key_of_a_task_that_may_have_arrived(url, jobs, breaker, slow_responses):
@@ -201,6 +219,14 @@ def test_a_running_job_is_not_cancelled(jobs):
     assert (job.cancel(), job.state) == (False, "running")
 
 
+def test_a_cancellation_that_no_node_confirms_is_neither_true_nor_false(jobs, breaker, slow_responses):
+    id, body = jobs.put("absent"), b'{"state":"running"}'
+    breaker.last_words = b"HTTP/1.1 202 OK\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body)
+    breaker.only, breaker.breaks = b"DELETE", 1_000_000
+    with pytest.raises(ClusterError, match="its node has not responded"):
+        Queue(jobs.name, breaker.url, timeout=0.1).job(id).cancel()
+
+
 @pytest.mark.parametrize(
     "id",
     [
@@ -240,6 +266,19 @@ def test_a_pickle_stays_json_and_stops_no_consumer(caplog):
     result = JobResult.of({"batch": BATCH, "index": 3, "status": "ok", "value": value, "worker": {"source": "1"}})
     assert (result.id, result.ok, result.value) == (f"{BATCH}.3", True, value)
     assert "left as JSON" in caplog.text
+
+
+def test_a_worker_without_a_fingerprint_has_its_values_decoded(jobs):
+    assert jobs.job(jobs.put("decimal", value="1.5")).result(WAIT_S) == Decimal("1.5")
+
+
+def test_a_frozen_exception_and_a_huge_integer_stop_no_consumer(url, jobs):
+    digits = "7" * 5_000
+    call(url, "POST", f"/queues/{jobs.name}/tasks", b'{"task":"echo","args":[%b,1]}' % digits.encode())
+    jobs.put(declines)
+    results = {result.ok: result for result in itertools.islice(jobs.results(follow=True), 2)}
+    assert results[True].value == [Decimal(digits), 1]
+    assert isinstance(results[False].error, Declined)
 
 
 def test_threads_share_a_queue(url, jobs):

@@ -138,6 +138,7 @@ def test_each_accepted_order_is_placed_once(group, command, journal):
             shown = list(threads.map(lambda id: service.call(f"/orders/{id}")[1], accepted.values()))
             assert shown == [{"state": "ok", "number": number} for number in accepted]
             assert service.call("/orders/17")[0] == 404
+            assert service.call("/orders", {"number": -1}, "order-0")[0] == 422
 
     placed = collections.Counter(request.json["number"] for request in shop.requests)
     assert set(placed.values()) == {1}

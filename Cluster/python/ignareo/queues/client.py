@@ -25,19 +25,20 @@ class QueueClient:
         self._missing_types: set[str] = set()
 
     def call(
-        self, method: str, path: str, body: Body = b"", *, key: str | None = None, patience: float | None = None
+        self,
+        method: str,
+        path: str,
+        body: Body = b"",
+        *,
+        key: str | None = None,
+        patience: float | None = None,
+        wait_s: float = 0,
     ) -> dict[str, Any]:
         """Ends about when its patience does, since a service's own client may be waiting."""
-        patience = self.patience if patience is None else patience
-        return self._call(method, path, body, key=key, patience=patience, is_prompt=True)
-
-    def long_poll(self, path: str, wait_s: float) -> dict[str, Any]:
-        return self._call("GET", path, b"", patience=wait_s + self.patience)
-
-    def _call(self, method: str, path: str, body: Body, **options: Any) -> dict[str, Any]:
+        patience = self.patience + wait_s if patience is None else patience
         try:
             with self._lines.borrow() as line:
-                return line.call(method, path, body, **options)
+                return line.call(method, path, body, key=key, patience=patience, is_prompt=True, wait_s=wait_s)
         except Refusal as refusal:
             raise Refusal(refusal.status, {**refusal.problem, "detail": self._explain(refusal)}) from None
 
@@ -51,15 +52,13 @@ class QueueClient:
 
     def add(self, tasks: bytes, key: str) -> tuple[str, int]:
         """Returns the batch id of the tasks' segment, and the index of the first one."""
-        receipt = self.call("POST", f"{self.path}/tasks", tasks, key=key)
-        if not {"batch", "first_index"} <= receipt.keys():
-            raise ClusterError(f"the response is not from a coordinator: {str(receipt)[:80]}")
+        receipt = require(self.call("POST", f"{self.path}/tasks", tasks, key=key), "batch", "first_index")
         self._remember(receipt["batch"])
         for name in set(receipt.get("missing_task_types", ())) - self._missing_types:
             self._missing_types.add(name)
             log.warning(
-                "tasks of queue %r wait: no node has the task type %r; `python3 -m ignareo up FILE.py` starts nodes "
-                "that have those of FILE.py, and `ignareo tasks` lists the task types",
+                "tasks of queue %r wait: no node has the task type %r; decorate the function with @ignareo.task, "
+                "and start or restart `python3 -m ignareo up FILE.py`, or give your nodes a --worker for it",
                 self.name,
                 name,
             )
@@ -77,3 +76,9 @@ class QueueClient:
         if len(self._segments) >= KNOWN_SEGMENTS:
             self._segments.clear()
         self._segments.add(batch)
+
+
+def require(document: dict[str, Any], *members: str) -> dict[str, Any]:
+    if not document.keys() >= set(members):
+        raise ClusterError(f"the response is not from a coordinator: {document!s:.80}")
+    return document

@@ -10,7 +10,7 @@ from ignareo import connection
 from ignareo.connection import Refusal
 from ignareo.errors import ClusterError
 from ignareo.futures import log
-from ignareo.queues.client import QueueClient
+from ignareo.queues.client import QueueClient, require
 from ignareo.queues.cursor import CursorFile
 from ignareo.queues.job import JobResult
 
@@ -24,7 +24,7 @@ class Consumer:
         self._follows = follows
         self._cursor = file.read() if file else ""
         # Without a file, a crash would lose the position, and the acknowledged results would be gone.
-        self._acknowledges = file is not None and client.call("GET", client.path)["hold"]
+        self._acknowledges = file is not None and require(client.call("GET", client.path), "hold")["hold"]
 
     def results(self) -> Iterator[JobResult]:
         try:
@@ -38,14 +38,18 @@ class Consumer:
         except Refusal as refusal:
             if refusal.code == "cursor_gone":
                 raise self._cursor_gone(refusal) from None
-            if refusal.code == "bad_request" and self._file:
-                raise self._file.not_a_cursor() from None
             raise
 
     def _next_page(self) -> dict[str, Any]:
         # A longer wait would look like a frozen coordinator.
         wait_s = connection.SILENCE_S / 2 if self._follows else 0
-        return self._client.long_poll(f"{self._client.path}/results?wait={wait_s}&after={quote(self._cursor)}", wait_s)
+        path = f"{self._client.path}/results?wait={wait_s}&after={quote(self._cursor)}"
+        try:
+            return require(self._client.call("GET", path, wait_s=wait_s), "results", "cursor")
+        except Refusal as refusal:
+            if refusal.code == "bad_request" and self._file:
+                raise self._file.not_a_cursor() from None
+            raise
 
     def _advance(self, cursor: str) -> None:
         if self._file and cursor != self._cursor:

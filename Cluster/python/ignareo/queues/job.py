@@ -17,6 +17,8 @@ from ignareo.queues.client import QueueClient
 
 ID = re.compile(r"([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})\.(0|[1-9][0-9]{0,9})")
 SHORTEST_POLL_S, LONGEST_POLL_S = 0.005, 1.0
+CANCEL_WAIT_S = 2.0
+"""After so long, the coordinator responds although the task's node has not said whether it has started."""
 
 
 def job_id(batch: str, index: int) -> str:
@@ -47,7 +49,7 @@ class Job:
     @property
     def state(self) -> str:
         """One of "queued" and "running", and at the end "ok", "error", "cancelled" or "unknown"."""
-        state: str = self._request("GET", self._client.patience)["state"]
+        state: str = self._request(self._client.patience)["state"]
         return state
 
     def result(self, timeout: float | None = None) -> Any:
@@ -69,8 +71,7 @@ class Job:
         """Cancels the task unless it has started. Returns whether it is cancelled, and durably so."""
         deadline = time.monotonic() + self._client.patience
         try:
-            # The coordinator responds without a result while the task's node has not said whether it has started.
-            while "result" not in (task := self._request("DELETE", deadline - time.monotonic(), "?if=queued")):
+            while "result" not in (task := self._request(deadline - time.monotonic(), cancels=True)):
                 if time.monotonic() >= deadline:
                     raise ClusterError(f"job {self.id} may have started: its node has not responded; cancel it again")
         except Refusal as refusal:
@@ -82,13 +83,13 @@ class Job:
     def _poll(self, deadline: float) -> dict[str, Any]:
         remaining = deadline - time.monotonic()
         try:
-            return self._request("GET", min(remaining, self._client.patience))
+            return self._request(min(remaining, self._client.patience))
         except Unreachable as error:
             if remaining >= self._client.patience:
                 raise
             raise concurrent.futures.TimeoutError(f"the state of job {self.id} is not known: {error}") from error
 
-    def _request(self, method: str, patience: float, query: str = "") -> dict[str, Any]:
+    def _request(self, patience: float, *, cancels: bool = False) -> dict[str, Any]:
         """Returns the task's document."""
         if result := self._result:
             return {"state": result["status"], "result": result}
@@ -97,7 +98,11 @@ class Job:
             # An id from a URL must not reach the tasks of other batches, which the same token may read or cancel.
             if not self._client.has_segment(self._batch, patience):
                 raise self._missing()
-            task = self._client.call(method, self._path + query, patience=deadline - time.monotonic())
+            patience = deadline - time.monotonic()
+            if cancels:
+                task = self._client.call("DELETE", f"{self._path}?if=queued", patience=patience, wait_s=CANCEL_WAIT_S)
+            else:
+                task = self._client.call("GET", self._path, patience=patience)
         except Refusal as refusal:
             if refusal.code in ("no_batch", "no_task"):
                 raise self._missing() from None

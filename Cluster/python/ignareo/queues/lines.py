@@ -13,7 +13,7 @@ from ignareo.connection import Line, Refusal
 
 IDLE_LINES = 64
 """After a burst of concurrent calls, the lines beyond these are closed."""
-ADVICE = "start a cluster with `python3 -m ignareo up FILE.py`, or specify yours with Queue(NAME, URL)"
+ADVICE = "check that it runs, and that Queue(NAME, URL) or IGNAREO_COORDINATOR has its address"
 
 
 class LinePool:

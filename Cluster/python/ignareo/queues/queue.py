@@ -95,16 +95,15 @@ class Queue:
         options = {"hold": hold, "defaults": defaults, "secrets": secrets, "stop_after": stop_after}
         self._client.call("PUT", self._client.path, {name: value for name, value in options.items() if value})
 
-    def options(self, *, idempotency_key: str | None = None, **fields: Any) -> Self:
+    def options(self, **fields: Any) -> Self:
         """The same queue with other fields for the tasks: `jobs.options(attempts=3).put(order, row)`.
 
-        Args:
-            idempotency_key: repeating a `put` with this key adds nothing, and returns the same id.
+        It also takes `idempotency_key`: repeating a `put` with that key adds nothing, and returns the same id.
         """
         other = copy.copy(self)
+        key = fields.pop("idempotency_key", self._key)
+        other._key = None if key is None else _checked_key(str(key))
         other._fields = {**self._fields, **tasks.checked_fields(fields)}
-        if idempotency_key not in (None, ""):
-            other._key = _checked_key(str(idempotency_key))
         return other
 
     @overload
@@ -175,6 +174,8 @@ class Queue:
 
 def _checked_key(key: str) -> str:
     """It may come from a service's own client, and becomes a header."""
-    if not key.isprintable() or key != key.strip() or len(key.encode()) > KEY_BYTES:
-        raise ValueError(f"idempotency_key must be up to {KEY_BYTES} bytes of printable text, not {key!r:.80}")
+    if re.search(r"[\x00-\x1f\x7f]|^ | $", key) or len(key.encode()) > KEY_BYTES:
+        raise ValueError(
+            f"idempotency_key must have at most {KEY_BYTES} bytes, and no control characters or outer spaces"
+        )
     return key

@@ -24,7 +24,8 @@ class Preinstalled:
 
     def _use(self, function: Any) -> None:
         self._function = Function(function, inspect.iscoroutinefunction(function), tasks.to_json, tasks.prepare)
-        self.source = tasks.fingerprint(function)
+        # Even without a file, because a queue's client decodes only the values of a worker that reports one.
+        self.source: str | None = tasks.fingerprint(function) or ""
 
     def resolve(self, args: Any, may_have_tags: bool) -> tuple[Function, Any, Any]:
         if self._watch and (current := getattr(self._watch.current(), self._name)) is not self._function.call:
