@@ -107,7 +107,8 @@ class Job:
             if refusal.code in ("no_batch", "no_task"):
                 raise self._missing() from None
             raise
-        self._result = task.get("result")
+        if "result" in task:
+            self._result = task["result"]
         return task
 
     def _missing(self) -> NoSuchJob:
