@@ -21,20 +21,6 @@ class Price:
     amount: Decimal
 
 
-class Declined(Exception):
-    def __setattr__(self, name, value):
-        raise dataclasses.FrozenInstanceError
-
-
-@task
-def declines():
-    raise Declined("no funds")
-
-
-decimal = task(name="decimal")(functools.partial(Decimal))
-"""It has no file, and so no fingerprint."""
-
-
 @task
 def square(x):
     return x * x
@@ -152,3 +138,17 @@ async def fan(n):
 @task
 def relay(value):
     ignareo.add("echo", value)
+
+
+class Declined(Exception):
+    def __setattr__(self, name, value):
+        raise dataclasses.FrozenInstanceError
+
+
+@task
+def declines():
+    raise Declined("no funds")
+
+
+decimal = task(name="decimal")(functools.partial(Decimal))
+"""It has no file, and so no fingerprint."""
