@@ -161,7 +161,7 @@ let package = Package(
         "Pages",
         "Postgres", "Tables",
       ]),
-    machine("Simulation", ["Clockwork", "JSON", "Swim", "Messages", "Gate", "Batch"]),
+    machine("Simulation", ["Clockwork", "JSON", "HTTP", "Swim", "Messages", "Gate", "Batch"]),
     target(
       "Job",
       [

@@ -7,6 +7,8 @@
 package enum GateLimits {
   /// How long a node delays its response to a lease poll when it has nothing to report.
   package static let pollTimeout = Duration.seconds(5)
+  /// How long the coordinator waits for that response.
+  package static let pollDeadline = pollTimeout * 2
   /// How long a lease is valid. It outlives a lost channel by 60 s, and its last renewal may be one poll older than the
   /// loss.
   package static let leaseDuration = Duration.seconds(60) + pollTimeout

@@ -1,5 +1,7 @@
 import Batch
 import Clockwork
+import Gate
+import HTTP
 
 /// Simulates how a coordinator tracks its nodes: gossip reports whether they are alive, and polling reports their load.
 ///
@@ -26,7 +28,7 @@ extension BatchWorld {
       review(.removed(name))
       coordinator?.polled.remove(node)
       coordinator?.liveNodes.remove(node)
-      withBroker { broker, _ in broker.nodeGone(node) }
+      feedBroker(.nodeGone(name))
       if let knownNode = coordinator?.knownNodes.removeValue(forKey: node) {
         feedDispatcher(.nodeLeft(knownNode.report))
       }
@@ -58,7 +60,7 @@ extension BatchWorld {
     case .dead:
       coordinator?.liveNodes.remove(node)
       coordinator?.knownNodes[node] = nil
-      withBroker { broker, _ in broker.nodeGone(node) }
+      feedBroker(.nodeGone(nodes[node].name))
       feedDispatcher(fault == .trustsGossip ? .nodeGone(nodes[node].name) : .nodeUnreachable(nodes[node].name))
     }
   }
@@ -99,7 +101,7 @@ extension BatchWorld {
     } else {
       coordinator?.legacyNodes.insert(report.name)
     }
-    withBroker { $0.nodeSeen(node, enforcesLimits: enforcesLimits, at: $1) }
+    feedBroker(.nodeSeen(report.name, at: Authority(host: report.name, port: 0), supportsLeases: enforcesLimits))
     var report = report
     report.enforcesLimits = enforcesLimits
     if state == .suspect { report.availability = .suspect }

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Gate
 
 /// One simulated coordinator process: the production machines, and the state that its API would expose.
 ///
@@ -82,7 +83,9 @@ final class VirtualCoordinator {
   /// The dispatch machine, which schedules tasks and manages the shards on the nodes.
   var machine: DispatchMachine
   /// Leases rate limits to the nodes.
-  var broker: VirtualBroker
+  var broker: BrokerMachine
+  /// The numbers of the polls of `broker` that are in flight.
+  var leasePolls: Set<Int> = []
   // The journal, and the requesters that wait for it.
   var journal: JournalMachine
   /// The journal machine's effects that are being performed. Empty at all other times.
@@ -138,7 +141,8 @@ final class VirtualCoordinator {
     beganAt = now
     self.clock = clock
     machine = DispatchMachine(seed: seed, ejectsNodes: fault != .neverEjects, suspendsNodes: fault != .neverSuspends)
-    broker = VirtualBroker(life: life)
+    // Each process needs its own session IDs, but they affect nothing else, so they need no random draw.
+    broker = BrokerMachine(seed: UInt64(life))
     // The limits are small enough for simulated batches to reach them.
     var limits = JournalMachine.Limits()
     limits.tasksPerTurn = 16

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Gate
 import Loop
 import Messages
 
@@ -53,7 +54,7 @@ final class BatchController {
       batch.change.merge(change)
       if !change.limits.isEmpty { batch.marks.add(Mark(at: loop.now, kind: .limitChanged)) }
       changeCount += 1
-      if let override = override(of: batch.id) { leases.send(override) }
+      if let override = override(of: batch.id) { leases.feed(.override(override, node: nil)) }
     }
     if let isPaused {
       batch.lastKnownProgress.isPaused = isPaused

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Gate
 import HTTP
 import Loop
 import Messages
@@ -141,7 +142,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   func nodeSeen(_ report: NodeReport, at authority: Authority) {
     guard fencing.admits(report, at: authority) else { return }
     transport.updateSender()
-    leases.nodeSeen(report.name, at: authority, version: report.version)
+    leases.feed(.nodeSeen(report.name, at: authority, supportsLeases: report.version >= MessageVersion.leases))
     let isNew = nodes.authorities.updateValue(authority, forKey: report.name) == nil
     if isNew || query({ $0.awaitsReturn(of: report.name) }) { mark(.nodeJoined, report.name) }
     feed(.node(report))
@@ -163,7 +164,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   func nodeUnreachable(_ name: String) {
     guard fencing.isAdmitted(name) else { return nodeGone(name) }
     mark(.nodeDied, name)
-    leases.nodeGone(name)
+    leases.feed(.nodeGone(name))
     feed(.nodeUnreachable(name))
     guard machine.awaitsReturn(of: name) else { return }
     log.warning("node_awaited", ["node": name, "effect": "its non-repeatable tasks wait for it until --grace ends"])
@@ -180,7 +181,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     nodes.authorities[name] = nil
     refusals[name] = nil
     transport.forget(node: name)
-    leases.nodeGone(name)
+    leases.feed(.nodeGone(name))
     fencing.forget(name)
   }
 

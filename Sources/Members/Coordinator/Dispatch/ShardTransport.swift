@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Gate
 import Gossip
 import HTTP
 import Loop
@@ -201,7 +202,7 @@ final class ShardTransport: @unchecked Sendable {
     }
     let cursor = ResultReceipts.Cursor(shard: shard, wireID: wireID, lines: count)
     // The previous coordinator process may have exited before it sent the batch's changed limits to the node.
-    if let override = controller.override(of: shard.batch) { leases.send(override, to: shard.node) }
+    if let override = controller.override(of: shard.batch) { leases.feed(.override(override, node: shard.node)) }
     begin(makeRequests(shard.node, at: authority).attach(wireID, after: count, from: sender), at: cursor) { _ in }
   }
 

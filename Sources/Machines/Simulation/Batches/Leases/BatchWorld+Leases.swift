@@ -12,17 +12,17 @@ import Messages
 /// coordinator's index in the simulation. `fault` is a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
   enum LeaseEvent {
-    case timer(life: Int, VirtualBroker.Timer)
+    case wake(life: Int)
     /// The poll reaches the node. `nodeLife` identifies the node process that accepted the connection.
-    case arrives(LeasePoll, nodeLife: Int, sentAt: Instant)
+    case arrives(VirtualPoll, nodeLife: Int, sentAt: Instant)
     /// The response or failure reaches the coordinator.
-    case ends(LeasePoll, LeasePoll.Outcome)
-    case timesOut(LeasePoll)
+    case ends(VirtualPoll, LeasePoll.Outcome)
+    case timesOut(VirtualPoll)
 
     /// The life of the coordinator that the event belongs to.
     var life: Int {
       switch self {
-      case .timer(let life, _): life
+      case .wake(let life): life
       case .arrives(let poll, _, _), .ends(let poll, _), .timesOut(let poll): poll.life
       }
     }
@@ -33,89 +33,104 @@ extension BatchWorld {
   /// How long a poll is retransmitted. This exceeds the poll timeout, so nodes also receive polls that have already
   /// timed out.
   private static let maxTransitTime = Duration.seconds(25)
+  private static let brokenPoll = LeasePoll.Outcome.failure("reset", isRefused: false)
 
   mutating func handle(_ event: LeaseEvent) {
     guard !haveBatchesEnded else { return }
     switch event {
-    case .timer(let life, let timer): if isCurrentLife(life) { withBroker { $0.fire(timer, at: $1) } }
+    case .wake(let life): if isCurrentLife(life) { feedBroker(.wake) }
     case .arrives(let poll, let nodeLife, let sentAt):
       guard nodes[poll.node].isPartitioned else { return arrive(poll, nodeLife: nodeLife) }
       if now - sentAt < Self.maxTransitTime { eventQueue.plan(.lease(event), at: now + Self.retransmissionInterval) }
     case .ends(let poll, let outcome):
-      guard isCurrentLife(poll.life), coordinator?.broker.isAwaiting(poll) == true else { return }
-      guard !nodes[poll.node].isPartitioned else {
-        return eventQueue.plan(.lease(event), at: now + Self.retransmissionInterval)
-      }
-      withBroker { $0.end(poll, outcome, at: $1) }
-    case .timesOut(let poll):
-      if isCurrentLife(poll.life) { withBroker { $0.end(poll, .failure(isRefused: false), at: $1) } }
+      guard nodes[poll.node].isPartitioned, isInFlight(poll) else { return deliver(outcome, of: poll) }
+      eventQueue.plan(.lease(event), at: now + Self.retransmissionInterval)
+    case .timesOut(let poll): deliver(.failure("timeout", isRefused: false), of: poll)
     }
   }
 
   // MARK: The coordinator
 
-  /// Calls `body` with the current coordinator's broker and clock time, then performs the broker's outputs.
-  mutating func withBroker(_ body: (inout VirtualBroker, Instant) -> Void) {
+  /// Passes an input to the current coordinator's broker, and performs its effects.
+  mutating func feedBroker(_ input: BrokerMachine.Input) {
     guard let coordinator else { return }
-    let time = coordinator.clock.reading(at: now)
-    body(&coordinator.broker, time)
-    coordinator.broker.endAdoptionIfComplete(coordinator.liveNodes, at: time)
-    for output in coordinator.broker.takeOutputs() {
-      switch output {
-      case .send(let poll): send(poll)
-      case .set(let timer, let due):
-        eventQueue.plan(
-          .lease(.timer(life: coordinator.life, timer)), at: max(now, coordinator.clock.worldTime(of: due)))
-      case .synced(let node): checkers.arrivals.adopted(node, by: currentSeat, at: now)
+    if !coordinator.broker.table.isGranting {
+      let names = coordinator.liveNodes.map(VirtualWorker.name)
+      coordinator.broker.expectedNodes = names.isEmpty ? nil : names
+    }
+    var effects: [BrokerMachine.Effect] = []
+    coordinator.broker.handle(input, at: coordinator.clock.reading(at: now), into: &effects)
+    for effect in effects {
+      switch effect {
+      case .send(let request):
+        send(VirtualPoll(life: coordinator.life, node: number(of: request.node), request: request))
+      case .cancel(let poll): coordinator.leasePolls.remove(poll)
+      case .wake(let due):
+        eventQueue.plan(.lease(.wake(life: coordinator.life)), at: max(now, coordinator.clock.worldTime(of: due)))
+      case .synced(let node): checkers.arrivals.adopted(number(of: node), by: currentSeat, at: now)
       case .expired(let node):
-        trace.line(now, "the leases of \(nodes[node].name) expire")
-        checkers.arrivals.expired(node, at: currentSeat)
+        trace.line(now, "the leases of \(node) expire")
+        checkers.arrivals.expired(number(of: node), at: currentSeat)
       // Adoption has ended. Nodes that have not reported may still use old leases, so the checker must allow for that.
       case .granting(let adopted):
         let owner = identity(ofLife: coordinator.life)
-        for worker in nodes where !adopted.contains(worker.number) && worker.gates[owner] != nil {
+        for worker in nodes where !adopted.contains(worker.name) && worker.gates[owner] != nil {
           trace.line(now, "leases are granted without a report from \(worker.name)")
           checkers.arrivals.missedAdoption(worker.number, by: currentSeat)
         }
+      case .replaced, .failing: break
       }
     }
   }
 
+  private func number(of node: String) -> Int { VirtualNode.number(of: node) ?? 0 }
+
+  private func isInFlight(_ poll: VirtualPoll) -> Bool {
+    isCurrentLife(poll.life) && coordinator?.leasePolls.contains(poll.request.number) == true
+  }
+
+  private mutating func deliver(_ outcome: LeasePoll.Outcome, of poll: VirtualPoll) {
+    guard isInFlight(poll) else { return }
+    coordinator?.leasePolls.remove(poll.request.number)
+    feedBroker(.pollEnded(poll.request, outcome))
+  }
+
   /// Sends a poll to its node. A machine that is down never responds, whereas a dead process refuses the connection.
-  private mutating func send(_ poll: LeasePoll) {
-    eventQueue.plan(.lease(.timesOut(poll)), at: now + GateLimits.pollTimeout * 2)
+  private mutating func send(_ poll: VirtualPoll) {
+    coordinator?.leasePolls.insert(poll.request.number)
+    eventQueue.plan(.lease(.timesOut(poll)), at: now + GateLimits.pollDeadline)
     guard !nodes[poll.node].isHostGone else { return }
-    guard nodes[poll.node].isUp else { return end(poll, .failure(isRefused: true)) }
+    guard nodes[poll.node].isUp else { return end(poll, .failure("refused", isRefused: true)) }
     // `.unreached` is the random fault of a request that cannot connect.
-    guard !happens(.unreached) else { return end(poll, .failure(isRefused: false)) }
+    guard !happens(.unreached) else { return end(poll, Self.brokenPoll) }
     eventQueue.plan(.lease(.arrives(poll, nodeLife: nodes[poll.node].life, sentAt: now)), at: now + delay())
   }
 
   /// Sends the poll's outcome back to the coordinator.
-  private mutating func end(_ poll: LeasePoll, _ outcome: LeasePoll.Outcome) {
+  private mutating func end(_ poll: VirtualPoll, _ outcome: LeasePoll.Outcome) {
     eventQueue.plan(.lease(.ends(poll, outcome)), at: now + delay())
   }
 
   // MARK: The node
 
   /// Passes a poll that has reached its node to the node's event loop, which then calls `handlePoll`.
-  private mutating func arrive(_ poll: LeasePoll, nodeLife: Int) {
+  private mutating func arrive(_ poll: VirtualPoll, nodeLife: Int) {
     guard !nodes[poll.node].isHostGone else { return }
     // The poll fails if the node has restarted since, or runs an older release that has no leases.
     guard nodes[poll.node].life == nodeLife, nodes[poll.node].enforcesLimits else {
-      return end(poll, .failure(isRefused: false))
+      return end(poll, Self.brokenPoll)
     }
     handle(.polled(poll), on: poll.node)
   }
 
   /// Passes a poll to the node's gate, unless a newer process of the same coordinator has already contacted the node.
-  mutating func handlePoll(_ poll: LeasePoll) {
+  mutating func handlePoll(_ poll: VirtualPoll) {
     let owner = identity(ofLife: poll.life)
     // `epochs` holds the newest life that the node has seen for each coordinator.
-    guard poll.life >= nodes[poll.node].epochs[owner] ?? 0 else { return end(poll, .failure(isRefused: false)) }
+    guard poll.life >= nodes[poll.node].epochs[owner] ?? 0 else { return end(poll, Self.brokenPoll) }
     nodes[poll.node].epochs[owner] = poll.life
     var poll = poll
-    if fault == .forgetsHandovers { poll = poll.withoutHandovers }
+    if fault == .forgetsHandovers { poll.request.message.orders = poll.request.message.orders.map(\.withoutHandover) }
     withGate(of: owner, on: poll.node) { $0.handlePoll(poll, at: $1) }
   }
 
@@ -135,39 +150,42 @@ extension BatchWorld {
       case .holds(let poll): plan(.pollIsDue(poll), on: node, at: now + GateLimits.pollTimeout)
       case .respond(let poll, let message):
         // `.breaks` is the random fault of a connection that breaks during the response.
-        end(poll, happens(.breaks) ? .failure(isRefused: false) : .response(message))
+        end(poll, happens(.breaks) ? Self.brokenPoll : .response(message))
       }
     }
     return result
   }
 
   /// Responds to the poll if the gate is still delaying its response.
-  mutating func endIfHeld(_ poll: LeasePoll) {
+  mutating func endIfHeld(_ poll: VirtualPoll) {
     withGate(of: identity(ofLife: poll.life), on: poll.node) {
-      if $0.heldPoll?.life == poll.life, $0.heldPoll?.id == poll.id { $0.endPoll(at: $1) }
+      if $0.heldPoll?.life == poll.life, $0.heldPoll?.request.number == poll.request.number { $0.endPoll(at: $1) }
     }
   }
 
   /// Fails the open polls of a node whose process has exited, as a connection reset would.
   mutating func breakPolls(to node: Int) {
     for owner in nodes[node].gates.keys.sorted() {
-      if let poll = nodes[node].gates[owner]?.heldPoll { end(poll, .failure(isRefused: false)) }
+      if let poll = nodes[node].gates[owner]?.heldPoll { end(poll, Self.brokenPoll) }
     }
   }
 }
 
-extension LeasePoll {
-  /// A copy of the poll whose orders omit how much of each limit the earlier lease holders have used. For the planted
-  /// fault (deliberate bug) `forgetsHandovers`.
-  fileprivate var withoutHandovers: LeasePoll {
-    var message = message
-    message.orders = message.orders.map { order in
-      switch order {
-      case .grant(let key, _, _): .grant(key, elsewhere: SlotUsage(), debt: [])
-      case .elsewhere(let key, _): .elsewhere(key, SlotUsage())
-      case .recall: order
-      }
+/// A poll on the simulated network.
+struct VirtualPoll {
+  /// The life of the coordinator that has sent it.
+  let life: Int
+  let node: Int
+  var request: LeasePoll
+}
+
+extension LeaseOrder {
+  /// The order without the usage of earlier lease holders, for the planted fault `forgetsHandovers`.
+  fileprivate var withoutHandover: LeaseOrder {
+    switch self {
+    case .grant(let key, _, _): .grant(key, elsewhere: SlotUsage(), debt: [])
+    case .elsewhere(let key, _): .elsewhere(key, SlotUsage())
+    case .recall: self
     }
-    return LeasePoll(life: life, id: id, node: node, message: message)
   }
 }

@@ -17,9 +17,9 @@ struct VirtualGate {
     case granted(run: Int)
     /// The caller must call `wake` at this time.
     case wake(Instant)
-    case respond(LeasePoll, LeaseMessage)
+    case respond(VirtualPoll, LeaseMessage)
     /// The response to this poll is delayed. The caller must call `endPoll` after `GateLimits.pollTimeout`.
-    case holds(LeasePoll)
+    case holds(VirtualPoll)
   }
 
   private var gate = HostGate()
@@ -31,7 +31,7 @@ struct VirtualGate {
   private var stream = LeaseStream<LeaseReport>()
   private var outputs: [Output] = []
   /// The poll whose response is delayed until there is a report.
-  private(set) var heldPoll: LeasePoll?
+  private(set) var heldPoll: VirtualPoll?
 
   mutating func takeOutputs() -> [Output] { exchange(&outputs, with: []) }
 
@@ -89,8 +89,8 @@ struct VirtualGate {
   // MARK: The lease session
 
   /// Applies the orders in a poll. Responds at once if there are reports to deliver, and delays the response if not.
-  mutating func handlePoll(_ poll: LeasePoll, at now: Instant) {
-    let message = poll.message
+  mutating func handlePoll(_ poll: VirtualPoll, at now: Instant) {
+    let message = poll.request.message
     // The first poll of a new session has the timestamp 0, because there is no node timestamp to echo yet. A poll with
     // an unknown session and another timestamp therefore belongs to a session that this node has lost. Session 0 in the
     // response makes the coordinator open a new one.

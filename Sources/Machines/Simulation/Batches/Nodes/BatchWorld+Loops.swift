@@ -19,9 +19,9 @@ extension BatchWorld {
     // Events on the first loop.
     /// The timer of a gate fires. `owner` identifies the gate's coordinator.
     case gateWakes(owner: Int)
-    case polled(LeasePoll)
+    case polled(VirtualPoll)
     /// The node must respond to a poll that it has been delaying.
-    case pollIsDue(LeasePoll)
+    case pollIsDue(VirtualPoll)
     case startReportIsDue(shard: UUIDv7)
   }
 
