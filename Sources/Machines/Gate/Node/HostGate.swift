@@ -114,6 +114,11 @@ package struct HostGate: Sendable {
 
   // MARK: Leases
 
+  package mutating func apply(_ update: LeaseUpdate, at now: Instant, into effects: inout [Effect]) {
+    for order in update.orders { apply(order, at: now, into: &effects) }
+    if let sent = update.confirmed { renew(from: sent, at: now, into: &effects) }
+  }
+
   /// Applies a message from the coordinator: a grant, a recall (a request to give a lease back), or the slots that
   /// other nodes use.
   package mutating func apply(_ order: LeaseOrder, at now: Instant, into effects: inout [Effect]) {

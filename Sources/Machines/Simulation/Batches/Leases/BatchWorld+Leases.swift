@@ -131,7 +131,7 @@ extension BatchWorld {
     nodes[poll.node].epochs[owner] = poll.life
     var poll = poll
     if fault == .forgetsHandovers { poll.request.message.orders = poll.request.message.orders.map(\.withoutHandover) }
-    withGate(of: owner, on: poll.node) { $0.handlePoll(poll, at: $1) }
+    withGate(of: owner, on: poll.node) { $0.feedSession(.poll(poll, poll.request.message), at: $1) }
   }
 
   /// Calls `body` with the gate that a node has for one coordinator, then performs the gate's outputs.
@@ -146,21 +146,13 @@ extension BatchWorld {
       switch output {
       case .granted(let run): plan(.granted(run: run, at: now), on: node, at: now + lag(of: node))
       case .wake(let due): plan(.gateWakes(owner: owner), on: node, at: max(now, due) + lag(of: node))
-      // The gate has nothing to report yet, so it delays its response until the poll timeout at the latest.
-      case .holds(let poll): plan(.pollIsDue(poll), on: node, at: now + GateLimits.pollTimeout)
+      case .sessionWake(let due): plan(.sessionWakes(owner: owner), on: node, at: due)
       case .respond(let poll, let message):
         // `.breaks` is the random fault of a connection that breaks during the response.
         end(poll, happens(.breaks) ? Self.brokenPoll : .response(message))
       }
     }
     return result
-  }
-
-  /// Responds to the poll if the gate is still delaying its response.
-  mutating func endIfHeld(_ poll: VirtualPoll) {
-    withGate(of: identity(ofLife: poll.life), on: poll.node) {
-      if $0.heldPoll?.life == poll.life, $0.heldPoll?.request.number == poll.request.number { $0.endPoll(at: $1) }
-    }
   }
 
   /// Fails the open polls of a node whose process has exited, as a connection reset would.

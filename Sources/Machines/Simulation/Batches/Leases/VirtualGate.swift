@@ -2,8 +2,8 @@ import Clockwork
 import Gate
 import Messages
 
-/// Enforces one coordinator's rate and concurrency limits on a simulated node. It runs the production limiter,
-/// `HostGate`, and imitates the code around it (`SharedGate` and `LeaseSession`).
+/// Enforces one coordinator's rate and concurrency limits on a simulated node. It performs the effects of the
+/// production limiter, `HostGate`, and of the `SessionMachine` that talks to the coordinator.
 ///
 /// A claim is the limiter's entry for one task or request of a run (an attempt). It is granted in two steps. Admission
 /// gives the claim a concurrency slot, and the start lets it proceed under the rate limit.
@@ -12,26 +12,23 @@ import Messages
 /// exclusive right to use those limits. The coordinator sends orders (such as lease grants) in long polls, and the node
 /// responds with reports (such as lease requests).
 struct VirtualGate {
+  typealias Session = SessionMachine<VirtualPoll>
+
   enum Output {
     /// The admission or start that the run was waiting for is granted.
     case granted(run: Int)
     /// The caller must call `wake` at this time.
     case wake(Instant)
     case respond(VirtualPoll, LeaseMessage)
-    /// The response to this poll is delayed. The caller must call `endPoll` after `GateLimits.pollTimeout`.
-    case holds(VirtualPoll)
+    /// The caller must wake the session at this time.
+    case sessionWake(Instant)
   }
 
   private var gate = HostGate()
   /// The run numbers of the waiting claims, by claim ID.
   private var waitingRuns: [Int: Int] = [:]
-  /// The ID of the lease session with the coordinator, or 0 if there is none.
-  private var sessionID = 0
-  /// Numbers the reports and orders, and keeps each report until the coordinator has acknowledged it.
-  private var stream = LeaseStream<LeaseReport>()
+  private var session = Session()
   private var outputs: [Output] = []
-  /// The poll whose response is delayed until there is a report.
-  private(set) var heldPoll: VirtualPoll?
 
   mutating func takeOutputs() -> [Output] { exchange(&outputs, with: []) }
 
@@ -88,43 +85,25 @@ struct VirtualGate {
 
   // MARK: The lease session
 
-  /// Applies the orders in a poll. Responds at once if there are reports to deliver, and delays the response if not.
-  mutating func handlePoll(_ poll: VirtualPoll, at now: Instant) {
-    let message = poll.request.message
-    // The first poll of a new session has the timestamp 0, because there is no node timestamp to echo yet. A poll with
-    // an unknown session and another timestamp therefore belongs to a session that this node has lost. Session 0 in the
-    // response makes the coordinator open a new one.
-    guard message.session == sessionID || message.nodeTimestamp == 0 else {
-      return outputs.append(.respond(poll, LeaseMessage(session: 0)))
-    }
-    endPoll(at: now)
-    if message.session != sessionID {
-      sessionID = message.session
-      stream = LeaseStream()
-      update(at: now) { $0.resync(at: now, into: &$1) }
-    }
-    let orders = stream.accept(message.orders, from: message.offset, acknowledging: message.received)
-    update(at: now) { gate, effects in
-      for order in orders { gate.apply(order, at: now, into: &effects) }
-      // The coordinator echoes this node's latest timestamp, which renews all leases from that time.
-      if message.nodeTimestamp > 0 {
-        gate.renew(from: .zero + .milliseconds(message.nodeTimestamp), at: now, into: &effects)
+  /// The poll whose response is delayed until there is a report.
+  var heldPoll: VirtualPoll? { session.heldPoll }
+
+  mutating func feedSession(_ input: Session.Input, at now: Instant) {
+    var effects: [Session.Effect] = []
+    session.handle(input, at: now, into: &effects)
+    // A resync is followed by an `apply`, and their reports are passed in together.
+    var gateEffects: [HostGate.Effect] = []
+    for effect in effects {
+      switch effect {
+      case .respond(let poll, let message): outputs.append(.respond(poll, message))
+      case .resync: gate.resync(at: now, into: &gateEffects)
+      case .apply(let update):
+        gate.apply(update, at: now, into: &gateEffects)
+        perform(gateEffects, at: now)
+      case .wake(let due): outputs.append(.sessionWake(due))
+      case .probeEnded: break
       }
     }
-    self.heldPoll = poll
-    if stream.isEmpty { outputs.append(.holds(poll)) } else { endPoll(at: now) }
-  }
-
-  /// Responds to the delayed poll, if there is one.
-  mutating func endPoll(at now: Instant) {
-    guard let poll = heldPoll.take() else { return }
-    var message = LeaseMessage(session: sessionID)
-    message.received = stream.received
-    message.offset = stream.offset
-    message.reports = stream.nextItems()
-    // In milliseconds, and never 0, which means "no timestamp".
-    message.nodeTimestamp = max(1, Int(now.nanoseconds / 1_000_000))
-    outputs.append(.respond(poll, message))
   }
 
   // MARK: Effects
@@ -145,15 +124,15 @@ struct VirtualGate {
   }
 
   private mutating func perform(_ effects: [HostGate.Effect], at now: Instant) {
+    var reports: [LeaseReport] = []
     for effect in effects {
       switch effect {
       case .resume(let claim):
         if let run = waitingRuns.removeValue(forKey: claim.id) { outputs.append(.granted(run: run)) }
       case .wake(let due): outputs.append(.wake(due))
-      // Reports are dropped while there is no session with the coordinator.
-      case .report(let report): if sessionID != 0 { stream.append(report) }
+      case .report(let report): reports.append(report)
       }
     }
-    if stream.hasUnsentItems { endPoll(at: now) }
+    feedSession(.reports(reports), at: now)
   }
 }

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Gate
 import Messages
 
 /// Simulates a node's event loops, which may lag or stall, and its start reports, which list the tasks of a shard that
@@ -20,8 +21,7 @@ extension BatchWorld {
     /// The timer of a gate fires. `owner` identifies the gate's coordinator.
     case gateWakes(owner: Int)
     case polled(VirtualPoll)
-    /// The node must respond to a poll that it has been delaying.
-    case pollIsDue(VirtualPoll)
+    case sessionWakes(owner: Int)
     case startReportIsDue(shard: UUIDv7)
   }
 
@@ -46,7 +46,7 @@ extension BatchWorld {
     let stalledUntil =
       switch event {
       case .proceeds, .granted, .acts: nodes[node].stalledUntil
-      case .gateWakes, .polled, .pollIsDue, .startReportIsDue: nodes[node].firstLoopStalledUntil
+      case .gateWakes, .polled, .sessionWakes, .startReportIsDue: nodes[node].firstLoopStalledUntil
       }
     guard now >= stalledUntil else { return plan(event, on: node, at: stalledUntil) }
     switch event {
@@ -55,7 +55,7 @@ extension BatchWorld {
     case .acts(let number): nodes[node].runs[number]?.hasActed = true
     case .gateWakes(let owner): withGate(of: owner, on: node) { $0.wake(at: $1) }
     case .polled(let poll): handlePoll(poll)
-    case .pollIsDue(let poll): endIfHeld(poll)
+    case .sessionWakes(let owner): withGate(of: owner, on: node) { $0.feedSession(.wake, at: $1) }
     case .startReportIsDue(let shard): reportStarts(of: shard, on: node)
     }
   }
