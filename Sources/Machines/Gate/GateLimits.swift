@@ -28,6 +28,13 @@ package enum GateLimits {
   /// How long a node waits before it asks again for a lease whose task slots are all in use on other nodes.
   static let retryDelay = Duration.milliseconds(100)
 
+  /// A task that waits this long for a connection or a worker process is reported as still queued.
+  package static let heldReportDelay = Duration.milliseconds(100)
+  /// The delay before task starts are reported to a coordinator that waits for them before it sends more tasks.
+  static let startReportDelay = Duration.milliseconds(10)
+  /// How often a shard checks whether the set of its tasks that have not started has changed.
+  static let heldReportInterval = Duration.milliseconds(500)
+
   /// If more URLs than this are waiting or fail in a row, the host gets no health check (a request for a URL that has
   /// worked). One working page must not cause a large job's tasks to fail.
   static let maxBrokenURLs = 30

@@ -119,15 +119,9 @@ package enum Limits {
   /// Returns the number of connections that tasks may use, given the process's open file limit. It reserves 64 file
   /// descriptors, and a quarter of the remainder, for the API, workers and DNS.
   static func connections(within openFiles: Int) -> Int { max(16, (openFiles - 64) / 4 * 3) }
-  /// A task that waits this long for a connection or a worker process is reported as still queued.
-  static let heldReportDelay: Duration = .milliseconds(100)
   /// The assumed maximum transit time of a shard. A deadline expires later on the node than on the coordinator by up to
   /// this much.
   static let deadlineLag: Duration = .milliseconds(500)
-  /// The delay before task starts are reported to a coordinator that waits for them before it sends more tasks.
-  static let startReportDelay: Duration = .milliseconds(10)
-  /// How often a shard checks whether the set of its tasks that have not started has changed.
-  static let heldReportInterval: Duration = .milliseconds(500)
   /// The longest `Retry-After` that pauses the tasks of a rate-limit key.
   static let maxKeyPause: Duration = .seconds(3600)
   /// The number of batches per coordinator whose changed priority and rate limits the node remembers.

@@ -1,4 +1,5 @@
 internal import Clockwork
+internal import Gate
 internal import Loop
 
 /// A child task under a deadline besides its attempt's timeout. A subclass, so that other tasks do not store deadlines.
@@ -56,7 +57,7 @@ final class LimitedTask<Value: Sendable>: TaskWithDeadlines<Value>, @unchecked S
     timer = runner.loop.schedule(at: time) { [self] in
       let now = MonotonicClock.now
       let due = ownDeadlines.time(on: shared.clock, at: now)
-      if due > now { scheduleTimeout(at: max(due, now + Limits.heldReportDelay)) } else { timeOut() }
+      if due > now { scheduleTimeout(at: max(due, now + GateLimits.heldReportDelay)) } else { timeOut() }
     }
   }
 

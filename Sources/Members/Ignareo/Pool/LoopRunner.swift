@@ -1,5 +1,6 @@
 internal import Clockwork
 internal import Fetch
+internal import Gate
 internal import JSON
 package import Loop
 internal import Messages
@@ -248,7 +249,7 @@ package final class LoopRunner: @unchecked Sendable {
       // left the CPU caches.
       while heldAttempts.first?.0.isHeld == false { _ = heldAttempts.popFirst() }
       heldAttempts.append((attempt, delivery))
-      scheduleHoldCheck(after: Limits.heldReportDelay)
+      scheduleHoldCheck(after: GateLimits.heldReportDelay)
     }
     run.shared.whenBegun = { [self] in
       // An HTTP task logs its start only here, when its request is about to be sent.
@@ -289,24 +290,25 @@ package final class LoopRunner: @unchecked Sendable {
       let due = run.shared.clock.time(of: run.shared.clock.timeout, at: now)
       guard due > now else { return stop(attempt, .timeout, reportTo: delivery) }
       scheduleTimeout(
-        attempt, run, startedAt: startedAt, at: max(due, now + Limits.heldReportDelay), reportTo: delivery)
+        attempt, run, startedAt: startedAt, at: max(due, now + GateLimits.heldReportDelay), reportTo: delivery)
     }
     attempt.phase = .running(run, timer, startedAt: startedAt)
   }
 
-  /// Schedules a check that reports the attempts that have been held for `Limits.heldReportDelay`. Shorter waits are
+  /// Schedules a check that reports the attempts that have been held for `GateLimits.heldReportDelay`. Shorter waits are
   /// not reported, because most attempts get a connection or process immediately.
   private func scheduleHoldCheck(after pause: Duration) {
     guard holdTimer?.isPending != true else { return }
     holdTimer = loop.schedule(after: pause) { [self] in
       let now = MonotonicClock.now
-      while let (attempt, delivery) = heldAttempts.first, now - (attempt.heldSince ?? now) >= Limits.heldReportDelay {
+      while let (attempt, delivery) = heldAttempts.first, now - (attempt.heldSince ?? now) >= GateLimits.heldReportDelay
+      {
         _ = heldAttempts.popFirst()
         guard attempt.isHeld else { continue }
         attempt.isReportedAsWaiting = true
         report(.waitingChanged(attempt, true), to: delivery)
       }
-      if !heldAttempts.isEmpty { scheduleHoldCheck(after: Limits.heldReportDelay / 2) }
+      if !heldAttempts.isEmpty { scheduleHoldCheck(after: GateLimits.heldReportDelay / 2) }
     }
   }
 

@@ -66,7 +66,7 @@ extension BatchWorld {
   ///
   /// - Parameter change: returns the time of the next report if that time has changed, or nil.
   mutating func withStartReporter(
-    of shard: UUIDv7, on node: Int, _ change: (inout VirtualStartReporter, Instant) -> Instant?
+    of shard: UUIDv7, on node: Int, _ change: (inout StartReportMachine, Instant) -> Instant?
   ) {
     guard nodes[node].enforcesLimits, var starts = nodes[node].shards[shard]?.startReporter else { return }
     let due = change(&starts, now)
@@ -75,16 +75,17 @@ extension BatchWorld {
   }
 
   private mutating func reportStarts(of shard: UUIDv7, on node: Int) {
-    guard let stored = nodes[node].shards[shard], stored.startReporter.isDue(at: now), let reader = stored.reader,
-      !stored.unfinished.isEmpty
+    let now = now
+    guard nodes[node].shards[shard]?.startReporter.wake(at: now) == true, let stored = nodes[node].shards[shard],
+      let reader = stored.reader, !stored.unfinished.isEmpty
     else { return }
-    let unstarted = nodes[node].held(of: shard, at: now)
-    var hasChanged = false
-    withStartReporter(of: shard, on: node) {
-      let (isChanged, next) = $0.report(unstarted, at: $1)
-      hasChanged = isChanged
-      return next
+    let held = nodes[node].held(of: shard, at: now)
+    var delivery = StartReportMachine.Delivery.unneeded
+    if let report = stored.startReporter.report(of: held) {
+      // Nothing drains the connection of a partitioned node.
+      delivery = nodes[node].isPartitioned ? .congested : .sent
+      if delivery == .sent { sendToCoordinator(.held(report), on: reader) }
     }
-    if hasChanged { sendToCoordinator(.held(unstarted), on: reader) }
+    withStartReporter(of: shard, on: node) { $0.conclude(held, delivery, at: $1) }
   }
 }

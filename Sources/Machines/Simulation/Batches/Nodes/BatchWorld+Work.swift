@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Gate
 import Messages
 
 /// Simulates how nodes execute shards: queuing a run (an attempt) for each task, choosing its outcome, and reporting
@@ -63,7 +64,7 @@ extension BatchWorld {
     checkers.retryAfters.begins(run, life: nodes[node].life, at: now)
     checkers.repeats.begins(
       run.index, of: run.batch, isRepeatable: task.isRepeatable, on: nodes[node].name, at: now)
-    withStartReporter(of: run.shard, on: node) { $0.taskBegan(at: $1) }
+    withStartReporter(of: run.shard, on: node) { $0.tasksProgressed(at: $1) }
     var duration = task.duration * nodes[node].slowness
     if happens(.straggles) { duration = duration * Self.stragglerFactor }
     // The duration is divided evenly among the task's requests (`route` has one host for each).

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Gate
 import Messages
 
 /// A shard as stored on a simulated node: its unfinished attempts, and the results that the node retains until the
@@ -28,7 +29,7 @@ struct VirtualShard {
   /// Whether the shard has had no reader for the entire grace period, after which its tasks are stopped.
   var isPastGrace = false
   /// Decides when to report the tasks that have not started.
-  var startReporter: VirtualStartReporter
+  var startReporter = StartReportMachine()
   /// The number of the request whose response streams the results, or nil if there is none.
   private(set) var reader: Int?
   /// Incremented whenever `reader` is set, so that outdated expiry timers can be ignored.
@@ -37,7 +38,7 @@ struct VirtualShard {
   init(_ shard: Shard, seat: Int, owner: Int, life: Int, isRepeatable: Bool, at now: Instant) {
     self.owner = owner
     senderLife = life
-    startReporter = VirtualStartReporter(isUrgent: !isRepeatable)
+    startReporter.isUrgent = !isRepeatable
     self.seat = seat
     self.life = life
     localID = shard.id
