@@ -37,17 +37,19 @@ package struct BrokerMachine: Sendable {
     case granting(adopted: Set<String>)
   }
 
-  /// The connection to one node.
+  /// The connection to one address. A node has a single session with its coordinator, so two links to the same process
+  /// would end each other's sessions.
   private struct Link {
-    let name: String
+    /// The node that was last seen at the address.
+    var name: String
     let authority: Authority
     var channel = LeaseChannel()
     /// The period of contact to which `table` ties the node's leases. It is replaced when it expires or the node
     /// forgets it.
     var session: LeaseTable.Session?
-    /// Whether the node is still a cluster member. A node that has left may still be running, so its link stays until
-    /// its leases are known to be unused.
-    var isMember = true
+    /// The cluster members at the address: two while a dead one's is in use again. A node that has left may still be
+    /// running, so a link without members stays until its leases are known to be unused.
+    var members: Set<String> = []
   }
 
   private enum Timer: Sendable {
@@ -70,8 +72,8 @@ package struct BrokerMachine: Sendable {
   package private(set) var table = LeaseTable()
   /// The links by link number. `table` identifies a node by this number.
   private var links: [Int: Link] = [:]
-  /// The number of the latest link for each node name.
-  private var linkNumbers: [String: Int] = [:]
+  private var linksByAddress: [Authority: Int] = [:]
+  private var linksByMember: [String: Int] = [:]
   private var lastLinkNumber = 0
   private var lastPollNumber = 0
   /// The nodes whose leases are known so far, during adoption.
@@ -84,7 +86,7 @@ package struct BrokerMachine: Sendable {
   package init(seed: UInt64) { generator = SplitMix64(seed: seed) }
 
   /// Whether the node is a cluster member that supports leases, and so enforces the cluster-wide limits.
-  package func enforcesLimits(_ node: String) -> Bool { linkNumbers[node].flatMap { links[$0]?.isMember } ?? false }
+  package func enforcesLimits(_ node: String) -> Bool { linksByMember[node] != nil }
 
   /// The name of the node that `table` knows by this number.
   package func name(of node: Int) -> String? { links[node]?.name }
@@ -92,17 +94,16 @@ package struct BrokerMachine: Sendable {
   package mutating func handle(_ input: Input, at now: Instant, into effects: inout [Effect]) {
     switch input {
     case .nodeSeen(let name, let authority, let supportsLeases):
-      if let number = linkNumbers[name], links[number]?.authority == authority {
-        links[number]?.isMember = supportsLeases
+      if supportsLeases {
+        connect(name, to: authority, at: now, into: &effects)
       } else {
+        // A node that is too old to support leases holds none, so adoption need not wait for it.
         markGone(name)
-        if supportsLeases { connect(name, to: authority, at: now, into: &effects) }
+        markAdopted(name, at: now, into: &effects)
       }
-      // A node that is too old to support leases holds none, so adoption need not wait for it.
-      if !supportsLeases { markAdopted(name, at: now, into: &effects) }
     case .nodeGone(let name): markGone(name)
     case .override(let override, let node):
-      for number in links.filter({ $0.value.name == node ?? $0.value.name }).keys.sorted() {
+      for number in node.map({ [linksByMember[$0]].compactMap(\.self) }) ?? links.keys.sorted() {
         links[number]?.channel.send(override)
         schedulePoll(number, at: now)
       }
@@ -127,26 +128,32 @@ package struct BrokerMachine: Sendable {
 
   // MARK: Links
 
-  /// Creates a link to the node and starts its first session. The first link also starts the adoption timer.
+  /// Adds a member to the link for its address. The first link also starts the adoption timer.
   private mutating func connect(_ name: String, to authority: Authority, at now: Instant, into effects: inout [Effect])
   {
+    let number = linksByAddress[authority] ?? lastLinkNumber + 1
+    let isNewNode = links[number]?.name != name
+    links[number, default: Link(name: name, authority: authority)].name = name
+    guard linksByMember[name] != number else { return }
+    markGone(name)
     if lastLinkNumber == 0 { timers.add(now + Self.adoptionWait, .adoption) }
-    lastLinkNumber += 1
-    links[lastLinkNumber] = Link(name: name, authority: authority)
-    linkNumbers[name] = lastLinkNumber
-    reopen(lastLinkNumber, at: now, into: &effects)
+    lastLinkNumber = max(lastLinkNumber, number)
+    links[number]?.members.insert(name)
+    linksByAddress[authority] = number
+    linksByMember[name] = number
+    if isNewNode { reopen(number, at: now, into: &effects) }
   }
 
   private mutating func markGone(_ name: String) {
-    if let number = linkNumbers[name] { links[number]?.isMember = false }
+    if let number = linksByMember.removeValue(forKey: name) { links[number]?.members.remove(name) }
   }
 
   /// Starts a new session on the link. If the node has left the cluster, removes the link instead.
   private mutating func reopen(_ number: Int, at now: Instant, into effects: inout [Effect]) {
     guard var link = links.removeValue(forKey: number) else { return }
     effects += link.channel.polls.map { .cancel(poll: $0) }
-    guard link.isMember else {
-      if linkNumbers[link.name] == number { linkNumbers[link.name] = nil }
+    guard !link.members.isEmpty else {
+      linksByAddress[link.authority] = nil
       return
     }
     updateTable(at: now, into: &effects) { link.session = $0.open(node: number, at: now, into: &$1) }
@@ -181,7 +188,7 @@ package struct BrokerMachine: Sendable {
     guard links[number]?.channel.polls.contains(poll.number) == true, let session = links[number]?.session else {
       return
     }
-    let isMember = links[number]?.isMember == true
+    let isMember = links[number]?.members.isEmpty == false
     switch links[number]?.channel.end(poll, outcome, evadingProbes: evadesProbes, at: now) {
     case .reports(let reports):
       updateTable(at: now, into: &effects) { $0.receive(reports, from: session, at: now, into: &$1) }

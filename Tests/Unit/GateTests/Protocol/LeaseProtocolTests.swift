@@ -61,6 +61,25 @@ struct LeaseProtocolTests {
     #expect(world.nodes[0].queuedTasks == 0)
   }
 
+  /// A node has one session with each coordinator, so two links to it would end each other's sessions.
+  @Test func nodeAtTheAddressOfADeadOneKeepsItsSession() {
+    let world = LeaseWorld(nodes: 1, seed: 1)
+    world.run(for: 1)
+    let dead = world.nodes[0]
+    world.stop(dead)
+    world.startNode("new", at: dead.authority)
+    var sessions: Set<Int> = []
+    world.onPoll = { sessions.insert($0.message.session) }
+    for _ in 0..<20 {
+      // Gossip is slow to notice the death, and the new process responds to load polls for both names.
+      world.feed(world.coordinator, .nodeSeen(dead.name, at: dead.authority, supportsLeases: true))
+      world.submit(LeaseWorld.keys[0], to: world.nodes[0])
+      world.run(for: 0.5)
+    }
+    #expect(sessions.count <= 4 && world.nodes[0].queuedTasks == 0)
+    #expect(world.coordinator.machine.enforcesLimits("new"))
+  }
+
   @Test func replacedCoordinatorLearnsOfItsSuccessor() {
     let world = LeaseWorld(nodes: 1, seed: 1)
     world.run(for: 1)

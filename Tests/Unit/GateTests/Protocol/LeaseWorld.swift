@@ -207,7 +207,7 @@ final class LeaseWorld {
 
   // MARK: The coordinator's effects
 
-  private func feed(_ coordinator: Coordinator, _ input: BrokerMachine.Input) {
+  func feed(_ coordinator: Coordinator, _ input: BrokerMachine.Input) {
     coordinator.machine.expectedNodes = nodes.filter { $0.hiddenUntil <= now }.map(\.name)
     coordinator.machine.evadesProbes = coordinator.evadesProbes
     var effects: [BrokerMachine.Effect] = []
