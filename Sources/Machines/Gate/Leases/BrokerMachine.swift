@@ -148,14 +148,19 @@ package struct BrokerMachine: Sendable {
     if let number = linksByMember.removeValue(forKey: name) { links[number]?.members.remove(name) }
   }
 
-  /// Starts a new session on the link. If the node has left the cluster, removes the link instead.
+  /// Frees the leases of a node that is known not to use them. Then removes its link if it has left the cluster, or else
+  /// starts a new session.
+  private mutating func release(_ number: Int, at now: Instant, into effects: inout [Effect]) {
+    updateTable(at: now, into: &effects) { $0.nodeEnded(number, at: now, into: &$1) }
+    guard let link = links[number], link.members.isEmpty else { return reopen(number, at: now, into: &effects) }
+    effects += link.channel.polls.map { .cancel(poll: $0) }
+    links[number] = nil
+    linksByAddress[link.authority] = nil
+  }
+
   private mutating func reopen(_ number: Int, at now: Instant, into effects: inout [Effect]) {
     guard var link = links.removeValue(forKey: number) else { return }
     effects += link.channel.polls.map { .cancel(poll: $0) }
-    guard !link.members.isEmpty else {
-      linksByAddress[link.authority] = nil
-      return
-    }
     updateTable(at: now, into: &effects) { link.session = $0.open(node: number, at: now, into: &$1) }
     // An ID below 2^52 is exact even as a floating-point JSON number.
     link.channel.open(session: .random(in: 1..<1 << 52, using: &generator))
@@ -196,15 +201,12 @@ package struct BrokerMachine: Sendable {
       guard reports.contains(.synced) else { break }
       effects.append(.synced(node: poll.node))
       markAdopted(poll.node, at: now, into: &effects)
-    case .reset:
-      // If the node has left the cluster, another process has taken over its address, so its leases are free.
-      if !isMember { updateTable(at: now, into: &effects) { $0.nodeEnded(number, at: now, into: &$1) } }
-      reopen(number, at: now, into: &effects)
+      if !isMember, reports == [.synced] { release(number, at: now, into: &effects) }
+    // The process may still be the one that holds the leases. Only its list in a new session shows that.
+    case .reset: reopen(number, at: now, into: &effects)
     case .refused:
-      // The node's process has ended, so its leases are free.
-      updateTable(at: now, into: &effects) { $0.nodeEnded(number, at: now, into: &$1) }
+      release(number, at: now, into: &effects)
       markAdopted(poll.node, at: now, into: &effects)
-      reopen(number, at: now, into: &effects)
     case .failing(let cause): if isMember { effects.append(.failing(node: poll.node, cause: cause)) }
     case nil: break
     }
@@ -247,6 +249,6 @@ package struct BrokerMachine: Sendable {
       case .wake(let due): tableWakeup = due
       }
     }
-    for number in expired { reopen(number, at: now, into: &effects) }
+    for number in expired { release(number, at: now, into: &effects) }
   }
 }

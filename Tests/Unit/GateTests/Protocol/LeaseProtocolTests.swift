@@ -80,6 +80,34 @@ struct LeaseProtocolTests {
     #expect(world.coordinator.machine.enforcesLimits("new"))
   }
 
+  /// A late poll of an earlier session also makes a running node forget the current one.
+  @Test(arguments: [false, true]) func leasesOfANodeThatHasLeftAreFreedOnlyOnEvidence(hasRestarted: Bool) {
+    let world = LeaseWorld(nodes: 2, seed: 1)
+    let key = LeaseWorld.keys[0]
+    let gone = world.nodes[0]
+    let other = world.nodes[1]
+    world.run(for: 1)
+    world.hide(gone, for: 100)
+    world.run(for: 2)
+    world.submit(key, to: gone)
+    world.run(for: 0.1)
+    #expect(world.holds(gone, key))
+    if hasRestarted {
+      world.stop(gone)
+      world.startNode(gone.name, at: gone.authority)
+      world.hide(world.nodes[1], for: 100)
+    } else {
+      world.feed(gone, .abandon)
+    }
+    world.submit(key, to: other)
+    world.run(for: 1)
+    #expect(world.violations == [] && other.queuedTasks == 0)
+    var polled: Set<String> = []
+    world.onPoll = { polled.insert($0.node) }
+    world.run(for: 10)
+    #expect(polled.contains(gone.name) == !hasRestarted)
+  }
+
   @Test func replacedCoordinatorLearnsOfItsSuccessor() {
     let world = LeaseWorld(nodes: 1, seed: 1)
     world.run(for: 1)

@@ -287,7 +287,7 @@ final class LeaseWorld {
     feed(node, .poll(connection, connection.poll.message))
   }
 
-  private func feed(_ node: Node, _ input: SessionMachine<Connection>.Input) {
+  func feed(_ node: Node, _ input: SessionMachine<Connection>.Input) {
     var effects: [SessionMachine<Connection>.Effect] = []
     if node.session.heldPoll?.isOpen == false { node.session.handle(.pollClosed, at: now, into: &effects) }
     node.session.handle(input, at: now, into: &effects)
