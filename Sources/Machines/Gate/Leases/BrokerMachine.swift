@@ -75,15 +75,18 @@ package struct BrokerMachine: Sendable {
   private var linksByAddress: [Authority: Int] = [:]
   private var linksByMember: [String: Int] = [:]
   private var lastLinkNumber = 0
-  private var lastPollNumber = 0
+  private var lastPollNumber: Int
   /// The nodes whose leases are known so far, during adoption.
   private var adopted: Set<String> = []
   private var timers = Timers<Timer>()
   private var tableWakeup: Instant?
-  private var generator: SplitMix64
 
   /// - Parameter seed: determines the session IDs, so it must differ from that of earlier coordinator processes.
-  package init(seed: UInt64) { generator = SplitMix64(seed: seed) }
+  package init(seed: UInt64) {
+    var generator = SplitMix64(seed: seed)
+    // Poll numbers serve as session IDs, which must be exact even as floating-point JSON numbers.
+    lastPollNumber = .random(in: 0..<1 << 52, using: &generator)
+  }
 
   /// Whether the node is a cluster member that supports leases, and so enforces the cluster-wide limits.
   package func enforcesLimits(_ node: String) -> Bool { linksByMember[node] != nil }
@@ -162,8 +165,7 @@ package struct BrokerMachine: Sendable {
     guard var link = links.removeValue(forKey: number) else { return }
     effects += link.channel.polls.map { .cancel(poll: $0) }
     updateTable(at: now, into: &effects) { link.session = $0.open(node: number, at: now, into: &$1) }
-    // An ID below 2^52 is exact even as a floating-point JSON number.
-    link.channel.open(session: .random(in: 1..<1 << 52, using: &generator))
+    link.channel.open()
     links[number] = link
     schedulePoll(number, at: now)
   }

@@ -45,6 +45,7 @@ struct LeaseChannel: Sendable {
   /// The delay between a response and the next poll while the coordinator evades probes.
   private static let evasivePause = ClaimRequest.probeTimeout + .seconds(1)
 
+  /// The session ID, which is the number of the session's first poll.
   private var session = 0
   /// Numbers the orders and reports, and keeps each order until the node has acknowledged it.
   private var stream = LeaseStream<LeaseOrder>()
@@ -61,8 +62,7 @@ struct LeaseChannel: Sendable {
   private var nextPollAt: Instant?
 
   /// Begins a new session, and forgets the orders and polls of the previous one.
-  mutating func open(session id: Int) {
-    session = id
+  mutating func open() {
     stream = LeaseStream()
     nodeTimestamp = 0
     polls = []
@@ -94,7 +94,9 @@ struct LeaseChannel: Sendable {
     nextPollAt = nil
     let hasDataToSend = stream.hasUnsentItems || !overrides.isEmpty || consecutiveFailures > 0
     // One poll stays pending at the node. A second one is allowed only to deliver data, or to retry after a failure.
-    guard polls.count < (hasDataToSend ? 2 : 1) else { return nil }
+    guard polls.count < (hasDataToSend && nodeTimestamp > 0 ? 2 : 1) else { return nil }
+    // A node starts a session from scratch at any poll without a timestamp, however late. So no two share an ID.
+    if nodeTimestamp == 0 { session = number }
     polls.append(number)
     var message = LeaseMessage(session: session)
     message.received = stream.received

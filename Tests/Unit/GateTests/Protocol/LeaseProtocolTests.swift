@@ -6,7 +6,7 @@ import Seeds
 import Testing
 
 struct LeaseProtocolTests {
-  @Test(arguments: Seeds.of(UInt64(1)...150)) func promisesHoldUnderRandomFaults(seed: UInt64) throws {
+  @Test(arguments: Seeds.of(UInt64(1)...600)) func promisesHoldUnderRandomFaults(seed: UInt64) throws {
     let world = LeaseWorld(nodes: 3, seed: seed)
     world.faultRate = [0, 0.02, 0.1, 0.2][Int(seed % 4)]
     for step in 0..<120 {
@@ -114,6 +114,20 @@ struct LeaseProtocolTests {
     world.startCoordinator()
     world.run(for: 0.2)
     #expect(world.coordinators.map(\.successor?.epoch) == [2, nil])
+  }
+
+  /// A late first poll would otherwise start the same session on a second process, or twice on one, and the sides
+  /// would disagree for good about which orders have arrived.
+  @Test func everyFirstPollHasItsOwnSession() {
+    let world = LeaseWorld(nodes: 1, seed: 1)
+    var sessions: [Int] = []
+    world.onPoll = { if $0.message.nodeTimestamp == 0 { sessions.append($0.message.session) } }
+    world.nodes[0].frozenUntil = world.now + .seconds(25)
+    world.change("batch")
+    world.submit(LeaseWorld.keys[0], to: world.nodes[0])
+    world.run(for: 26)
+    #expect(sessions.count >= 3 && Set(sessions).count == sessions.count)
+    #expect(world.nodes[0].queuedTasks == 0 && world.nodes[0].overrides == ["batch": 1])
   }
 
   @Test func failingPollsBackOffAndAreReportedOnce() {

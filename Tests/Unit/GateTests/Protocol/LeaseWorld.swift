@@ -58,8 +58,8 @@ final class LeaseWorld {
     var overrides: [String: Int] = [:]
     var expectedOverrides: [String: Int] = [:]
     var probe: (start: Instant, then: (Bool) -> Void)?
-    /// Whether its list of leases has reached the newest coordinator.
-    var hasReported = false
+    /// The epochs of the coordinators that its list of leases has reached.
+    var reportedTo: Set<Int> = []
     /// Whether a coordinator had to start granting without that list, the one case in which two nodes may hold a key.
     var isMissed = false
     /// The keys that it may share for that reason, until it gives them back.
@@ -127,13 +127,10 @@ final class LeaseWorld {
   func startCoordinator() {
     let coordinator = Coordinator(epoch: coordinators.count + 1, seed: random.next())
     coordinators.append(coordinator)
-    for node in nodes {
-      node.hasReported = false
-      if node.hiddenUntil > now { node.isMissed = true }
-    }
+    for node in nodes where node.hiddenUntil > now { node.isMissed = true }
     at(now + .seconds(5)) { [unowned self] in
-      guard coordinator.isAlive, coordinator === self.coordinator else { return }
-      for node in nodes where !node.hasReported { node.isMissed = true }
+      guard coordinator.isAlive else { return }
+      for node in nodes where !node.reportedTo.contains(coordinator.sender.epoch) { node.isMissed = true }
     }
     gossip(to: coordinator)
   }
@@ -146,7 +143,10 @@ final class LeaseWorld {
 
   func startNode(_ name: String, at authority: Authority) {
     silentAddresses.remove(authority)
-    nodes.append(Node(name: name, at: authority))
+    let node = Node(name: name, at: authority)
+    // A replaced coordinator that still runs may reach the new process first, and grant it leases of its own.
+    node.isMissed = coordinators.dropLast().contains(where: \.isAlive)
+    nodes.append(node)
   }
 
   func stop(_ node: Node) {
@@ -158,7 +158,9 @@ final class LeaseWorld {
   /// Makes gossip declare a running node dead.
   func hide(_ node: Node, for seconds: Double) {
     node.hiddenUntil = now + .seconds(seconds)
-    if !node.hasReported { node.isMissed = true }
+    if coordinators.contains(where: { $0.isAlive && !node.reportedTo.contains($0.sender.epoch) }) {
+      node.isMissed = true
+    }
   }
 
   /// Reports the nodes to the coordinator about once a second. A node's exit is noticed some seconds late.
@@ -233,10 +235,10 @@ final class LeaseWorld {
     let sender = connection.coordinator
     guard sender.connections[connection.poll.number] != nil else { return }
     close(connection.poll.number, of: sender)
-    if case .response(let message) = outcome, message.reports.contains(.synced), sender === coordinator {
+    if case .response(let message) = outcome, message.reports.contains(.synced) {
       checkHolders()
-      node?.hasReported = true
-      node?.isMissed = false
+      node?.reportedTo.insert(sender.sender.epoch)
+      if sender === coordinator { node?.isMissed = false }
     }
     feed(sender, .pollEnded(connection.poll, outcome))
   }
