@@ -41,7 +41,7 @@ package struct BrokerMachine: Sendable {
   /// would end each other's sessions.
   private struct Link {
     /// The node that was last seen at the address.
-    var name: String
+    var name = ""
     let authority: Authority
     var channel = LeaseChannel()
     /// The period of contact to which `table` ties the node's leases. It is replaced when it expires or the node
@@ -134,36 +134,36 @@ package struct BrokerMachine: Sendable {
   /// Adds a member to the link for its address. The first link also starts the adoption timer.
   private mutating func connect(_ name: String, to authority: Authority, at now: Instant, into effects: inout [Effect])
   {
-    let number = linksByAddress[authority] ?? lastLinkNumber + 1
+    if lastLinkNumber == 0 { timers.add(now + Self.adoptionWait, .adoption) }
+    let number = linksByAddress[authority] ?? addLink(to: authority)
     let isNewNode = links[number]?.name != name
-    links[number, default: Link(name: name, authority: authority)].name = name
+    links[number]?.name = name
     guard linksByMember[name] != number else { return }
     markGone(name)
-    if lastLinkNumber == 0 { timers.add(now + Self.adoptionWait, .adoption) }
-    lastLinkNumber = max(lastLinkNumber, number)
-    links[number]?.members.insert(name)
-    linksByAddress[authority] = number
     linksByMember[name] = number
+    links[number]?.members.insert(name)
     if isNewNode { reopen(number, at: now, into: &effects) }
+  }
+
+  private mutating func addLink(to authority: Authority) -> Int {
+    lastLinkNumber += 1
+    links[lastLinkNumber] = Link(authority: authority)
+    linksByAddress[authority] = lastLinkNumber
+    return lastLinkNumber
   }
 
   private mutating func markGone(_ name: String) {
     if let number = linksByMember.removeValue(forKey: name) { links[number]?.members.remove(name) }
   }
 
-  /// Frees the leases of a node that is known not to use them. Then removes its link if it has left the cluster, or else
-  /// starts a new session.
-  private mutating func release(_ number: Int, at now: Instant, into effects: inout [Effect]) {
-    updateTable(at: now, into: &effects) { $0.nodeEnded(number, at: now, into: &$1) }
-    guard let link = links[number], link.members.isEmpty else { return reopen(number, at: now, into: &effects) }
-    effects += link.channel.polls.map { .cancel(poll: $0) }
-    links[number] = nil
-    linksByAddress[link.authority] = nil
-  }
-
+  /// Starts a new session on the link. If it has no members, frees its leases and removes it instead.
   private mutating func reopen(_ number: Int, at now: Instant, into effects: inout [Effect]) {
     guard var link = links.removeValue(forKey: number) else { return }
     effects += link.channel.polls.map { .cancel(poll: $0) }
+    guard !link.members.isEmpty else {
+      linksByAddress[link.authority] = nil
+      return updateTable(at: now, into: &effects) { $0.nodeEnded(number, at: now, into: &$1) }
+    }
     updateTable(at: now, into: &effects) { link.session = $0.open(node: number, at: now, into: &$1) }
     link.channel.open()
     links[number] = link
@@ -182,10 +182,9 @@ package struct BrokerMachine: Sendable {
     guard let message = links[number]?.channel.startPoll(lastPollNumber, at: now), let link = links[number] else {
       return
     }
-    effects.append(
-      .send(
-        LeasePoll(number: lastPollNumber, link: number, node: link.name, authority: link.authority, message: message))
-    )
+    let poll = LeasePoll(
+      number: lastPollNumber, link: number, node: link.name, authority: link.authority, message: message)
+    effects.append(.send(poll))
   }
 
   private mutating func end(
@@ -203,12 +202,12 @@ package struct BrokerMachine: Sendable {
       guard reports.contains(.synced) else { break }
       effects.append(.synced(node: poll.node))
       markAdopted(poll.node, at: now, into: &effects)
-      if !isMember, reports == [.synced] { release(number, at: now, into: &effects) }
-    // The process may still be the one that holds the leases. Only its list in a new session shows that.
-    case .reset: reopen(number, at: now, into: &effects)
+    // A member lists its leases in the new session. Those of a node that has left are free only if its process is gone.
+    case .reset(let isOtherProcess): if isMember || isOtherProcess { reopen(number, at: now, into: &effects) }
     case .refused:
-      release(number, at: now, into: &effects)
+      updateTable(at: now, into: &effects) { $0.nodeEnded(number, at: now, into: &$1) }
       markAdopted(poll.node, at: now, into: &effects)
+      reopen(number, at: now, into: &effects)
     case .failing(let cause): if isMember { effects.append(.failing(node: poll.node, cause: cause)) }
     case nil: break
     }
@@ -251,6 +250,6 @@ package struct BrokerMachine: Sendable {
       case .wake(let due): tableWakeup = due
       }
     }
-    for number in expired { release(number, at: now, into: &effects) }
+    for number in expired { reopen(number, at: now, into: &effects) }
   }
 }

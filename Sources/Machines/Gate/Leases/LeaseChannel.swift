@@ -27,8 +27,8 @@ package struct LeasePoll: Sendable {
 struct LeaseChannel: Sendable {
   enum Event {
     case reports(ArraySlice<LeaseReport>)
-    /// The node does not know the session.
-    case reset
+    /// The node does not know the session. Unless it `isOtherProcess`, a late first poll may have ended the session.
+    case reset(isOtherProcess: Bool)
     /// Nothing listens at the node's address any more.
     case refused
     /// Polls keep failing. Reported once until one succeeds.
@@ -60,6 +60,8 @@ struct LeaseChannel: Sendable {
   private var consecutiveFailures = 0
   private var consecutiveRefusals = 0
   private var nextPollAt: Instant?
+  /// How many first polls were neither responded to nor refused, and so may still reach the node.
+  private var lostFirstPolls = 0
 
   /// Begins a new session, and forgets the orders and polls of the previous one.
   mutating func open() {
@@ -96,7 +98,10 @@ struct LeaseChannel: Sendable {
     // One poll stays pending at the node. A second one is allowed only to deliver data, or to retry after a failure.
     guard polls.count < (hasDataToSend && nodeTimestamp > 0 ? 2 : 1) else { return nil }
     // A node starts a session from scratch at any poll without a timestamp, however late. So no two share an ID.
-    if nodeTimestamp == 0 { session = number }
+    if nodeTimestamp == 0 {
+      session = number
+      lostFirstPolls += 1
+    }
     polls.append(number)
     var message = LeaseMessage(session: session)
     message.received = stream.received
@@ -110,15 +115,19 @@ struct LeaseChannel: Sendable {
   /// Records the outcome of one of `polls`.
   mutating func end(_ poll: LeasePoll, _ outcome: LeasePoll.Outcome, evadingProbes: Bool, at now: Instant) -> Event? {
     polls.removeAll { $0 == poll.number }
+    let isFirst = poll.message.nodeTimestamp == 0
     switch outcome {
-    case .failure(let cause, let isRefused): return fail(cause, isRefused: isRefused)
+    case .failure(let cause, let isRefused):
+      if isFirst, isRefused { lostFirstPolls -= 1 }
+      return fail(cause, isRefused: isRefused)
     case .replaced: return fail("it has accepted another coordinator process", isRefused: false)
     case .response(let response):
+      if isFirst { lostFirstPolls -= 1 }
       // A node applies overrides even if it does not know the session. Those that have changed since are kept.
       overrides.removeAll(where: poll.message.overrides.contains)
       guard response.session == session else {
         consecutiveFailures += 1
-        return .reset
+        return .reset(isOtherProcess: lostFirstPolls == 0)
       }
       consecutiveFailures = 0
       consecutiveRefusals = 0

@@ -80,32 +80,31 @@ struct LeaseProtocolTests {
     #expect(world.coordinator.machine.enforcesLimits("new"))
   }
 
-  /// A late poll of an earlier session also makes a running node forget the current one.
-  @Test(arguments: [false, true]) func leasesOfANodeThatHasLeftAreFreedOnlyOnEvidence(hasRestarted: Bool) {
+  @Test func leasesOfANodeThatHasLeftAreFreeOnceAnotherProcessHasItsAddress() {
     let world = LeaseWorld(nodes: 2, seed: 1)
-    let key = LeaseWorld.keys[0]
-    let gone = world.nodes[0]
-    let other = world.nodes[1]
-    world.run(for: 1)
-    world.hide(gone, for: 100)
-    world.run(for: 2)
-    world.submit(key, to: gone)
-    world.run(for: 0.1)
-    #expect(world.holds(gone, key))
-    if hasRestarted {
-      world.stop(gone)
-      world.startNode(gone.name, at: gone.authority)
-      world.hide(world.nodes[1], for: 100)
-    } else {
-      world.feed(gone, .abandon)
-    }
-    world.submit(key, to: other)
-    world.run(for: 1)
-    #expect(world.violations == [] && other.queuedTasks == 0)
-    var polled: Set<String> = []
-    world.onPoll = { polled.insert($0.node) }
-    world.run(for: 10)
-    #expect(polled.contains(gone.name) == !hasRestarted)
+    let gone = world.leaveWithLease()
+    world.stop(gone)
+    world.startNode("stranger", at: gone.authority)
+    world.hide(world.nodes[1], for: 100)
+    world.submit(LeaseWorld.keys[0], to: world.nodes[0])
+    world.run(for: 0.3)
+    #expect(world.nodes[0].queuedTasks == 0)
+    // The address may be a second one of a member, whose session a first poll would end.
+    #expect(world.nodes[1].gate.hasValidLeases(at: world.now) == false)
+  }
+
+  @Test func latePollDoesNotFreeTheLeasesOfANodeThatHasLeft() throws {
+    let world = LeaseWorld(nodes: 2, seed: 1)
+    var polls: [LeasePoll] = []
+    world.onPoll = { if $0.node == "n0" { polls.append($0) } }
+    world.nodes[0].frozenUntil = world.now + .seconds(11)
+    world.run(for: 12)
+    let gone = world.leaveWithLease()
+    let late = try #require(polls.first)
+    world.feed(gone, .poll(LeaseWorld.Connection(late, from: world.coordinator), late.message))
+    world.submit(LeaseWorld.keys[0], to: world.nodes[1])
+    world.run(for: 70)
+    #expect(world.violations == [] && world.nodes[1].queuedTasks == 0)
   }
 
   @Test func replacedCoordinatorLearnsOfItsSuccessor() {
@@ -207,6 +206,17 @@ extension LeaseWorld {
       if coordinator.isAlive { coordinator.inactiveSince = nil }
     }
     if evades { coordinator.evadesProbes = true } else { coordinator.frozenUntil = now + .seconds(seconds) }
+  }
+
+  /// Makes gossip declare the first node dead, while it keeps running and holds the first key.
+  fileprivate func leaveWithLease() -> Node {
+    run(for: 1)
+    hide(nodes[0], for: 100)
+    run(for: 2)
+    submit(Self.keys[0], to: nodes[0])
+    run(for: 0.1)
+    #expect(holds(nodes[0], Self.keys[0]))
+    return nodes[0]
   }
 
   /// Ends the network's faults, and waits until all others have ended and all leases of lost nodes have expired.
