@@ -67,6 +67,9 @@ struct BatchCheckerTests {
     try expect("arrivals", .forgetsHandovers) { _ in try BatchScenario(name: "two at once", text: text) }
   }
 
+  @Test("arrivals: a restarted coordinator grants a lease before its holder has reported it")
+  func adoption() throws { try expect("arrivals", .adoptsOneNode, in: "limits") }
+
   @Test("liveness: the scheduler is not notified when a shard's request fails")
   func liveness() throws { try expect("liveness", .dropsRequestFailures, in: "network") }
 

@@ -64,6 +64,8 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   case startsUnchecked
   /// A node that gets the lease on a rate limit is not informed how much of the limit earlier holders have used.
   case forgetsHandovers
+  /// A restarted coordinator grants leases as soon as one node has reported those that it holds.
+  case adoptsOneNode
   /// The scheduler reroutes individual hosts away from a node that cannot connect, but never takes the node out of
   /// service.
   case neverEjects

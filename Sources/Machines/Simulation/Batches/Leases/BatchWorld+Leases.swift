@@ -6,8 +6,6 @@ import Messages
 /// must share its rate and concurrency limits. A lease lets one node at a time use those limits. A coordinator's broker
 /// grants leases by long-polling each node, whose gate (limiter) enforces the limits.
 ///
-/// A new coordinator process first collects the leases that nodes already hold, which is called adoption.
-///
 /// A life is a number that identifies one process of a coordinator or node, from its start to its exit. A seat is a
 /// coordinator's index in the simulation. `fault` is a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
@@ -56,10 +54,11 @@ extension BatchWorld {
     guard let coordinator else { return }
     if !coordinator.broker.table.isGranting {
       let names = coordinator.liveNodes.map(VirtualWorker.name)
-      coordinator.broker.expectedNodes = names.isEmpty ? nil : names
+      coordinator.broker.expectedNodes = fault == .adoptsOneNode ? [] : names.isEmpty ? nil : names
     }
+    let time = coordinator.clock.reading(at: now)
     var effects: [BrokerMachine.Effect] = []
-    coordinator.broker.handle(input, at: coordinator.clock.reading(at: now), into: &effects)
+    coordinator.broker.handle(input, at: time, into: &effects)
     for effect in effects {
       switch effect {
       case .send(let request):
@@ -71,10 +70,13 @@ extension BatchWorld {
       case .expired(let node):
         trace.line(now, "the leases of \(node) expire")
         checkers.arrivals.expired(number(of: node), at: currentSeat)
-      // Adoption has ended. Nodes that have not reported may still use old leases, so the checker must allow for that.
+      // The manual allows for the old leases of a node only if it is not a member, or has been silent for 5 s.
       case .granting(let adopted):
         let owner = identity(ofLife: coordinator.life)
         for worker in nodes where !adopted.contains(worker.name) && worker.gates[owner] != nil {
+          guard time - coordinator.beganAt >= .seconds(5) || !coordinator.liveNodes.contains(worker.number) else {
+            continue
+          }
           trace.line(now, "leases are granted without a report from \(worker.name)")
           checkers.arrivals.missedAdoption(worker.number, by: currentSeat)
         }

@@ -7,10 +7,6 @@ import Messages
 ///
 /// A claim is the limiter's entry for one task or request of a run (an attempt). It is granted in two steps. Admission
 /// gives the claim a concurrency slot, and the start lets it proceed under the rate limit.
-///
-/// Limits apply per key, such as a host. The node grants claims only while it has the key's lease, which is the
-/// exclusive right to use those limits. The coordinator sends orders (such as lease grants) in long polls, and the node
-/// responds with reports (such as lease requests).
 struct VirtualGate {
   typealias Session = SessionMachine<VirtualPoll>
 
