@@ -33,9 +33,9 @@ struct BatchSimulationTests {
       // A draining node's rate limiter returns its tasks, and they go to a node that has no rate limiter.
       ("chaos", 595, 3),
       // A shard of a crashed node outlives the last batch.
-      ("chaos", 896, 3), ("side-by-side", 63, 4),
+      ("chaos", 896, 3), ("side-by-side", 63, 4), ("side-by-side", 243, 4),
       // A power failure corrupts the journal record that marks a POST as never delivered.
-      ("power", 421, 3),
+      ("power", 421, 3), ("power", 181, 3),
     ])
   func regressions(_ name: String, _ seed: Int, _ nodes: Int) throws { try expectSuccess(name, [(seed, nodes)]) }
 
