@@ -16,7 +16,7 @@ struct LimitChecker {
 
   private struct BucketKey: Hashable {
     let key: String
-    let rate: Double
+    let limit: TaskLimit
   }
 
   /// The allowed burst, in seconds' worth of the rate.
@@ -34,13 +34,13 @@ struct LimitChecker {
   mutating func sent(_ shard: Shard, _ tasks: [VirtualTask], at now: Instant) {
     for entry in shard.entries {
       let task = tasks[Int(entry.index)]
-      guard let key = task.key, let rate = task.limit?.ratePerSecond else { continue }
-      var bucket = buckets[BucketKey(key: key, rate: rate)] ?? Bucket()
+      guard let key = task.key, let limit = task.limit, let rate = limit.ratePerSecond else { continue }
+      var bucket = buckets[BucketKey(key: key, limit: limit)] ?? Bucket()
       // The bucket drains at `rate` per second, and each task adds 1. It may hold a burst, and always at least one
       // task.
       bucket.level = max(0, bucket.level - (now - bucket.at).inSeconds * rate) + 1
       bucket.at = now
-      buckets[BucketKey(key: key, rate: rate)] = bucket
+      buckets[BucketKey(key: key, limit: limit)] = bucket
       if bucket.level > max(1, (rate * Self.burstSeconds).rounded(.down)) + Self.slack {
         reportViolation("\(key) may start \(rate) a second and \(shard.node) gets \(bucket.level) at once")
       }
