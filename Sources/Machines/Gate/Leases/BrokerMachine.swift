@@ -40,7 +40,7 @@ package struct BrokerMachine: Sendable {
   /// The connection to one address. A node has a single session with its coordinator, so two links to the same process
   /// would end each other's sessions.
   private struct Link {
-    /// The node that was last seen at the address.
+    /// The newest of `members`, or the last one that has left.
     var name = ""
     let authority: Authority
     var channel = LeaseChannel()
@@ -49,7 +49,7 @@ package struct BrokerMachine: Sendable {
     var session: LeaseTable.Session?
     /// The cluster members at the address: two while a dead one's is in use again. A node that has left may still be
     /// running, so a link without members stays until its leases are known to be unused.
-    var members: Set<String> = []
+    var members: [String] = [] { didSet { name = members.last ?? name } }
   }
 
   private enum Timer: Sendable {
@@ -136,13 +136,14 @@ package struct BrokerMachine: Sendable {
   {
     if lastLinkNumber == 0 { timers.add(now + Self.adoptionWait, .adoption) }
     let number = linksByAddress[authority] ?? addLink(to: authority)
-    let isNewNode = links[number]?.name != name
-    links[number]?.name = name
     guard linksByMember[name] != number else { return }
     markGone(name)
+    let isNewNode = links[number]?.name != name
     linksByMember[name] = number
-    links[number]?.members.insert(name)
-    if isNewNode { reopen(number, at: now, into: &effects) }
+    links[number]?.members.append(name)
+    guard isNewNode else { return }
+    links[number]?.channel.forgetFailures()
+    reopen(number, at: now, into: &effects)
   }
 
   private mutating func addLink(to authority: Authority) -> Int {
@@ -153,7 +154,7 @@ package struct BrokerMachine: Sendable {
   }
 
   private mutating func markGone(_ name: String) {
-    if let number = linksByMember.removeValue(forKey: name) { links[number]?.members.remove(name) }
+    if let number = linksByMember.removeValue(forKey: name) { links[number]?.members.removeAll { $0 == name } }
   }
 
   /// Starts a new session on the link. If it has no members, frees its leases and removes it instead.

@@ -60,7 +60,7 @@ struct LeaseChannel: Sendable {
   private var consecutiveFailures = 0
   private var consecutiveRefusals = 0
   private var nextPollAt: Instant?
-  /// How many first polls were neither responded to nor refused, and so may still reach the node.
+  /// How many first polls may still reach the node: all without a lease message or a refusal as their outcome.
   private var lostFirstPolls = 0
 
   /// Begins a new session, and forgets the orders and polls of the previous one.
@@ -69,6 +69,11 @@ struct LeaseChannel: Sendable {
     nodeTimestamp = 0
     polls = []
     nextPollAt = nil
+  }
+
+  mutating func forgetFailures() {
+    consecutiveFailures = 0
+    consecutiveRefusals = 0
   }
 
   mutating func send(_ order: LeaseOrder) { stream.append(order) }
@@ -129,8 +134,7 @@ struct LeaseChannel: Sendable {
         consecutiveFailures += 1
         return .reset(isOtherProcess: lostFirstPolls == 0)
       }
-      consecutiveFailures = 0
-      consecutiveRefusals = 0
+      forgetFailures()
       nodeTimestamp = max(nodeTimestamp, response.nodeTimestamp)
       lastResponse = now
       // A poll that was scheduled before this response would follow it too soon.

@@ -295,8 +295,8 @@ package final class LoopRunner: @unchecked Sendable {
     attempt.phase = .running(run, timer, startedAt: startedAt)
   }
 
-  /// Schedules a check that reports the attempts that have been held for `GateLimits.heldReportDelay`. Shorter waits are
-  /// not reported, because most attempts get a connection or process immediately.
+  /// Schedules a check that reports the attempts that have been held for `GateLimits.heldReportDelay`. Shorter waits
+  /// are not reported, because most attempts get a connection or process immediately.
   private func scheduleHoldCheck(after pause: Duration) {
     guard holdTimer?.isPending != true else { return }
     holdTimer = loop.schedule(after: pause) { [self] in

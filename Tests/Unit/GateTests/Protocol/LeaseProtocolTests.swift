@@ -80,6 +80,24 @@ struct LeaseProtocolTests {
     #expect(world.coordinator.machine.enforcesLimits("new"))
   }
 
+  @Test func nodeAtTheAddressOfADeadOneIsPolledAtOnceAndByItsOwnName() {
+    let world = LeaseWorld(nodes: 1, seed: 1)
+    let dead = world.nodes[0]
+    world.stop(dead)
+    for _ in 0..<40 {
+      world.feed(world.coordinator, .nodeSeen(dead.name, at: dead.authority, supportsLeases: true))
+      world.run(for: 0.1)
+    }
+    world.startNode("new", at: dead.authority)
+    var names: [String] = []
+    world.onPoll = { names.append($0.node) }
+    for name in [dead.name, "new", dead.name] {
+      world.feed(world.coordinator, .nodeSeen(name, at: dead.authority, supportsLeases: true))
+    }
+    world.run(for: 0)
+    #expect(names == ["new"])
+  }
+
   @Test func leasesOfANodeThatHasLeftAreFreeOnceAnotherProcessHasItsAddress() {
     let world = LeaseWorld(nodes: 2, seed: 1)
     let gone = world.leaveWithLease()
