@@ -36,8 +36,8 @@ struct BatchSimulationTests {
       ("chaos", 896, 3), ("side-by-side", 63, 4), ("side-by-side", 243, 4),
       // A power failure corrupts the journal record that marks a POST as never delivered.
       ("power", 421, 3), ("power", 181, 3),
-      // Two limits on one key have the same rate, and a third has a higher one, which bounds them together.
-      ("upgrade", 700_355, 5),
+      // Two limits on one key exceed the lower one together, while a third is higher.
+      ("upgrade", 700_355, 5), ("upgrade", 4_200_410, 5),
     ])
   func regressions(_ name: String, _ seed: Int, _ nodes: Int) throws { try expectSuccess(name, [(seed, nodes)]) }
 

@@ -51,10 +51,10 @@ struct LimitChecker {
   ///
   /// - Parameter inFlight: the attempts on legacy nodes whose results the same coordinator process awaits, including
   ///   `run`.
-  mutating func received(_ run: VirtualRun, among inFlight: [VirtualRun], at now: Instant) {
+  mutating func received(_ run: VirtualRun, among inFlight: [VirtualRun], highest: Int, at now: Instant) {
     guard let limit = run.task.limit?.concurrency else { return }
-    // Tasks with the same key but a higher limit are allowed to exceed this one, so they do not count.
-    let count = inFlight.count { $0.task.key == run.task.key && $0.task.limit?.concurrency ?? .max <= limit }
+    // Each limit holds for its own tasks, and the key's `highest` for all together.
+    let count = inFlight.count { $0.task.key == run.task.key && ($0.task.limit == run.task.limit || limit == highest) }
     if count > limit {
       // The message calls legacy nodes "released", as the scenario language does.
       reportViolation("released nodes have \(count) of \(run.task.key ?? "") at \(now.text), and \(limit) may")

@@ -39,7 +39,8 @@ extension BatchWorld {
     let awaited = nodes.filter { !$0.enforcesLimits }.flatMap { worker in
       worker.runs.values.filter { worker.shards[$0.shard].map { $0.senderLife == life && $0.reader != nil } ?? false }
     }
-    checkers.limits.received(run, among: awaited, at: now)
+    let limits = batches.flatMap(\.tasks).filter { $0.key == run.task.key }.map { $0.limit?.concurrency ?? .max }
+    checkers.limits.received(run, among: awaited, highest: limits.max() ?? .max, at: now)
   }
 
   /// Starts processing queued runs while the node has capacity.
