@@ -38,6 +38,8 @@ struct BatchSimulationTests {
       ("power", 421, 3), ("power", 181, 3),
       // Two limits on one key exceed the lower one together, while a third is higher.
       ("upgrade", 700_355, 5), ("upgrade", 4_200_410, 5),
+      // A task's deadline frees its slot while an older node still runs it.
+      ("upgrade", 4_200_359, 5),
     ])
   func regressions(_ name: String, _ seed: Int, _ nodes: Int) throws { try expectSuccess(name, [(seed, nodes)]) }
 

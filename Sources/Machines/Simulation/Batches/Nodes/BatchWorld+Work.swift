@@ -34,10 +34,15 @@ extension BatchWorld {
 
   /// Checks a concurrency limit for nodes of an older release, for which the coordinator must enforce the limit itself.
   private mutating func checkLegacyLimit(_ run: VirtualRun) {
-    guard run.task.limit?.concurrency != nil, let life = coordinator?.life else { return }
-    // Count only the runs of shards that the current coordinator process has sent and is still reading.
+    guard run.task.limit?.concurrency != nil, let coordinator else { return }
+    // Count only the runs of shards that the current coordinator process has sent and is still reading. A task that has
+    // ended at its deadline runs on until the cancellation arrives.
     let awaited = nodes.filter { !$0.enforcesLimits }.flatMap { worker in
-      worker.runs.values.filter { worker.shards[$0.shard].map { $0.senderLife == life && $0.reader != nil } ?? false }
+      worker.runs.values.filter { other in
+        guard let shard = worker.shards[other.shard] else { return false }
+        return shard.senderLife == coordinator.life && shard.reader != nil
+          && coordinator.machine.scheduler.task(other.index, of: shard.batch)?.state == .running
+      }
     }
     let limits = batches.flatMap(\.tasks).filter { $0.key == run.task.key }.map { $0.limit?.concurrency ?? .max }
     checkers.limits.received(run, among: awaited, highest: limits.max() ?? .max, at: now)
