@@ -60,8 +60,10 @@ struct LeaseChannel: Sendable {
   private var consecutiveFailures = 0
   private var consecutiveRefusals = 0
   private var nextPollAt: Instant?
-  /// How many first polls may still reach the node: all without a lease message or a refusal as their outcome.
+  /// How many first polls may still reach the node.
   private var lostFirstPolls = 0
+  /// When TCP has given up on all of them.
+  private var firstPollsExpireAt = Instant.zero
 
   /// Begins a new session, and forgets the orders and polls of the previous one.
   mutating func open() {
@@ -106,6 +108,7 @@ struct LeaseChannel: Sendable {
     if nodeTimestamp == 0 {
       session = number
       lostFirstPolls += 1
+      firstPollsExpireAt = now + .seconds(15 * 60)
     }
     polls.append(number)
     var message = LeaseMessage(session: session)
@@ -137,6 +140,7 @@ struct LeaseChannel: Sendable {
       forgetFailures()
       nodeTimestamp = max(nodeTimestamp, response.nodeTimestamp)
       lastResponse = now
+      if now >= firstPollsExpireAt { lostFirstPolls = 0 }
       // A poll that was scheduled before this response would follow it too soon.
       if evadingProbes { nextPollAt = nil }
       return .reports(stream.accept(response.reports, from: response.offset, acknowledging: response.received))

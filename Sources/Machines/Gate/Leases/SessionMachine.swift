@@ -133,7 +133,7 @@ package struct SessionMachine<Poll> {
   private static func timestamp(of now: Instant) -> Int { max(1, Int(now.nanoseconds / 1_000_000)) }
 }
 
-/// What one poll means for a node's gate.
+/// A poll's orders and renewal.
 package struct LeaseUpdate {
   let orders: ArraySlice<LeaseOrder>
   /// When the node sent the latest response that the coordinator has received. All leases are renewed from that time.

@@ -11,7 +11,7 @@ package import Messages
 /// wakeup at that time, which replaces the previous one. The caller then calls `wake`, lists the held tasks, sends
 /// their `report`, and calls `conclude`.
 package struct StartReportMachine: Sendable {
-  /// What became of the report after a wakeup.
+  /// The outcome of a report.
   package enum Delivery { case unneeded, sent, congested }
 
   /// The held tasks as the coordinator knows them, by task index; nil until the first report is sent.

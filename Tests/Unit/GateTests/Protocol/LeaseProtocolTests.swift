@@ -98,8 +98,13 @@ struct LeaseProtocolTests {
     #expect(names == ["new"])
   }
 
-  @Test func leasesOfANodeThatHasLeftAreFreeOnceAnotherProcessHasItsAddress() {
+  @Test(arguments: [false, true])
+  func leasesOfANodeThatHasLeftAreFreeOnceAnotherProcessHasItsAddress(lostAPollLongAgo: Bool) {
     let world = LeaseWorld(nodes: 2, seed: 1)
+    if lostAPollLongAgo {
+      world.nodes[0].frozenUntil = world.now + .seconds(11)
+      world.run(for: 1_000)
+    }
     let gone = world.leaveWithLease()
     world.stop(gone)
     world.startNode("stranger", at: gone.authority)
