@@ -242,7 +242,7 @@ let package = Package(
       of: "Main",
       [
         "Main", "Ignareo", "Digests", "Flags", "Gossip", "JSON", "Loop", "Net", "HTTP", "Clockwork", "Simulation",
-        "Batch", "Fetch", "Job", "Messages", "IgnareoClient", "FakeCoordinators",
+        "Batch", "Fetch", "Job", "Messages", "IgnareoClient", "FakeCoordinators", "Coordinator",
       ]),
     tests(of: "Tidy", [], kind: "Style"),
     tests(of: "Cluster", ["Clockwork", "JSON", "HTTP", "Loop", "Net"], kind: "EndToEnd"),

@@ -39,7 +39,7 @@ import Testing
     arguments: ["ftp://ann:S3CRET@a.example/?S3CRET", "http://ann:S3CRET@a:99999/", "ann:S3CRET@a", "http://a:S3CRET"])
   func refused(url: String) {
     do throws(Problem) {
-      _ = try SubmissionOptions.checked(callbackURL: url)
+      _ = try BatchOptions.checked(callbackURL: url)
       Issue.record("\(url) was taken")
     } catch {
       let detail = "\(error)"

@@ -73,15 +73,13 @@ import Testing
 
   @Test("uploads go to the right endpoint, and an open batch may start without tasks")
   func open() throws {
-    #expect(UploadTarget.batches(isOpen: false).pathAndQuery(name: nil) == "/batches")
-    #expect(UploadTarget.batches(isOpen: false, resultsTo: "p").pathAndQuery(name: nil) == "/batches?results_to=p")
-    #expect(UploadTarget.batches(isOpen: true).pathAndQuery(name: "a b") == "/batches?open=true&name=a%20b")
-    #expect(UploadTarget.tasks(batch: "b1").pathAndQuery(name: nil) == "/batches/b1/tasks")
+    #expect(UploadTarget.tasks(batch: "b1").path == "/batches/b1/tasks")
+    let options = try SubmitPlan(scan(.submit, ["/dev/null", "--open"])).options
     let target = try FakeCoordinator.serveCommand { exchange, _ in
       exchange.collectBody(upTo: 1_000) { _ in exchange.respond(text: #"{"id":"b"}"#) }
     } _: { client, fake in
       let input = try InputFile("/dev/null")
-      _ = try await Upload(client, Submission(target: .batches(isOpen: true))).send(input)
+      _ = try await Upload(client, Submission(options: options)).send(input)
       return fake.targets
     }
     #expect(target == ["/batches?open=true"])

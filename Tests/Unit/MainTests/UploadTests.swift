@@ -1,3 +1,4 @@
+import Coordinator
 import FakeCoordinators
 import Glibc
 import HTTP
@@ -34,7 +35,9 @@ import Testing
         exchange.respond(text: "{}")
       }
     } _: { client, _ in
-      _ = try await Upload(client, Submission(name: name)).send(input)
+      var submission = Submission()
+      submission.options.name = name
+      _ = try await Upload(client, submission).send(input)
       return box.sent
     }
   }

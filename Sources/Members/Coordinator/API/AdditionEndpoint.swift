@@ -30,21 +30,21 @@ final class AdditionEndpoint {
   }
 
   func addTasks(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
-    let options = try SubmissionOptions(ofAddition: exchange)
+    let head = try SubmissionHead(of: .addition, exchange)
     guard batch.manifest.poolJoin == nil else { throw Self.fedByPools(batch) }
-    guard let intake = batch.intake else { return try replayResponse(exchange, options, of: batch) }
-    if let key = options.scopedKey(of: exchange) {
+    guard let intake = batch.intake else { return try replayResponse(exchange, head, of: batch) }
+    if let key = head.scopedKey(of: exchange) {
       switch intake.keys[key] {
       case .inProgress?: throw .keyInUse
-      case .accepted(let earlier, _)?: return handleReusedKey(exchange, options, with: earlier, batch)
+      case .accepted(let earlier, _)?: return handleReusedKey(exchange, head, with: earlier, batch)
       // The key looks unused, but reject it if a database failover lost its request, whose tasks may have run.
       case nil: try registry.lostKeys.check(key.within(batch: batch.id))
       }
     }
     guard intake.state == .open else { throw .closedBatch(batch) }
     let target = OpenBatch(batch: batch, intake: intake, writer: journal.writer, renderer: renderer)
-    let addition = try TaskAddition(exchange, options, to: target, admission)
-    if let key = options.scopedKey(of: exchange) { intake.reserve(key: key) }
+    let addition = try TaskAddition(exchange, head, to: target, admission)
+    if let key = head.scopedKey(of: exchange) { intake.reserve(key: key) }
     addition.start()
   }
 
@@ -64,22 +64,22 @@ final class AdditionEndpoint {
   /// Handles a request to a batch that has ended. Such a batch accepts no tasks, but a repeat of a request that it
   /// accepted earlier still gets that request's receipt (the indexes assigned to its tasks).
   private func replayResponse(
-    _ exchange: HTTPExchange, _ options: SubmissionOptions, of batch: BatchRecord
+    _ exchange: HTTPExchange, _ head: SubmissionHead, of batch: BatchRecord
   ) throws(Problem) {
-    guard batch.manifest.isOpen, let key = options.scopedKey(of: exchange) else { throw .closedBatch(batch) }
+    guard batch.manifest.isOpen, let key = head.scopedKey(of: exchange) else { throw .closedBatch(batch) }
     batch.journal.findAddition(key) { [self] lookup in
       guard case .success(let earlier) = lookup else { return exchange.respond(.unreadable) }
       guard let earlier else { return exchange.respond(.closedBatch(batch)) }
-      handleReusedKey(exchange, options, with: earlier, batch)
+      handleReusedKey(exchange, head, with: earlier, batch)
     }
   }
 
   /// Handles a reused idempotency key. An identical request gets the original receipt, and a different request is
   /// rejected.
   private func handleReusedKey(
-    _ exchange: HTTPExchange, _ options: SubmissionOptions, with earlier: BatchManifest.Addition, _ batch: BatchRecord
+    _ exchange: HTTPExchange, _ head: SubmissionHead, with earlier: BatchManifest.Addition, _ batch: BatchRecord
   ) {
-    options.compareBody(of: exchange, with: earlier.digest) { [renderer] isSame in
+    head.compareBody(of: exchange, with: earlier.digest) { [renderer] isSame in
       guard isSame else { return exchange.respond(.keyReused) }
       exchange.respond(json: renderer.bytes(of: batch, receipt: earlier.receipt))
     }

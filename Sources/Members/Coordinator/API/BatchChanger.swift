@@ -77,7 +77,7 @@ struct BatchChanger {
       throw .missingSecret(name)
     }
     guard !document.secrets.isEmpty else { return Secrets() }
-    return try SubmissionOptions.checked(
+    return try BatchOptions.checked(
       secrets: document.secrets.json, over: secrets[batch.id] ?? Secrets())
   }
 

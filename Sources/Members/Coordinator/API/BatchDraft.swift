@@ -18,8 +18,13 @@ final class BatchDraft {
   @exclusivity(unchecked) private var table = TaskTable()
   /// The number of tasks that were dropped because their `once` key was already used.
   private(set) var duplicates = 0
-  var name: String?
-  var callbackURL: String?
+  var options = BatchOptions() {
+    didSet {
+      tasks.defaults = options.defaults
+      tasks.mayBeEmpty = options.isOpen
+      change.stopAfter = options.stopAfter ?? change.stopAfter
+    }
+  }
   /// The W3C trace context to use if the submission has none.
   var trace: TraceParent?
   /// For a retry, the earlier batch and the selection of its tasks.
@@ -29,16 +34,11 @@ final class BatchDraft {
   /// The initial setting overrides: the submission's `stop_after` or, for a retry, the changes made to the earlier
   /// batch.
   var change = BatchChange()
-  var secrets = Secrets()
   /// The batch that `?inherit=` names. `inheritHistory` copies its state.
   var ancestor: BatchRecord?
-  /// The name of the pool (a collection of inputs for other batches) that receives the values of the batch's results.
-  var resultsTo: String?
   /// The task template, and in `take` the names of the pools whose items fill it in. Nil if the client submits the
   /// tasks directly.
   var poolJoin: (template: JSONValue, take: [String])? { didSet { tasks.mayBeEmpty = poolJoin != nil } }
-  /// Whether more tasks may be added later. An open batch may start empty.
-  var isOpen = false { didSet { tasks.mayBeEmpty = isOpen } }
 
   init(id: UUIDv7, journal: BatchJournal) {
     self.id = id

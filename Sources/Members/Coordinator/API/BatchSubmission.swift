@@ -10,19 +10,19 @@ import Net
 final class BatchSubmission<Draft: LineDraft>: SubmissionReceiver {
   let draft: Draft
   private let exchange: HTTPExchange
-  private let options: SubmissionOptions
+  private let head: SubmissionHead
   private let batch: BatchDraft
   private let endpoint: SubmissionEndpoint
   private let journal: Journal
   private let registry: BatchRegistry
 
   init(
-    _ exchange: HTTPExchange, _ options: SubmissionOptions, _ batch: BatchDraft, readBy draft: Draft,
+    _ exchange: HTTPExchange, _ head: SubmissionHead, _ batch: BatchDraft, readBy draft: Draft,
     _ endpoint: SubmissionEndpoint,
     _ journal: Journal, registry: BatchRegistry
   ) {
     self.exchange = exchange
-    self.options = options
+    self.head = head
     self.batch = batch
     self.endpoint = endpoint
     self.draft = draft
@@ -39,18 +39,8 @@ final class BatchSubmission<Draft: LineDraft>: SubmissionReceiver {
     batch.journal.makeTasksDurable { reader.resume() }
   }
 
-  var purpose: SubmissionDocument.Purpose { .batch(isOpen: batch.isOpen) }
-
   func applySettings(_ document: SubmissionDocument) throws(Problem) {
-    batch.name = document.name ?? batch.name
-    batch.callbackURL = document.callbackURL ?? batch.callbackURL
-    batch.resultsTo = document.resultsTo ?? batch.resultsTo
-    batch.isOpen = document.isOpen
-    batch.change.stopAfter = document.stopAfter ?? batch.change.stopAfter
-    if let secrets = document.secrets {
-      batch.secrets = try SubmissionOptions.checked(secrets: secrets, over: batch.secrets)
-    }
-    batch.tasks.defaults = try document.defaults(over: batch.tasks.defaults)
+    batch.options = document.options
     if let template = document.template, let take = document.take {
       try Self.check(template, take, batch.tasks.defaults)
       batch.poolJoin = (template, take)
@@ -74,10 +64,10 @@ final class BatchSubmission<Draft: LineDraft>: SubmissionReceiver {
       if let problem = problem ?? endpoint.claimRetriedTasks(of: batch, exchange, owner: exchange.caller?.name) {
         refuse(problem)
       } else {
-        endpoint.accept(exchange, options, batch, digest)
+        endpoint.accept(exchange, head, batch, digest)
       }
     }
   }
 
-  func refuse(_ problem: Problem) { endpoint.refuse(exchange, options, batch, problem) }
+  func refuse(_ problem: Problem) { endpoint.refuse(exchange, head, batch, problem) }
 }

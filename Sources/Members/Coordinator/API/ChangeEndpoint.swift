@@ -50,7 +50,7 @@ struct ChangeDocument: Equatable {
       }
       resends = flag
     }
-    if let given = value["secrets"] { secrets = try SubmissionOptions.checked(secrets: given) }
+    if let given = value["secrets"] { secrets = try BatchOptions.checked(secrets: given) }
     do throws(TaskSpecError) { change = try BatchChange(value) } catch {
       throw .badRequest("\(error.pointer): \(error.detail).", pointer: error.pointer.description)
     }

@@ -91,19 +91,19 @@ final class PoolEndpoints {
 
   func addItems(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
     guard PoolName.isValid(name) else { throw .badPoolName(name) }
-    let options = try SubmissionOptions(ofItems: exchange)
-    if let key = options.scopedKey(of: exchange) {
+    let head = try SubmissionHead(of: .items, exchange)
+    if let key = head.scopedKey(of: exchange) {
       switch pools.use(ofKey: key, name) {
       case .inProgress?: throw .keyInUse
-      case .accepted(let earlier, _)?: return handleReusedKey(exchange, options, with: earlier.digest, name)
+      case .accepted(let earlier, _)?: return handleReusedKey(exchange, head, with: earlier.digest, name)
       // The key looks unused, but reject it if a database failover lost its request, whose items may have been used.
       case nil: try registry.lostKeys.check(key.within(pool: name))
       }
     }
-    let addition = ItemAddition(exchange, options, to: name, self)
+    let addition = ItemAddition(exchange, head, to: name, self)
     if let problem = addition.rejection { throw problem }
-    if let key = options.scopedKey(of: exchange) { pools.reserve(key: key, name) }
-    SubmissionReader(exchange, options, for: addition).start()
+    if let key = head.scopedKey(of: exchange) { pools.reserve(key: key, name) }
+    SubmissionReader(exchange, head, for: addition).start()
   }
 
   /// The error response while the journal cannot be written.
@@ -115,9 +115,9 @@ final class PoolEndpoints {
   /// Handles a reused idempotency key. An identical request gets the pool's status, and a different request is
   /// rejected.
   private func handleReusedKey(
-    _ exchange: HTTPExchange, _ options: SubmissionOptions, with digest: BatchManifest.Digest, _ name: String
+    _ exchange: HTTPExchange, _ head: SubmissionHead, with digest: BatchManifest.Digest, _ name: String
   ) {
-    options.compareBody(of: exchange, with: digest) { [pools] isSame in
+    head.compareBody(of: exchange, with: digest) { [pools] isSame in
       guard isSame, let pool = pools[name] else { return exchange.respond(.keyReused) }
       exchange.respond(json: PoolDocument.bytes(of: pool, pools))
     }
@@ -133,20 +133,20 @@ private final class ItemAddition: SubmissionReceiver {
   /// The items that were read from the body so far.
   let draft: ItemDraft
   private let exchange: HTTPExchange
-  private let options: SubmissionOptions
+  private let head: SubmissionHead
   private let name: String
   private let endpoint: PoolEndpoints
 
-  init(_ exchange: HTTPExchange, _ options: SubmissionOptions, to name: String, _ endpoint: PoolEndpoints) {
+  init(_ exchange: HTTPExchange, _ head: SubmissionHead, to name: String, _ endpoint: PoolEndpoints) {
     self.exchange = exchange
-    self.options = options
+    self.head = head
     self.name = name
     self.endpoint = endpoint
     draft = ItemDraft { [endpoint] in endpoint.memoryBudget.usedBytes += $0 }
   }
 
   /// The mode that the request asks for with `?reuse=`, or nil if it does not specify one.
-  private var use: Pool.Use? { options.reuse.map { .lent($0) } }
+  private var use: Pool.Use? { head.options.reuse.map { .lent($0) } }
 
   private var isReusable: Bool { use != nil || endpoint.pools[name]?.isLent == true }
 
@@ -172,8 +172,6 @@ private final class ItemAddition: SubmissionReceiver {
 
   let tooLargeHint = "send the items in several requests."
 
-  let purpose = SubmissionDocument.Purpose.items
-
   func applySettings(_ document: SubmissionDocument) {}
 
   /// Writes the items to the pool, creating the pool if needed, and responds once they are durable.
@@ -182,7 +180,7 @@ private final class ItemAddition: SubmissionReceiver {
     let pool: PoolRecord
     do throws(Problem) { pool = try endpoint.pools.open(name) } catch { return refuse(error) }
     // The idempotency key and digest are stored with the items, so that a repeated request is recognized.
-    let origin = options.scopedKey(of: exchange).map {
+    let origin = head.scopedKey(of: exchange).map {
       ItemOrigin.call(BatchManifest.Addition($0, digest: digest.value))
     }
     let items = draft.takeItems()
@@ -200,7 +198,7 @@ private final class ItemAddition: SubmissionReceiver {
 
   func refuse(_ problem: Problem) {
     endpoint.memoryBudget.usedBytes -= draft.bytes
-    if let key = options.scopedKey(of: exchange) { endpoint.pools.release(key: key, name) }
+    if let key = head.scopedKey(of: exchange) { endpoint.pools.release(key: key, name) }
     exchange.respond(problem)
   }
 }

@@ -6,6 +6,7 @@ struct RequestQuery {
   private let query: Query
 
   init(_ exchange: HTTPExchange) { query = exchange.request.query }
+  init(_ query: Query) { self.query = query }
 
   var items: [Query.Item] { query.items }
 

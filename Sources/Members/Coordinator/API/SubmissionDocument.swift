@@ -8,61 +8,32 @@ import Net
 /// Instead of `tasks`, a body can have `"template":{…},"take":["pool",…]`. The tasks are then created by filling in the
 /// template with items from those pools (named collections of inputs).
 struct SubmissionDocument: Sendable {
-  /// The kind of request that the body belongs to, which determines the fields that it may have.
-  enum Purpose: Sendable {
-    /// A new batch.
-    ///
-    /// - Parameter isOpen: the value of the `?open=` query parameter.
-    case batch(isOpen: Bool)
-    /// More tasks for an existing batch: an object with only `tasks` and `defaults`, or a bare array of tasks.
-    case addition
-    /// Items for a pool: an array of any JSON values.
-    case items
-  }
-
-  private(set) var name: String?
-  private(set) var callbackURL: String?
-  /// The name of the pool that receives the values of the batch's results.
-  private(set) var resultsTo: String?
-  /// Whether more tasks may be added to the batch later.
-  private(set) var isOpen = false
+  /// The options of the request's query and headers, overruled by those of the body.
+  private(set) var options: BatchOptions
   private(set) var tasks: [JSONValue] = []
-  private(set) var defaults: TaskFields?
   private(set) var template: JSONValue?
   /// The names of the pools whose items fill in `template`.
   private(set) var take: [String]?
-  /// Named credentials that the tasks refer to.
-  private(set) var secrets: JSONValue?
-  /// The batch pauses after this many consecutive responses that deny access. 0 disables the pause.
-  private(set) var stopAfter: Int?
-
-  /// Whether the body is a bare array instead of an object.
+  /// Whether the body is a bare array instead of an object, as that of an addition may be and that of items must be.
   private(set) var isBareArray = false
-  private var isAddition = false
-  private var isForItems = false
+  private let request: BatchOptions.Request
   private var seenKeys: Set<String> = []
 
-  init(_ body: [UInt8], for purpose: Purpose) throws(Problem) {
-    var allowsBareArray = true
-    switch purpose {
-    case .batch(let isOpen):
-      self.isOpen = isOpen
-      allowsBareArray = false
-    case .addition: isAddition = true
-    case .items: isForItems = true
-    }
+  init(_ body: [UInt8], of request: BatchOptions.Request, over options: BatchOptions) throws(Problem) {
+    self.request = request
+    self.options = options
     let value: JSONValue
     do throws(JSONError) {
       value = try JSONValue.parse(body)
     } catch {
       throw .invalidJSON("\(error.message) (\(error.position(in: body)))")
     }
-    if allowsBareArray, value.kind == .array {
+    if request == .addition || request == .items, value.kind == .array {
       tasks = elements(of: value)
       isBareArray = true
       return
     }
-    if case .items = purpose {
+    if request == .items {
       throw .badRequest("A JSON body must be an array of items; use NDJSON for one item per line.", pointer: "")
     }
     guard value.kind == .object else {
@@ -75,7 +46,7 @@ struct SubmissionDocument: Sendable {
       try checkTemplateFields(value)
       return
     }
-    guard value["tasks"] != nil || self.isOpen else {
+    guard value["tasks"] != nil || self.options.isOpen else {
       throw .badRequest("tasks is missing: an array of task objects.", pointer: "/tasks")
     }
   }
@@ -90,20 +61,10 @@ struct SubmissionDocument: Sendable {
       throw .badRequest(
         "take is missing: template requires the names of the pools that supply its items.", pointer: "/take")
     }
-    for (name, isPresent) in [("tasks", value["tasks"] != nil), ("open", isOpen)] where isPresent {
+    for (name, isPresent) in [("tasks", value["tasks"] != nil), ("open", options.isOpen)] where isPresent {
       throw .badRequest(
         "\(name) cannot be combined with template: all tasks of the batch are created from pool items.",
         pointer: "/\(name)")
-    }
-  }
-
-  /// Merges the document's task defaults with those from the query string. The document's take precedence.
-  func defaults(over query: TaskFields?) throws(Problem) -> TaskFields? {
-    guard let defaults else { return query }
-    do throws(TaskSpecError) {
-      return try defaults.over(query)
-    } catch {
-      throw .badRequest(error.detail, pointer: "/defaults")
     }
   }
 
@@ -115,11 +76,11 @@ struct SubmissionDocument: Sendable {
     var invalidCount: Int = 0
     list.forEachElement { element in
       guard invalidCount < CoordinatorLimits.maxReportedErrors,
-        !isForItems
+        request != .items
           || elements.count <= CoordinatorLimits.maxAdditionBytes / CoordinatorLimits.bufferedTaskOverheadBytes
       else { return }
       elements.append(element)
-      if !isForItems, element.kind != .object { invalidCount += 1 }
+      if request != .items, element.kind != .object { invalidCount += 1 }
     }
     return elements
   }
@@ -129,69 +90,32 @@ struct SubmissionDocument: Sendable {
       throw .badRequest(
         "\(key.truncated) appears twice; specify it once.", pointer: JSONPointer(tokens: [key.truncated]).description)
     }
+    if try options.decode(key, value, of: request) { return }
     switch key {
-    case _ where isAddition && !(key == "tasks" || key == "defaults"):
-      throw .badRequest(
-        "\(key.truncated) is not allowed here; a request that adds to a batch accepts tasks and defaults.",
-        pointer: JSONPointer(tokens: [key.truncated]).description)
-    // A null value is the same as omitting the field.
-    case "name" where value.isNull, "defaults" where value.isNull, "callback_url" where value.isNull,
-      "results_to" where value.isNull, "open" where value.isNull, "template" where value.isNull,
-      "take" where value.isNull, "secrets" where value.isNull, "stop_after" where value.isNull:
-      break
-    case "secrets": secrets = value
-    case "stop_after":
-      do { stopAfter = try BatchChange(.object { $0.member("stop_after", value) }).stopAfter } catch {
-        throw .badRequest("\(error.detail).", pointer: "/stop_after")
-      }
-    case "open":
-      guard let flag = value.bool else { throw .badRequest("open must be true or false.", pointer: "/open") }
-      isOpen = flag
-    case "template":
-      try Self.checkSize(of: value, "a template", at: key)
-      template = value
-    case "take": take = try Self.poolNames(value)
-    case "name":
-      guard let text = value.string else { throw .badRequest("name must be a string.", pointer: "/name") }
-      name = try SubmissionOptions.checked(name: text)
-    case "callback_url":
-      guard let text = value.string else {
-        throw .badRequest("callback_url must be a string.", pointer: "/callback_url")
-      }
-      callbackURL = try SubmissionOptions.checked(callbackURL: text)
-    case "results_to":
-      guard let text = value.string else { throw .badRequest("results_to must be a string.", pointer: "/results_to") }
-      resultsTo = try SubmissionOptions.checked(resultsTo: text)
     case "tasks":
       guard value.kind == .array else {
         throw .badRequest(
           "tasks must be an array of task objects, not \(value.kind.nameWithArticle).", pointer: "/tasks")
       }
       tasks = elements(of: value)
-    case "defaults":
-      // The defaults are merged into every task, so the size limit of a task applies to them too.
-      try Self.checkSize(of: value, "the defaults object", at: key)
-      do throws(TaskSpecError) {
-        defaults = try TaskFields(value)
-      } catch {
-        let error = error.prefixed(JSONPointer(tokens: ["defaults"]))
-        throw .badRequest("\(error.pointer): \(error.detail)", pointer: error.pointer.description)
-      }
+    case "template" where request != .addition:
+      try Self.checkSize(of: value, "a template", at: "/template")
+      template = value.isNull ? nil : value
+    case "take" where request != .addition: take = value.isNull ? nil : try Self.poolNames(value)
     default:
-      let name = key.truncated
+      let known = ["tasks"] + (request == .batch ? ["template", "take"] : []) + BatchOptions.names(inBodyOf: request)
       throw .badRequest(
-        "\(name) is not a known field; a submission has name, tasks, defaults, callback_url, results_to, open, "
-          + "template, take, secrets and stop_after.",
-        pointer: JSONPointer(tokens: [name]).description)
+        "\(key.truncated) is not a known field; this request accepts \(known.joined(separator: ", ")).",
+        pointer: JSONPointer(tokens: [key.truncated]).description)
     }
   }
 
-  private static func checkSize(of value: JSONValue, _ subject: String, at key: JSONKey) throws(Problem) {
+  static func checkSize(of value: JSONValue, _ subject: String, at pointer: String) throws(Problem) {
     guard value.bytes.count > TaskLimits.maxBytes else { return }
-    let detail = "/\(key.string): \(subject) must be at most \(TaskLimits.maxBytes) bytes (1 MiB), like a task"
+    let detail = "\(pointer): \(subject) must be at most \(TaskLimits.maxBytes) bytes (1 MiB), like a task"
     throw Problem(
       status: 413, code: "too_large", title: "A task is too large; nothing was stored", detail: detail,
-      errors: [Problem.ErrorDetail(pointer: "/\(key.string)", detail: detail)])
+      errors: [Problem.ErrorDetail(pointer: pointer, detail: detail)])
   }
 
   private static func poolNames(_ value: JSONValue) throws(Problem) -> [String] {

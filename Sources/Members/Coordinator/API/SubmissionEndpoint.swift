@@ -71,10 +71,12 @@ final class SubmissionEndpoint {
 
   /// Calls `body` with the ancestor, or with nil if there is none. The ancestor is the batch that `?inherit=` names,
   /// whose deduplication keys, shared context and uploaded code the new batch copies. It may have to be read from disk.
-  private func withAncestor(_ exchange: HTTPExchange, _ body: @escaping (BatchRecord?) throws(Problem) -> Void)
+  private func withAncestor(
+    _ head: SubmissionHead, _ exchange: HTTPExchange, _ body: @escaping (BatchRecord?) throws(Problem) -> Void
+  )
     throws(Problem)
   {
-    guard let text = RequestQuery(exchange)["inherit"] else { return try body(nil) }
+    guard let text = head.options.inherit else { return try body(nil) }
     guard let id = UUIDv7(text) else { throw .badParameter("inherit", text, "a batch ID") }
     registry.find(id) { batch in
       do throws(Problem) {
@@ -95,26 +97,18 @@ final class SubmissionEndpoint {
   }
 
   func submit(_ exchange: HTTPExchange) throws(Problem) {
-    try withAncestor(exchange) { [self] ancestor throws(Problem) in try submit(exchange, ancestor) }
+    let head = try SubmissionHead(of: .batch, exchange)
+    try withAncestor(head, exchange) { [self] ancestor throws(Problem) in try submit(exchange, head, ancestor) }
   }
 
-  private func submit(_ exchange: HTTPExchange, _ ancestor: BatchRecord?) throws(Problem) {
-    // With `?retries=true`, the body also says which tasks of earlier batches the new tasks retry.
-    let hasLinks = try RequestQuery(exchange).flag("retries")
-    try beginDraft(exchange, SubmissionOptions(exchange)) { [self] options, draft in
+  private func submit(_ exchange: HTTPExchange, _ head: SubmissionHead, _ ancestor: BatchRecord?) throws(Problem) {
+    try beginDraft(exchange, head) { [self] draft in
       draft.ancestor = ancestor
-      draft.name = options.name ?? options.defaultName
-      draft.callbackURL = options.callbackURL
-      draft.isOpen = options.isOpen
-      draft.resultsTo = options.resultsTo
-      draft.tasks.defaults = options.defaults
-      draft.secrets = options.secrets
-      draft.change.stopAfter = options.stopAfter
       func read(by lineDraft: some LineDraft) {
-        let submission = BatchSubmission(exchange, options, draft, readBy: lineDraft, self, journal, registry: registry)
-        SubmissionReader(exchange, options, for: submission).start()
+        let submission = BatchSubmission(exchange, head, draft, readBy: lineDraft, self, journal, registry: registry)
+        SubmissionReader(exchange, head, for: submission).start()
       }
-      if hasLinks { read(by: LinkedTaskDraft(draft)) } else { read(by: draft.tasks) }
+      if head.options.hasRetryLinks { read(by: LinkedTaskDraft(draft)) } else { read(by: draft.tasks) }
     }
   }
 
@@ -140,42 +134,41 @@ final class SubmissionEndpoint {
 
   /// Creates a new batch from the failed tasks of `batch` or, with `?listed=true`, from the tasks that the body lists.
   func retry(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
-    let options = try SubmissionOptions(ofRetry: exchange)
+    let head = try SubmissionHead(of: .retry, exchange)
     let isListed = try RequestQuery(exchange).flag("listed")
     if isListed { try Self.checkOwner(of: batch, exchange) }
     // The body is needed only for the list of tasks or for the batch's secrets, which the caller must supply again.
     guard isListed || !batch.manifest.secretNames.isEmpty else {
-      return try retry(batch, options, options.secrets, nil, exchange)
+      return try retry(batch, head, nil, exchange)
     }
     exchange.collectBody(upTo: isListed ? RetryList.maxBodyBytes : CoordinatorLimits.maxChangeBytes) { [self] result in
       do throws(Problem) {
-        var (options, secrets) = (options, options.secrets)
+        var head = head
         let body = try? JSONValue.parse(try result.get())
         let list = isListed ? try RetryList(body, of: batch) : nil
         // The list counts toward the idempotency check, but the secrets do not.
-        if isListed { options.signature += body?.setting("secrets", to: nil).text ?? "" }
+        if isListed { head.signature += body?.setting("secrets", to: nil).text ?? "" }
         if let given = body?["secrets"] {
-          secrets = try SubmissionOptions.checked(secrets: given, over: secrets)
+          head.options.secrets = try BatchOptions.checked(secrets: given, over: head.options.secrets)
         }
-        if let name = batch.manifest.secretNames.first(where: { !secrets.names.contains($0) }) {
+        if let name = batch.manifest.secretNames.first(where: { !head.options.secrets.names.contains($0) }) {
           throw .missingSecret(name)
         }
-        try retry(batch, options, secrets, list, exchange)
+        try retry(batch, head, list, exchange)
       } catch { exchange.respond(error) }
     }
   }
 
   /// Continues a retry once its secrets and its optional list of tasks are known, by creating and filling the draft.
-  private func retry(
-    _ batch: BatchRecord, _ options: SubmissionOptions, _ secrets: Secrets, _ list: RetryList?, _ exchange: HTTPExchange
-  ) throws(Problem) {
-    try withAncestor(exchange) { [self] ancestor throws(Problem) in
+  private func retry(_ batch: BatchRecord, _ head: SubmissionHead, _ list: RetryList?, _ exchange: HTTPExchange)
+    throws(Problem)
+  {
+    try withAncestor(head, exchange) { [self] ancestor throws(Problem) in
       try registry.withRetryChoice(of: batch, exchange) { [self] choice throws(Problem) in
-        try beginDraft(exchange, options) { [self] options, draft in
-          draft.name = options.name ?? batch.name ?? options.defaultName
-          draft.secrets = secrets
+        try beginDraft(exchange, head) { [self] draft in
+          draft.options.name = head.options.name ?? batch.name
           draft.ancestor = ancestor
-          fill(draft, from: batch, choice, list, options, exchange)
+          fill(draft, from: batch, choice, list, head, exchange)
         }
       }
     }
@@ -186,14 +179,14 @@ final class SubmissionEndpoint {
   /// - Parameter choice: the query's filter that selects the tasks to retry.
   private func fill(
     _ draft: BatchDraft, from batch: BatchRecord, _ choice: RetryChoice, _ list: RetryList?,
-    _ options: SubmissionOptions, _ exchange: HTTPExchange
+    _ head: SubmissionHead, _ exchange: HTTPExchange
   ) {
     let retry = choice.retry(of: batch, isListed: list != nil)
     draft.retry = retry
     draft.change = batch.change
     draft.trace = batch.manifest.trace
     // Send the results to the same pool as the original batch did, if that pool can still receive them.
-    draft.resultsTo = batch.manifest.resultsTo.map(\.name).flatMap { name in
+    draft.options.resultsTo = batch.manifest.resultsTo.map(\.name).flatMap { name in
       pools.obstacle(toFeeding: name, takingFrom: []) == nil ? name : nil
     }
     // Register the retry before reading its tasks, so that two concurrent requests do not both rerun them.
@@ -204,40 +197,42 @@ final class SubmissionEndpoint {
         problem
         ?? claimRetriedTasks(of: draft, exchange, owner: batch.manifest.owner, isExclusive: choice.skipsRetried)
       if let problem {
-        refuse(exchange, options, draft, problem)
+        refuse(exchange, head, draft, problem)
       } else {
         log.audit(.retryBatch, batch.id.text, detail: "batch=\(draft.id.text)", by: exchange)
-        accept(exchange, options, draft, options.digest)
+        accept(exchange, head, draft, head.digest)
       }
     }.readNext()
   }
 
   /// Creates a draft and passes it to `read`, unless the request's idempotency key was used before.
-  private func beginDraft(
-    _ exchange: HTTPExchange, _ options: SubmissionOptions, _ read: (SubmissionOptions, BatchDraft) -> Void
-  ) throws(Problem) {
+  private func beginDraft(_ exchange: HTTPExchange, _ head: SubmissionHead, _ read: (BatchDraft) -> Void)
+    throws(Problem)
+  {
     if let failure = journal.engine.failure { throw .noSpace(failure) }
-    if let key = options.scopedKey(of: exchange) {
+    if let key = head.scopedKey(of: exchange) {
       switch registry.use(ofKey: key) {
       case .inProgress?: throw .keyInUse
-      case .accepted(let digest, let id)?: return handleReusedKey(exchange, options, with: digest, of: id)
+      case .accepted(let digest, let id)?: return handleReusedKey(exchange, head, with: digest, of: id)
       case .deleted?: throw .batchGone(key.text)
       // The key looks unused, but reject it if a database failover lost its batch, whose tasks may have run.
       case nil: try registry.lostKeys.check(key)
       }
     }
     try registry.admitBatch(of: exchange.caller)
-    if let key = options.scopedKey(of: exchange) { registry.reserve(key: key) }
-    read(options, creator.makeDraft())
+    if let key = head.scopedKey(of: exchange) { registry.reserve(key: key) }
+    let draft = creator.makeDraft()
+    draft.options = head.options
+    read(draft)
   }
 
   // MARK: Accepting or rejecting a submission
 
   /// Rejects a submission. The response is sent only after the draft is deleted from disk, because the client may
   /// resubmit as soon as it learns that nothing was stored.
-  func refuse(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ draft: BatchDraft, _ problem: Problem) {
+  func refuse(_ exchange: HTTPExchange, _ head: SubmissionHead, _ draft: BatchDraft, _ problem: Problem) {
     forget(draft)
-    journal.drop(draft.id) { [self] in respond(exchange, options, problem) }
+    journal.drop(draft.id) { [self] in respond(exchange, head, problem) }
   }
 
   /// Removes the retry registration and the secrets of a draft that will not become a batch.
@@ -247,33 +242,33 @@ final class SubmissionEndpoint {
   }
 
   /// Responds with an error, and frees the idempotency key so that the client can use it again.
-  private func respond(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ problem: Problem) {
-    if let key = options.scopedKey(of: exchange) { registry.release(key: key) }
+  private func respond(_ exchange: HTTPExchange, _ head: SubmissionHead, _ problem: Problem) {
+    if let key = head.scopedKey(of: exchange) { registry.release(key: key) }
     exchange.respond(problem)
   }
 
   /// Stores the secrets and then commits the batch, so that an accepted batch never lacks its secrets.
-  func accept(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ draft: BatchDraft, _ digest: BodyDigest) {
-    secrets.store(draft.secrets, for: draft.id) { [self] failure in
-      if let failure { return refuse(exchange, options, draft, .secretsNotStored(failure)) }
-      commit(exchange, options, draft, digest)
+  func accept(_ exchange: HTTPExchange, _ head: SubmissionHead, _ draft: BatchDraft, _ digest: BodyDigest) {
+    secrets.store(draft.options.secrets, for: draft.id) { [self] failure in
+      if let failure { return refuse(exchange, head, draft, .secretsNotStored(failure)) }
+      commit(exchange, head, draft, digest)
     }
   }
 
   /// Builds the batch's manifest (its identity and settings), claims its pools, makes the batch durable, and responds.
-  private func commit(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ draft: BatchDraft, _ digest: BodyDigest)
-  {
+  private func commit(_ exchange: HTTPExchange, _ head: SubmissionHead, _ draft: BatchDraft, _ digest: BodyDigest) {
+    let options = draft.options
     var manifest = BatchManifest(
-      id: draft.id, name: draft.name, createdAt: WallClock.now, hasIDs: draft.tasks.hasIDs,
-      idempotencyKey: options.idempotencyKey, digest: options.idempotencyKey.map { _ in digest.value },
-      callbackURL: draft.callbackURL)
+      id: draft.id, name: options.name ?? options.defaultName, createdAt: WallClock.now, hasIDs: draft.tasks.hasIDs,
+      idempotencyKey: head.idempotencyKey, digest: head.idempotencyKey.map { _ in digest.value },
+      callbackURL: options.callbackURL)
     manifest.retry = draft.retry
-    manifest.secretNames = draft.secrets.names
+    manifest.secretNames = options.secrets.names
     manifest.owner = exchange.caller?.name
     manifest.retryLinks = draft.retryLinks
     manifest.trace = exchange.request.headers[TraceParent.field].flatMap { TraceParent($0) } ?? draft.trace
     // A batch that gets more tasks later, from a client or from pools, must store its defaults for those tasks.
-    if draft.isOpen || draft.poolJoin != nil {
+    if options.isOpen || draft.poolJoin != nil {
       manifest.isOpen = true
       manifest.defaults = draft.tasks.defaults.map { Array($0.source.bytes) }
     }
@@ -281,7 +276,7 @@ final class SubmissionEndpoint {
     var claimed: [PoolRecord] = []
     var resultPool: PoolRecord?
     do throws(Problem) {
-      if let name = draft.resultsTo,
+      if let name = options.resultsTo,
         let problem = pools.obstacle(toFeeding: name, takingFrom: draft.poolJoin?.take ?? [])
       {
         throw problem
@@ -291,7 +286,7 @@ final class SubmissionEndpoint {
         manifest.poolJoin = BatchManifest.PoolJoin(
           template: Array(poolJoin.template.bytes), sources: claimed.map { .init(name: $0.name, pool: $0.id) })
       }
-      if let name = draft.resultsTo {
+      if let name = options.resultsTo {
         let pool = try pools.claim(resultsTo: name)
         manifest.resultsTo = BatchManifest.NamedPool(name: name, pool: pool.id)
         claimed.append(pool)
@@ -299,7 +294,7 @@ final class SubmissionEndpoint {
       }
     } catch {
       pools.release(claimed)
-      return refuse(exchange, options, draft, error)
+      return refuse(exchange, head, draft, error)
     }
     creator.commit(draft, as: manifest) { [self, claimed, resultPool] created in
       if case .success(let batch) = created { pools.begin(batch) }
@@ -308,11 +303,11 @@ final class SubmissionEndpoint {
       switch created {
       case .success(let batch):
         settleDeadLetters(retriedBy: batch) { [self] in
-          respondAccepted(exchange, options, batch, status: 202, duplicates: draft.duplicates)
+          respondAccepted(exchange, head, batch, status: 202, duplicates: draft.duplicates)
         }
       case .failure(let problem):
         forget(draft)
-        respond(exchange, options, problem)
+        respond(exchange, head, problem)
       }
     }
   }
@@ -333,10 +328,10 @@ final class SubmissionEndpoint {
   ///
   /// - Parameter duplicates: the number of submitted tasks that were dropped as duplicates.
   private func respondAccepted(
-    _ exchange: HTTPExchange, _ options: SubmissionOptions, _ batch: BatchRecord, status: Int, duplicates: Int = 0
+    _ exchange: HTTPExchange, _ head: SubmissionHead, _ batch: BatchRecord, status: Int, duplicates: Int = 0
   ) {
     let location = "/batches/\(batch.id.text)"
-    guard options.follows else {
+    guard head.options.follows else {
       let receipt = duplicates > 0 ? TaskReceipt(first: 0, duplicates: duplicates) : nil
       let document = renderer.bytes(of: batch, receipt: receipt)
       return exchange.respond(status: status, headers: ["Location": location], json: document)
@@ -347,13 +342,13 @@ final class SubmissionEndpoint {
   /// Handles a reused idempotency key. An identical submission gets its existing batch, and a different one is
   /// rejected.
   private func handleReusedKey(
-    _ exchange: HTTPExchange, _ options: SubmissionOptions, with digest: BatchManifest.Digest, of id: UUIDv7
+    _ exchange: HTTPExchange, _ head: SubmissionHead, with digest: BatchManifest.Digest, of id: UUIDv7
   ) {
-    options.compareBody(of: exchange, with: digest) { [self] isSame in
+    head.compareBody(of: exchange, with: digest) { [self] isSame in
       guard isSame else { return exchange.respond(.keyReused) }
       registry.find(id) { [self] batch in
         guard let batch else { return exchange.respond(.unreadable) }
-        respondAccepted(exchange, options, batch, status: 200)
+        respondAccepted(exchange, head, batch, status: 200)
       }
     }
   }

@@ -23,8 +23,6 @@ protocol SubmissionReceiver: AnyObject, SendableMetatype {
   var tooLargeHint: String { get }
   /// Called after each chunk. An implementation that cannot keep up pauses `reader` here.
   func applyBackpressure(to reader: SubmissionReader<Self>)
-  /// The kind of request, which determines the fields that a JSON body may have.
-  var purpose: SubmissionDocument.Purpose { get }
   /// Applies the fields of a JSON body other than its tasks.
   func applySettings(_ document: SubmissionDocument) throws(Problem)
   /// Called when the entire body has been read and is valid.
@@ -74,7 +72,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   private let loop: EventLoop
   private let exchange: HTTPExchange
   private let body: DecodedBody
-  private let format: SubmissionOptions.BodyFormat
+  private let head: SubmissionHead
   private let receiver: Receiver
   /// The request's hash for idempotency checks. Nil if the request has no idempotency key.
   private var digest: BodyDigest?
@@ -93,17 +91,17 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   /// Converts an uploaded file, such as a table or a URL list, to tasks. Nil for other kinds of body.
   private var file: FileTasks?
 
-  init(_ exchange: HTTPExchange, _ options: SubmissionOptions, for receiver: Receiver) {
+  init(_ exchange: HTTPExchange, _ head: SubmissionHead, for receiver: Receiver) {
     self.exchange = exchange
-    format = options.format
+    self.head = head
     self.receiver = receiver
     loop = exchange.loop
-    body = DecodedBody(exchange, options.coding)
-    if options.idempotencyKey != nil { digest = options.digest }
+    body = DecodedBody(exchange, head.coding)
+    if head.idempotencyKey != nil { digest = head.digest }
   }
 
   func start() {
-    switch format {
+    switch head.format {
     case .lines: readLines()
     case .document: collect { self.read(document: $0) }
     case .file(let name): collect { self.read(file: $0, named: name) }
@@ -125,7 +123,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   func resume() {
     guard !isFinished else { return }
     isPaused = false
-    if format == .lines { return processPendingEvents() }
+    if head.format == .lines { return processPendingEvents() }
     if file != nil { return loop.execute { self.convertNext() } }
     if let next = pendingSlice.take() { scheduleCheck(next) }
   }
@@ -148,7 +146,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   private func accept() {
     if let problem = receiver.draft.problem { return refuse(problem) }
     isFinished = true
-    receiver.accept((format == .lines ? lines.digest : digest) ?? BodyDigest())
+    receiver.accept((head.format == .lines ? lines.digest : digest) ?? BodyDigest())
   }
 
   // MARK: Lines
@@ -288,12 +286,10 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
   /// - Parameter isHashed: whether `digest` already covers the request body, because this document was converted from
   ///   an uploaded file.
   private func read(document body: [UInt8], isHashed: Bool = false) {
-    let purpose = receiver.purpose
-    let digest = digest
-    let parse: @Sendable () -> Parsed = {
+    let parse: @Sendable () -> Parsed = { [digest, request = head.request, options = head.options] in
       var digest = digest
       if !isHashed { digest?.update(body[...]) }
-      do throws(Problem) { return (.success(try SubmissionDocument(body, for: purpose)), digest) } catch {
+      do throws(Problem) { return (.success(try SubmissionDocument(body, of: request, over: options)), digest) } catch {
         return (.failure(error), digest)
       }
     }

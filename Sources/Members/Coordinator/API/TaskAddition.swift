@@ -61,7 +61,7 @@ final class TaskAddition: SubmissionReceiver {
 
   let draft: TaskDraft
   private let exchange: HTTPExchange
-  private let options: SubmissionOptions
+  private var head: SubmissionHead
   private let target: any AdditionTarget
   private let admission: Admission
   private let buffer: TaskBuffer
@@ -76,11 +76,11 @@ final class TaskAddition: SubmissionReceiver {
   }
 
   /// - Throws: if the defaults are invalid, or if the request would be rejected regardless of its body.
-  init(_ exchange: HTTPExchange, _ options: SubmissionOptions, to target: some AdditionTarget, _ admission: Admission)
+  init(_ exchange: HTTPExchange, _ head: SubmissionHead, to target: some AdditionTarget, _ admission: Admission)
     throws(Problem)
   {
     self.exchange = exchange
-    self.options = options
+    self.head = head
     self.target = target
     self.admission = admission
     let buffer = TaskBuffer()
@@ -93,14 +93,15 @@ final class TaskAddition: SubmissionReceiver {
       buffer.footprint += Footprint(task: task.bytes)
       admission.memoryBudget.usedBytes += bytes
     }
-    draft.defaults = try Self.defaults(options.defaults, over: target.defaults)
+    draft.defaults = try Self.defaults(head.options.defaults, over: target.defaults)
+    self.head.options.defaults = draft.defaults
     if let problem = rejection {
       target.didRefuse(.zero, with: problem)
       throw problem
     }
   }
 
-  func start() { SubmissionReader(exchange, options, for: self).start() }
+  func start() { SubmissionReader(exchange, head, for: self).start() }
 
   private static func defaults(_ own: TaskFields?, over target: [UInt8]?) throws(Problem) -> TaskFields? {
     guard let target else { return own }
@@ -123,16 +124,12 @@ final class TaskAddition: SubmissionReceiver {
 
   let tooLargeHint = "send the tasks in several requests."
 
-  let purpose = SubmissionDocument.Purpose.addition
-
-  func applySettings(_ document: SubmissionDocument) throws(Problem) {
-    draft.defaults = try document.defaults(over: draft.defaults)
-  }
+  func applySettings(_ document: SubmissionDocument) { draft.defaults = document.options.defaults }
 
   func accept(_ digest: BodyDigest) {
     if let problem = rejection { return refuse(problem) }
     // Store the idempotency key and digest with the tasks, so that a repeated request is recognized.
-    buffer.offer.addition = options.scopedKey(of: exchange).map { BatchManifest.Addition($0, digest: digest.value) }
+    buffer.offer.addition = head.scopedKey(of: exchange).map { BatchManifest.Addition($0, digest: digest.value) }
     admission.quota.reserve(buffer.footprint)
     target.add(Swift.exchange(&buffer.offer, with: TaskOffer())) { [self] result in
       admission.quota.release(buffer.footprint)
@@ -148,7 +145,7 @@ final class TaskAddition: SubmissionReceiver {
   func refuse(_ problem: Problem) {
     releaseBuffer()
     target.didRefuse(buffer.footprint, with: problem)
-    if let key = options.scopedKey(of: exchange) { target.release(key: key) }
+    if let key = head.scopedKey(of: exchange) { target.release(key: key) }
     exchange.respond(problem)
   }
 

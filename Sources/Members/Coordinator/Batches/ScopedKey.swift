@@ -18,7 +18,7 @@ struct ScopedKey: Hashable, Sendable {
   var unowned: ScopedKey { ScopedKey(text, owner: nil) }
 }
 
-extension SubmissionOptions {
+extension SubmissionHead {
   func scopedKey(of exchange: HTTPExchange) -> ScopedKey? {
     idempotencyKey.map { ScopedKey($0, owner: exchange.caller?.name) }
   }

@@ -1,4 +1,5 @@
 import Clockwork
+import Coordinator
 import Flags
 import Glibc
 import HTTP
@@ -122,6 +123,14 @@ struct ClusterClient: Sendable {
     _ path: String, method: String = "GET", headers: HTTPHeaders = [:], body: HTTPClientRequest.Body = .none
   ) -> HTTPClientRequest {
     coordinator.request(path, method: method, headers: headers, body: body)
+  }
+
+  func post(_ path: String, _ options: BatchOptions, headers: HTTPHeaders, body: HTTPClientRequest.Body = .none)
+    -> HTTPClientRequest
+  {
+    var headers = headers
+    options.addHeaders(to: &headers)
+    return request(options.appended(to: path), method: "POST", headers: headers, body: body)
   }
 
   func request(_ path: String, method: String, json: JSONValue) -> HTTPClientRequest {

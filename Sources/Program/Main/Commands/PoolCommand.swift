@@ -1,3 +1,4 @@
+import Coordinator
 import Flags
 import JSON
 
@@ -49,7 +50,7 @@ extension Command {
 struct PoolPlan: Sendable {
   enum Action: Sendable {
     case show, close, drop
-    case add(AddPlan, reuse: Int?)
+    case add(AddPlan)
   }
 
   let name: String
@@ -68,7 +69,9 @@ struct PoolPlan: Sendable {
     case "drop"?: action = .drop
     case "add"?:
       let operands = try flags.operands("NAME", "add", "FILE")
-      action = .add(try AddPlan(flags, file: operands[2], makesItems: true), reuse: try Self.reuse(flags))
+      var plan = try AddPlan(flags, file: operands[2], makesItems: true)
+      plan.options.reuse = try Self.reuse(flags)
+      action = .add(plan)
     case let other?:
       throw UsageError(origin: "'\(Table.printable(other))'", reason: "must be add, close or drop")
     }
@@ -105,7 +108,7 @@ struct PoolPlan: Sendable {
     case .drop:
       try await client.sendIgnoringResponse("/pools/\(name)", method: "DELETE")
       return nil
-    case .add(let plan, let reuse): return try await plan.send(to: .items(pool: name, reuse: reuse), client)
+    case .add(let plan): return try await plan.send(to: .items(pool: name), client)
     }
   }
 }

@@ -1,4 +1,5 @@
 import Clockwork
+import Coordinator
 import Flags
 import HTTP
 import JSON
@@ -42,11 +43,10 @@ extension Command {
 /// The parsed arguments of `ignareo retry`, and the code that runs the command.
 struct RetryPlan: Sendable {
   private let id: BatchID
-  /// The filter and the new batch's name as query parameters, each preceded by `&`.
+  /// The query that selects the tasks. `new=true` selects only those that have not been retried yet.
   private let query: String
   private let filter: RetryFilter
-  /// The secrets that are sent with the retry request, for the new batch's tasks.
-  private let secrets: Secrets
+  private var options = BatchOptions()
   /// Whether to include tasks that were already retried (`--again`).
   private let includesRetried: Bool
   /// Whether to ask the user for confirmation before retrying tasks that may have taken effect.
@@ -59,7 +59,7 @@ struct RetryPlan: Sendable {
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     id = try BatchID(flags)
-    secrets = try SecretFlag.secrets(flags)
+    options.secrets = try SecretFlag.secrets(flags)
     includesRetried = flags.has("again")
     wantsJSON = flags.has("json")
     detach = flags.has("detach")
@@ -70,8 +70,8 @@ struct RetryPlan: Sendable {
       throw flags.error(flag, "cannot be combined with --detach")
     }
     filter = try RetryFilter(flags, statuses: ["error", "cancelled", "unknown"])
-    let name = flags.text("name").map { ["name=\(PercentEncoding.encoded($0))"] } ?? []
-    query = (filter.parameters + name).map { "&\($0)" }.joined()
+    options.name = flags.text("name")
+    query = (["new=\(!includesRetried)"] + filter.parameters).joined(separator: "&")
   }
 
   func run(_ client: ClusterClient, _ output: OutputFile?) async throws(Failure) -> ExitCode {
@@ -80,11 +80,8 @@ struct RetryPlan: Sendable {
     // Set if an earlier batch has already retried these tasks.
     var earlierRetry: JSONValue?
     do throws(Failure) {
-      // `new=true` selects only the tasks that have not been retried yet.
-      var request = client.request("/batches/\(id)/retry?new=\(!includesRetried)\(query)", method: "POST")
-      request.headers["Idempotency-Key"] = ClusterClient.newIdempotencyKey()
-      SecretFlag.attach(secrets, to: &request)
-      response = try await client.fetchJSON(request)
+      let headers: HTTPHeaders = ["Idempotency-Key": ClusterClient.newIdempotencyKey()]
+      response = try await client.fetchJSON(client.post("/batches/\(id)/retry?\(query)", options, headers: headers))
     } catch {
       guard !includesRetried, error.code == "nothing_to_retry", let found = try await findEarlierRetry(client) else {
         throw error
@@ -135,7 +132,7 @@ struct RetryPlan: Sendable {
 
   /// Warns if some of the tasks may already have taken effect and, in a terminal, asks the user whether to continue.
   private func confirm(_ client: ClusterClient) async throws(Failure) {
-    var request = client.request("/batches/\(id)/retryable?new=\(!includesRetried)\(query)")
+    var request = client.request(options.appended(to: "/batches/\(id)/retryable?\(query)"))
     // Disable the timeout, because the coordinator has to read every result of the batch.
     request.timeout = nil
     do throws(Failure) {

@@ -1,3 +1,4 @@
+import Coordinator
 import Flags
 import Glibc
 import Ignareo
@@ -64,7 +65,7 @@ extension RunPlan {
         // Check that the coordinator supports the most recently introduced feature that the job uses.
         if let (name, version) = newestFeature { try await preflight.checkSupport(of: name, since: version) }
         // Until the login has run, use placeholder values for its secrets so that the tasks can be checked.
-        if let login { plan.submit.secrets = try login.placeholderSecrets() }
+        if let login { plan.submit.options.secrets = try login.placeholderSecrets() }
         let reader = try await JobReader(input, job, plan.submit, cache, preflight, on: client.loop)
         var warnings = preflight.warnings
         if let login, !submit.source.isDryRun {
@@ -77,7 +78,7 @@ extension RunPlan {
             ? login.withoutSession
             : try await login.logIn(
               needsSessionCheckPage: needsSessionCheckPage, on: client.loop, like: node, warnings: &warnings)
-          plan.submit.secrets = try login.secrets(with: cookies, for: reader.tasks, used: reader.usedSecrets)
+          plan.submit.options.secrets = try login.secrets(with: cookies, for: reader.tasks, used: reader.usedSecrets)
         }
         return try await JobRun(plan, reader.tasks, inputName: input.name, warnings, client, to: output).run()
       }

@@ -1,8 +1,5 @@
 import Flags
-import HTTP
-import JSON
 import Messages
-import Net
 
 /// `--secret NAME`. The value comes from the environment, because other users can read a command line.
 enum SecretFlag {
@@ -26,10 +23,6 @@ enum SecretFlag {
       values[name] = value
     }
     do { return try Secrets(values) } catch { throw flags.error("secret", error.message) }
-  }
-
-  static func attach(_ secrets: Secrets, to request: inout HTTPClientRequest) {
-    if !secrets.isEmpty { request.headers[Secrets.header] = PercentEncoding.encoded(secrets.json.text) }
   }
 
   /// Throws if the tasks use a secret that was not passed, so that they do not fail individually later.

@@ -1,4 +1,5 @@
 import Batch
+import Coordinator
 import Flags
 import HTTP
 import IgnareoClient
@@ -117,13 +118,13 @@ enum QueueAction: Sendable {
     if let priority = try flags.integer("priority", in: TaskLimits.priorityRange) {
       defaults = defaults.setting("priority", to: .int(priority))
     }
-    let secrets = try SecretFlag.secrets(flags)
-    let stopAfter = try flags.integer("stop-after", in: BatchChange.stopAfterRange)
+    var options = BatchOptions()
+    options.secrets = try SecretFlag.secrets(flags)
+    options.stopAfter = try flags.integer("stop-after", in: BatchChange.stopAfterRange)
     return .object {
       $0.member("hold", flags.has("hold"))
       if defaults.members?.isEmpty == false { $0.member("defaults", defaults) }
-      $0.member("stop_after", ifPresent: stopAfter)
-      if !secrets.isEmpty { $0.member("secrets", secrets.json) }
+      options.addMembers(to: &$0)
     }
   }
 

@@ -1,4 +1,5 @@
 import Clockwork
+import Coordinator
 import HTTP
 import Ignareo
 import IgnareoClient
@@ -159,7 +160,6 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   /// Creates the batch, either by uploading its tasks or by asking the coordinator to retry tasks of an earlier batch.
   private func post(_ request: BatchRequest) async throws -> Upload.Response {
     let submit = plan.submit
-    var retry: HTTPClientRequest
     switch request.tasks {
     case .lines(let lines):
       if let time = request.earlierStart {
@@ -172,13 +172,14 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       do { linesWithLinks = try await RetryLookup(client: client).body(lines, request.links) } catch {
         throw BatchRejection(unsent: error)
       }
-      let target = UploadTarget.batches(
-        isOpen: submit.isOpen, resultsTo: submit.resultsTo, stopAfter: plan.stopAfter(isRetry: request.isRetry),
-        inherit: request.inherits, hasLinks: linesWithLinks != nil)
+      var options = submit.options
+      options.defaultName = JobName.of(submit)
+      options.stopAfter = plan.stopAfter(isRetry: request.isRetry)
+      options.inherit = request.inherits
+      options.hasRetryLinks = linesWithLinks != nil
       let submission = Submission(
-        conversionOptions: submit.source.conversionOptions, target: target, idempotencyKey: request.key,
-        name: submit.name,
-        defaultName: JobName(submit), summaryField: submit.summaryBy, secrets: submit.secrets)
+        conversionOptions: submit.source.conversionOptions, options: options, idempotencyKey: request.key,
+        summaryField: submit.summaryBy)
       let upload = Upload(client, submission, view: view)
       do {
         // Check only the files of the tasks being sent. The files of rows that keep an earlier result may be gone.
@@ -187,21 +188,26 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
         return try await upload.send(linesWithLinks ?? lines, from: inputName, checksFirstTask: request.isFirstRound)
       } catch { throw upload.hasSent ? error : BatchRejection(unsent: error) }
     case .copies(let batch, let body):
-      // Retry selected tasks of an earlier batch. `listed` selects the tasks that the body lists, and `new` skips those
-      // that another batch has already retried. `inherit` names the batch whose deduplication keys and context carry
-      // over.
-      retry = client.request(
-        "/batches/\(batch)/retry?listed=true&new=\(cluster == nil)&inherit=\(request.inherits ?? batch)",
-        method: "POST",
-        headers: ["Content-Type": "application/json"], body: .bytes(Array(body.bytes)))
+      // `listed` selects the tasks that the body lists, and `new` skips those that another batch has already retried.
+      let path = "/batches/\(batch)/retry?listed=true&new=\(cluster == nil)"
+      return try await retry(path, key: request.key, inherit: request.inherits ?? batch, body: body)
     case .resendable(let batch):
-      retry = client.request("/batches/\(batch)/retry?status=error,cancelled&resendable=true", method: "POST")
+      return try await retry("/batches/\(batch)/retry?status=error,cancelled&resendable=true", key: request.key)
     }
-    retry.headers["Idempotency-Key"] = request.key
-    retry.timeout = nil
-    SecretFlag.attach(submit.secrets, to: &retry)
-    JobName(submit)?.attach(to: &retry)
-    return (try await client.fetchJSON(retry), true)
+  }
+
+  private func retry(_ path: String, key: String?, inherit: String? = nil, body: JSONValue? = nil) async throws
+    -> Upload.Response
+  {
+    var options = BatchOptions()
+    options.defaultName = JobName.of(plan.submit)
+    options.secrets = plan.submit.secrets
+    options.inherit = inherit
+    let headers: HTTPHeaders = body == nil ? [:] : ["Content-Type": "application/json"]
+    var request = client.post(path, options, headers: headers, body: body.map { .bytes(Array($0.bytes)) } ?? .none)
+    request.headers["Idempotency-Key"] = key
+    request.timeout = nil
+    return (try await client.fetchJSON(request), true)
   }
 
   /// Adds advice to a `no_batch` failure, and returns any other failure unchanged.

@@ -1,3 +1,4 @@
+import Coordinator
 import Fetch
 import Flags
 import Ignareo
@@ -128,5 +129,5 @@ struct RunPlan: Sendable {
 
   /// The `--stop-after` value for a batch. It is off by default for a retry, because all its tasks have failed before,
   /// so consecutive 401 to 403 responses do not indicate bad credentials.
-  func stopAfter(isRetry: Bool) -> Int { submit.stopAfter ?? (isRetry ? 0 : Self.defaultStopAfter) }
+  func stopAfter(isRetry: Bool) -> Int { submit.options.stopAfter ?? (isRetry ? 0 : Self.defaultStopAfter) }
 }

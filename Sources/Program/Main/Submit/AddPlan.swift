@@ -1,3 +1,4 @@
+import Coordinator
 import Flags
 import JSON
 import Job
@@ -13,6 +14,7 @@ struct AddPlan: Sendable {
   private let source: SourcePlan
   private let input: InputFile
   private let key: String?
+  var options = BatchOptions()
 
   init(_ flags: ScannedFlags, file: String?, makesItems: Bool = false) throws(UsageError) {
     try flags.checkIdempotencyKey()
@@ -23,7 +25,8 @@ struct AddPlan: Sendable {
 
   /// - Returns: the coordinator's response; nil for a dry run.
   func send(to target: UploadTarget, _ client: ClusterClient) async throws(Failure) -> JSONValue? {
-    let submission = Submission(conversionOptions: source.conversionOptions, target: target, idempotencyKey: key)
+    let submission = Submission(
+      conversionOptions: source.conversionOptions, target: target, options: options, idempotencyKey: key)
     guard !source.isDryRun else {
       try await DryRun(client, submission).run(input)
       return nil

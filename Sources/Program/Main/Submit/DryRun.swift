@@ -1,3 +1,4 @@
+import Coordinator
 import JSON
 import Job
 import Net
@@ -40,7 +41,7 @@ final class DryRun: @unchecked Sendable {
     if source.invalidCount > 0 {
       Terminal.say("\(Quantity.counted(source.invalidCount, "invalid line")) would get an error result")
     }
-    if count == 0, !submission.conversionOptions.makesItems, !target.mayBeEmpty {
+    if count == 0, !submission.conversionOptions.makesItems, !submission.options.isOpen {
       throw Failure("\(input.name) contains no tasks")
     }
     let amount = Quantity.counted(count, submission.conversionOptions.makesItems ? "item" : "task")

@@ -1,3 +1,4 @@
+import Coordinator
 import Fetch
 import JSON
 import Job
@@ -10,14 +11,12 @@ import Tables
 struct Submission: Sendable {
   /// The options for converting input rows into tasks.
   var conversionOptions = TaskMaker.Options()
-  var target = UploadTarget.batches(isOpen: false)
+  var target = UploadTarget.batches
+  var options = BatchOptions()
   /// The key from `--idempotency-key`. If nil, the upload generates a key, so that it can be resent safely.
   var idempotencyKey: String?
-  var name: String?
-  var defaultName: JobName?
   /// The field by which the summary counts results (`--summary-by`).
   var summaryField: String?
-  var secrets = Secrets()
   /// The checks that can refuse the input before it is sent.
   var preflight: Preflight?
 
@@ -27,7 +26,7 @@ struct Submission: Sendable {
   {
     var options = TaskSource.Options()
     options.makerOptions = conversionOptions
-    options.allowsEmpty = target.mayBeEmpty
+    options.allowsEmpty = self.options.isOpen
     options.idColumn = idColumn
     options.canUpload = preflight?.files?.canRead
     let source: TaskSource
@@ -51,7 +50,7 @@ struct Submission: Sendable {
     if let summaryField, FetchKind(task: task) == .http, let reason = ResultField.problem(ofPage: summaryField) {
       throw Failure("--summary-by: \(reason)", status: .usage)
     }
-    if let args = task["args"] { try SecretFlag.check(args.bytes, against: secrets) }
+    if let args = task["args"] { try SecretFlag.check(args.bytes, against: options.secrets) }
   }
 
   private func show(_ remarks: RowWarnings) {

@@ -1,4 +1,5 @@
 import Batch
+import Coordinator
 import Fetch
 import Flags
 import JSON
@@ -10,16 +11,9 @@ import Tables
 struct SubmitPlan: Sendable {
   var source: SourcePlan
   let request: RequestFlags
-  var secrets: Secrets
-  /// The number of consecutive 401, 402 or 403 responses from one host that pauses the batch.
-  let stopAfter: Int?
-  let name: String?
+  var options = BatchOptions()
   let idempotencyKey: String?
   let detach: Bool
-  /// Whether the batch accepts more tasks after its submission.
-  let isOpen: Bool
-  /// The pool (a named collection of values) that receives the values of successful tasks.
-  let resultsTo: String?
   /// The rate and concurrency limit as API JSON; nil for none.
   var limit: JSONValue?
   var output: OutputChoice
@@ -47,17 +41,18 @@ struct SubmitPlan: Sendable {
       Flag("summary-by", .value("FIELD"), "count the results by a field, such as value.status"),
     ] + OutputChoice.flags + FailConditions.flags
 
-  func submission(_ preflight: Preflight) -> Submission {
-    Submission(
-      conversionOptions: source.conversionOptions,
-      target: .batches(isOpen: isOpen, resultsTo: resultsTo, limit: limit, stopAfter: sentStopAfter),
-      idempotencyKey: idempotencyKey, name: name, summaryField: summaryBy, secrets: secrets, preflight: preflight)
-  }
+  var secrets: Secrets { options.secrets }
 
-  /// The `stop_after` value to send. With secrets it is always sent, so that an older coordinator rejects the batch for
-  /// the unknown field. That coordinator would otherwise ignore the secrets header and run the tasks with unfilled
-  /// placeholders.
-  private var sentStopAfter: Int? { stopAfter ?? (secrets.isEmpty ? nil : 0) }
+  func submission(_ preflight: Preflight) -> Submission {
+    var options = options
+    options.hostLimit = limit
+    // An older coordinator would ignore the secrets' header, and run the tasks with unfilled placeholders. It rejects
+    // `stop_after` as unknown.
+    if !secrets.isEmpty { options.stopAfter = options.stopAfter ?? 0 }
+    return Submission(
+      conversionOptions: source.conversionOptions, options: options, idempotencyKey: idempotencyKey,
+      summaryField: summaryBy, preflight: preflight)
+  }
 
   /// - Parameters:
   ///   - isEmbedded: whether the tasks run in this process.
@@ -70,13 +65,13 @@ struct SubmitPlan: Sendable {
     if let conflict = request.flowConflict, (source.conversionOptions.template?.task).flatMap(FetchKind.init) == .flow {
       throw UsageError(conflict)
     }
-    secrets = try SecretFlag.secrets(flags)
-    stopAfter = try flags.integer("stop-after", in: BatchChange.stopAfterRange)
-    name = flags.text("name")
+    options.secrets = try SecretFlag.secrets(flags)
+    options.stopAfter = try flags.integer("stop-after", in: BatchChange.stopAfterRange)
+    options.name = flags.text("name")
     idempotencyKey = flags.text("idempotency-key")
     detach = flags.has("detach")
-    isOpen = flags.has("open")
-    resultsTo = flags.text("results-to")
+    options.isOpen = flags.has("open")
+    options.resultsTo = flags.text("results-to")
     limit = try LimitText.values((flags.text("limit") ?? defaultLimit).map { [$0] } ?? [], flags).first { !$0.isNull }
     output = try OutputChoice(flags, keepsColumns: flags.has("keep-columns"), isJob: isJob)
     conditions = try FailConditions(flags)

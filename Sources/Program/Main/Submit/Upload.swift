@@ -1,4 +1,5 @@
 import Clockwork
+import Coordinator
 import HTTP
 import IgnareoClient
 import JSON
@@ -41,7 +42,7 @@ final class Upload: @unchecked Sendable {
     let marker =
       submission.conversionOptions.overrides?["args"]?["save"] == nil ? nil : preflight.map(SharedNameMarker.init)
     let document: (body: [UInt8], gzip: [UInt8]?)?
-    do { document = try await source.document(batchName: submission.name) } catch { throw Failure(error) }
+    do { document = try await source.document(batchName: submission.options.name) } catch { throw Failure(error) }
     if let document {
       if let gzip = document.gzip { return try await send(document: gzip, isGzip: true) }
       let marked = try await marker?.marking(document: document.body)
@@ -77,9 +78,10 @@ final class Upload: @unchecked Sendable {
   private func send(document: [UInt8], isGzip: Bool) async throws(Failure) -> Response {
     try submission.preflight?.check(document[...])
     try await submission.preflight?.checkCoordinator()
-    let request = request(
-      submission.target.pathAndQuery(name: nil), "application/json", .bytes(document), isGzip: isGzip)
-    return try await submit(request)
+    // The document has the name.
+    var options = submission.options
+    options.name = nil
+    return try await submit(request(options, "application/json", .bytes(document), isGzip: isGzip))
   }
 
   /// Streams NDJSON lines. Reads the first chunk ahead, so that the first task can be validated before anything is
@@ -91,9 +93,7 @@ final class Upload: @unchecked Sendable {
     do { first = try await chunks.next() } catch { throw client.failure(error) }
     if checksFirstTask, let task = first.flatMap(submission.firstTask) { try check(task, from: inputName) }
     guard chunks.rewind() else { throw Failure("cannot write a temporary file in \(ScratchDirectory.parent)") }
-    let path = submission.target.pathAndQuery(name: submission.name)
-    let request = request(path, "application/x-ndjson", .none, isGzip: isGzip)
-    return try await submit(request, chunks)
+    return try await submit(request(submission.options, "application/x-ndjson", .none, isGzip: isGzip), chunks)
   }
 
   /// - Parameter chunks: the body to stream, or nil if the request has its own.
@@ -127,22 +127,19 @@ final class Upload: @unchecked Sendable {
     }
     try submission.checkFlags(against: task)
     if let warning = TaskCheck.warning(of: task.bytes) { view.show(.caution(code: "body_in_get", warning)) }
-    // Notify the user if `--limit` will not apply per host. That is the case for a new batch with a `limit` (the
-    // `.some`) whose tasks have their own rate-limit `key`. The key "invalid" does not count, because it marks the
-    // stand-in task for an invalid input line.
-    if case .batches(_, _, .some, _, _, _) = submission.target, task["key"]?.isString("invalid") == false {
+    // Notify the user if `--limit` will not apply per host. That is the case if the tasks have their own rate-limit
+    // `key`. The key "invalid" does not count, because it marks the stand-in task for an invalid input line.
+    if submission.options.hostLimit != nil, task["key"]?.isString("invalid") == false {
       view.inform("the tasks have keys of their own: --limit applies per key, not per host")
     }
   }
 
   private func request(
-    _ path: String, _ mediaType: String, _ body: HTTPClientRequest.Body, isGzip: Bool
+    _ options: BatchOptions, _ mediaType: String, _ body: HTTPClientRequest.Body, isGzip: Bool
   ) -> HTTPClientRequest {
     var headers: HTTPHeaders = ["Content-Type": mediaType]
     if isGzip { headers["Content-Encoding"] = "gzip" }
-    var request = client.request(path, method: "POST", headers: headers, body: body)
-    SecretFlag.attach(submission.secrets, to: &request)
-    submission.defaultName?.attach(to: &request)
+    var request = client.post(submission.target.path, options, headers: headers, body: body)
     // No overall timeout, because the file may be of any size. No idle timeout for a pipe, whose writer may pause
     // indefinitely.
     request.timeout = nil

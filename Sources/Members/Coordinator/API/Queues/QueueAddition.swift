@@ -19,23 +19,23 @@ struct QueueAddition: AdditionTarget {
   let loop: EventLoop
 
   func start(_ exchange: HTTPExchange, _ admission: TaskAddition.Admission) throws(Problem) {
-    let options = try SubmissionOptions(ofAddition: exchange)
+    let head = try SubmissionHead(of: .addition, exchange)
     // The queue's idempotency keys may have to be read from the journal first.
     queue.idempotencyKeys.whenLoaded { failure in
       if let failure { return exchange.respond(failure) }
-      do throws(Problem) { try start(exchange, options, admission) } catch { exchange.respond(error) }
+      do throws(Problem) { try start(exchange, head, admission) } catch { exchange.respond(error) }
     }
   }
 
-  private func start(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ admission: TaskAddition.Admission)
+  private func start(_ exchange: HTTPExchange, _ head: SubmissionHead, _ admission: TaskAddition.Admission)
     throws(Problem)
   {
-    let key = options.scopedKey(of: exchange)
+    let key = head.scopedKey(of: exchange)
     if let key {
       switch queue.idempotencyKeys[key] {
       case .inProgress?: throw .keyInUse
       case .accepted(let earlier, let segment)?:
-        return options.compareBody(of: exchange, with: earlier.digest) { isSame in
+        return head.compareBody(of: exchange, with: earlier.digest) { isSame in
           guard isSame else { return exchange.respond(.keyReused) }
           exchange.respond(json: QueueDocument(queue, dispatcher).bytes(receipt: earlier.receipt, in: segment))
         }
@@ -45,7 +45,7 @@ struct QueueAddition: AdditionTarget {
     }
     // Rotate before anything can reject the request, because only a closed segment can finish and free its space.
     queue.rotateIfDue()
-    let addition = try TaskAddition(exchange, options, to: self, admission)
+    let addition = try TaskAddition(exchange, head, to: self, admission)
     if let key { queue.idempotencyKeys.reserve(key) }
     addition.start()
   }

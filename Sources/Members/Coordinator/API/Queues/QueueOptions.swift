@@ -13,20 +13,22 @@ struct QueueOptions {
   /// The settings with which the queue's segments are created.
   private(set) var configuration = SegmentFactory.Configuration()
 
-  private static let fields = ["hold", "defaults", "secrets", "stop_after", "name", "open", "tasks"]
+  private static let fields = ["hold", "tasks"] + BatchOptions.names(inBodyOf: .queue)
 
   /// - Parameter body: may be empty.
   init(of name: String, _ exchange: HTTPExchange, body: [UInt8]) throws(Problem) {
     let query = RequestQuery(exchange)
     let value = try Self.parse(body, exchange)
-    let allowed = Self.fields + TaskFields.defaultable
+    let allowed = Self.fields + BatchOptions.names(inQueryOf: .queue)
     if let other = query.items.first(where: { !allowed.contains($0.name) }) { throw Self.unsupported(other.name) }
     if let other = value.members?.first(where: { !Self.fields.contains($0.key.string) && !$0.value.isNull }) {
       throw Self.unsupported(other.key.string)
     }
-    let options = try SubmissionOptions(ofQueue: exchange)
-    let document = try SubmissionDocument(Array(value.setting("hold", to: nil).bytes), for: .batch(isOpen: true))
-    guard document.tasks.isEmpty, document.isOpen, (document.name ?? options.name ?? name) == name else {
+    var options = try SubmissionHead(of: .queue, exchange).options
+    options.isOpen = true
+    let document = try SubmissionDocument(Array(value.setting("hold", to: nil).bytes), of: .queue, over: options)
+    options = document.options
+    guard document.tasks.isEmpty, options.isOpen, (options.name ?? name) == name else {
       throw .badRequest("A queue is open, starts without tasks, and has the name in its path; omit these fields.")
     }
     if let hold = value["hold"], !hold.isNull {
@@ -35,18 +37,15 @@ struct QueueOptions {
     } else {
       holdsResults = try query.flag("hold")
     }
-    let defaults = try document.defaults(over: options.defaults)
+    let defaults = options.defaults
     do { try QueueAddition.check(type: defaults?.task, hasOnce: defaults?.once != nil) } catch {
       throw .badRequest("\(error.detail).", pointer: "/defaults\(error.pointer)")
     }
     configuration.owner = exchange.caller?.name
     configuration.defaults = defaults.map { Array($0.source.bytes) }
     configuration.trace = exchange.request.headers[TraceParent.field].flatMap { TraceParent($0) }
-    configuration.change.stopAfter = document.stopAfter ?? options.stopAfter
+    configuration.change.stopAfter = options.stopAfter
     configuration.secrets = options.secrets
-    if let secrets = document.secrets {
-      configuration.secrets = try SubmissionOptions.checked(secrets: secrets, over: options.secrets)
-    }
   }
 
   /// A hash that is the same for equivalent options, however the request spelled them. Like the journal, it includes
