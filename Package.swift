@@ -142,7 +142,7 @@ let package = Package(
         "CLinux",
         "COpenSSL",
       ]),
-    target("Flags", ["Clockwork", "HTTP", "Loop"]),
+    target("Flags", ["Clockwork", "JSON", "HTTP", "Loop"]),
     target("Gossip", ["Clockwork", "Digests", "Swim", "JSON", "HTTP", "Messages", "Loop", "Net", "Flags", "COpenSSL"]),
     target("Role", ["Clockwork", "JSON", "HTTP", "TLS", "Loop", "Net", "Flags", "Gossip"]),
     // The prefix keeps the name from colliding with a target of a user's package.

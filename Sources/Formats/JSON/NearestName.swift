@@ -11,16 +11,16 @@ package enum NearestName {
   }
 
   /// Returns the edit distance (optimal string alignment): each substitution, insertion, deletion or transposition of
-  /// adjacent bytes counts as one.
-  private static func distance(_ left: [UInt8], _ right: [UInt8]) -> Int {
+  /// adjacent elements counts as one.
+  package static func distance<Element: Equatable>(_ left: [Element], _ right: [Element]) -> Int {
     // Only the last two rows of the distance matrix are kept.
     var secondLastRow: [Int] = []
     var lastRow = Array(0...right.count)
-    for (row, byte) in left.enumerated() {
+    for (row, element) in left.enumerated() {
       var currentRow = [row + 1]
       for (column, other) in right.enumerated() {
-        var cost = min(lastRow[column] + (byte == other ? 0 : 1), lastRow[column + 1] + 1, currentRow[column] + 1)
-        if row > 0, column > 0, byte == right[column - 1], left[row - 1] == other {
+        var cost = min(lastRow[column] + (element == other ? 0 : 1), lastRow[column + 1] + 1, currentRow[column] + 1)
+        if row > 0, column > 0, element == right[column - 1], left[row - 1] == other {
           cost = min(cost, secondLastRow[column - 1] + 1)
         }
         currentRow.append(cost)

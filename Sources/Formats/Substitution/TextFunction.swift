@@ -1,5 +1,6 @@
 import Digests
 internal import HTML
+internal import JSON
 
 /// A function that transforms a placeholder's value before it is substituted, as in `{{name|trim|url}}`.
 package enum TextFunction: String, CaseIterable, Sendable {
@@ -64,27 +65,13 @@ extension TextFunction {
     return function != .raw && function.distance(to: name) <= (name.utf8.count < 5 ? 1 : 2)
   }
 
-  /// Returns the edit distance from this function's name to `name`, counting deletions, insertions, substitutions and
-  /// adjacent transpositions. As an exception, the distance is 1 if this function's name is a proper prefix of `name`.
+  /// Returns the edit distance from this function's name to `name`, or 1 if it is a proper prefix of `name`.
   private func distance(to name: String) -> Int {
     let functionName = Array(rawValue.utf8)
     // `| 0x20` lowercases ASCII letters, so the comparison is case-insensitive.
     let candidate = name.utf8.prefix(32).map { $0 | 0x20 }
     if candidate.count > functionName.count, candidate.starts(with: functionName) { return 1 }
-    var rows = [Array(0...candidate.count)]
-    for (index, byte) in functionName.enumerated() {
-      var row = [index + 1]
-      for (column, candidateByte) in candidate.enumerated() {
-        var edits = min(
-          rows[index][column] + (byte == candidateByte ? 0 : 1), rows[index][column + 1] + 1, row[column] + 1)
-        if index > 0, column > 0, byte == candidate[column - 1], functionName[index - 1] == candidateByte {
-          edits = min(edits, rows[index - 1][column - 1] + 1)
-        }
-        row.append(edits)
-      }
-      rows.append(row)
-    }
-    return rows[functionName.count][candidate.count]
+    return NearestName.distance(functionName, candidate)
   }
 }
 

@@ -1,4 +1,5 @@
 internal import Glibc
+internal import JSON
 
 /// The command-line parser. It accepts flags with a value (`--name VALUE` or `--name=VALUE`), boolean flags, short
 /// options and operands (positional arguments). Everything after `--` is an operand.
@@ -115,23 +116,9 @@ package struct FlagScanner {
     return UsageError(origin: "flag \(argument)", reason: "unknown; did you mean --\(nearest.name)?")
   }
 
-  /// Returns the Levenshtein distance, computed one row at a time. As an exception, the distance is 1 if `right` is a
-  /// nonempty proper prefix of `left`. This makes `drain-timeout` (`left`) a close match for the input `drain`
-  /// (`right`).
-  package static func editDistance(_ left: String, _ right: String) -> Int {
-    if !right.isEmpty, left.hasPrefix(right) { return left == right ? 0 : 1 }
-    let left = Array(left)
-    let right = Array(right)
-    var row = Array(0...right.count)
-    for (line, character) in left.enumerated() {
-      var diagonal = row[0]
-      row[0] = line + 1
-      for column in right.indices {
-        let replaced = diagonal + (right[column] == character ? 0 : 1)
-        diagonal = row[column + 1]
-        row[column + 1] = min(replaced, row[column] + 1, diagonal + 1)
-      }
-    }
-    return row[right.count]
+  /// Returns the edit distance, or 1 if `typed` is a nonempty proper prefix of `name`, as `drain` is of `drain-timeout`.
+  package static func editDistance(_ name: String, _ typed: String) -> Int {
+    if !typed.isEmpty, name.hasPrefix(typed) { return name == typed ? 0 : 1 }
+    return NearestName.distance(Array(name), Array(typed))
   }
 }

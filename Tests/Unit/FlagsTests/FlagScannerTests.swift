@@ -39,6 +39,13 @@ import Testing
     #expect(complaint { _ = try flags.integer("capacity", in: 1...9) }.hasPrefix("IGNAREO_CAPACITY: 'many' is not"))
   }
 
+  @Test(
+    "an unknown flag suggests the one that it transposes, misspells or begins",
+    arguments: [("--jion", "join"), ("--nmae", "name"), ("--capasity", "capacity"), ("--cap", "capacity")])
+  func suggestions(typed: String, name: String) {
+    #expect(complaint { _ = try scan([typed]) } == "flag \(typed): unknown; did you mean --\(name)?")
+  }
+
   @Test("a bind error names the address and suggests a flag value that fixes it")
   func startErrors() {
     let taken = StartError(
