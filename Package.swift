@@ -242,7 +242,7 @@ let package = Package(
       of: "Main",
       [
         "Main", "Ignareo", "Digests", "Flags", "Gossip", "JSON", "Loop", "Net", "HTTP", "Clockwork", "Simulation",
-        "Batch", "Fetch", "Job", "Messages", "IgnareoClient", "FakeCoordinators", "Coordinator",
+        "Batch", "Fetch", "Job", "Messages", "IgnareoClient", "FakeCoordinators", "Coordinator", "Tables",
       ]),
     tests(of: "Tidy", [], kind: "Style"),
     tests(of: "Cluster", ["Clockwork", "JSON", "HTTP", "Loop", "Net"], kind: "EndToEnd"),

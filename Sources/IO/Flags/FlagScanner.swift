@@ -4,13 +4,12 @@ internal import JSON
 /// The command-line parser. It accepts flags with a value (`--name VALUE` or `--name=VALUE`), boolean flags, short
 /// options and operands (positional arguments). Everything after `--` is an operand.
 ///
-/// If a flag is not on the command line and `Flag.readsEnvironment` is true, its value is read from an environment
-/// variable, such as `IGNAREO_DRAIN_TIMEOUT` for `--drain-timeout`. The parser returns a `ScannedFlags`, which holds
-/// the values as strings and converts them to other types on request.
+/// A flag that is not on the command line may be read from its environment variable, such as `IGNAREO_DRAIN_TIMEOUT`
+/// for `--drain-timeout`.
 package struct FlagScanner {
-  private let flags: [String: Flag]
+  private let flags: [String: AnyFlag]
 
-  package init(_ flags: [Flag]) {
+  package init(_ flags: [AnyFlag]) {
     self.flags = Dictionary(flags.map { ($0.name, $0) }) { _, last in last }
   }
 
@@ -35,8 +34,8 @@ package struct FlagScanner {
       }
       try parseFlag(longForm(of: argument), &rest, into: &result)
     }
-    for flag in flags.values where !result.has(flag.name) {
-      guard flag.readsEnvironment, let text = environment(flag.environmentVariable), !text.isEmpty else { continue }
+    for flag in flags.values where !result.has(flag) {
+      guard flag.env == .read, let text = environment(flag.environmentVariable), !text.isEmpty else { continue }
       try addValue(text, of: flag, from: .environment, into: &result)
     }
     return result
@@ -82,7 +81,7 @@ package struct FlagScanner {
   }
 
   private func addValue(
-    _ text: String, of flag: Flag, from origin: ScannedFlags.Origin, into result: inout ScannedFlags
+    _ text: String, of flag: AnyFlag, from origin: ScannedFlags.Origin, into result: inout ScannedFlags
   ) throws(UsageError) {
     switch flag.valueKind {
     case .boolean:
@@ -116,7 +115,7 @@ package struct FlagScanner {
     return UsageError(origin: "flag \(argument)", reason: "unknown; did you mean --\(nearest.name)?")
   }
 
-  /// Returns the edit distance, or 1 if `typed` is a nonempty proper prefix of `name`, as `drain` is of `drain-timeout`.
+  /// Returns the edit distance, or 1 if `typed` is a nonempty proper prefix of `name`.
   package static func editDistance(_ name: String, _ typed: String) -> Int {
     if !typed.isEmpty, name.hasPrefix(typed) { return name == typed ? 0 : 1 }
     return NearestName.distance(Array(name), Array(typed))

@@ -26,8 +26,8 @@
 //
 // ## The path of a batch
 //
-// 1. Submission. `SubmissionEndpoint` handles `POST /batches`. A `BatchDraft` validates the tasks and writes them to
-//    the journal as they arrive.
+// 1. Submission. `SubmissionEndpoint` handles `POST /batches`, whose options are `BatchOptions`. A `BatchDraft`
+//    validates the tasks and writes them to the journal as they arrive.
 // 2. Journal. `BatchCreator` commits the draft through `JournalWriter`. Once the batch is durable, the creator adds a
 //    `BatchRecord` to `BatchRegistry`, and the submission is acknowledged.
 // 3. Scheduler. `JournalEffects` passes the batch to `Dispatcher`, and `NodeWatch` reports each node's load and

@@ -1,7 +1,18 @@
 package import Flags
 package import Gossip
 import HTTP
-import Net
+package import Net
+
+extension AnyFlag {
+  package static let allowTarget = Flag(
+    "allow-target", .list("ADDRESS|HOST", parse: ClusterFlags.patterns),
+    "always allow tasks to reach: 10.0.0.0/8, *.example.com", group: .resources, env: .read)
+  package static let denyTarget = Flag(
+    "deny-target", .list("ADDRESS|HOST", parse: ClusterFlags.patterns),
+    "targets that tasks may not reach; * matches all", group: .resources, env: .read)
+  package static let memory = Flag(
+    "memory", .size, "memory budget (default: half of the host's or container's)", group: .resources, env: .read)
+}
 
 /// Declares and parses the command-line flags that both kinds of cluster member share: nodes, which run tasks (such as
 /// fetching a URL), and coordinators, which distribute tasks to nodes.
@@ -14,93 +25,90 @@ package enum ClusterFlags {
   /// The maximum length in bytes of the gossip label, which separates clusters. Each gossip packet carries the label
   /// and encodes its length in one byte.
   private static let maxLabelBytes = 255
+  /// Port 0 lets the kernel pick a free port.
+  private static let listenAddress = FlagParser.value(
+    "HOST:PORT", expecting: "HOST:PORT, such as 127.0.0.1:7946, [::1]:7946 or 0.0.0.0:0"
+  ) { Authority($0) }
 
-  package static func declarations(for role: MemberRole) -> [Flag] {
+  package static func declarations(for role: MemberRole) -> [AnyFlag] {
     let defaults = ClusterOptions(role: role)
     return [
-      Flag("name", .value("NAME"), "the member's name (default: host name and gossip port)"),
-      Flag("http", .value("HOST:PORT"), "HTTP API listen address (default \(defaults.http))"),
-      Flag("gossip", .value("HOST:PORT"), "gossip listen address, UDP and TCP (default \(defaults.membership.gossip))"),
-      Flag("advertise", .value("HOST[:PORT]"), "host and gossip port for other members (default: the bound ones)"),
-      Flag("advertise-http", .value("HOST[:PORT]"), "HTTP address for other members, such as a mapped port"),
-      Flag("join", .list("HOST:PORT"), "seed members to join; a host name expands to all its addresses"),
-      Flag("profile", .value("lan|wan|local"), "gossip timing profile (default lan)"),
-      Flag("gossip-key-file", .value("FILE"), "base64 keys, one per line: the first encrypts, all decrypt"),
-      Flag("gossip-label", .value("LABEL"), "isolates clusters: gossip with another label is ignored"),
-      Flag("gossip-compression", .boolean, "compress outgoing gossip; all members accept both forms"),
-      Flag("allow-host", .list("NAME"), "extra Host name that browsers may use, such as a proxy's"),
-      Flag("secure", .value("DIR"), "enable mTLS and tokens with a directory from `ignareo certs issue`"),
-      Flag("tls-cert", .value("FILE"), "TLS certificate chain (PEM)"),
-      Flag("tls-key", .value("FILE"), "the certificate's private key"),
-      Flag("tls-client-ca", .value("FILE"), "CA bundle for verifying peer certificates (mTLS)"),
-      Flag("token-file", .value("FILE"), "accepted API tokens, as written by `ignareo token new`"),
-      Flag("allow-target", .list("ADDRESS|HOST"), "always allow tasks to reach: 10.0.0.0/8, *.example.com"),
-      Flag("deny-target", .list("ADDRESS|HOST"), "targets that tasks may not reach; * matches all"),
-      Flag("log-level", .value("LEVEL"), "debug, info, warning or error (default info)"),
-      Flag("log-format", .value("text|json"), "format of the log on standard error (default text)"),
-      Flag("memory", .value("SIZE"), "memory budget (default: half of the host's or container's)"),
-      Flag("drain-timeout", .value("SECONDS"), "grace period for running tasks on SIGTERM (default 30)"),
+      Flag("name", .value("NAME"), "the member's name (default: host name and gossip port)", env: .read),
+      Flag("http", .value("HOST:PORT"), "HTTP API listen address (default \(defaults.http))", env: .read),
+      Flag(
+        "gossip", .value("HOST:PORT"), "gossip listen address, UDP and TCP (default \(defaults.membership.gossip))",
+        env: .read),
+      Flag(
+        "advertise", .value("HOST[:PORT]"), "host and gossip port for other members (default: the bound ones)",
+        env: .read),
+      Flag(
+        "advertise-http", .value("HOST[:PORT]"), "HTTP address for other members, such as a mapped port", env: .read),
+      Flag("join", .list("HOST:PORT"), "seed members to join; a host name expands to all its addresses", env: .read),
+      Flag("profile", .value("lan|wan|local"), "gossip timing profile (default lan)", env: .read),
+      Flag("gossip-key-file", .value("FILE"), "base64 keys, one per line: the first encrypts, all decrypt", env: .read),
+      Flag("gossip-label", .value("LABEL"), "isolates clusters: gossip with another label is ignored", env: .read),
+      Flag("gossip-compression", .boolean, "compress outgoing gossip; all members accept both forms", env: .read),
+      Flag("allow-host", .list("NAME"), "extra Host name that browsers may use, such as a proxy's", env: .read),
+      Flag("secure", .value("DIR"), "enable mTLS and tokens with a directory from `ignareo certs issue`", env: .read),
+      Flag("tls-cert", .value("FILE"), "TLS certificate chain (PEM)", env: .read),
+      Flag("tls-key", .value("FILE"), "the certificate's private key", env: .read),
+      Flag("tls-client-ca", .value("FILE"), "CA bundle for verifying peer certificates (mTLS)", env: .read),
+      Flag("token-file", .value("FILE"), "accepted API tokens, as written by `ignareo token new`", env: .read),
+      .allowTarget, .denyTarget,
+      Flag("log-level", .value("LEVEL"), "debug, info, warning or error (default info)", env: .read),
+      Flag("log-format", .value("text|json"), "format of the log on standard error (default text)", env: .read),
+      .memory,
+      Flag("drain-timeout", .value("SECONDS"), "grace period for running tasks on SIGTERM (default 30)", env: .read),
       Flag(
         "grace", .value("SECONDS"),
         role == .node
           ? "how long tasks keep running without their coordinator (default 60)"
-          : "how long non-repeatable tasks wait for an unreachable node (default 60)"),
+          : "how long non-repeatable tasks wait for an unreachable node (default 60)", env: .read),
     ]
   }
 
-  package static func options(
-    from flags: ScannedFlags, role: MemberRole
-  ) throws(UsageError) -> ClusterOptions {
+  package static func options(from flags: ScannedFlags, role: MemberRole) throws(UsageError) -> ClusterOptions {
     var options = ClusterOptions(role: role)
-    options.membership.name = try name(flags)
-    options.http = try flags.listeningAuthority("http") ?? options.http
-    options.membership.gossip = try flags.listeningAuthority("gossip") ?? options.membership.gossip
-    if let gossip = try advertiseAddress("advertise", flags) {
+    options.membership.name = try flags["name", .value("NAME", parse: checked(name:))]
+    options.http = try flags["http", listenAddress] ?? options.http
+    options.membership.gossip = try flags["gossip", listenAddress] ?? options.membership.gossip
+    if let gossip = try flags["advertise", advertiseAddress] {
       options.membership.advertise = gossip.host
       options.membership.advertisedPort = gossip.port == 0 ? nil : gossip.port
     }
-    options.membership.advertisedHTTP = try advertiseAddress("advertise-http", flags)
-    options.membership.join = try flags.remoteAuthorities("join")
-    options.membership.profile = try flags.choice("profile", of: GossipProfile.self) ?? options.membership.profile
+    options.membership.advertisedHTTP = try flags["advertise-http", advertiseAddress]
+    options.membership.join = try flags["join", .list("HOST:PORT") { try $0.map(seed) }]
+    options.membership.profile = try flags["profile", .choice(of: GossipProfile.self)] ?? options.membership.profile
     if let path = flags.text("gossip-key-file") {
       guard !path.isEmpty else { throw flags.error("gossip-key-file", "needs a file") }
       options.membership.gossipKeyFile = path
     }
-    options.membership.gossipLabel = try label(flags)
+    options.membership.gossipLabel = try flags["gossip-label", .value("LABEL", parse: checked(label:))] ?? ""
     options.membership.compressesGossip = flags.has("gossip-compression")
-    options.allowedHosts = try allowedHosts(flags)
+    options.allowedHosts = try flags["allow-host", .list("NAME") { try $0.map(checked(host:)) }]
     try parseCredentials(&options, flags, role)
-    options.targets = try targets(flags)
+    try readResources(flags, into: &options)
     // A member that authenticates its clients also guards against SSRF: its tasks may not connect to local or
     // cluster-internal addresses.
     options.targets.deniesLocalTargets = options.credentials.tokens != nil || options.credentials.caBundle != nil
     options.membership.isSecured =
       options.targets.deniesLocalTargets && options.credentials.certificate != nil
       && options.membership.gossipKeyFile != nil
-    options.logLevel = try flags.choice("log-level", of: ClusterOptions.LogLevel.self) ?? options.logLevel
-    options.logFormat = try flags.choice("log-format", of: ClusterOptions.LogFormat.self) ?? options.logFormat
-    options.memory = try flags.bytes("memory") ?? options.memory
-    options.drainTimeout = try flags.seconds("drain-timeout") ?? options.drainTimeout
-    options.grace = try flags.seconds("grace") ?? options.grace
+    options.logLevel = try flags["log-level", .choice(of: ClusterOptions.LogLevel.self)] ?? options.logLevel
+    options.logFormat = try flags["log-format", .choice(of: ClusterOptions.LogFormat.self)] ?? options.logFormat
+    options.drainTimeout = try flags["drain-timeout", .seconds] ?? options.drainTimeout
+    options.grace = try flags["grace", .seconds] ?? options.grace
     return options
   }
 
-  private static func name(_ flags: ScannedFlags) throws(UsageError) -> String? {
-    guard let name = flags.text("name") else { return nil }
-    guard !name.isEmpty, name.utf8.count <= maxNameBytes else {
-      throw flags.error("name", "a name has 1 to \(maxNameBytes) bytes")
-    }
-    guard name.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7f && $0 != UInt8(ascii: "/") }) else {
-      throw flags.error("name", "a name cannot contain a space, control character or '/'")
-    }
-    return name
+  private static func checked(name: String) throws -> String {
+    guard 1...maxNameBytes ~= name.utf8.count else { throw UsageError("a name has 1 to \(maxNameBytes) bytes") }
+    if name.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7f && $0 != UInt8(ascii: "/") }) { return name }
+    throw UsageError("a name cannot contain a space, control character or '/'")
   }
 
-  private static func label(_ flags: ScannedFlags) throws(UsageError) -> String {
-    guard let label = flags.text("gossip-label") else { return "" }
-    guard 1...maxLabelBytes ~= label.utf8.count else {
-      throw flags.error("gossip-label", "a label has 1 to \(maxLabelBytes) bytes")
-    }
+  private static func checked(label: String) throws -> String {
+    guard 1...maxLabelBytes ~= label.utf8.count else { throw UsageError("a label has 1 to \(maxLabelBytes) bytes") }
     return label
   }
 
@@ -134,47 +142,39 @@ package enum ClusterFlags {
         + "sets all three")
   }
 
-  /// Parses `--allow-target` and `--deny-target`, which restrict the destinations of the requests that tasks make.
-  private static func targets(_ flags: ScannedFlags) throws(UsageError) -> TargetRules {
-    func patterns(_ name: String) throws(UsageError) -> [TargetRules.Pattern] {
-      var all: [TargetRules.Pattern] = []
-      for text in flags.values(name) {
-        guard let patterns = TargetRules.Pattern.parse(text) else {
-          throw flags.error(
-            name,
-            "'\(text)' is neither an address (10.0.0.7, 10.0.0.0/8, ::1) nor a host (shop.example, *.example.com, *)")
-        }
-        all += patterns
-      }
-      return all
-    }
-    var rules = TargetRules()
-    rules.allowed = try patterns("allow-target")
-    rules.denied = try patterns("deny-target")
-    return rules
+  /// Reads the flags that an embedded node has too: the memory budget, and where its tasks may send requests.
+  package static func readResources(_ flags: ScannedFlags, into options: inout ClusterOptions) throws(UsageError) {
+    options.targets.allowed = try flags[.allowTarget]
+    options.targets.denied = try flags[.denyTarget]
+    options.memory = try flags[.memory] ?? options.memory
   }
 
-  private static func allowedHosts(_ flags: ScannedFlags) throws(UsageError) -> [String] {
-    for name in flags.values("allow-host") {
-      guard Authority(name, defaultPort: 0)?.port == 0 else {
-        throw flags.error("allow-host", "'\(name)' is not a host name (without a port)")
-      }
+  fileprivate static func patterns(_ texts: [String]) throws -> [TargetRules.Pattern] {
+    try texts.flatMap { text in
+      if let patterns = TargetRules.Pattern.parse(text) { return patterns }
+      throw UsageError(
+        "'\(text)' is neither an address (10.0.0.7, 10.0.0.0/8, ::1) nor a host (shop.example, *.example.com, *)")
     }
-    return flags.values("allow-host")
   }
 
-  /// Parses an advertised `HOST[:PORT]`. The port is 0 if the flag omits it.
-  private static func advertiseAddress(_ flag: String, _ flags: ScannedFlags) throws(UsageError) -> Authority? {
-    guard let text = flags.text(flag) else { return nil }
+  private static func seed(_ text: String) throws -> Authority {
+    if let authority = Authority(text), authority.port != 0 { return authority }
+    throw UsageError("'\(text)' is not HOST:PORT with a port from 1 to 65535, such as node-1.example:7946")
+  }
+
+  private static func checked(host: String) throws -> String {
+    if Authority(host, defaultPort: 0)?.port == 0 { return host }
+    throw UsageError("'\(host)' is not a host name (without a port)")
+  }
+
+  /// Parses an advertised `HOST[:PORT]`. The port is 0 if the text omits it.
+  private static let advertiseAddress = FlagParser<Authority?>.value("HOST[:PORT]") { text in
     // If there is no port, the host may be written with or without brackets, even if it is an IPv6 address.
     let bare = text.hasPrefix("[") && text.hasSuffix("]") ? String(text.dropFirst().dropLast()) : text
     guard let authority = Authority(bare, defaultPort: 0) ?? Authority("[\(bare)]", defaultPort: 0) else {
-      throw flags.error(flag, "'\(text)' is not a valid HOST or HOST:PORT")
+      throw UsageError("'\(text)' is not a valid HOST or HOST:PORT")
     }
-    if ["0.0.0.0", "::"].contains(authority.host) {
-      throw flags.error(
-        flag, "other members cannot connect to \(authority.host); use this machine's own address or name")
-    }
-    return authority
+    guard ["0.0.0.0", "::"].contains(authority.host) else { return authority }
+    throw UsageError("other members cannot connect to \(authority.host); use this machine's own address or name")
   }
 }

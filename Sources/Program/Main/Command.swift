@@ -10,14 +10,16 @@ struct Command: Sendable {
   let examples: [String]
   /// Paragraphs of the help page below the flags.
   let details: String
-  let flags: [Flag]
+  let flags: [AnyFlag]
+  /// Whether the help page lists the flags by `FlagGroup`.
+  let groupsFlags: Bool
   /// - Returns: the process's exit code.
   /// - Throws: `UsageError`, `Failure`.
   let run: @Sendable (ScannedFlags) throws -> ExitCode
 
   init(
     _ name: String, _ operands: String = "", _ summary: String, examples: [String] = [], details: String = "",
-    flags: [Flag] = [], run: @escaping @Sendable (ScannedFlags) throws -> ExitCode
+    flags: [AnyFlag] = [], groupsFlags: Bool = false, run: @escaping @Sendable (ScannedFlags) throws -> ExitCode
   ) {
     self.name = name
     self.operands = operands
@@ -25,6 +27,7 @@ struct Command: Sendable {
     self.details = details
     self.examples = examples
     self.flags = flags
+    self.groupsFlags = groupsFlags
     self.run = run
   }
 
@@ -68,6 +71,12 @@ struct Command: Sendable {
     throw UsageError("no command '\(Table.printable(name))'; did you mean '\(nearest.name)'?")
   }
 
+  var flagSections: [(heading: String, flags: [AnyFlag])] {
+    let ranked = flags.sorted { $0.position.rank < $1.position.rank }
+    let sections = FlagGroup.allCases.map { group in (group.rawValue, ranked.filter { $0.position.group == group }) }
+    return (groupsFlags ? sections : [(FlagGroup.common.rawValue, flags)]).filter { !$0.1.isEmpty }
+  }
+
   var page: String { page(width: .max) }
 
   /// Renders the command's help page.
@@ -78,8 +87,11 @@ struct Command: Sendable {
     let usageLine = "ignareo \(name)\(operands.isEmpty ? "" : " " + operands)\(flags.isEmpty ? "" : " [flags]")"
     var sections = [usageLine, "\(summary.prefix(1).uppercased())\(summary.dropFirst())."]
     if !examples.isEmpty { sections.append("Examples:\n  " + examples.joined(separator: "\n  ")) }
-    for (heading, flags) in FlagGroup.sections(of: self) {
-      sections.append("\(heading):\n" + String(Flag.table(flags, width: width).dropLast()))
+    for (heading, flags) in flagSections {
+      sections.append("\(heading):\n" + String(AnyFlag.table(flags, width: width).dropLast()))
+    }
+    if case let names = flags.filter({ $0.env == .ignored }).map({ "--\($0.name)" }), !names.isEmpty {
+      sections.append("These flags ignore the environment: \(names.sorted().joined(separator: ", ")).")
     }
     if !details.isEmpty { sections.append(details) }
     return HelpTable.wrappingLongLines(sections.joined(separator: "\n\n"), to: width) + "\n"
@@ -88,20 +100,11 @@ struct Command: Sendable {
 
 /// Access to a command's operands (positional arguments), with checks of their number.
 extension ScannedFlags {
-  /// Returns the operands, and throws unless there is exactly one non-empty operand for each of `names`.
-  func operands(_ names: String...) throws(UsageError) -> [String] {
-    for (index, name) in names.enumerated() where operands.count <= index || operands[index].isEmpty {
-      throw UsageError(origin: name, reason: "is missing")
-    }
-    try expectOperands(atMost: names.count)
-    return operands
-  }
-
-  /// Returns the only operand, and throws if it is missing or if there are more.
-  func operand(_ name: String) throws(UsageError) -> String {
-    guard let first = operands.first, !first.isEmpty else { throw UsageError(origin: name, reason: "is missing") }
-    try expectOperands(atMost: 1)
-    return first
+  /// Returns an operand, and throws if it is missing or empty, or if there are more than `count`.
+  func operand(_ name: String, at index: Int = 0, of count: Int = 1) throws(UsageError) -> String {
+    guard index < operands.count, !operands[index].isEmpty else { throw UsageError(origin: name, reason: "is missing") }
+    try expectOperands(atMost: count)
+    return operands[index]
   }
 
   func expectOperands(atMost count: Int) throws(UsageError) {

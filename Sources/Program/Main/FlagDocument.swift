@@ -1,14 +1,17 @@
 import Flags
 import JSON
 
+extension AnyFlag {
+  static let flagsFrom = Flag(
+    "flags-from", .value("FILE"), "read flags from a JSON object, which keeps secrets off the command line",
+    group: .programs, env: .ignored)
+}
+
 /// The contents of `--flags-from FILE`: a command line written as a JSON object. Unlike real arguments, the file is not
 /// visible in the process list and needs no shell quoting.
 ///
 /// The command's flag declarations determine how each JSON value is converted to arguments.
 struct FlagDocument {
-  static let flag = Flag(
-    "flags-from", .value("FILE"), "read flags from a JSON object, which keeps secrets off the command line",
-    readsEnvironment: false)
   static let maxBytes = 16 << 20
   /// The JSON key whose value holds the operands (positional arguments).
   private static let operandsName = "--"
@@ -18,10 +21,10 @@ struct FlagDocument {
   private let scanner: FlagScanner
 
   /// Parses the document. Error messages never quote a value, because the value may be a secret.
-  init(_ bytes: [UInt8], declared: [Flag]) throws(UsageError) {
+  init(_ bytes: [UInt8], declared: [AnyFlag]) throws(UsageError) {
     scanner = FlagScanner(declared)
     guard bytes.count < Self.maxBytes, let members = (try? JSONValue.parse(bytes))?.members else {
-      throw Self.error(Self.flag.name, "needs a JSON object of less than 16 MiB, such as {\"limit\":\"5/s\"}")
+      throw Self.error(AnyFlag.flagsFrom.name, "needs a JSON object of less than 16 MiB, such as {\"limit\":\"5/s\"}")
     }
     for (key, value) in members {
       guard key.string != Self.operandsName else {
@@ -30,8 +33,8 @@ struct FlagDocument {
       }
       let name = key.string.replacing("_", with: "-")
       // A repeatable flag may also be named in the plural, such as `headers` for `--header`.
-      let plural = declared.first { $0.name + "s" == name && Self.isRepeatable($0) }
-      guard let flag = declared.first(where: { $0.name == name }) ?? plural, flag.name != Self.flag.name else {
+      let plural = declared.first { $0.name + "s" == name && $0.isRepeatable }
+      guard let flag = declared.first(where: { $0.name == name }) ?? plural, flag !== AnyFlag.flagsFrom else {
         throw scanner.unknownFlagError("--" + name)
       }
       arguments += try Self.arguments(for: value, of: flag, named: name)
@@ -49,7 +52,8 @@ struct FlagDocument {
 
   /// Converts one member of the document to command-line arguments. In the cases below, `operand` is the placeholder
   /// that the help page shows for the flag's value, such as `FILE` or `K=V`.
-  private static func arguments(for value: JSONValue, of flag: Flag, named name: String) throws(UsageError) -> [String]
+  private static func arguments(for value: JSONValue, of flag: AnyFlag, named name: String) throws(UsageError)
+    -> [String]
   {
     let texts: [String]
     switch (flag.valueKind, value.kind) {
@@ -71,13 +75,6 @@ struct FlagDocument {
     // The scanner splits `--name=value` by `Character`, so a value that starts with a combining mark would merge with
     // the `=`. That form is therefore used only for values that look like flags.
     return texts.flatMap { $0.hasPrefix("--") ? ["--\(flag.name)=\($0)"] : ["--" + flag.name, $0] }
-  }
-
-  private static func isRepeatable(_ flag: Flag) -> Bool {
-    switch flag.valueKind {
-    case .list, .repeated: true
-    case .boolean, .value: false
-    }
   }
 
   private static func text(_ value: JSONValue) -> String { value.string ?? value.text }

@@ -51,11 +51,10 @@ import Loop
     do { flags = try FlagScanner(command.flags).scan(arguments) } catch {
       throw CurlHints.explaining(error, of: command)
     }
-    let name = FlagDocument.flag.name
-    guard flags.isDeclared(name), let path = flags.text(name) else { return flags }
+    guard let path = flags.text(.flagsFrom) else { return flags }
     let bytes: [UInt8]
     do { bytes = try File.contents(at: path, limit: FlagDocument.maxBytes) } catch {
-      throw flags.error(name, "cannot read '\(Table.printable(path))': \(error.reason)")
+      throw flags.error(.flagsFrom, "cannot read '\(Table.printable(path))': \(error.reason)")
     }
     return try FlagDocument(bytes, declared: command.flags).scan(with: arguments)
   }

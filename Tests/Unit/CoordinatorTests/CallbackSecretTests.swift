@@ -52,7 +52,8 @@ import Testing
       #expect(bytes.withUnsafeBytes { write(file, $0.baseAddress, $0.count) } == bytes.count)
       close(file)
     }
-    return try CoordinatorConfiguration.parse(["--callback-secret-file", path]).callbackSecret
+    let flags = try FlagScanner(CoordinatorConfiguration.declarations).scan(["--callback-secret-file", path])
+    return try CoordinatorConfiguration(flags: flags).callbackSecret
   }
 
   @Test("the secret is the first line of its file", arguments: ["s3cret", "s3cret\n", "s3cret\r\nmore\n"])

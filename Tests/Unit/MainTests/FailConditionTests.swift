@@ -42,7 +42,7 @@ import Testing
       ("error>1%%", "'error>1%'"),
     ])
   func misspelt(_ text: String, _ hint: String) {
-    let error = #expect(throws: FailCondition.ParseError.self) { try FailCondition(text) }
+    let error = #expect(throws: UsageError.self) { try FailCondition(text) }
     #expect(error?.text.contains(hint) == true, "\(error?.text ?? "")")
   }
 
@@ -56,7 +56,7 @@ import Testing
 
   private func conditions(_ texts: String...) throws -> FailConditions {
     let arguments = texts.flatMap { ["--fail-if", $0] }
-    return try FailConditions(try FlagScanner(FailConditions.flags).scan(arguments, environment: { _ in nil }))
+    return try FlagScanner([.failIf]).scan(arguments, environment: { _ in nil })[.failIf]
   }
 
   @Test("conditions alone decide the exit status and each prints a verdict; without any, the results decide")

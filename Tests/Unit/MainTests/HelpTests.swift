@@ -32,13 +32,26 @@ import Testing
   @Test("long pages group their flags, the common ones first, and every page lists each flag once")
   func groups() {
     for command in Command.all {
-      #expect(
-        FlagGroup.sections(of: command).flatMap(\.flags).map(\.name).sorted() == command.flags.map(\.name).sorted())
+      #expect(command.flagSections.flatMap(\.flags).map(\.name).sorted() == command.flags.map(\.name).sorted())
     }
     for command in [Command.runJob, .crawl, .submit] {
-      let sections = FlagGroup.sections(of: command)
+      let sections = command.flagSections
       #expect(sections[0].flags[0].name == "output" && sections[0].flags.count <= 10)
       #expect(sections.first { $0.heading == "On a cluster" }?.flags[0].name == "coordinator")
+    }
+  }
+
+  @Test("a page names the flags that the scanner does not look up in the environment")
+  func environment() throws {
+    for command in Command.all {
+      var variables: Set<String> = []
+      _ = try FlagScanner(command.flags).scan([]) { name in
+        variables.insert(name)
+        return nil
+      }
+      let ignoring = command.flags.filter { !variables.contains($0.environmentVariable) }.map { "--" + $0.name }
+      let sentence = "These flags ignore the environment: \(ignoring.sorted().joined(separator: ", "))."
+      #expect(command.page.replacing("\n", with: " ").contains(sentence) != ignoring.isEmpty, "\(command.name)")
     }
   }
 

@@ -7,7 +7,7 @@ import Testing
 @Suite("Cluster flags") struct ClusterFlagTests {
   private func scan(_ arguments: [String], environment: [String: String] = [:]) throws(UsageError) -> ScannedFlags {
     let flags =
-      ClusterFlags.declarations(for: .node) + [Flag("json", .boolean, "for machines")]
+      ClusterFlags.declarations(for: .node) + [Flag("json", .boolean, "for machines", env: .read)]
     return try FlagScanner(flags).scan(arguments) { environment[$0] }
   }
 
@@ -114,7 +114,7 @@ import Testing
   @Test("the help table has a line for each flag")
   func table() {
     let flags = ClusterFlags.declarations(for: .coordinator)
-    let lines = Flag.table(flags, width: .max).split(separator: "\n")
+    let lines = AnyFlag.table(flags, width: .max).split(separator: "\n")
     #expect(lines.count == flags.count)
     #expect(lines.contains { $0.contains("--gossip HOST:PORT") && $0.contains("127.0.0.1:7946") })
   }

@@ -29,10 +29,7 @@ struct ChangeDocument: Equatable {
   }
 
   init(_ body: [UInt8], isForQueue: Bool = false) throws(Problem) {
-    let value: JSONValue
-    do throws(JSONError) { value = try JSONValue.parse(body) } catch {
-      throw .invalidJSON("\(error.message) (\(error.position(in: body)))")
-    }
+    let value = try JSONValue(body: body)
     guard value.kind == .object, let members = value.members, !members.isEmpty else {
       throw .badRequest(
         "A change is an object with paused, priority or limits, such as {\"priority\":5}, "

@@ -1,4 +1,5 @@
 import HTTP
+import JSON
 import Net
 
 /// Parses a request's query parameters. An invalid value throws a 400 error that describes the expected value.
@@ -41,5 +42,11 @@ extension HTTPExchange {
   func requireJSONBody() throws(Problem) {
     guard request.headers.contentType?.essence != "application/json" else { return }
     throw .unsupportedMediaType(request.headers["Content-Type"], expected: "application/json")
+  }
+}
+
+extension JSONValue {
+  init(body: [UInt8]) throws(Problem) {
+    do { self = try .parse(body) } catch { throw .invalidJSON("\(error.message) (\(error.position(in: body)))") }
   }
 }

@@ -22,12 +22,7 @@ struct SubmissionDocument: Sendable {
   init(_ body: [UInt8], of request: BatchOptions.Request, over options: BatchOptions) throws(Problem) {
     self.request = request
     self.options = options
-    let value: JSONValue
-    do throws(JSONError) {
-      value = try JSONValue.parse(body)
-    } catch {
-      throw .invalidJSON("\(error.message) (\(error.position(in: body)))")
-    }
+    let value = try JSONValue(body: body)
     if request == .addition || request == .items, value.kind == .array {
       tasks = elements(of: value)
       isBareArray = true

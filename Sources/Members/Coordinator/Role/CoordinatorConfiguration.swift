@@ -48,25 +48,22 @@ package struct CoordinatorConfiguration: Sendable {
     guard text == "files" || text == "memory" else {
       throw flags.error("journal", "must be files or memory, or a URL such as postgres://user@host/database")
     }
-    if let flag = DatabaseOptions.declarations.first(where: { flags.isOnCommandLine($0.name) }) {
-      throw flags.error(flag.name, "needs --journal postgres://user@host/database")
-    }
+    try flags.refuse(onCommandLine: DatabaseOptions.declarations, "needs --journal postgres://user@host/database")
     return text == "files" ? .files : .memory
   }
 
   /// The flags common to all cluster members, followed by the coordinator's own.
-  package static var declarations: [Flag] {
+  package static var declarations: [AnyFlag] {
     ClusterFlags.declarations(for: .coordinator) + [
-      Flag("data", .value("DIR"), "data directory for batches and results (default ./ignareo-data)"),
-      Flag("keep", .value("AGE,SIZE"), "retention of finished batches: maximum age and size (default 7d,20GiB)"),
-      Flag("callback-secret-file", .value("FILE"), "file whose first line is the secret for signing webhooks"),
-      Flag("journal", .value("KIND"), "files (default), memory (lost on restart), or postgres://… for failover"),
+      Flag("data", .value("DIR"), "data directory for batches and results (default ./ignareo-data)", env: .read),
+      Flag(
+        "keep", .value("AGE,SIZE"), "retention of finished batches: maximum age and size (default 7d,20GiB)", env: .read
+      ),
+      Flag(
+        "callback-secret-file", .value("FILE"), "file whose first line is the secret for signing webhooks", env: .read),
+      Flag(
+        "journal", .value("KIND"), "files (default), memory (lost on restart), or postgres://… for failover", env: .read
+      ),
     ] + DatabaseOptions.declarations
-  }
-
-  package static func parse(_ arguments: [String]) throws(UsageError) -> CoordinatorConfiguration {
-    let flags = try FlagScanner(declarations).scan(arguments)
-    if let operand = flags.operands.first { throw UsageError("'\(operand)': a coordinator accepts only flags") }
-    return try CoordinatorConfiguration(flags: flags)
   }
 }

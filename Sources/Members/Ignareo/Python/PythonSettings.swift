@@ -12,15 +12,21 @@ package struct PythonSettings: Sendable {
   private static let coroutinesPerProcess = 5_000
 
   static let declarations =
-    [Flag("python", .boolean, "run Python code that is sent by clients with the submit role; needs --secure")]
+    [
+      Flag(
+        "python", .boolean, "run Python code that is sent by clients with the submit role; needs --secure", env: .read)
+    ]
     + tuningDeclarations
 
-  package static let tuningDeclarations = [
-    Flag("python-interpreter", .value("PATH"), "default: the virtual environment with this program, else python3"),
-    Flag("python-processes", .value("N"), "processes per program, started on demand (default: CPU cores)"),
+  package static let tuningDeclarations: [AnyFlag] = [
+    Flag(
+      "python-interpreter", .value("PATH"), "default: the virtual environment with this program, else python3",
+      env: .read),
+    Flag("python-processes", .value("N"), "processes per program, started on demand (default: CPU cores)", env: .read),
     Flag(
       "python-tasks", .value("N"),
-      "tasks per process (default \(threadsPerProcess) with threads, \(coroutinesPerProcess) with gevent or asyncio)"),
+      "tasks per process (default \(threadsPerProcess) with threads, \(coroutinesPerProcess) with gevent or asyncio)",
+      env: .read),
   ]
 
   let interpreter: String
@@ -44,8 +50,8 @@ package struct PythonSettings: Sendable {
         origin: "flag --python-interpreter", reason: "'\(name)' is not an executable; name a Python 3.9+")
     }
     interpreter = path
-    processes = try flags.integer("python-processes", in: Limits.workerProcesses) ?? NodeConfiguration.cores
-    tasks = try flags.integer("python-tasks", in: Limits.workerTasks)
+    processes = try flags["python-processes", .integer(in: Limits.workerProcesses)] ?? NodeConfiguration.cores
+    tasks = try flags["python-tasks", .integer(in: Limits.workerTasks)]
     var resourceLimits = try WorkerFlags.resourceLimits(flags)
     if !isLocal { resourceLimits.environment = Self.minimalEnvironment + (resourceLimits.environment ?? []) }
     self.resourceLimits = resourceLimits

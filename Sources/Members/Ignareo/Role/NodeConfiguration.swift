@@ -5,6 +5,22 @@ internal import Loop
 internal import Messages
 package import Role
 
+extension AnyFlag {
+  fileprivate static let loops = Flag(
+    "loops", .integer(in: 1...Limits.maxLoops),
+    "event loop threads (default: CPU cores, \(NodeConfiguration.cores) here)", group: .resources, env: .read)
+  fileprivate static let capacity = Flag(
+    "capacity", .integer(in: 1...Limits.maxCapacity),
+    "concurrent tasks (default \(Limits.capacityPerLoop) per loop, if they fit --memory)", group: .resources, env: .read
+  )
+  fileprivate static let connectionsPerHost = Flag(
+    "connections-per-host", .integer(in: 1...Limits.maxConnectionsPerHost),
+    "concurrent requests per host and port (default \(Limits.connectionsPerHost)); the rest queue", group: .resources,
+    env: .read)
+  fileprivate static let tag = Flag(
+    "tag", .pairs, "a label for this node, which a task's `where` can select", group: .resources, env: .read)
+}
+
 /// The startup configuration of a node.
 package struct NodeConfiguration: Sendable {
   package var cluster: ClusterOptions
@@ -38,17 +54,26 @@ package struct NodeConfiguration: Sendable {
   /// - Throws: a usage error that names the flag.
   package init(flags: ScannedFlags, types: TaskTypes = .builtIn) throws(UsageError) {
     self.init(cluster: try ClusterFlags.options(from: flags, role: .node))
-    if let loops = try flags.integer("loops", in: 1...Limits.maxLoops) {
-      self.loops = loops
-      capacity = Self.defaultCapacity(loops: loops, memory: cluster.memory)
-    }
-    capacity = try flags.integer("capacity", in: 1...Limits.maxCapacity) ?? capacity
-    connectionsPerHost =
-      try flags.integer("connections-per-host", in: 1...Limits.maxConnectionsPerHost) ?? connectionsPerHost
-    tags = Dictionary(try flags.pairs("tag").map { ($0.key, $0.value) }) { _, last in last }
-    workers = try WorkerFlags.specifications(from: flags, existing: types)
+    try tune(flags, loops: loops, types)
     if flags.has("python") { python = try pythonSettings(flags, types) }
-    stores = try Stores(try flags.pairs("store"), readable: Stores.readable(flags))
+    stores = try Stores(flags[Stores.flag, .pairs], readable: Stores.readable(flags, Stores.readFlag))
+  }
+
+  /// Creates the configuration of an embedded node. Only `tuningDeclarations` are read, so no environment variable can
+  /// make the node join a cluster.
+  package init(tuning flags: ScannedFlags) throws(UsageError) {
+    self.init()
+    try ClusterFlags.readResources(flags, into: &cluster)
+    // One core is left to the embedded coordinator and the command itself.
+    try tune(flags, loops: min(max(1, Self.cores - 1), 4), .builtIn)
+  }
+
+  private mutating func tune(_ flags: ScannedFlags, loops defaultLoops: Int, _ types: TaskTypes) throws(UsageError) {
+    loops = try flags[.loops] ?? defaultLoops
+    capacity = try flags[.capacity] ?? Self.defaultCapacity(loops: loops, memory: cluster.memory)
+    connectionsPerHost = try flags[.connectionsPerHost] ?? connectionsPerHost
+    tags = Dictionary(try flags[.tag].map { ($0.key, $0.value) }) { _, last in last }
+    workers = try WorkerFlags.specifications(from: flags, existing: types)
     try meta(http: cluster.http).checkFits()
   }
 
@@ -69,35 +94,16 @@ package struct NodeConfiguration: Sendable {
   }
 
   /// All flags of a node: the common cluster flags and the node-specific flags.
-  package static var declarations: [Flag] {
+  package static var declarations: [AnyFlag] {
     ClusterFlags.declarations(for: .node) + [
-      Flag("loops", .value("N"), "event loop threads (default: CPU cores, \(cores) here)"),
-      Flag(
-        "capacity", .value("N"), "concurrent tasks (default \(Limits.capacityPerLoop) per loop, if they fit --memory)"
-      ),
-      Flag(
-        "connections-per-host", .value("N"),
-        "concurrent requests per host and port (default \(Limits.connectionsPerHost)); the rest queue"),
-      Flag("tag", .repeated("K=V"), "a label for this node, which a task's `where` can select"),
-      Stores.flag, Stores.readFlag,
-    ] + WorkerFlags.declarations + PythonSettings.declarations
+      .loops, .capacity, .connectionsPerHost, .tag, Stores.flag, Stores.readFlag,
+    ]
+      + WorkerFlags.declarations + PythonSettings.declarations
   }
 
   /// The flags that apply to a node that is embedded in another command.
-  package static var tuningDeclarations: [Flag] {
-    let names = ["loops", "capacity", "connections-per-host", "tag", "memory", "allow-target", "deny-target"]
-    return declarations.filter { names.contains($0.name) || $0.name.hasPrefix("worker") }
-  }
-
-  /// Creates the configuration of an embedded node. Only `tuningDeclarations` are read, so no environment variable can
-  /// make the node join a cluster.
-  package init(tuning flags: ScannedFlags) throws(UsageError) {
-    // One core is left to the embedded coordinator and the command itself.
-    // The default for `--loops` comes first, so that a value from the user overrides it.
-    let arguments =
-      ["--loops=\(min(max(1, Self.cores - 1), 4))"]
-      + Self.tuningDeclarations.flatMap { flag in flags.values(flag.name).map { "--\(flag.name)=\($0)" } }
-    try self.init(flags: try FlagScanner(Self.declarations).scan(arguments) { _ in nil })
+  package static var tuningDeclarations: [AnyFlag] {
+    [.allowTarget, .denyTarget, .memory, .loops, .capacity, .connectionsPerHost, .tag] + WorkerFlags.declarations
   }
 
   package static func parse(

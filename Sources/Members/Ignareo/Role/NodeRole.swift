@@ -78,7 +78,7 @@ package enum NodeRole {
       Runs a node with the task types \(types.names.joined(separator: ", ")).
 
       Flags:
-      \(Flag.table(NodeConfiguration.declarations))
+      \(AnyFlag.table(NodeConfiguration.declarations))
       Every flag can also be set from the environment: --join from IGNAREO_JOIN.
       Prints one line on standard output when it is ready: {"event":"ready","role":"node","name":…,"http":…}
       SIGTERM or SIGINT: stops accepting tasks, drains, leaves the cluster. A second signal exits immediately.

@@ -5,8 +5,9 @@ internal import Loop
 /// may upload files from.
 package struct Stores: Sendable {
   package static let flag = Flag(
-    "store", .repeated("NAME=DIR"), "where tasks may save files: a directory, or s3://bucket/prefix")
-  package static let readFlag = Flag("read-store", .repeated("NAME=DIR"), "a directory whose files tasks may upload")
+    "store", .repeated("NAME=DIR"), "where tasks may save files: a directory, or s3://bucket/prefix", env: .read)
+  package static let readFlag = Flag(
+    "read-store", .repeated("NAME=DIR"), "a directory whose files tasks may upload", env: .read)
 
   /// Identifies the secrets and the proxy with which requests are sent, for the response cache. Set only for a node
   /// that is embedded in a command and has such a cache, because that node runs only one job.
@@ -30,12 +31,12 @@ package struct Stores: Sendable {
     }
   }
 
-  /// Returns the readable stores that the `--read-store` flags declare.
-  package static func readable(_ flags: ScannedFlags) throws(UsageError) -> [String: ReadableStore] {
+  /// Returns the readable stores that `flag` declares as `NAME=DIR`.
+  package static func readable(_ flags: ScannedFlags, _ flag: AnyFlag) throws(UsageError) -> [String: ReadableStore] {
     var readable: [String: ReadableStore] = [:]
-    for (name, path) in try flags.pairs(readFlag.name) {
+    for (name, path) in try flags[flag, .pairs] {
       do { _ = try Directory(path) } catch {
-        throw flags.error(readFlag.name, "'\(path)' is not a readable directory: \(error.reason)")
+        throw flags.error(flag, "'\(path)' is not a readable directory: \(error.reason)")
       }
       readable[name] = ReadableStore([.directory(path)])
     }

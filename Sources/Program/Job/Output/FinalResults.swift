@@ -9,6 +9,10 @@ package protocol ResultObserver: AnyObject {
   func shown(_ result: ArraySlice<UInt8>) -> ArraySlice<UInt8>
 }
 
+extension ResultObserver {
+  package func shown(_ result: ArraySlice<UInt8>) -> ArraySlice<UInt8> { result }
+}
+
 /// Passes the final results of a job that has state on disk to its observers, and to its output file if it has one.
 ///
 /// Guarded by: the loop's thread, on which the command runs.

@@ -5,20 +5,21 @@ import JSON
 import Job
 import Loop
 
+extension AnyFlag {
+  /// A script may use `IGNAREO_CACHE` for itself.
+  static let cache = Flag(
+    "cache", .value("DIR"), "keep responses here, revalidate them in later runs, and report value.change",
+    group: .cache, env: .ignored)
+  static let offline = Flag(
+    "offline", .boolean, "with --cache: send nothing, and read the stored responses, as when trying selectors",
+    group: .cache, env: .ignored)
+}
+
 /// The parsed flags `--cache DIR` and `--offline`, which configure a job's HTTP response cache.
 ///
 /// An embedded job runs on a node inside this process instead of on a cluster. A store is a named directory in which a
 /// node saves files; the cache lives in a store.
 struct CacheFlags: Sendable {
-  static let flags = [
-    Flag(
-      "cache", .value("DIR"), "keep responses here, revalidate them in later runs, and report value.change",
-      readsEnvironment: false),
-    Flag(
-      "offline", .boolean, "with --cache: send nothing, and read the stored responses, as when trying selectors",
-      readsEnvironment: false),
-  ]
-
   /// The cache of an embedded job: its directory, and the IDs that keep responses separate by credentials (`account`)
   /// and by secrets and proxy (`source`).
   private struct EmbeddedCache {
@@ -27,7 +28,7 @@ struct CacheFlags: Sendable {
     let source: JobSource
 
     init(_ directory: String, _ submit: SubmitPlan, _ flags: ScannedFlags) {
-      let credentials = JobCredentials(submit.request.overrides, template: submit.source.task, flags)
+      let credentials = JobCredentials(submit.request.overrides, submit.source, flags)
       self.directory = directory
       account = CacheAccount(in: directory, credentials)
       source = JobSource(in: directory, credentials, submit.secrets)
@@ -45,9 +46,9 @@ struct CacheFlags: Sendable {
 
   /// Returns nil if `--cache` is not given.
   init?(_ flags: ScannedFlags, _ submit: SubmitPlan, isEmbedded: Bool) throws(UsageError) {
-    let isOffline = flags.has("offline")
-    guard let path = flags.text("cache") else {
-      if isOffline { throw flags.error("offline", "needs --cache DIR, with the responses of an earlier run") }
+    let isOffline = flags.has(.offline)
+    guard let path = flags.text(.cache) else {
+      if isOffline { throw flags.error(.offline, "needs --cache DIR, with the responses of an earlier run") }
       return nil
     }
     try Self.check(path, flags, submit)
@@ -78,33 +79,33 @@ struct CacheFlags: Sendable {
 
   private static func check(_ path: String, _ flags: ScannedFlags, _ submit: SubmitPlan) throws(UsageError) {
     if path.isEmpty || path.contains("://") || path.contains("{{") {
-      throw flags.error("cache", "needs the name of one directory, such as cache/; it cannot be in S3")
+      throw flags.error(.cache, "needs the name of one directory, such as cache/; it cannot be in S3")
     }
-    if submit.request.paginates { throw flags.error("cache", "cannot be used with --next; listings are not cached") }
-    if submit.output.extracted.contains(PageChange.field), !flags.has("each") {
-      throw flags.error("extract", "--cache sets \(PageChange.field) in the value; give the field another name")
+    if submit.request.paginates { throw flags.error(.cache, "cannot be used with --next; listings are not cached") }
+    if submit.output.extracted.contains(PageChange.field), !flags.has(.each) {
+      throw flags.error(.extract, "--cache sets \(PageChange.field) in the value; give the field another name")
     }
   }
 
   private static func checkDirectory(_ path: String, _ flags: ScannedFlags) throws(UsageError) {
     let isDirectory = try? FileStatus(at: path).isDirectory
-    if isDirectory == false { throw flags.error("cache", "'\(Table.printable(path))' is not a directory") }
-    if isDirectory == nil, flags.has("offline") {
-      throw flags.error("cache", "'\(Table.printable(path))' does not exist; run once without --offline")
+    if isDirectory == false { throw flags.error(.cache, "'\(Table.printable(path))' is not a directory") }
+    if isDirectory == nil, flags.has(.offline) {
+      throw flags.error(.cache, "'\(Table.printable(path))' does not exist; run once without --offline")
     }
   }
 
   private static func clusterStore(for path: String, _ flags: ScannedFlags) throws(UsageError) -> String {
-    guard let store = flags.text("store") else {
+    guard let store = flags.text(.store) else {
       throw flags.error(
-        "cache", "on a cluster needs --store NAME: a directory that all nodes share, and declare with --store NAME=DIR")
+        .cache, "on a cluster needs --store NAME: a directory that all nodes share, and declare with --store NAME=DIR")
     }
-    guard !flags.has("login") else {
+    guard !flags.has(.login) else {
       throw flags.error(
-        "cache", "cannot be used with --login on a cluster, where each login has its own entries; omit --coordinator")
+        .cache, "cannot be used with --login on a cluster, where each login has its own entries; omit --coordinator")
     }
     // Only validates `path`, by parsing the path of a dummy file inside it.
-    do { _ = try SavePath(path + "/file", url: "", owner: "") } catch { throw flags.error("cache", error.reason) }
+    do { _ = try SavePath(path + "/file", url: "", owner: "") } catch { throw flags.error(.cache, error.reason) }
     return store
   }
 

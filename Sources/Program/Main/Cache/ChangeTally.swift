@@ -6,7 +6,7 @@ import Job
 /// (`--cache`). The counts cover all of the job's results, including those from earlier runs and batches.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
-final class ChangeTally: ResultObserver, @unchecked Sendable {
+final class ChangeTally: JobReporter, @unchecked Sendable {
   /// No warning is given for this many pages or fewer, because so few pages can plausibly all change.
   private static let maxPagesWithoutWarning = 4
 
@@ -33,12 +33,12 @@ final class ChangeTally: ResultObserver, @unchecked Sendable {
     if CachedResponse.isMissing(status: status) { stillMissing += 1 }
   }
 
-  /// Returns the result as it should appear in the output. This observer does not modify results.
-  func shown(_ result: ArraySlice<UInt8>) -> ArraySlice<UInt8> { result }
-
-  /// The `changes` field of the job's JSON summary.
-  var json: JSONValue {
-    .object { object in for change in PageChange.allCases { object.member(change.rawValue, counts[change] ?? 0) } }
+  func report(into findings: inout Findings) {
+    let json = JSONValue.object {
+      for change in PageChange.allCases { $0.member(change.rawValue, counts[change] ?? 0) }
+    }
+    findings.members.append(("changes", json))
+    if let (code, text) = warning { findings.notices.append(.warning(code: code, text)) }
   }
 
   /// A warning if nearly all pages were removed or changed, which usually indicates a configuration problem.

@@ -29,6 +29,7 @@ struct ClusterClient: Sendable {
   var group: CoordinatorGroup { coordinator.group }
   /// Whether the coordinator runs inside this process.
   var isEmbedded: Bool { coordinator.isInProcess }
+  var wantsJSON: Bool { access.wantsJSON }
   var hasCA: Bool { coordinator.credentials.caBundle != nil }
   /// The URL of the coordinator in use, for messages.
   var base: String { group.preferred.description }
@@ -40,11 +41,7 @@ struct ClusterClient: Sendable {
     return (isImplied ? "" : " --coordinator \(group.text)") + access.flagsText
   }
 
-  static let flags =
-    [
-      Flag("coordinator", .value("URL,…"), "the coordinator and its standbys (default http://127.0.0.1:55555)"),
-      Flag("json", .boolean, "print the output as JSON"),
-    ] + ClusterAccess.flags
+  static let flags: [AnyFlag] = [.coordinator, .json, .secure, .ca]
 
   /// Runs `body` on a new event loop, with a client that is configured by `flags`.
   static func run(
@@ -57,6 +54,17 @@ struct ClusterClient: Sendable {
       defer { client.close() }
       return try await body(
         ClusterClient(CoordinatorClient(client, group, credentials: access.credentials), access: access))
+    }
+  }
+
+  /// Like `run`, for a command that only prints the response that `fetch` returns, if any.
+  static func show(
+    _ flags: ScannedFlags, as text: @escaping @Sendable (JSONValue) -> String?,
+    _ fetch: @escaping @Sendable (ClusterClient) async throws -> JSONValue?
+  ) throws -> ExitCode {
+    try run(flags) { client in
+      if let response = try await fetch(client) { client.print(response, as: text(response)) }
+      return .success
     }
   }
 
@@ -108,6 +116,11 @@ struct ClusterClient: Sendable {
     coordinator.outages.onWait = { [group] in
       show("waiting up to \(seconds) s for a coordinator: \(Failure($0, in: group, isEmbedded: false))")
     }
+  }
+
+  /// Prints a response as `text`, or as it is with `--json` or without a text.
+  func print(_ response: JSONValue, as text: @autoclosure () -> String?) {
+    Terminal.write((wantsJSON ? nil : text()) ?? response.line)
   }
 
   // MARK: The requests of `CoordinatorClient`

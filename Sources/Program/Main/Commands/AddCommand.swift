@@ -11,15 +11,10 @@ extension Command {
       """,
     flags: ClusterClient.flags + AddPlan.flags
   ) { flags in
-    guard let first = flags.operands.first, !first.isEmpty else { throw UsageError(origin: "ID", reason: "is missing") }
-    try flags.expectOperands(atMost: 2)
-    let id = try BatchID(first)
+    let id = try BatchID(flags.operand("ID", of: 2))
     let plan = try AddPlan(flags, file: flags.operands.dropFirst().first)
-    let wantsJSON = flags.has("json")
-    return try ClusterClient.run(flags) { client in
-      guard let response = try await plan.send(to: .tasks(batch: id.description), client) else { return .success }
-      Terminal.write(wantsJSON ? response.line : BatchStatus(response).map(BatchCommand.text) ?? response.line)
-      return .success
+    return try ClusterClient.show(flags, as: BatchCommand.text(of:)) {
+      try await plan.send(to: .tasks(batch: id.description), $0)
     }
   }
 
@@ -28,11 +23,8 @@ extension Command {
     examples: ["ignareo close ID"], flags: ClusterClient.flags
   ) { flags in
     let id = try BatchID(flags)
-    let wantsJSON = flags.has("json")
-    return try ClusterClient.run(flags) { client in
-      let response = try await client.fetchJSON("/batches/\(id)/close", method: "POST")
-      Terminal.write(wantsJSON ? response.line : BatchStatus(response).map(BatchCommand.text) ?? response.line)
-      return .success
+    return try ClusterClient.show(flags, as: BatchCommand.text(of:)) {
+      try await $0.fetchJSON("/batches/\(id)/close", method: "POST")
     }
   }
 }

@@ -18,8 +18,8 @@ extension Command {
     flags: ClusterClient.flags
   ) { flags in
     let path = try flags.operand("FILE")
-    let wantsJSON = flags.has("json")
-    if wantsJSON, path == "-" { throw flags.error("json", "and the backup cannot share standard output") }
+    let wantsJSON = flags.has(.json)
+    if wantsJSON, path == "-" { throw flags.error(.json, "and the backup cannot share standard output") }
     Signals.block([SIGINT, SIGTERM])
     return try ClusterClient.runUntilSignal(flags) { client in
       let contents = try await BackupCommand.save(to: path, client)

@@ -10,15 +10,14 @@ extension Command {
     details: """
       With --fail-if the exit status reflects the outcome of a finished batch.
       \(FailConditions.details)
-      """, flags: ClusterClient.flags + FailConditions.flags
+      """, flags: ClusterClient.flags + [.failIf]
   ) { flags in
     let id = try BatchID(flags)
-    let wantsJSON = flags.has("json")
-    let conditions = try FailConditions(flags)
+    let conditions = try flags[.failIf]
     conditions.warnings.forEach(Terminal.say)
     return try ClusterClient.run(flags) { client in
       let response = try await client.fetchJSON("/batches/\(id)")
-      Terminal.write(wantsJSON ? response.line : BatchStatus(response).map(BatchCommand.text) ?? response.line)
+      client.print(response, as: BatchCommand.text(of: response))
       guard !conditions.all.isEmpty, let batch = BatchStatus(response) else { return .success }
       guard batch.hasEnded else {
         throw Failure(
@@ -31,6 +30,8 @@ extension Command {
 
 /// Formats a batch's status as a table of labels and values.
 enum BatchCommand {
+  static func text(of response: JSONValue) -> String? { BatchStatus(response).map(text) }
+
   static func text(_ batch: BatchStatus) -> String {
     var table = Table([.left(""), .left("")])
     func add(_ label: String, _ value: String?) {

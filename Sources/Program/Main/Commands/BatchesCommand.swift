@@ -10,15 +10,14 @@ extension Command {
     "batches", "", "lists recent and running batches, newest first",
     examples: ["ignareo batches"],
     flags: ClusterClient.flags + [
-      Flag("after", .value("ID"), "list the batches after this one, the last of the previous page")
+      Flag("after", .value("ID"), "list the batches after this one, the last of the previous page", env: .read)
     ]
   ) { flags in
     try flags.expectOperands(atMost: 0)
-    let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
       let after = flags.text("after").map { "?after=\(PercentEncoding.encoded($0))" } ?? ""
       let response = try await client.fetchJSON("/batches\(after)")
-      if wantsJSON {
+      if client.wantsJSON {
         Terminal.write(response.line)
         return .success
       }

@@ -9,11 +9,8 @@ extension Command {
     flags: ClusterClient.flags
   ) { flags in
     let id = try BatchID(flags)
-    let wantsJSON = flags.has("json")
-    return try ClusterClient.run(flags) { client in
-      let response = try await client.fetchJSON("/batches/\(id)", method: "DELETE")
-      Terminal.write(wantsJSON ? response.line : BatchStatus(response).map(BatchCommand.text) ?? response.line)
-      return .success
+    return try ClusterClient.show(flags, as: BatchCommand.text(of:)) {
+      try await $0.fetchJSON("/batches/\(id)", method: "DELETE")
     }
   }
 }

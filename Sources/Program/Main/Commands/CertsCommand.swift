@@ -19,8 +19,8 @@ extension Command {
       A running member reloads its directory on SIGHUP without dropping connections.
       """,
     flags: [
-      Flag("secure", .value("DIR"), "the CA directory (default: found in the working directory)"),
-      Flag("host", .list("NAME"), "additional host names and addresses that clients use (SANs)"),
+      Flag("secure", .value("DIR"), "the CA directory (default: found in the working directory)", env: .read),
+      Flag("host", .list("NAME"), "additional host names and addresses that clients use (SANs)", env: .read),
     ],
     run: runCerts)
 }

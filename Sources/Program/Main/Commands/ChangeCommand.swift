@@ -15,8 +15,7 @@ extension Command {
       """,
     flags: ClusterClient.flags + [
       ChangeCommand.priorityFlag,
-      Flag("limit", .repeated("KEY=LIMIT"), TaskLimit.syntaxExamples),
-      LimitText.outageFlag, SecretFlag.flag,
+      Flag("limit", .repeated("KEY=LIMIT"), TaskLimit.syntaxExamples, env: .read), .outageTimeout, .secret,
     ]
   ) { flags in
     let id = try BatchID(flags)
@@ -24,29 +23,21 @@ extension Command {
     guard body.members?.isEmpty == false else {
       throw UsageError("nothing to change; pass --priority N, --limit KEY=LIMIT or --secret NAME")
     }
-    let wantsJSON = flags.has("json")
-    return try ClusterClient.run(flags) { client in
-      let response = try await client.change(id, body)
-      Terminal.write(wantsJSON ? response.line : BatchStatus(response).map(BatchCommand.text) ?? response.line)
-      return .success
-    }
+    return try ClusterClient.show(flags, as: BatchCommand.text(of:)) { try await $0.change(id, body) }
   }
 }
 
 enum ChangeCommand {
-  static let priorityFlag = Flag("priority", .value("N"), "-100 to 100; every 10 points double the batch's share")
+  static let priorityFlag = Flag(
+    "priority", .integer(in: TaskLimits.priorityRange), "-100 to 100; every 10 points double the batch's share",
+    env: .read)
 
   /// Builds the body of `PATCH /batches/{id}` from the flags. The body is an empty object if the flags change nothing.
   static func body(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
-    let priority = try flags.text("priority").map { text throws(UsageError) in
-      guard let number = Int(text), -100...100 ~= number else {
-        throw flags.error("priority", "'\(Table.printable(text))' is not an integer from -100 to 100")
-      }
-      return number
-    }
-    let pairs = try flags.pairs("limit")
-    let limits = Array(zip(pairs.map { $0.0 }, try LimitText.values(pairs.map { $0.1 }, flags)))
-    let secrets = try SecretFlag.secrets(flags)
+    let priority = try flags[priorityFlag]
+    let pairs = try flags["limit", .pairs(of: LimitText.limit)]
+    let limits = Array(zip(pairs.map(\.key), try LimitText.values(pairs.map(\.value), flags)))
+    let secrets = try flags[.secret]
     return .object { body in
       if let priority { body.member("priority", priority) }
       if !secrets.isEmpty { body.member("secrets", secrets.json) }

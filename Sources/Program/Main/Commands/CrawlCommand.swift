@@ -1,8 +1,4 @@
-import Flags
-import Job
-import Messages
-
-/// `ignareo crawl`, which translates its flags into those of `ignareo run` and runs the resulting job.
+/// `ignareo crawl`, which runs a job that follows links.
 extension Command {
   static let crawl = Command(
     "crawl", "URL...|FILE", "crawls sites, with one result for each URL; repeat the command to resume it",
@@ -30,22 +26,6 @@ extension Command {
       results unless you ask for those, and --report FILE then remembers the crawl as --output would.
       \(FailConditions.details)
       """,
-    flags: CrawlFlags.flags
-  ) { given in
-    let start = try CrawlStart(given)
-    let flags = try CrawlFlags.forRun(given, from: start)
-    var plan = try RunPlan(flags, isCrawl: true, writesResults: !LinkCheckFlags.replacesResults(given))
-    if start.isFile { plan.listSites() }
-    // `newestFeature` is the most recently introduced feature that the job uses. The coordinator must support it.
-    if given.has("check-links") { plan.newestFeature = ("--check-links", MessageVersion.linkChecks) }
-    if start.isFile || given.has("max-pages-per-site") {
-      plan.newestFeature = (start.isFile ? "a FILE of sites" : "--max-pages-per-site", MessageVersion.sites)
-    }
-    plan.loginWarning = CrawlFlags.caution(for: plan, flags)
-    if !plan.submit.source.isDryRun {
-      plan.coverage = try CrawlCoverage(given, hasSeparateSites: start.isFile)
-      plan.audit = try LinkAudit(given)
-    }
-    return try plan.perform(flags)
-  }
+    flags: CrawlFlags.flags, groupsFlags: true
+  ) { try CrawlFlags.plan($0).perform($0) }
 }

@@ -9,16 +9,15 @@ extension Command {
     examples: ["ignareo doctor"],
     details: "✗ marks an error, ! a warning. Exit status: 1 if there is an error.",
     flags: ClusterClient.flags + [
-      Flag("data", .value("DIR"), "the coordinator's data directory (default ignareo-data)")
+      Flag("data", .value("DIR"), "the coordinator's data directory (default ignareo-data)", env: .read)
     ]
   ) { flags in
     try flags.expectOperands(atMost: 0)
     ProcessSetup.raiseOpenFileLimit()
     let local = LocalHealth.diagnoses(data: flags.text("data") ?? "ignareo-data")
-    let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
       let diagnoses = local + (await ClusterHealth.diagnoses(client))
-      Terminal.write(wantsJSON ? DoctorCommand.json(diagnoses) : DoctorCommand.text(diagnoses))
+      Terminal.write(client.wantsJSON ? DoctorCommand.json(diagnoses) : DoctorCommand.text(diagnoses))
       return diagnoses.allSatisfy(\.isOK) ? .success : .failed
     }
   }

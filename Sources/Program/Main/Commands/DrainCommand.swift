@@ -16,15 +16,14 @@ extension Command {
       The node's --drain-timeout limits --wait. Exit status 1 means that the node died, or that tasks were lost with \
       it. A task that runs again on another node is not lost.
       """,
-    flags: ClusterClient.flags + [Flag("wait", .boolean, "return when the node has left", readsEnvironment: false)]
+    flags: ClusterClient.flags + [Flag("wait", .boolean, "return when the node has left", env: .ignored)]
   ) { flags in
     let name = try flags.operand("NODE")
-    let wantsJSON = flags.has("json")
     let waits = flags.has("wait")
     return try ClusterClient.run(flags) { client in
-      guard !waits else { return try await DrainCommand.wait(for: name, client, wantsJSON: wantsJSON) }
+      guard !waits else { return try await DrainCommand.wait(for: name, client) }
       let response = try await DrainCommand.requestDrain(name, client)
-      Terminal.write(wantsJSON ? response.line : "\(Table.printable(name)) drains\n")
+      client.print(response, as: "\(Table.printable(name)) drains\n")
       return .success
     }
   }
@@ -42,7 +41,7 @@ enum DrainCommand {
     try await client.fetchJSON("/nodes/\(PercentEncoding.encoded(name))/drain", method: "POST")
   }
 
-  static func wait(for name: String, _ client: ClusterClient, wantsJSON: Bool) async throws -> ExitCode {
+  static func wait(for name: String, _ client: ClusterClient) async throws -> ExitCode {
     let path = "/nodes/\(PercentEncoding.encoded(name))"
     let serverStatus = try await client.fetchJSON("/status")
     let node = try await client.fetchJSON(path)
@@ -64,9 +63,9 @@ enum DrainCommand {
             + "ended is not known. Its log has the event `stopped` if it has left")
       }
       guard let outcome = progress.update(nodeStatus, elapsed: MonotonicClock.now - start) else { continue }
-      if wantsJSON { Terminal.write(summary(outcome, of: name, progress).line) }
+      if client.wantsJSON { Terminal.write(summary(outcome, of: name, progress).line) }
       try check(outcome, of: Table.printable(name), progress)
-      if !wantsJSON { Terminal.write("\(Table.printable(name)) has left\n") }
+      if !client.wantsJSON { Terminal.write("\(Table.printable(name)) has left\n") }
       if progress.lostBatchTasks == nil {
         Terminal.say(
           "ignareo drain: \(client.base) cannot tell whether tasks of batches were lost; that needs the address of "

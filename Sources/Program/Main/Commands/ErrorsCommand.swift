@@ -15,10 +15,9 @@ extension Command {
     flags: ClusterClient.flags
   ) { flags in
     let id = try BatchID(flags)
-    let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
       let response = try await client.fetchJSON("/batches/\(id)/errors")
-      guard !wantsJSON else {
+      guard !client.wantsJSON else {
         Terminal.write(response.line)
         return .success
       }

@@ -16,8 +16,10 @@ extension Command {
       none on DIR again: both would run its unfinished tasks.
       """,
     flags: [
-      Flag("journal", .value("URL"), "the database: postgres://USER@HOST/NAME; the password comes from PGPASSWORD")
-    ] + DatabaseOptions.declarations + [Flag("json", .boolean, "print what was imported as JSON")]
+      Flag(
+        "journal", .value("URL"), "the database: postgres://USER@HOST/NAME; the password comes from PGPASSWORD",
+        env: .read)
+    ] + DatabaseOptions.declarations + [Flag("json", .boolean, "print what was imported as JSON", env: .read)]
   ) { flags in
     let directory = try flags.operand("DIR")
     guard let url = flags.text("journal") else {

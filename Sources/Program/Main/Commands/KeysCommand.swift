@@ -25,20 +25,21 @@ extension Command {
       --coordinator accepts the HTTP address of any member.
       """,
     flags: ClusterClient.flags + [
-      Flag("gossip-key-file", .value("FILE"), "a current key of the cluster; required for changes"),
-      Flag("force", .boolean, "proceed even if members are dead or do not report keys; they may be excluded"),
+      Flag("gossip-key-file", .value("FILE"), "a current key of the cluster; required for changes", env: .read),
+      Flag(
+        "force", .boolean, "proceed even if members are dead or do not report keys; they may be excluded", env: .read),
     ],
     run: runKeys)
 }
 
 private func runKeys(_ flags: ScannedFlags) throws -> ExitCode {
   let plan = try KeysPlan(flags)
-  let directory = flags.text("secure")
-  let isSecured = flags.has("secure") || flags.has("ca")
+  let directory = flags.text(.secure)
+  let isSecured = flags.has(.secure) || flags.has(.ca)
   return try ClusterClient.run(flags) { client in
     let before = try await client.fetchJSON("/keys")
     guard case .change(let change, let userKeys, let file) = plan.action else {
-      Terminal.write(plan.wantsJSON ? before.line : KeysCommand.table(before))
+      client.print(before, as: KeysCommand.table(before))
       return KeysCommand.exitCode(before)
     }
     let body = try KeysCommand.body(change, isForced: plan.isForced, userKeys, file, before)
@@ -46,7 +47,7 @@ private func runKeys(_ flags: ScannedFlags) throws -> ExitCode {
     request.headers.add("Content-Type", "application/json")
     request.body = .bytes(body)
     let after = try await client.fetchJSON(request)
-    Terminal.write(plan.wantsJSON ? after.line : KeysCommand.table(after))
+    client.print(after, as: KeysCommand.table(after))
     if let remark = KeysCommand.remark(change, before, after) { Terminal.say("ignareo keys: \(remark)") }
     // Also update the key files in the CA directory.
     if isSecured, after["ok"]?.bool == true {

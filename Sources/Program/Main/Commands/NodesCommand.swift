@@ -16,20 +16,19 @@ extension Command {
       left. --json and redirected output have everything.
       """,
     flags: ClusterClient.flags + [
-      Flag("state", .list("alive|suspect|dead|left"), "only members in one of these states"),
+      Flag("state", .list("alive|suspect|dead|left"), "only members in one of these states", env: .read),
       Flag(
         "role", .list("node|coordinator|other"),
-        "only members with these roles; other means third-party memberlist peers"),
-      Flag("tag", .repeated("K=V"), "only members with this tag; if repeated, all must match"),
+        "only members with these roles; other means third-party memberlist peers", env: .read),
+      Flag("tag", .repeated("K=V"), "only members with this tag; if repeated, all must match", env: .read),
     ]
   ) { flags in
     try flags.expectOperands(atMost: 0)
-    let wantsJSON = flags.has("json")
     let path = "/nodes" + NodesCommand.query(flags)
     let isAbridged = Terminal.outputIsTerminal && !flags.has("state")
     return try ClusterClient.run(flags) { client in
       let response = try await client.fetchJSON(path)
-      guard !wantsJSON else {
+      guard !client.wantsJSON else {
         Terminal.write(response.line)
         return .success
       }

@@ -13,13 +13,12 @@ extension Command {
   private static func pauseOrResume(_ name: String, _ summary: String, _ isPaused: Bool) -> Command {
     Command(
       name, "ID", summary, examples: ["ignareo \(name) ID"],
-      flags: ClusterClient.flags + (isPaused ? [] : [SecretFlag.flag, PauseCommand.resendFlag])
+      flags: ClusterClient.flags + (isPaused ? [] : [.secret, PauseCommand.resendFlag])
     ) { flags in
       let id = try BatchID(flags)
-      let secrets = isPaused ? Secrets() : try SecretFlag.secrets(flags)
-      let wantsJSON = flags.has("json")
-      let resends = !isPaused && flags.has("resend")
-      return try ClusterClient.run(flags) { client in
+      let secrets = try flags[.secret]
+      let resends = flags.has(PauseCommand.resendFlag)
+      return try ClusterClient.show(flags, as: BatchCommand.text(of:)) { client in
         // Fetch the status first, because resuming an in-doubt batch without `--resend` gives up its unfinished
         // non-repeatable tasks, and the user needs a notice of that.
         let before = isPaused || resends ? nil : try await client.fetchJSON("/batches/\(id)")
@@ -27,8 +26,7 @@ extension Command {
         if before?["in_doubt"]?.string != nil {
           Terminal.say(PauseCommand.abandonedNote(of: "batch", retrying: "\(id)"))
         }
-        Terminal.write(wantsJSON ? response.line : BatchStatus(response).map(BatchCommand.text) ?? response.line)
-        return .success
+        return response
       }
     }
   }
@@ -37,7 +35,7 @@ extension Command {
 enum PauseCommand {
   static let resendFlag = Flag(
     "resend", .boolean, "for a batch from a backup: send its unfinished non-repeatable tasks, which may have run",
-    readsEnvironment: false)
+    env: .ignored)
 
   /// Builds the body of a `PATCH` request that pauses or resumes a batch or queue.
   static func body(isPaused: Bool, secrets: Secrets = Secrets(), resends: Bool = false) -> JSONValue {

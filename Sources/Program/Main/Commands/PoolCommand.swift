@@ -10,12 +10,7 @@ extension Command {
     examples: ["ignareo pools"], flags: ClusterClient.flags
   ) { flags in
     try flags.expectOperands(atMost: 0)
-    let wantsJSON = flags.has("json")
-    return try ClusterClient.run(flags) { client in
-      let response = try await client.fetchJSON("/pools?limit=1000")
-      Terminal.write(wantsJSON ? response.line : PoolCommand.table(response))
-      return .success
-    }
+    return try ClusterClient.show(flags, as: PoolCommand.table) { try await $0.fetchJSON("/pools?limit=1000") }
   }
 
   static let pool = Command(
@@ -32,18 +27,19 @@ extension Command {
       Each task takes one item from each pool. An item is used once, unless the pool was created with --reuse.
       """,
     flags: ClusterClient.flags + SourcePlan.fileFlags + [
-      Flag("reuse", .value("N"), "add: up to N tasks at a time share an item, and it returns to the pool"),
-      Flag("idempotency-key", .value("K"), "add: repeating the command with the same key and file adds nothing"),
+      .dryRun, .reuse,
+      .idempotencyKey.described(as: "add: repeating the command with the same key and file adds nothing"),
     ]
   ) { flags in
     let plan = try PoolPlan(flags)
-    return try ClusterClient.run(flags) { client in
-      let response = try await plan.run(client)
-      guard let response else { return .success }
-      Terminal.write(plan.wantsJSON ? response.line : PoolCommand.text(response))
-      return .success
-    }
+    return try ClusterClient.show(flags, as: PoolCommand.text) { try await plan.run($0) }
   }
+}
+
+extension AnyFlag {
+  fileprivate static let reuse = Flag(
+    "reuse", .value("N", expecting: "a positive integer") { Int($0).flatMap { $0 > 0 ? $0 : nil } },
+    "add: up to N tasks at a time share an item, and it returns to the pool", env: .read)
 }
 
 /// The parsed arguments of `ignareo pool`.
@@ -55,47 +51,36 @@ struct PoolPlan: Sendable {
 
   let name: String
   let action: Action
-  let wantsJSON: Bool
 
   init(_ flags: ScannedFlags) throws(UsageError) {
-    guard let name = flags.operands.first, !name.isEmpty else { throw UsageError(origin: "NAME", reason: "is missing") }
-    try Self.check(name, of: "pool")
-    self.name = name
-    wantsJSON = flags.has("json")
+    name = try Self.name(of: "pool", flags)
     let verb = flags.operands.dropFirst().first
     switch verb {
     case nil: action = .show
     case "close"?: action = .close
     case "drop"?: action = .drop
     case "add"?:
-      let operands = try flags.operands("NAME", "add", "FILE")
-      var plan = try AddPlan(flags, file: operands[2], makesItems: true)
-      plan.options.reuse = try Self.reuse(flags)
+      var plan = try AddPlan(flags, file: flags.operand("FILE", at: 2, of: 3), makesItems: true)
+      plan.submission.options.reuse = try flags[.reuse]
       action = .add(plan)
     case let other?:
       throw UsageError(origin: "'\(Table.printable(other))'", reason: "must be add, close or drop")
     }
     if verb != "add" {
       try flags.expectOperands(atMost: 2)
-      for flag in ["reuse", "idempotency-key", "format", "dry-run"] where flags.has(flag) {
-        throw flags.error(flag, "applies only to add")
-      }
+      try flags.refuse([.reuse, .idempotencyKey, .format, .dryRun], "applies only to add")
     }
   }
 
-  /// Checks that the name of a pool or queue is safe in a URL path. The coordinator does the remaining validation.
-  static func check(_ name: String, of kind: String) throws(UsageError) {
+  /// Returns the name of a pool or queue if it is safe in a URL path. The coordinator does the remaining validation.
+  static func name(of kind: String, _ flags: ScannedFlags) throws(UsageError) -> String {
+    let name = try flags.operand("NAME", of: .max)
     // ASCII letters (`| 0x20` converts to lowercase), digits, `_` and `-`.
     guard name.utf8.allSatisfy({ ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || $0 == 0x5f || $0 == 0x2d }) else {
       throw UsageError(
         origin: "NAME", reason: "'\(Table.printable(name))' is not a valid \(kind) name; use letters, digits, _ and -")
     }
-  }
-
-  private static func reuse(_ flags: ScannedFlags) throws(UsageError) -> Int? {
-    guard let text = flags.text("reuse") else { return nil }
-    guard let number = Int(text), number > 0 else { throw flags.error("reuse", "must be a positive integer") }
-    return number
+    return name
   }
 
   /// Performs the requested action.

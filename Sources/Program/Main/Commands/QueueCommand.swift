@@ -9,12 +9,7 @@ enum QueueCommand {
     examples: ["ignareo queues"], flags: ClusterClient.flags
   ) { flags in
     try flags.expectOperands(atMost: 0)
-    let wantsJSON = flags.has("json")
-    return try ClusterClient.run(flags) { client in
-      let page = try await client.fetchJSON("/queues?limit=1000")
-      Terminal.write(wantsJSON ? page.line : QueueText.table(page))
-      return .success
-    }
+    return try ClusterClient.show(flags, as: QueueText.table) { try await $0.fetchJSON("/queues?limit=1000") }
   }
 
   static let queue = Command(
@@ -47,15 +42,8 @@ enum QueueCommand {
       """,
     flags: ClusterClient.flags + QueueAction.flags
   ) { flags in
-    guard let name = flags.operands.first, !name.isEmpty else { throw UsageError(origin: "NAME", reason: "is missing") }
-    try PoolPlan.check(name, of: "queue")
+    let name = try PoolPlan.name(of: "queue", flags)
     let action = try QueueAction(on: name, flags)
-    let wantsJSON = flags.has("json")
-    return try ClusterClient.run(flags) { client in
-      if let queue = try await action.run(on: name, client) {
-        Terminal.write(wantsJSON ? queue.line : QueueText.details(queue))
-      }
-      return .success
-    }
+    return try ClusterClient.show(flags, as: QueueText.details) { try await action.run(on: name, $0) }
   }
 }

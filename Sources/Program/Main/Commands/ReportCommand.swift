@@ -11,8 +11,10 @@ extension Command {
       The report shows the outcome, each kind of failure with an example, and the last 15 minutes by host.
       On a terminal it is saved as batch-ID.html in the working directory.
       """,
-    flags: ClusterClient.flags.filter { $0.name != "json" } + [
-      Flag("output", .value("FILE"), "the file to write (default: standard output, unless it is a terminal)")
+    flags: [
+      .coordinator, .secure, .ca,
+      Flag(
+        "output", .value("FILE"), "the file to write (default: standard output, unless it is a terminal)", env: .read),
     ]
   ) { flags in
     let id = try BatchID(flags)

@@ -14,7 +14,7 @@ extension Command {
       A coordinator starts the directory with its batches paused, because their tasks may have run since the backup. \
       `ignareo resume ID` continues one: its unfinished non-repeatable tasks end unknown, unless --resend sends them.
       """,
-    flags: [Flag("data", .value("DIR"), "the directory to create; it must be new or empty")]
+    flags: [Flag("data", .value("DIR"), "the directory to create; it must be new or empty", env: .read)]
   ) { flags in
     let file = try flags.operand("FILE")
     guard let path = flags.text("data"), !path.isEmpty else {

@@ -22,17 +22,13 @@ extension Command {
       With --data, results are read from a data directory, and no coordinator needs to run.
       """,
     flags: ClusterClient.flags + OutputChoice.flags + [
-      Flag("after", .value("N"), "only results whose seq is above N (default 0)"),
-      Flag("follow", .boolean, "stream results until the batch finishes"),
-      Flag("status", .list("S"), "only results with this status: ok, error, cancelled, unknown"),
-      Flag("items", .boolean, "one row for each item of a batch with --each", readsEnvironment: false),
-      Flag("in-order", .boolean, "in input order instead of completion order"),
-    ] + FailConditions.flags + [
+      Flag("after", .value("N"), "only results whose seq is above N (default 0)", env: .read),
+      Flag("follow", .boolean, "stream results until the batch finishes", env: .read),
+      Flag("status", .list("S"), "only results with this status: ok, error, cancelled, unknown", env: .read), .items,
+      Flag("in-order", .boolean, "in input order instead of completion order", env: .read), .failIf,
       // Ignore `IGNAREO_DATA`. That variable configures a coordinator, and does not mean that the user wants to read
       // offline.
-      Flag(
-        "data", .value("DIR"), "read results offline from a coordinator's data directory",
-        readsEnvironment: false)
+      Flag("data", .value("DIR"), "read results offline from a coordinator's data directory", env: .ignored),
     ]
   ) { flags in
     let plan = try ResultsPlan(flags)
@@ -63,19 +59,19 @@ struct ResultsPlan {
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     id = try BatchID(flags)
-    after = try flags.integer("after", in: 0...Int.max) ?? 0
+    after = try flags["after", .integer(in: 0...Int.max)] ?? 0
     follow = flags.has("follow")
     dataDirectory = flags.text("data")
     statuses = flags.values("status")
     outputChoice = try OutputChoice(flags)
     // Some outputs need input order, but `--after` counts in completion order and takes precedence.
     isInOrder = flags.has("in-order") || outputChoice.needsInputOrder && !flags.has("after")
-    conditions = try FailConditions(flags)
+    conditions = try flags[.failIf]
     // `.lines` is the default format, NDJSON. `split` is set if each result is split into several rows.
     mayBeTable =
-      !flags.has("json") && outputChoice.path == nil && outputChoice.format == .lines && outputChoice.split == nil
-    if flags.has("json"), outputChoice.format != .lines {
-      throw flags.error("json", "the results cannot be JSON and a table of \(outputChoice.format) at once")
+      !flags.has(.json) && outputChoice.path == nil && outputChoice.format == .lines && outputChoice.split == nil
+    if flags.has(.json), outputChoice.format != .lines {
+      throw flags.error(.json, "the results cannot be JSON and a table of \(outputChoice.format) at once")
     }
     for status in statuses where !["ok", "error", "cancelled", "unknown"].contains(status) {
       throw flags.error("status", "'\(Table.printable(status))' is not one of ok, error, cancelled, unknown")
@@ -89,8 +85,8 @@ struct ResultsPlan {
     if dataDirectory != nil, follow {
       throw UsageError("flag --follow: cannot follow a data directory; omit --data")
     }
-    if !follow, flags.has("fail-if") {
-      throw flags.error("fail-if", "needs a finished batch: add --follow, or see `ignareo batch ID --fail-if …`")
+    if !follow, flags.has(.failIf) {
+      throw flags.error(.failIf, "needs a finished batch: add --follow, or see `ignareo batch ID --fail-if …`")
     }
   }
 

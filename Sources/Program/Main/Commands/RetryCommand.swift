@@ -24,20 +24,25 @@ extension Command {
       Exit status: 0 every task is ok now, 1 a task failed again or there was nothing to retry.
       """,
     flags: ClusterClient.flags + [
-      Flag("status", .list("S"), "statuses to retry: error (default), cancelled (also with --code deadline), unknown"),
-      Flag("code", .list("C"), "only tasks whose error has this code, such as timeout"),
-      Flag("host", .list("H"), "only tasks that failed at this host, as `ignareo errors ID` names it"),
-      Flag("again", .boolean, "include tasks that were already retried"),
-      Flag("yes", .boolean, "do not ask before retrying tasks that may have taken effect", readsEnvironment: false),
-      Flag("name", .value("S"), "the new batch's name (default: the old one's)"),
-      Flag("detach", .boolean, "print the new batch's id and exit"), SecretFlag.flag,
-    ] + OutputChoice.flags + FailConditions.flags
+      Flag(
+        "status", .list("S"), "statuses to retry: error (default), cancelled (also with --code deadline), unknown",
+        env: .read),
+      Flag("code", .list("C"), "only tasks whose error has this code, such as timeout", env: .read),
+      Flag("host", .list("H"), "only tasks that failed at this host, as `ignareo errors ID` names it", env: .read),
+      Flag("again", .boolean, "include tasks that were already retried", env: .read), .yes,
+      .batchName.described(as: "the new batch's name (default: the old one's)"),
+      .detach.described(as: "print the new batch's id and exit"), .secret,
+    ] + OutputChoice.flags + [.failIf]
   ) { flags in
     let plan = try RetryPlan(flags)
     plan.conditions.warnings.forEach(Terminal.say)
     let output = try plan.output.path.map { path throws(UsageError) in try OutputFile(path) }
     return try ClusterClient.run(flags) { client in try await plan.run(client, output) }
   }
+}
+
+extension AnyFlag {
+  static let yes = Flag("yes", .boolean, "do not ask before retrying tasks that may have taken effect", env: .ignored)
 }
 
 /// The parsed arguments of `ignareo retry`, and the code that runs the command.
@@ -52,25 +57,21 @@ struct RetryPlan: Sendable {
   /// Whether to ask the user for confirmation before retrying tasks that may have taken effect.
   private let asksForConfirmation: Bool
   private let detach: Bool
-  private let wantsJSON: Bool
   let output: OutputChoice
   /// The `--fail-if` conditions, which determine the exit code.
   let conditions: FailConditions
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     id = try BatchID(flags)
-    options.secrets = try SecretFlag.secrets(flags)
+    options.secrets = try flags[.secret]
     includesRetried = flags.has("again")
-    wantsJSON = flags.has("json")
-    detach = flags.has("detach")
-    asksForConfirmation = !flags.has("yes") && Terminal.isInteractive
+    detach = flags.has(.detach)
+    asksForConfirmation = !flags.has(.yes) && Terminal.isInteractive
     output = try OutputChoice(flags)
-    conditions = try FailConditions(flags)
-    for flag in OutputChoice.names + ["fail-if"] where detach && flags.has(flag) {
-      throw flags.error(flag, "cannot be combined with --detach")
-    }
+    conditions = try flags[.failIf]
+    if detach { try flags.refuse(OutputChoice.flags + [.failIf], "cannot be combined with --detach") }
     filter = try RetryFilter(flags, statuses: ["error", "cancelled", "unknown"])
-    options.name = flags.text("name")
+    options.name = flags.text(.batchName)
     query = (["new=\(!includesRetried)"] + filter.parameters).joined(separator: "&")
   }
 
@@ -106,7 +107,7 @@ struct RetryPlan: Sendable {
       )
     }
     if detach {
-      let response = wantsJSON ? response.line : batch.id + "\n"
+      let response = client.wantsJSON ? response.line : batch.id + "\n"
       Terminal.write(response, orSay: "batch \(batch.id) was accepted and keeps running")
       return .success
     }
@@ -115,7 +116,7 @@ struct RetryPlan: Sendable {
     let start = MonotonicClock.now
     let (finalJSON, finalStatus) = try await FollowedBatch.awaitEnd(client, batch.id, self.output, output)
     let text =
-      if wantsJSON {
+      if client.wantsJSON {
         finalJSON.line
       } else if earlierRetry != nil {
         BatchCommand.text(finalStatus)

@@ -38,7 +38,7 @@ extension Command {
       Exit status: 0 every task is ok, 1 a task failed or the job was stopped, 130 interrupted.
       \(FailConditions.details)
       """,
-    flags: RunPlan.flags
+    flags: RunPlan.flags, groupsFlags: true
   ) { try RunPlan($0).perform($0) }
 }
 

@@ -12,7 +12,7 @@ extension SimulateCommand {
     for name in ["seed", "runs", "trace"] where flags.has(name) {
       throw flags.error(name, "\(DispatchScaling.scenario) is a benchmark: its runs are not reproducible")
     }
-    let nodes = try flags.integer("nodes", in: DispatchScaling.sizes) ?? 5
+    let nodes = try flags["nodes", .integer(in: DispatchScaling.sizes)] ?? 5
     // `--beside` is the assumed extra cost per task, in microseconds, of work that is not simulated: sockets, HTTP and
     // JSON.
     let overheadText = flags.text("beside") ?? "0"

@@ -27,20 +27,22 @@ extension Command {
       \(BatchScenario.language)
       """,
     flags: [
-      Flag("seed", .value("S"), "random seed (default: a new one each time, shown in the report)"),
-      Flag("runs", .value("N"), "number of runs, each with the next seed and its own report (default 1)"),
-      Flag(
-        "members", .value("N"), "membership: member count, 2 to 10000 (default 5); memory grows as N²"),
+      Flag("seed", .value("S"), "random seed (default: a new one each time, shown in the report)", env: .read),
+      Flag("runs", .value("N"), "number of runs, each with the next seed and its own report (default 1)", env: .read),
+      Flag("members", .value("N"), "membership: member count, 2 to 10000 (default 5); memory grows as N²", env: .read),
       Flag(
         "nodes", .value("N"),
-        "batch: node count, 1 to 100 (default 5); 1 to 1000 for \(DispatchScaling.scenario); 1 to 20 for failover"),
+        "batch: node count, 1 to 100 (default 5); 1 to 1000 for \(DispatchScaling.scenario); 1 to 20 for failover",
+        env: .read),
       Flag(
         "beside", .value("MICROSECONDS"),
-        "\(DispatchScaling.scenario): extra coordinator CPU time per task (default 0)"),
-      Flag("scenario", .value("NAME"), "scenario to run (default chaos, drawn from the seed)"),
-      Flag("lifeguard", .value("PART"), "membership: Lifeguard mode for slow members: off, paper, stalls or on"),
-      Flag("trace", .value("FILE"), "write every event to FILE, one per line"),
-      Flag("json", .boolean, "print the statistics and failures as one line of JSON"),
+        "\(DispatchScaling.scenario): extra coordinator CPU time per task (default 0)", env: .read),
+      Flag("scenario", .value("NAME"), "scenario to run (default chaos, drawn from the seed)", env: .read),
+      Flag(
+        "lifeguard", .value("PART"), "membership: Lifeguard mode for slow members: off, paper, stalls or on", env: .read
+      ),
+      Flag("trace", .value("FILE"), "write every event to FILE, one per line", env: .read),
+      Flag("json", .boolean, "print the statistics and failures as one line of JSON", env: .read),
     ]
   ) { flags in
     try flags.expectOperands(atMost: 1)
@@ -77,7 +79,7 @@ enum SimulateCommand {
   ///
   /// - Parameter performRun: performs the run with the given zero-based number, and returns whether it passed.
   static func eachRun(_ flags: ScannedFlags, _ performRun: (UInt64) throws -> Bool) throws -> ExitCode {
-    let runs = try flags.integer("runs", in: 1...10_000_000) ?? 1
+    let runs = try flags["runs", .integer(in: 1...10_000_000)] ?? 1
     if runs > 1, flags.has("trace") {
       throw flags.error("trace", "traces a single run: pass its --seed, without --runs")
     }
@@ -111,7 +113,7 @@ enum SimulateCommand {
   static func membership(_ flags: ScannedFlags, run: UInt64 = 0) throws -> (report: Report, expected: ExpectedRecord?) {
     try rejectFlags(["nodes", "beside"], of: "batch", flags)
     let explicitSeed = try seed(flags)
-    let explicitMembers = try flags.integer("members", in: MembershipSimulation.sizes)
+    let explicitMembers = try flags["members", .integer(in: MembershipSimulation.sizes)]
     let name = flags.text("scenario") ?? "chaos"
     let file = name.hasSuffix(".txt") ? try read(name, flags) : nil
     let seed = (explicitSeed ?? file?.scenario.seed ?? randomSeed) &+ run
@@ -145,7 +147,7 @@ enum SimulateCommand {
     try rejectFlags(["members", "lifeguard"], of: "membership", flags)
     if flags.has("beside") { throw flags.error("beside", "applies only to scenario \(DispatchScaling.scenario)") }
     let seed = try (seed(flags) ?? randomSeed) &+ run
-    let nodes = try flags.integer("nodes", in: BatchSimulation.sizes) ?? 5
+    let nodes = try flags["nodes", .integer(in: BatchSimulation.sizes)] ?? 5
     let name = flags.text("scenario") ?? "chaos"
     let fileScenario = name.hasSuffix(".txt") ? try readBatches(name, flags) : nil
     guard let scenario = fileScenario ?? BatchScenario.named(name, seed: seed) else {
@@ -160,7 +162,7 @@ enum SimulateCommand {
     try rejectFlags(["members", "lifeguard"], of: "membership", flags)
     try rejectFlags(["beside"], of: "batch", flags)
     guard flags.text("scenario") ?? "chaos" == "chaos" else { throw flags.error("scenario", "failover has only chaos") }
-    let nodes = try flags.integer("nodes", in: FailoverSimulation.sizes) ?? 5
+    let nodes = try flags["nodes", .integer(in: FailoverSimulation.sizes)] ?? 5
     return FailoverSimulation.run(seed: try (seed(flags) ?? randomSeed) &+ run, nodes: nodes)
   }
 
@@ -183,10 +185,6 @@ enum SimulateCommand {
 
   /// Parses `--seed`; nil without the flag.
   static func seed(_ flags: ScannedFlags) throws(UsageError) -> UInt64? {
-    guard let text = flags.text("seed") else { return nil }
-    guard let seed = UInt64(text) else {
-      throw flags.error("seed", "'\(Table.printable(text))' is not an integer from 0 to \(UInt64.max)")
-    }
-    return seed
+    try flags["seed", .value("S", expecting: "an integer from 0 to \(UInt64.max)") { UInt64($0) }]
   }
 }

@@ -49,7 +49,7 @@ extension Command {
       Exit status: 0 every task is ok, 1 a task failed or the batch was cancelled.
       \(FailConditions.details)
       """,
-    flags: ClusterClient.flags + SubmitPlan.flags
+    flags: ClusterClient.flags + SubmitPlan.flags, groupsFlags: true
   ) { flags in
     let plan = try SubmitPlan(flags)
     let input = try plan.source.input()

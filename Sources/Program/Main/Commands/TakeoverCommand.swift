@@ -10,8 +10,7 @@ import JSON
 /// - To claim the nodes is to make them reject earlier coordinators (fencing).
 extension Command {
   private static let reuseItems = Flag(
-    "reuse-items", .boolean, "let new batches take from its pools, whose items may have been used",
-    readsEnvironment: false)
+    "reuse-items", .boolean, "let new batches take from its pools, whose items may have been used", env: .ignored)
 
   static let takeover = Command(
     "takeover", "", "activates a coordinator that has stale or restored data",
@@ -22,13 +21,12 @@ extension Command {
       """, flags: ClusterClient.flags + [reuseItems]
   ) { flags in
     try flags.expectOperands(atMost: 0)
-    let wantsJSON = flags.has("json")
     let query = flags.has("reuse-items") ? "?reuse_items=true" : ""
     return try ClusterClient.run(flags) { client in
       let response = try await client.fetchJSON("/takeover\(query)", method: "POST")
       let isActive = response["standing"]?.string == "active"
       let text = isActive ? "the coordinator is active" : "the coordinator takes over once it has checked the nodes"
-      Terminal.write(wantsJSON ? response.line : "\(text)\n")
+      client.print(response, as: "\(text)\n")
       return .success
     }
   }

@@ -11,15 +11,14 @@ extension Command {
   ) { flags in
     try flags.expectOperands(atMost: 1)
     let name = flags.operands.first
-    let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
       let response = try await client.fetchJSON("/task-types")
       if let name {
         let page = try TaskTypePage(name, in: response)
-        Terminal.write(wantsJSON ? page.type.line : page.text(width: Terminal.outputColumns))
+        Terminal.write(client.wantsJSON ? page.type.line : page.text(width: Terminal.outputColumns))
         return .success
       }
-      Terminal.write(wantsJSON ? response.line : TasksCommand.text(response, width: Terminal.outputColumns))
+      client.print(response, as: TasksCommand.text(response, width: Terminal.outputColumns))
       return .success
     }
   }

@@ -18,9 +18,9 @@ extension Command {
       send them SIGHUP. Clients pass the token as IGNAREO_TOKEN, with --ca authorities.pem.
       """,
     flags: [
-      Flag("role", .value("read|submit|operate"), "the new token's role"),
-      Flag("name", .value("NAME"), "the token's name in logs and batches", readsEnvironment: false),
-      Flag("secure", .value("DIR"), "the CA directory (default: found in the working directory)"),
+      Flag("role", .value("read|submit|operate"), "the new token's role", env: .read),
+      Flag("name", .value("NAME"), "the token's name in logs and batches", env: .ignored),
+      Flag("secure", .value("DIR"), "the CA directory (default: found in the working directory)", env: .read),
     ],
     run: runToken)
 }
@@ -30,7 +30,7 @@ private func runToken(_ flags: ScannedFlags) throws -> ExitCode {
   try flags.expectOperands(atMost: verb == "remove" ? 2 : 1)
   switch verb {
   case "new":
-    guard let role = try flags.choice("role", of: AccessRole.self) else {
+    guard let role = try flags["role", .choice(of: AccessRole.self)] else {
       throw flags.error("role", "is required: read, submit or operate")
     }
     let (token, name) = try CADirectory(finding: flags.text("secure")).addToken(role, named: flags.text("name"))

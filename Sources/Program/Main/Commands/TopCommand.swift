@@ -13,7 +13,7 @@ extension Command {
     flags: ClusterClient.flags
   ) { flags in
     try flags.expectOperands(atMost: 0)
-    let wantsJSON = flags.has("json")
+    let wantsJSON = flags.has(.json)
     guard !wantsJSON, Terminal.outputIsTerminal, Terminal.errorIsTerminal else {
       return try ClusterClient.run(flags) { client in
         let frame = try await TopCommand.frame(client)

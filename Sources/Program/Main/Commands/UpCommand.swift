@@ -17,33 +17,40 @@ extension Command {
       Other node flags can be set in the environment, such as IGNAREO_CAPACITY.
       """,
     flags: [
-      Flag("nodes", .value("N"), "number of nodes (default 3)"),
-      Flag("data", .value("DIR"), "the coordinator's data directory (default ignareo-data)"),
-      Flag("http-port", .value("P"), "the coordinator's port on 127.0.0.1, 0 for a free one (default 55555)"),
-      Flag("allow-host", .list("NAME"), "a host name that browsers may use for the members, such as a proxy's"),
-      Flag("memory", .value("SIZE"), "memory budget of all members together (default: half of RAM)"),
-      Flag("log-level", .value("LEVEL"), "log level of all members: debug, info, warning or error (default warning)"),
-      Flag("log-format", .value("text|json"), "log format of all members (default text)"),
-      Flag("drain-timeout", .value("SECONDS"), "how long running tasks may take to finish at shutdown (default 30)"),
+      Flag("nodes", .value("N"), "number of nodes (default 3)", env: .read),
+      Flag("data", .value("DIR"), "the coordinator's data directory (default ignareo-data)", env: .read),
+      Flag(
+        "http-port", .value("P"), "the coordinator's port on 127.0.0.1, 0 for a free one (default 55555)", env: .read),
+      Flag(
+        "allow-host", .list("NAME"), "a host name that browsers may use for the members, such as a proxy's",
+        env: .read),
+      Flag("memory", .value("SIZE"), "memory budget of all members together (default: half of RAM)", env: .read),
+      Flag(
+        "log-level", .value("LEVEL"), "log level of all members: debug, info, warning or error (default warning)",
+        env: .read),
+      Flag("log-format", .value("text|json"), "log format of all members (default text)", env: .read),
+      Flag(
+        "drain-timeout", .value("SECONDS"), "how long running tasks may take to finish at shutdown (default 30)",
+        env: .read),
     ],
     run: runUp)
 }
 
 private func runUp(_ flags: ScannedFlags) throws -> ExitCode {
   try flags.expectOperands(atMost: 0)
-  let level = try flags.choice("log-level", of: ClusterOptions.LogLevel.self) ?? .warning
-  let format = try flags.choice("log-format", of: ClusterOptions.LogFormat.self) ?? .text
+  let level = try flags["log-level", .choice(of: ClusterOptions.LogLevel.self)] ?? .warning
+  let format = try flags["log-format", .choice(of: ClusterOptions.LogFormat.self)] ?? .text
   var plan = LocalCluster.Plan()
-  plan.nodes = try flags.integer("nodes", in: 1...256) ?? plan.nodes
-  plan.httpPort = try flags.integer("http-port", in: 0...65_535) ?? plan.httpPort
+  plan.nodes = try flags["nodes", .integer(in: 1...256)] ?? plan.nodes
+  plan.httpPort = try flags["http-port", .integer(in: 0...65_535)] ?? plan.httpPort
   plan.dataDirectory = flags.text("data") ?? plan.dataDirectory
-  plan.drainTimeout = try flags.seconds("drain-timeout") ?? plan.drainTimeout
+  plan.drainTimeout = try flags["drain-timeout", .seconds] ?? plan.drainTimeout
   // The flags that every child process gets.
   plan.sharedFlags = [
     "--log-level", level.rawValue, "--log-format", format.rawValue,
     "--drain-timeout", "\(plan.drainTimeout.inSeconds)",
   ]
-  let memory = try flags.bytes("memory") ?? MachineMemory.bytes / 2
+  let memory = try flags["memory", .size] ?? MachineMemory.bytes / 2
   plan.sharedFlags += ["--memory", "\(max(1, (memory >> 20) / (plan.nodes + 1)))MiB"]
   plan.sharedFlags += flags.values("allow-host").flatMap { ["--allow-host", $0] }
   Signals.block([SIGINT, SIGTERM])

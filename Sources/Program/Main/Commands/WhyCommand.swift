@@ -12,12 +12,11 @@ extension Command {
     let id = try BatchID(first)
     try flags.expectOperands(atMost: 2)
     let task = flags.operands.dropFirst().first
-    let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
       var index = task.flatMap { Int($0) }
       if let task, index == nil { index = try await WhyCommand.index(of: task, in: id, client) }
       let response = try await client.fetchJSON("/batches/\(id)" + (index.map { "/tasks/\($0)" } ?? ""))
-      if wantsJSON {
+      if client.wantsJSON {
         Terminal.write(response.line)
       } else {
         // If the coordinator's storage limit is reached (`fullStorage`), tasks appear to wait for capacity. Only the

@@ -34,14 +34,9 @@ extension Completion {
   static let firstColumn = "awk 'NR > 1 && $1 ~ /^[A-Za-z0-9._:-]+$/ { print $1 }'"
 }
 
-extension Flag {
+extension AnyFlag {
   /// The suggestions for the flag's value; nil for a Boolean flag, which takes none.
-  var completion: Completion? {
-    switch valueKind {
-    case .boolean: nil
-    case .value(let operand), .list(let operand), .repeated(let operand): Completion(operand)
-    }
-  }
+  var completion: Completion? { operand.map(Completion.init) }
 }
 
 extension Command {

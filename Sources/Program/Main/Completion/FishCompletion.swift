@@ -29,7 +29,7 @@ enum FishCompletion {
       """ + lines.map { $0 + "\n" }.joined()
   }
 
-  private static func value(_ flag: Flag) -> String {
+  private static func value(_ flag: AnyFlag) -> String {
     guard let completion = flag.completion else { return "" }
     // Use `-x` unless files are wanted, because with `-r` alone fish also suggests file names.
     return (completion == .files ? " -r" : " -x") + (suggestionOptions(completion).map { " " + $0 } ?? "")

@@ -40,11 +40,10 @@ enum ZshCompletion {
   }
 
   /// Returns the flag's specification for zsh's `_arguments`, such as `--output=[write the results there]:FILE:_files`.
-  private static func specification(_ flag: Flag) -> String {
+  private static func specification(_ flag: AnyFlag) -> String {
     let summary = escaped(flag.summary, "[]:\\")
     guard let completion = flag.completion else { return "--\(flag.name)[\(summary)]" }
-    let isRepeated = if case .value = flag.valueKind { false } else { true }
-    return "\(isRepeated ? "*" : "")--\(flag.name)=[\(summary)]:\(flag.name):\(action(completion))"
+    return "\(flag.isRepeatable ? "*" : "")--\(flag.name)=[\(summary)]:\(flag.name):\(action(completion))"
   }
 
   private static func action(_ completion: Completion) -> String {

@@ -9,7 +9,7 @@ import Job
 /// trap is a URL pattern that generates endless pages, such as a calendar.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
-final class CrawlCoverage: ResultObserver, @unchecked Sendable {
+final class CrawlCoverage: JobReporter, @unchecked Sendable {
   /// The members of a result's value that only this command reads. `sign` is the member's JSON key as bytes, for a fast
   /// search.
   private static let internalFields = [LinkReport.field, LinkEvidence.field, OmittedLinks.field].map {
@@ -30,14 +30,13 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
   private var sites: SiteWatch?
   /// Detects pages that are missing from the cache. Nil unless the crawl is `--offline` and has a page limit.
   private var replay: ReplayWatch?
-  /// The number of setup results, which the counts shown to the user omit.
-  private(set) var setups = CrawlSetup.Counts()
+  private(set) var setups: CrawlSetup.Counts? = CrawlSetup.Counts()
 
   init(_ flags: ScannedFlags, hasSeparateSites: Bool) throws(UsageError) {
     sites = hasSeparateSites ? SiteWatch() : nil
     skipped = try SkippedList(flags)
     isLimitedToStartURLs =
-      flags.text("depth") == "0" || ["max-pages", "max-pages-per-site"].contains { flags.text($0) == "1" }
+      flags.text(.depth) == "0" || [AnyFlag.maxURLs, .maxPagesPerSite].contains { flags.text($0) == "1" }
     follow = FollowWatch(flags)
     replay = try ReplayWatch(flags)
   }
@@ -56,7 +55,7 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
 
   func add(_ line: ArraySlice<UInt8>) {
     let setup = CrawlSetup(line)
-    if let setup { setups.add(setup) }
+    if let setup { setups?.add(setup) }
     // Parse the result only if something still needs it.
     guard skipped != nil || sites != nil || replay != nil || pageCount < 2 || follow.isWatching,
       let result = try? JSONValue.parse(line)
@@ -84,13 +83,12 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
     }
   }
 
+  func report(into findings: inout Findings) throws(Failure) {
+    if hasBegun { findings.notices += try end(isComplete: findings.isComplete, skipped: findings.skipped) }
+  }
+
   /// Writes the `--skipped` file, and returns the notices to show to the user.
-  ///
-  /// - Parameters:
-  ///   - isComplete: whether every task has a result.
-  ///   - counts: the number of URLs that the last batch skipped, by reason.
-  func end(isComplete: Bool, skipped counts: [(reason: String, count: Int)]) throws(Failure) -> [Notice] {
-    guard hasBegun else { return [] }
+  private func end(isComplete: Bool, skipped counts: [(reason: String, count: Int)]) throws(Failure) -> [Notice] {
     var notices: [Notice] = []
     let traps = counts.reduce(0) { SkipReason(rawValue: $1.reason)?.isTrap == true ? $0 + $1.count : $0 }
     let listingAdvice = skipped == nil ? "--skipped FILE lists them" : "the file of --skipped lists them"

@@ -1,100 +1,124 @@
+import Coordinator
 import Crawl
 import Fetch
 import Flags
 import JSON
 import Job
+import Messages
 import Tables
 
-/// Defines the flags of `ignareo crawl`, and translates them into the flags of an equivalent `ignareo run`. That run
-/// starts with one task, or with one task for each row of a file of sites. It builds these tasks from a template, which
-/// is a task with `{{placeholders}}`.
-enum CrawlFlags {
-  private static let crawlOnlyFlags = [
-    Flag(
-      "within", .repeated("PREFIX"),
-      "follow only URLs with this prefix: https://host/docs/ or /docs/ (default: each start URL's origin)"),
-    Flag(
-      "follow", .repeated("SELECTOR"), "follow only the links that this CSS selector matches or contains: 'a.next'",
-      readsEnvironment: false),
-    Flag("exclude", .repeated("REGEX"), "skip URLs that match this regular expression, with or without their escapes"),
-    Flag(
-      "include", .repeated("REGEX"),
-      "crawl matching URLs even if they look like a trap or a duplicate; the scope and robots.txt still apply"),
-    Flag(
-      "skipped", .value("FILE"), "list each skipped or merged URL with its reason and referrer, as .csv or .ndjson",
-      readsEnvironment: false),
-    Flag("depth", .value("N"), "follow at most N links from a start URL"),
-    Flag("max-pages", .value("N"), "request at most N URLs (default \(Quantity.count(CrawlLimits.defaultPages)))"),
-    Flag("max-pages-per-site", .value("N"), "request at most N URLs of each site; --max-pages then has no default"),
-    Flag("sitemap", .boolean, "also crawl the pages of the sitemaps that robots.txt names, or else of /sitemap.xml"),
-    Flag("check-external", .boolean, "request each link that leaves the scope once, with its redirects"),
-    Flag("ignore-robots", .boolean, "for your own site: ignore robots.txt, Crawl-delay and nofollow"),
-    Flag(
-      "follow-actions", .boolean, "with credentials: also follow links that may log out or DELETE DATA",
-      readsEnvironment: false),
-    Flag("arg", .repeated("K=V"), "an argument of each http task, such as verify_tls=false"),
-    SourcePlan.urlFlag("with a FILE: each site's start URL, such as '{{Website}}'"),
-    Flag("keep-columns", .boolean, "with a FILE: put the cells of each page's row first", readsEnvironment: false),
-  ]
+extension AnyFlag {
+  static let within = Flag(
+    "within", .repeated("PREFIX"),
+    "follow only URLs with this prefix: https://host/docs/ or /docs/ (default: each start URL's origin)", group: .scope,
+    env: .read)
+  static let follow = Flag(
+    "follow", .repeated("SELECTOR"), "follow only the links that this CSS selector matches or contains: 'a.next'",
+    group: .scope, rank: 1, env: .ignored)
+  static let exclude = Flag(
+    "exclude", .repeated("REGEX"), "skip URLs that match this regular expression, with or without their escapes",
+    group: .scope, env: .read)
+  static let include = Flag(
+    "include", .repeated("REGEX"),
+    "crawl matching URLs even if they look like a trap or a duplicate; the scope and robots.txt still apply",
+    group: .scope, env: .read)
+  static let skipped = Flag(
+    "skipped", .value("FILE"), "list each skipped or merged URL with its reason and referrer, as .csv or .ndjson",
+    group: .scope, env: .ignored)
+  static let depth = Flag(
+    "depth", .integer(in: 0...CrawlLimits.largestBound), "follow at most N links from a start URL", group: .scope,
+    env: .read)
+  static let maxURLs = Flag(
+    "max-pages", .integer(in: 1...CrawlLimits.largestBound),
+    "request at most N URLs (default \(Quantity.count(CrawlLimits.defaultPages)))", group: .scope, env: .read)
+  static let maxPagesPerSite = Flag(
+    "max-pages-per-site", .integer(in: 1...CrawlLimits.largestBound),
+    "request at most N URLs of each site; --max-pages then has no default", group: .scope, env: .read)
+  static let sitemap = Flag(
+    "sitemap", .boolean, "also crawl the pages of the sitemaps that robots.txt names, or else of /sitemap.xml",
+    group: .scope, env: .read)
+  static let checkExternal = Flag(
+    "check-external", .boolean, "request each link that leaves the scope once, with its redirects", group: .scope,
+    env: .read)
+  static let ignoreRobots = Flag(
+    "ignore-robots", .boolean, "for your own site: ignore robots.txt, Crawl-delay and nofollow", group: .scope,
+    env: .read)
+  static let followActions = Flag(
+    "follow-actions", .boolean, "with credentials: also follow links that may log out or DELETE DATA", group: .scope,
+    env: .ignored)
+  static let pageArg = Flag(
+    "arg", .pairs, "an argument of each http task, such as verify_tls=false", group: .input, rank: 5, env: .read)
+  static let keepSiteColumns = Flag(
+    "keep-columns", .boolean, "with a FILE: put the cells of each page's row first", group: .output, rank: 3,
+    env: .ignored)
+}
 
-  /// The flags of `run` that `crawl` does not inherit, because they concern templates or requests other than page
-  /// fetches.
-  private static let excludedRunFlags = Set(
-    CurlFlags.bodyNames + [
-      "template", "task", "arg", "url", "method", "keep-columns", "open", "results-to", "rows", "next", "next-while",
-      "max-pages",
-      "next-total", "curl", "read-store", "sha256", "ok-if", "repeatable",
-    ])
+/// Builds the plan of `ignareo crawl`: a job that starts with one task, or with one task for each row of a file of
+/// sites. It builds these tasks from a template, which is a task with `{{placeholders}}`.
+enum CrawlFlags {
   /// A placeholder for a row's URL, used to validate the other arguments.
   private static let exampleURL = "http://site.example/"
 
-  static let flags =
-    crawlOnlyFlags + LinkCheckFlags.flags + RunPlan.flags.filter { !excludedRunFlags.contains($0.name) }
+  private static let ownFlags: [AnyFlag] = [
+    .within, .follow, .exclude, .include, .skipped, .depth, .maxURLs, .maxPagesPerSite, .sitemap, .checkExternal,
+    .ignoreRobots, .followActions, .pageArg,
+    .url.described(as: "with a FILE: each site's start URL, such as '{{Website}}'"), .keepSiteColumns, .checkLinks,
+    .internalOnly, .report,
+  ]
+  static let flags = ownFlags + ClusterClient.flags + SubmitPlan.pageFlags + RunPlan.jobFlags
 
-  /// Validates the flags of `crawl`, and returns the equivalent flags of `run`.
-  static func forRun(_ flags: ScannedFlags, from start: CrawlStart) throws(UsageError) -> ScannedFlags {
+  static func plan(_ flags: ScannedFlags) throws(UsageError) -> RunPlan {
+    let start = try CrawlStart(flags)
     let arguments = try self.arguments(flags, start)
-    var run = flags
-    // Let the code of `run` read the flags that `crawl` lacks as unset.
-    run.declareAbsent(RunPlan.flags)
-    switch start {
-    case .urls(let urls, _):
-      try check(arguments, url: urls[0], flags)
-      run.operands = [urls[0]]
-      run.set("template", [task(arguments, url: "{{url}}").text])
-      // Clear the file flags, which may be set in environment variables meant for `run`.
-      for name in CrawlStart.fileFlags { run.set(name, []) }
-    case .file:
-      try check(arguments.setting("url", to: nil), url: exampleURL, flags)
-      run.set("template", [task(arguments, url: nil).text])
-      // Never stop early by default, because some sites denying access does not mean that the others will.
-      if !run.has("stop-after") { run.set("stop-after", ["0"]) }
-      // With automatic limits, cap the wait for a site that is down.
-      // An unset `--limit` also counts, because the default is `auto`.
-      if !run.has("outage-timeout"), run.text("limit")?.contains("auto") != false {
-        run.set("outage-timeout", ["\(CrawlLimits.longestWaitForSite.components.seconds)"])
-      }
-    }
-    try ReportFile.check("skipped", in: flags)
+    try check(start.isFile ? arguments.setting("url", to: nil) : arguments, url: start.urls.first ?? exampleURL, flags)
+    try ReportFile.check(.skipped, in: flags)
     try LinkCheckFlags.check(flags)
-    // These flags are already part of the template.
-    for name in ["arg", "url", "max-pages"] { run.set(name, []) }
-    if !run.has("summary-by"), !run.has("detach") { run.set("summary-by", ["value.status"]) }
-    if !run.has("columns"), !run.has("each"), try OutputChoice(run).format != .lines {
-      run.set("columns", columns(flags, arguments, hasSites: start.isFile))
+    let writesResults = !LinkCheckFlags.replacesResults(flags)
+    var plan = try RunPlan(flags, submit(flags, start, arguments, isJob: writesResults), writesResults: writesResults)
+    if flags.has(.checkLinks) { plan.newestFeature = ("--check-links", MessageVersion.linkChecks) }
+    if start.isFile || flags.has(.maxPagesPerSite) {
+      plan.newestFeature = (start.isFile ? "a FILE of sites" : "--max-pages-per-site", MessageVersion.sites)
     }
-    return run
+    plan.loginWarning = caution(for: plan, flags)
+    guard !plan.submit.source.isDryRun else { return plan }
+    plan.reporters.insert(try CrawlCoverage(flags, hasSeparateSites: start.isFile), at: 0)
+    plan.checksLinks = flags.has(.checkLinks)
+    if plan.checksLinks { plan.reporters.append(try LinkAudit(flags)) }
+    return plan
+  }
+
+  private static func submit(_ flags: ScannedFlags, _ start: CrawlStart, _ arguments: JSONValue, isJob: Bool)
+    throws(UsageError) -> SubmitPlan
+  {
+    let request = try RequestFlags(flags, isEmbedded: RunPlan.isEmbedded(flags))
+    let template: RowTemplate
+    do { template = try RowTemplate(task(arguments, url: start.isFile ? nil : "{{url}}")) } catch {
+      throw UsageError(error.text)
+    }
+    let source = try SourcePlan(flags, from: start, template: template, request: request)
+    // One site of a file must not stop the others, neither by being down nor by denying access.
+    var limit = RunPlan.defaultLimit
+    if start.isFile { limit.outageTimeout = CrawlLimits.longestWaitForSite }
+    var submit = try SubmitPlan(flags, request, source, isJob: isJob, defaultLimit: limit)
+    if start.isFile { submit.options.stopAfter = submit.options.stopAfter ?? 0 }
+    if !submit.detach { submit.summaryBy = submit.summaryBy ?? "value.status" }
+    submit.output.isCrawl = true
+    submit.output.hasSites = start.isFile
+    if !flags.has(.columns), !flags.has(.each), submit.output.format != .lines {
+      try submit.output.select(columns: columns(flags, arguments, submit.output), flags)
+    }
+    return submit
   }
 
   /// Returns the warning to show before a crawl with credentials starts; nil if the crawl has none.
-  static func caution(for plan: RunPlan, _ flags: ScannedFlags) -> String? {
+  private static func caution(for plan: RunPlan, _ flags: ScannedFlags) -> String? {
     // Credentials can come from the task template, or from request flags that override it.
     let layers = [plan.submit.source.conversionOptions.template?.task, plan.submit.request.overrides]
     guard layers.contains(where: { $0?["args"].map(CrawlCredentials.arePresent) == true }) else { return nil }
     let sites =
       plan.submit.output.hasSites ? "credentials and headers go to every site of the file, also over http; " : ""
     let actions =
-      flags.has("follow-actions")
+      flags.has(.followActions)
       ? "with --follow-actions, this crawl can log out, and change or delete data"
       : "this crawl has credentials, so it skips links that look like actions (logout, delete, nonces). "
         + "That rule is a heuristic: prefer a read-only account, and --exclude admin pages"
@@ -104,35 +128,35 @@ enum CrawlFlags {
   /// Builds the `http` arguments of the crawl's initial tasks. They include `url` only in a crawl of a file of sites,
   /// where `--url` or `--arg` can say which column holds each site's URL.
   private static func arguments(_ flags: ScannedFlags, _ start: CrawlStart) throws(UsageError) -> JSONValue {
-    let (urls, credentials): ([String], [String]?) =
-      if case .urls(let urls, let credentials) = start { (urls, credentials) } else { ([], nil) }
-    let userArguments = try flags.pairs("arg")
+    let credentials = start.credentials
+    let userArguments = try flags[.pageArg]
     // `--arg` must not set an argument that the start URLs or other flags already determine.
     let reservedNames =
-      ["crawl"] + (start.isFile ? [] : ["url"]) + ["follow"].filter(flags.has) + (credentials == nil ? [] : ["auth"])
+      ["crawl"] + (start.isFile ? [] : ["url"]) + (flags.has(.follow) ? ["follow"] : [])
+      + (credentials == nil ? [] : ["auth"])
     if let name = userArguments.map(\.key).first(where: reservedNames.contains) {
-      throw flags.error("arg", "\(name) is already set by the start URLs and the other flags")
+      throw flags.error(.pageArg, "\(name) is already set by the start URLs and the other flags")
     }
-    let depth = try flags.integer("depth", in: 0...CrawlLimits.largestBound)
-    let maxPages = try flags.integer("max-pages", in: 1...CrawlLimits.largestBound)
-    let maxPagesPerSite = try flags.integer("max-pages-per-site", in: 1...CrawlLimits.largestBound)
+    let depth = try flags[.depth]
+    let maxPages = try flags[.maxURLs]
+    let maxPagesPerSite = try flags[.maxPagesPerSite]
     return .object { args in
       for (key, text) in userArguments { args.member(key, SourcePlan.httpArgument(key, text)) }
       if let credentials { args.object("auth") { $0.member("basic", credentials) } }
-      if flags.has("follow") { args.member("follow", flags.values("follow")) }
+      if flags.has(.follow) { args.member("follow", flags.values(.follow)) }
       args.object("crawl") { crawl in
         if start.isFile { crawl.member("separate_sites", true) }
-        if urls.count > 1 { crawl.member("more_urls", Array(urls.dropFirst())) }
-        for name in ["within", "exclude", "include"] where flags.has(name) { crawl.member(name, flags.values(name)) }
-        if flags.has("skipped") { crawl.member("list_links", true) }
+        if start.urls.count > 1 { crawl.member("more_urls", Array(start.urls.dropFirst())) }
+        for flag in CrawlStart.scopeFlags where flags.has(flag) { crawl.member(flag.name, flags.values(flag)) }
+        if flags.has(.skipped) { crawl.member("list_links", true) }
         crawl.member("depth", ifPresent: depth)
         crawl.member("max_pages", ifPresent: maxPages)
         crawl.member("max_pages_per_site", ifPresent: maxPagesPerSite)
         // `--check-links` implies `--check-external`, unless `--internal-only` is set.
-        let checksExternal = flags.has("check-links") ? !flags.has("internal-only") : flags.has("check-external")
-        for name in ["sitemap", "check-external", "check-links", "ignore-robots", "follow-actions"]
-        where name == "check-external" ? checksExternal : flags.has(name) {
-          crawl.member(name.replacing("-", with: "_"), true)
+        let checksExternal = flags.has(.checkLinks) ? !flags.has(.internalOnly) : flags.has(.checkExternal)
+        for flag in [AnyFlag.sitemap, .checkExternal, .checkLinks, .ignoreRobots, .followActions]
+        where flag === AnyFlag.checkExternal ? checksExternal : flags.has(flag) {
+          crawl.member(flag.name.replacing("-", with: "_"), true)
         }
       }
     }
@@ -159,40 +183,39 @@ enum CrawlFlags {
 
   /// Validates a sample task before anything is sent, and attributes any error to the flag that caused it.
   private static func check(_ arguments: JSONValue, url: String, _ flags: ScannedFlags) throws(UsageError) {
-    if let save = try SavePattern(flags, isEmbedded: !flags.has("coordinator")), !save.isDirectory {
-      throw flags.error("save", "needs a directory in a crawl, such as site/")
+    if let save = try SavePattern(flags, isEmbedded: !flags.has(.coordinator)), !save.isDirectory {
+      throw flags.error(.save, "needs a directory in a crawl, such as site/")
     }
     let task = task(arguments, url: url, extract: try ExtractFlag.arguments(flags))
     guard let problem = TaskCheck.validationError(of: task.bytes).map(Table.printable) else { return }
     // `problem` starts with a JSON pointer to the invalid argument, such as `/args/crawl/exclude/0`. Map that pointer
     // back to a flag.
-    for name in ["within", "exclude", "include", "follow"] where flags.has(name) {
-      guard case let pointer = name == "follow" ? "/args/follow/" : "/args/crawl/\(name)/", problem.hasPrefix(pointer)
-      else { continue }
+    for (flag, pointer) in CrawlStart.scopeFlags.map({ ($0, "/args/crawl/\($0.name)/") }) + [(.follow, "/args/follow/")]
+    where flags.has(flag) && problem.hasPrefix(pointer) {
       // The remainder starts with the index of the invalid value among the flag's values.
       let remainder = problem.trimmingPrefix(pointer)
-      let text = flags.values(name)[Int(remainder.prefix(while: \.isNumber)) ?? 0]
-      throw flags.error(name, "'\(Table.printable(text))'\(remainder.drop(while: \.isNumber))")
+      let text = flags.values(flag)[Int(remainder.prefix(while: \.isNumber)) ?? 0]
+      throw flags.error(flag, "'\(Table.printable(text))'\(remainder.drop(while: \.isNumber))")
     }
     if problem.hasPrefix("/args/crawl") { throw UsageError("the \(problem.trimmingPrefix("/args/"))") }
     throw problem.hasPrefix("/args/extract/")
-      ? flags.error("extract", String(problem.trimmingPrefix("/args/extract/")))
-      : flags.error("arg", String(problem.trimmingPrefix("/args/")))
+      ? flags.error(.extract, String(problem.trimmingPrefix("/args/extract/")))
+      : flags.error(.pageArg, String(problem.trimmingPrefix("/args/")))
   }
 
   /// Returns the default columns of table output. They are listed explicitly, because columns inferred from the first
   /// results could miss some fields.
-  private static func columns(_ flags: ScannedFlags, _ arguments: JSONValue, hasSites: Bool) -> [String] {
-    let extracted = flags.values("extract") + (arguments["extract"]?.members ?? []).map(\.key.string)
-    // A field's name ends at the first `=` or `[` of its `--extract` value.
-    let fields = extracted.map { String($0.prefix { $0 != "=" && $0 != "[" }) }
+  private static func columns(_ flags: ScannedFlags, _ arguments: JSONValue, _ output: OutputChoice) -> [String] {
+    // A list's name ends in `[]`.
+    let fields =
+      output.extracted
+      + (arguments["extract"]?.members ?? []).map { String($0.key.string.prefix { !"=[".contains($0) }) }
     // A saved page's text is in its file, and would make the table hard to open.
-    let hasMarkdown = ExtractFlag.wantsMarkdown(flags) || MarkdownArgument.isRequested(in: arguments)
-    let content = flags.has("save") ? ["path", "bytes", "sha256"] : hasMarkdown ? [MarkdownArgument.field] : []
-    let change = flags.has("cache") ? ["value.\(PageChange.field)"] : []
-    return ["id", "status", "value.status"] + change + (hasSites ? ["meta.site"] : []) + [
-      "meta.depth", "meta.referrer",
-    ]
+    let hasMarkdown = output.hasMarkdown || MarkdownArgument.isRequested(in: arguments)
+    let content = flags.has(.save) ? ["path", "bytes", "sha256"] : hasMarkdown ? [MarkdownArgument.field] : []
+    let change = flags.has(.cache) ? ["value.\(PageChange.field)"] : []
+    let site = output.hasSites ? ["meta.site"] : []
+    return ["id", "status", "value.status"] + change + site + ["meta.depth", "meta.referrer"]
       + (fields + content + ["content_type", "location"]).map { "value.\($0)" } + ["error.code", "error.message"]
   }
 }

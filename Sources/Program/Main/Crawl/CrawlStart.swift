@@ -3,16 +3,14 @@ import HTTP
 import Loop
 
 /// The starting point of `ignareo crawl`, parsed from its operands: start URLs, or a file of sites.
-enum CrawlStart {
-  /// Start URLs, which share one scope (the set of URLs that the crawl may follow). Any user and password are moved
-  /// from the URLs to `credentials`, in the form of the task argument `auth.basic`.
-  case urls([String], credentials: [String]?)
-  /// The path of a file in which each row is a separate site.
-  case file(String)
+struct CrawlStart {
+  /// The flags that bound the scope (the set of URLs that the crawl may follow).
+  static let scopeFlags: [AnyFlag] = [.within, .exclude, .include]
 
-  /// The flags of `run` that control how an input file is read.
-  static let fileFlags =
-    SourcePlan.fileFlags.map(\.name).filter { $0 != "dry-run" } + ["skip-invalid", "keep-columns", "url"]
+  /// The start URLs, which share one scope. Empty if the operand is a file, in which each row is a separate site.
+  private(set) var urls: [String] = []
+  /// The user and password, which are moved here from the URLs, in the form of the task argument `auth.basic`.
+  private(set) var credentials: [String]?
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     guard let first = flags.operands.first else { throw UsageError(origin: "URL", reason: "is missing") }
@@ -20,31 +18,27 @@ enum CrawlStart {
     // scheme, or a directory that an earlier `--save` created.
     if !first.contains("://"), first == "-" || (try? FileStatus(at: first).isDirectory) == false {
       try Self.checkForFile(flags)
-      self = .file(first)
     } else {
-      if let flag = Self.fileFlags.first(where: flags.isOnCommandLine) {
-        throw flags.error(flag, "needs a FILE of sites")
-      }
-      self = try Self.parse(flags.operands)
+      let fileFlags = SourcePlan.fileFlags + [.skipInvalid, .keepSiteColumns, .url]
+      try flags.refuse(onCommandLine: fileFlags, "needs a FILE of sites")
+      try parse(flags.operands)
     }
   }
 
-  var isFile: Bool { if case .file = self { true } else { false } }
+  var isFile: Bool { urls.isEmpty }
 
   private static func checkForFile(_ flags: ScannedFlags) throws(UsageError) {
     guard flags.operands.count == 1 else {
       throw UsageError(origin: "FILE", reason: "must be the only operand; put all sites into one file")
     }
-    for flag in ["login", "check-links"] where flags.has(flag) {
-      throw flags.error(flag, "cannot be used with a FILE of sites; crawl each site by its URL")
-    }
-    if flags.text("format") == "tasks" { throw flags.error("format", "a FILE of sites has URLs or rows, not tasks") }
-    for flag in ["within", "exclude", "include"] where flags.values(flag).contains(where: { $0.contains("{{") }) {
+    try flags.refuse([.login, .checkLinks], "cannot be used with a FILE of sites; crawl each site by its URL")
+    if flags.text(.format) == "tasks" { throw flags.error(.format, "a FILE of sites has URLs or rows, not tasks") }
+    for flag in scopeFlags where flags.values(flag).contains(where: { $0.contains("{{") }) {
       throw flags.error(flag, "applies to all sites, so it cannot have a {{placeholder}}")
     }
   }
 
-  private static func parse(_ operands: [String]) throws(UsageError) -> CrawlStart {
+  private mutating func parse(_ operands: [String]) throws(UsageError) {
     let urls = try operands.map { text throws(UsageError) in
       guard text.contains("://"), let url = ParsedURL(text), url.isHTTP else {
         let shown = text.lastIndex(of: "@").map { "…" + text[$0...] } ?? text
@@ -54,14 +48,14 @@ enum CrawlStart {
       }
       return url
     }
-    let texts = urls.map(\.withoutCredentials.text)
-    guard let userInfo = urls.lazy.compactMap(\.userInfo).first else { return .urls(texts, credentials: nil) }
+    self.urls = urls.map(\.withoutCredentials.text)
+    guard let userInfo = urls.lazy.compactMap(\.userInfo).first else { return }
     // A URL without credentials is accepted, but different credentials are not.
     guard urls.allSatisfy({ $0.hasSameOrigin(as: urls[0]) && $0.userInfo ?? userInfo == userInfo }) else {
       throw UsageError(origin: "URL", reason: "with a password, all start URLs must have the same origin and user")
     }
     let name = userInfo.prefix { $0 != UInt8(ascii: ":") }
     let parts = [name, userInfo[name.endIndex...].dropFirst()].map { PercentEncoding.decoded($0, plusIsSpace: false) }
-    return .urls(texts, credentials: parts.map { String(decoding: $0, as: UTF8.self) })
+    credentials = parts.map { String(decoding: $0, as: UTF8.self) }
   }
 }

@@ -21,10 +21,10 @@ struct FollowWatch {
   private(set) var searchedPages = 0
 
   init(_ flags: ScannedFlags) {
-    selectors = flags.values("follow")
+    selectors = flags.values(.follow)
     unmatched = Array(selectors.indices)
-    source = flags.has("sitemap") ? "--follow or of a sitemap" : "--follow"
-    if !flags.has("depth") { fixes.append((.depth, "--depth raises the limit")) }
+    source = flags.has(.sitemap) ? "--follow or of a sitemap" : "--follow"
+    if !flags.has(.depth) { fixes.append((.depth, "--depth raises the limit")) }
   }
 
   var isWatching: Bool { !unmatched.isEmpty }

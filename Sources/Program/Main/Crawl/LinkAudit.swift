@@ -11,8 +11,10 @@ import Pattern
 /// the evidence of all tasks to find dead and unchecked links.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
-final class LinkAudit: ResultObserver, @unchecked Sendable {
-  private let report: ReportFile?
+final class LinkAudit: JobReporter, @unchecked Sendable {
+  private let file: ReportFile?
+  /// Only `--events` gets a warning for dead links. A terminal user sees the list of links and the exit status.
+  private let warnedVerdicts: [LinkProblem.Verdict]
   /// The initial state of `judge`, to which `begin()` resets it.
   private let emptyJudge: LinkJudge
   private var judge: LinkJudge
@@ -26,12 +28,11 @@ final class LinkAudit: ResultObserver, @unchecked Sendable {
   /// Whether the results come from a crawl that was started without `--check-links`.
   private var lacksEvidence = false
 
-  /// Returns nil unless `--check-links` is set.
-  init?(_ flags: ScannedFlags) throws(UsageError) {
-    guard flags.has("check-links") else { return nil }
-    report = try ReportFile("report", in: flags, columns: ["page", "link", "verdict", "reason"])
-    let exclude = flags.values("exclude").compactMap { try? Pattern($0) }
-    emptyJudge = LinkJudge(exclude: exclude, checksOtherSites: !flags.has("internal-only"))
+  init(_ flags: ScannedFlags) throws(UsageError) {
+    warnedVerdicts = flags.has(.events) ? [.dead, .unchecked] : [.unchecked]
+    file = try ReportFile(.report, in: flags, columns: ["page", "link", "verdict", "reason"])
+    let exclude = flags.values(.exclude).compactMap { try? Pattern($0) }
+    emptyJudge = LinkJudge(exclude: exclude, checksOtherSites: !flags.has(.internalOnly))
     judge = emptyJudge
   }
 
@@ -65,27 +66,24 @@ final class LinkAudit: ResultObserver, @unchecked Sendable {
     do { try spool.append(entry.bytes) } catch { failure = failure ?? error }
   }
 
-  /// Returns the result as it should appear in the output. This observer does not modify results.
-  func shown(_ result: ArraySlice<UInt8>) -> ArraySlice<UInt8> { result }
-
   /// Classifies all spooled links, and writes the `--report` file if one was requested.
-  ///
-  /// - Parameter isComplete: whether every task has its result.
-  /// - Returns: nil if there were no results to read.
-  func end(isComplete: Bool) throws(Failure) -> LinkSummary? {
-    guard hasBegun else { return nil }
+  func report(into findings: inout Findings) throws(Failure) {
+    guard hasBegun else { return }
     if let failure { throw Failure(failure) }
     guard !lacksEvidence else {
       throw Failure("no link was checked, because this crawl began without --check-links; --fresh crawls all again")
     }
-    judge.isComplete = isComplete
-    var summary = LinkSummary(pages: pageCount, hasReport: report != nil)
-    guard let report else {
+    judge.isComplete = findings.isComplete
+    var summary = LinkSummary(pages: pageCount, hasReport: file != nil)
+    if let file {
+      try file.write { add throws(Failure) in try collectFindings(into: &summary, addRow: add) }
+    } else {
       try collectFindings(into: &summary) { _ in }
-      return summary
     }
-    try report.write { add throws(Failure) in try collectFindings(into: &summary, addRow: add) }
-    return summary
+    findings.notices += warnedVerdicts.compactMap(summary.warning)
+    findings.members.append(("links", summary.json))
+    findings.texts.append(summary.text)
+    findings.hasFailed = findings.hasFailed || summary.hasFailed
   }
 
   /// Classifies the links of each spooled page, adds the findings to `summary`, and passes each to `addRow` as a report

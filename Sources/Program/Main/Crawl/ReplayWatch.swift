@@ -18,9 +18,9 @@ struct ReplayWatch {
 
   /// Returns nil unless the crawl is offline and has a page limit.
   init?(_ flags: ScannedFlags) throws(UsageError) {
-    maxPages = try flags.integer("max-pages", in: 1...CrawlLimits.largestBound)
-    maxPagesPerSite = try flags.integer("max-pages-per-site", in: 1...CrawlLimits.largestBound)
-    guard flags.has("offline"), maxPages != nil || maxPagesPerSite != nil else { return nil }
+    maxPages = try flags[.maxURLs]
+    maxPagesPerSite = try flags[.maxPagesPerSite]
+    guard flags.has(.offline), maxPages != nil || maxPagesPerSite != nil else { return nil }
   }
 
   mutating func reset() {

@@ -10,21 +10,21 @@ struct ReportFile {
   private var outputChoice = OutputChoice()
 
   /// Validates the flag's path before any file is opened.
-  static func check(_ flag: String, in flags: ScannedFlags) throws(UsageError) {
+  static func check(_ flag: AnyFlag, in flags: ScannedFlags) throws(UsageError) {
     guard let path = flags.text(flag) else { return }
     // `refusal` says why the file type is unsupported. Its advice, after the semicolon, is replaced.
     if let refusal = ResultFormat.refusal(ofFileName: path) {
       throw flags.error(flag, "'\(Table.printable(path))': \(refusal.prefix { $0 != ";" }); use .csv or .ndjson")
     }
     guard path != "-" else { throw flags.error(flag, "needs a file of its own") }
-    guard !flags.has("detach") else { throw flags.error(flag, "is written when the crawl ends; omit --detach") }
+    guard !flags.has(.detach) else { throw flags.error(flag, "is written when the crawl ends; omit --detach") }
   }
 
   /// Opens the file that `flag` names. Returns nil if the flag is not set.
-  init?(_ flag: String, in flags: ScannedFlags, columns: [String]) throws(UsageError) {
+  init?(_ flag: AnyFlag, in flags: ScannedFlags, columns: [String]) throws(UsageError) {
     guard let path = flags.text(flag) else { return nil }
-    output = try OutputFile(path, flag: flag)
-    for case let other? in ["output", "skipped", "report"].filter({ $0 != flag }).map(flags.text)
+    output = try OutputFile(path, flag: flag.name)
+    for case let other? in [AnyFlag.output, .skipped, .report].filter({ $0 !== flag }).map(flags.text)
     where (try? FileStatus(at: path).isSameFile(as: FileStatus(at: other))) == true {
       throw flags.error(flag, "needs a file of its own")
     }

@@ -39,9 +39,9 @@ struct SkippedList {
 
   /// Returns nil unless `--skipped` is set.
   init?(_ flags: ScannedFlags) throws(UsageError) {
-    guard let file = try ReportFile("skipped", in: flags, columns: ["url", "reason", "referrer"]) else { return nil }
+    guard let file = try ReportFile(.skipped, in: flags, columns: ["url", "reason", "referrer"]) else { return nil }
     self.file = file
-    hasSiteQuota = flags.has("max-pages-per-site")
+    hasSiteQuota = flags.has(.maxPagesPerSite)
   }
 
   mutating func removeAll() {

@@ -1,3 +1,4 @@
+import Flags
 import JSON
 import Messages
 
@@ -48,18 +49,18 @@ struct FailCondition: Equatable {
   let limit: Double
   let unit: Unit
 
-  /// - Throws: `ParseError`, with a message that shows the correct syntax.
-  init(_ text: String) throws(ParseError) {
+  /// - Throws: `UsageError`, with a message that shows the correct syntax.
+  init(_ text: String) throws(UsageError) {
     let compact = text.filter { $0 != " " }
     self.text = compact
     guard let operatorIndex = compact.firstIndex(where: "<>=!".contains) else { throw Self.withoutComparison(compact) }
     let name = compact[..<operatorIndex].lowercased()
     let remainder = compact[operatorIndex...]
     for (wrong, right) in ["=>": ">=", "=<": "<="] where remainder.hasPrefix(wrong) {
-      throw ParseError("'\(compact)': write it as '\(name)\(right)\(remainder.dropFirst(2))'")
+      throw UsageError("'\(compact)': write it as '\(name)\(right)\(remainder.dropFirst(2))'")
     }
     guard let comparison = Comparison.allCases.first(where: { remainder.hasPrefix($0.rawValue) }) else {
-      throw ParseError("'\(compact)' is not a valid operator; use >, >=, <, <=, == or !=, as in 'error>1%'")
+      throw UsageError("'\(compact)' is not a valid operator; use >, >=, <, <=, == or !=, as in 'error>1%'")
     }
     guard let measure = Measure(rawValue: name) else { throw Self.unknown(name) }
     self.measure = measure
@@ -68,11 +69,6 @@ struct FailCondition: Equatable {
   }
 
   /// A syntax error in a condition. `text` explains the error and the correct syntax.
-  struct ParseError: Error, Equatable {
-    let text: String
-    init(_ text: String) { self.text = text }
-  }
-
   /// Whether even a flawless batch meets this condition, as with `error<1%`. The user then probably wrote a success
   /// criterion, as the thresholds of other tools expect, instead of a failure criterion.
   var isMetByHealthyBatch: Bool {
@@ -88,34 +84,34 @@ struct FailCondition: Equatable {
 
 extension FailCondition {
   /// Returns the error for a condition without an operator, which an unquoted `>` or `<` in a shell can cause.
-  private static func withoutComparison(_ text: String) -> ParseError {
+  private static func withoutComparison(_ text: String) -> UsageError {
     guard Measure(rawValue: text.lowercased()) != nil else {
-      return ParseError("'\(text)' is not a valid condition, such as 'error>1%', 'p99>500ms' or 'rate<100/s'")
+      return UsageError("'\(text)' is not a valid condition, such as 'error>1%', 'p99>500ms' or 'rate<100/s'")
     }
-    return ParseError(
+    return UsageError(
       "'\(text)' has no comparison. The shell treats > and < as redirections: use quotes, as in '\(text)>…'")
   }
 
   /// Returns the error for an unknown metric, with the closest valid name if there is one.
-  private static func unknown(_ name: String) -> ParseError {
+  private static func unknown(_ name: String) -> UsageError {
     let all = Measure.allCases.map(\.rawValue)
     // The coordinator records only p50, p90, p99 and the maximum.
     if name.hasPrefix("p"), name.dropFirst().first?.isNumber == true || name.hasPrefix("p(") {
-      return ParseError("'\(name)' is not measured; use p50, p90, p99 or max")
+      return UsageError("'\(name)' is not measured; use p50, p90, p99 or max")
     }
     let hint =
       NearestName.of(name, among: all).map { "did you mean \($0)?" } ?? "known: \(all.joined(separator: ", "))"
-    return ParseError("unknown metric '\(name)'; \(hint)")
+    return UsageError("unknown metric '\(name)'; \(hint)")
   }
 
   /// Parses the threshold that follows the operator. Converts durations to milliseconds, and rates to tasks per second.
   private static func limit(
     _ text: Substring, of measure: Measure, _ comparison: Comparison
-  ) throws(ParseError) -> (Double, Unit) {
+  ) throws(UsageError) -> (Double, Unit) {
     let digits = text.prefix { $0.isASCII && $0.isNumber || $0 == "." }
     let unit = text[digits.endIndex...]
-    func syntaxError(_ example: String) -> ParseError {
-      ParseError("'\(measure)\(comparison.rawValue)\(text)': write it as '\(measure)\(comparison.rawValue)\(example)'")
+    func syntaxError(_ example: String) -> UsageError {
+      UsageError("'\(measure)\(comparison.rawValue)\(text)': write it as '\(measure)\(comparison.rawValue)\(example)'")
     }
     // A decimal comma, as in `0,5%`, needs a point instead.
     if unit.first == "," { throw syntaxError(String(text.map { $0 == "," ? "." : $0 })) }

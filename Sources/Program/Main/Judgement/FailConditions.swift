@@ -1,16 +1,17 @@
 import Flags
 import Messages
 
+extension AnyFlag {
+  static let failIf = Flag(
+    "fail-if", .repeated("CONDITION", parse: FailConditions.init),
+    "exit with 1 only when this holds at the end: 'error>1%', 'p99>500ms', 'rate<100/s'", group: .failures, rank: 5,
+    env: .read)
+}
+
 /// All `--fail-if` conditions of a command line. If there are any, they alone decide between exit status 0 and 1. If
 /// all of them are about warnings, the batch's own outcome counts as well.
 struct FailConditions: Equatable {
   let all: [FailCondition]
-
-  static let flags = [
-    Flag(
-      "fail-if", .repeated("CONDITION"),
-      "exit with 1 only when this holds at the end: 'error>1%', 'p99>500ms', 'rate<100/s'")
-  ]
 
   /// The description of `--fail-if` for help pages.
   static let details = """
@@ -20,17 +21,7 @@ struct FailConditions: Equatable {
     time. One condition that holds is enough. Quote them, because a shell interprets > and <.
     """
 
-  init(_ flags: ScannedFlags) throws(UsageError) {
-    var all: [FailCondition] = []
-    for text in flags.values("fail-if") {
-      do throws(FailCondition.ParseError) {
-        all.append(try FailCondition(text))
-      } catch {
-        throw flags.error("fail-if", Table.printable(error.text))
-      }
-    }
-    self.all = all
-  }
+  init(_ texts: [String]) throws { all = try texts.map(FailCondition.init) }
 
   /// Warnings about conditions that appear to be inverted, to be shown before anything is sent.
   var warnings: [String] {

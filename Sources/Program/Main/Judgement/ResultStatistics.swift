@@ -17,8 +17,6 @@ final class ResultStatistics: ResultObserver {
   }
 
   func begin() {}
-  /// Returns the result as the output should show it, which is unchanged.
-  func shown(_ result: ArraySlice<UInt8>) -> ArraySlice<UInt8> { result }
 
   func add(_ line: ArraySlice<UInt8>) {
     let result = JSONValue(trusted: line)

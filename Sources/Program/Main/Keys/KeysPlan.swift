@@ -15,11 +15,9 @@ struct KeysPlan {
 
   let action: Action
   let isForced: Bool
-  let wantsJSON: Bool
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     isForced = flags.has("force")
-    wantsJSON = flags.has("json")
     let verb = flags.operands.first ?? ""
     switch verb {
     case "list":
@@ -31,7 +29,7 @@ struct KeysPlan {
         throw UsageError(origin: "KEY", reason: "is missing: a file with the key, or - for standard input")
       }
       let change = try KeyOperand.change(verb, flags.operands[1])
-      let defaultKeyFile = flags.text("secure").map { "\($0)/\(CredentialFileName.gossipKey)" }
+      let defaultKeyFile = flags.text(.secure).map { "\($0)/\(CredentialFileName.gossipKey)" }
       guard let file = flags.text("gossip-key-file") ?? defaultKeyFile else {
         throw flags.error("gossip-key-file", "is required: one of the cluster's current keys authorizes the change")
       }

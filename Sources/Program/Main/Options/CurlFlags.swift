@@ -2,30 +2,34 @@ import Fetch
 import Flags
 import JSON
 
+extension AnyFlag {
+  static let curl = Flag(
+    "curl", .value("COMMAND|@FILE"), "a curl command as the template, such as a browser's Copy as cURL", group: .input,
+    rank: 3, env: .ignored)
+  /// `IGNAREO_DATA` names the coordinator's data directory.
+  static let data = Flag(
+    "data", .repeated("DATA"), "POST a form or JSON: 'id={{id}}', or @FILE", short: "d", group: .requests, rank: 2,
+    env: .ignored)
+  static let dataBinary = Flag(
+    "data-binary", .repeated("DATA"), "like --data, but @FILE is streamed unchanged", group: .requests, rank: 3,
+    env: .ignored)
+  static let form = Flag(
+    "form", .repeated("NAME=VALUE"), "POST a multipart field, or a file: 'photo=@img/{{name}}'", short: "F",
+    group: .requests, rank: 4, env: .ignored)
+  static let uploadFile = Flag(
+    "upload-file", .value("FILE"), "PUT a file: 'img/{{name}}'", short: "T", group: .requests, rank: 5, env: .ignored)
+  static let user = Flag(
+    "user", .value("USER:PASSWORD"), "basic authentication", short: "u", group: .credentials, rank: 3, env: .ignored)
+  static let cookie = Flag(
+    "cookie", .repeated("NAME=VALUE"), "a cookie to send", short: "b", group: .credentials, rank: 4, env: .ignored)
+}
+
 /// Parses `--curl`, which takes a whole curl command, and the flags that mirror curl's options, such as `--data` and
 /// `--user`.
 struct CurlFlags {
-  static let flags =
-    [
-      Flag(
-        "curl", .value("COMMAND|@FILE"), "a curl command as the template, such as a browser's Copy as cURL",
-        readsEnvironment: false)
-    ] + options
-  /// The names of the flags that give a request a body.
-  static let bodyNames = ["data", "data-binary", "form", "upload-file"]
-
-  // These flags ignore the environment. In particular, `IGNAREO_DATA` already names the coordinator's data directory.
-  private static let options = [
-    Flag(
-      "data", .repeated("DATA"), "POST a form or JSON: 'id={{id}}', or @FILE", short: "d", readsEnvironment: false),
-    Flag("data-binary", .repeated("DATA"), "like --data, but @FILE is streamed unchanged", readsEnvironment: false),
-    Flag(
-      "form", .repeated("NAME=VALUE"), "POST a multipart field, or a file: 'photo=@img/{{name}}'", short: "F",
-      readsEnvironment: false),
-    Flag("upload-file", .value("FILE"), "PUT a file: 'img/{{name}}'", short: "T", readsEnvironment: false),
-    Flag("user", .value("USER:PASSWORD"), "basic authentication", short: "u", readsEnvironment: false),
-    Flag("cookie", .repeated("NAME=VALUE"), "a cookie to send", short: "b", readsEnvironment: false),
-  ]
+  static let bodyFlags: [AnyFlag] = [.data, .dataBinary, .form, .uploadFile]
+  /// The flags that mirror curl's options.
+  static let options = bodyFlags + [.user, .cookie]
 
   /// The task template built from `--curl`; nil without that flag.
   let template: JSONValue?
@@ -42,25 +46,25 @@ struct CurlFlags {
   init(_ flags: ScannedFlags, contentType: String?, store: String?) throws(UsageError) {
     var files = CurlFiles(store: store, contents: Self.contents)
     var command: CurlRequest?
-    if let text = flags.text("curl") {
+    if let text = flags.text(.curl) {
       do throws(CurlError) {
         let bytes = text.hasPrefix("@") ? try Self.contents(of: String(text.dropFirst())) : Array(text.utf8)
         command = try CurlRequest(CurlOption.parse(command: bytes), contentType: contentType, files: &files)
-      } catch { throw flags.error("curl", Table.printable(error.message)) }
+      } catch { throw flags.error(.curl, Table.printable(error.message)) }
     }
-    if flags.has("data"), flags.has("data-binary") { throw flags.error("data", "cannot be used with --data-binary") }
+    if flags.has(.data), flags.has(.dataBinary) { throw flags.error(.data, "cannot be used with --data-binary") }
     // `implied` (the method and headers that curl derives from a body) is non-nil only if the command has a body.
-    if command?.implied != nil, let name = Self.bodyNames.first(where: flags.has) {
-      throw flags.error(name, "cannot be used with a --curl command that has a body; edit that one")
+    if command?.implied != nil {
+      try flags.refuse(Self.bodyFlags, "cannot be used with a --curl command that has a body; edit that one")
     }
-    let options = Self.options.flatMap { flag in flags.values(flag.name).map { CurlOption(flag.name, $0.utf8) } }
+    let options = Self.options.flatMap { flag in flags.values(flag).map { CurlOption(flag.name, $0.utf8) } }
     do throws(CurlError) {
       request = try CurlRequest(options, contentType: contentType ?? command?["content-type"]?.last, files: &files)
     } catch { throw UsageError(Table.printable(error.message)) }
     template = command?.task
     uploads = files.paths
     constantBodies = files.constantBodies
-    for text in flags.values("user") { CommandLineWiper.wipe(text) }
+    for text in flags.values(.user) { CommandLineWiper.wipe(text) }
   }
 
   private static func contents(of path: String) throws(CurlError) -> [UInt8] {

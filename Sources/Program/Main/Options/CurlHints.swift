@@ -9,15 +9,15 @@ enum CurlHints {
   /// Returns `error` with a hint if it concerns such a curl option and `command` sends requests. Returns other errors
   /// unchanged.
   static func explaining(_ error: UsageError, of command: Command) -> UsageError {
-    func has(_ name: String) -> Bool { command.flags.contains { $0.name == name } }
-    guard has("header") else { return error }
+    func has(_ flag: AnyFlag) -> Bool { command.flags.contains { $0 === flag } }
+    guard has(.header) else { return error }
     let fix =
-      has("task")
+      has(.task)
       ? #"--task http --arg verify_tls=false, or put "verify_tls":false into the args of a --template"#
       : "--arg verify_tls=false"
     let insecure = "unknown; to accept any certificate, pass \(fix)"
     let rate = "unknown; for a rate limit, pass --limit 5/s or --limit 100/m"
-    let hints = ["-k": insecure, "--insecure": insecure, "--rate": rate, "--json": has("data") ? jsonHint : nil]
+    let hints = ["-k": insecure, "--insecure": insecure, "--rate": rate, "--json": has(.data) ? jsonHint : nil]
     for case (let flag, let hint?) in hints where error.text.hasPrefix("flag \(flag): ") {
       return UsageError(origin: "flag \(flag)", reason: hint)
     }
@@ -27,8 +27,8 @@ enum CurlHints {
   /// Throws if the user wrote curl's `--json BODY`. In `ignareo`, `--json` takes no value, so the body is parsed as an
   /// operand.
   static func checkJSON(_ flags: ScannedFlags) throws(UsageError) {
-    guard flags.isOnCommandLine("json"), flags.operands.contains(where: isBody) else { return }
-    throw flags.error("json", jsonHint)
+    guard flags.isOnCommandLine(.json), flags.operands.contains(where: isBody) else { return }
+    throw flags.error(.json, jsonHint)
   }
 
   private static func isBody(_ operand: String) -> Bool {

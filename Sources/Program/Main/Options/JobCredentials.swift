@@ -26,10 +26,11 @@ struct JobCredentials {
   /// Whether the command has a `--secret` flag.
   private let hasSecrets: Bool
 
-  /// - Parameter overrides: the task fields that the command's flags set. They take precedence over `template`.
-  init(_ overrides: JSONValue?, template: JSONValue?, _ flags: ScannedFlags) {
-    jobID = flags.text("resume").map(Self.id(resume:)) ?? flags.text("output").flatMap(Self.id(output:))
-    hasSecrets = flags.has("secret")
+  /// - Parameter overrides: the task fields that the command's flags set. They take precedence over its template.
+  init(_ overrides: JSONValue?, _ source: SourcePlan, _ flags: ScannedFlags) {
+    let template = source.task
+    jobID = flags.text(.resume).map(Self.id(resume:)) ?? flags.text(.output).flatMap(Self.id(output:))
+    hasSecrets = flags.has(.secret)
     let givenProxy = overrides?["args"]?["proxy"] ?? template?["args"]?["proxy"]
     // Replace the secrets first, so that any remaining placeholder refers to an input column.
     proxy = givenProxy.flatMap { Secrets.withDummyValues($0).text.contains("{{") ? nil : $0.string }
@@ -38,12 +39,12 @@ struct JobCredentials {
     var values = Self.credentials(in: template?["args"]).merging(Self.credentials(in: overrides?["args"])) { $1 }
       .mapValues(\.text).filter { !$0.value.contains("{{") }
     // The idempotency header is listed like a credential, because its values change with `--fresh`.
-    let idempotencyHeader = flags.text("idempotency-header")?.lowercased()
+    let idempotencyHeader = flags.text(.idempotencyHeader)?.lowercased()
     // Look for credentials in query parameters only if the job has no other credential. For a job with other
     // credentials, the stored hashes of its files already include the parameters' values, so omitting those values
     // would break the match.
     if values.isEmpty, idempotencyHeader == nil, !hasSecrets {
-      values = Self.sharedParameters(template?["args"], urls: flags.operands)
+      values = Self.sharedParameters(template?["args"], urls: source.urls.isEmpty ? flags.operands : source.urls)
     }
     names = values.keys.sorted() + [idempotencyHeader].compactMap(\.self)
     text = values.map { "\($0) \($1)" }.sorted().joined(separator: "\n")

@@ -3,12 +3,20 @@ import Flags
 import JSON
 import Messages
 
+extension AnyFlag {
+  static let limit = Flag(
+    "limit", .value("LIMIT", parse: LimitText.limit),
+    "for each host of the tasks' URLs (or each key, if they have one), across all nodes: \(TaskLimit.syntaxExamples)",
+    group: .common, rank: 3, env: .read)
+  static let outageTimeout = Flag(
+    "outage-timeout",
+    .value("TIME", expecting: "a time from 0.001s to 720h, such as 90, 10min or 2h", parse: LimitText.time),
+    "with an auto limit: how long tasks wait for a host that is down, such as 90 (seconds) or 2h (default 10min)",
+    group: .failures, rank: 2, env: .read)
+}
+
 /// Converts between the flags `--limit` and `--outage-timeout` and a limit in the API's JSON.
 enum LimitText {
-  static let outageFlag = Flag(
-    "outage-timeout", .value("TIME"),
-    "with an auto limit: how long tasks wait for a host that is down, such as 90 (seconds) or 2h (default 10min)")
-
   /// Formats a limit for the user.
   ///
   /// - Parameter json: the limit as API JSON; null means no limit.
@@ -20,34 +28,32 @@ enum LimitText {
     return limit.formatted(separator: separator)
   }
 
-  /// Converts values of `--limit` to the API's form, applying `--outage-timeout`. `none` becomes null.
-  static func values(_ texts: [String], _ flags: ScannedFlags) throws(UsageError) -> [JSONValue] {
-    let limits = try texts.map { text throws(UsageError) in
-      do throws(TaskLimit.SyntaxError) { return try TaskLimit(parsing: text) } catch {
-        throw flags.error("limit", error.message(quoting: Table.printable(text)))
-      }
-    }
-    let timeout = try outageTimeout(flags)
+  static func limit(_ text: String) throws(UsageError) -> TaskLimit {
+    do { return try TaskLimit(parsing: text) } catch { throw UsageError(error.message(quoting: text)) }
+  }
+
+  /// Converts limits to the API's form, applying `--outage-timeout`. `none` becomes null.
+  ///
+  /// - Parameter outageTimeout: the default of `--outage-timeout`.
+  static func values(_ limits: [TaskLimit], _ flags: ScannedFlags, outageTimeout: Duration? = nil) throws(UsageError)
+    -> [JSONValue]
+  {
+    let timeout = try flags[.outageTimeout]
     guard timeout == nil || limits.contains(where: \.isAuto) else {
-      throw flags.error("outage-timeout", "applies only to the limit auto; set that with --limit")
+      throw flags.error(.outageTimeout, "applies only to the limit auto; set that with --limit")
     }
     return limits.map { limit in
       var limit = limit
-      if limit.isAuto { limit.outageTimeout = timeout }
+      if limit.isAuto { limit.outageTimeout = timeout ?? outageTimeout }
       return limit == TaskLimit() ? .null : .object { limit.write(into: &$0) }
     }
   }
 
-  private static func outageTimeout(_ flags: ScannedFlags) throws(UsageError) -> Duration? {
-    guard let text = flags.text("outage-timeout") else { return nil }
+  fileprivate static func time(_ text: String) -> Duration? {
     let digits = text.prefix { !$0.isLetter }
     guard let number = Double(digits),
-      let unit = digits == text ? 1 : TaskLimit.secondsPerUnit[text[digits.endIndex...]],
-      TaskLimit.outageSecondsRange.contains(number * unit)
-    else {
-      throw flags.error(
-        "outage-timeout", "'\(Table.printable(text))' is not a time from 0.001s to 720h, such as 90, 10min or 2h")
-    }
-    return .seconds(number * unit)
+      let unit = digits == text ? 1 : TaskLimit.secondsPerUnit[text[digits.endIndex...]]
+    else { return nil }
+    return TaskLimit.outageSecondsRange.contains(number * unit) ? .seconds(number * unit) : nil
   }
 }

@@ -3,16 +3,18 @@ import Flags
 import Ignareo
 import JSON
 
+extension AnyFlag {
+  static let readStore = Flag(
+    "read-store", .repeated("NAME[=DIR]"),
+    "on a cluster, the store with the files of -T and -F; otherwise a directory that tasks may upload from",
+    group: .requests, rank: 6, env: .ignored)
+}
+
 /// The files that the embedded node (which runs tasks inside this process when there is no cluster) may upload: those
 /// that the command's flags name, and those in its `--read-store` directories.
 ///
 /// A store is a named set of files that tasks may read. A task refers to a file by store name and path.
 struct ReadableFiles: Sendable {
-  static let flag = Flag(
-    "read-store", .repeated("NAME[=DIR]"),
-    "on a cluster, the store with the files of -T and -F; otherwise a directory that tasks may upload from",
-    readsEnvironment: false)
-
   /// The reserved name of the store that holds the files named by flags.
   private static let commandStore = "command"
 
@@ -23,16 +25,16 @@ struct ReadableFiles: Sendable {
   /// Returns the name of the store that the paths of `-T`, `-F` and `-d` refer to.
   static func store(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) -> String? {
     guard !isEmbedded else { return commandStore }
-    guard flags.text(flag.name)?.contains("=") != true else {
-      throw flags.error(flag.name, "on a cluster takes only the NAME; its nodes declare the directory")
+    guard flags.text(.readStore)?.contains("=") != true else {
+      throw flags.error(.readStore, "on a cluster takes only the NAME; its nodes declare the directory")
     }
-    return flags.text(flag.name)
+    return flags.text(.readStore)
   }
 
   init(_ flags: ScannedFlags, uploads: [OptionText]) throws(UsageError) {
-    var stores = try Stores.readable(flags)
+    var stores = try Stores.readable(flags, .readStore)
     guard stores[Self.commandStore] == nil else {
-      throw flags.error(Self.flag.name, "the name '\(Self.commandStore)' is reserved; choose another")
+      throw flags.error(.readStore, "the name '\(Self.commandStore)' is reserved; choose another")
     }
     // A fixed path permits only that file. A path such as `img/{{name}}.png` permits any path with the same text before
     // and after its placeholders.
@@ -41,7 +43,7 @@ struct ReadableFiles: Sendable {
     }
     if !grants.isEmpty { stores[Self.commandStore] = ReadableStore(grants) }
     self.stores = stores
-    checksPaths = !flags.has("skip-invalid")
+    checksPaths = !flags.has(.skipInvalid)
   }
 
   /// Returns whether `file` is a regular file that the node may read.

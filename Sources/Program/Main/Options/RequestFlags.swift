@@ -7,6 +7,38 @@ import JSON
 import Loop
 import Messages
 
+extension AnyFlag {
+  static let header = Flag(
+    "header", .repeated("'NAME: VALUE'") { try $0.map(RequestFlags.header) },
+    "a request header; may contain {{column}} and {{$secret.NAME}}", short: "H", group: .common, rank: 2, env: .read)
+  static let method = Flag(
+    "method", .value("METHOD"), "the request method (default GET)", short: "X", group: .requests, rank: 1, env: .read)
+  static let attempts = Flag(
+    "attempts", .integer(in: 1...1_000), "maximum attempts per task, with backoff between retries", group: .failures,
+    rank: 1, env: .read)
+  static let repeatable = Flag(
+    "repeatable", .boolean,
+    "the POSTs change nothing, as in a search: retry them like GETs; a finished `run` then starts over", group: .reruns,
+    env: .ignored)
+  static let timeout = Flag(
+    "timeout", .duration, "timeout per attempt (default 60)", group: .common, rank: 8, env: .read)
+  static let proxy = Flag(
+    "proxy", .value("URL"), "send requests through an http, https, socks4a or socks5h proxy", group: .requests,
+    env: .read)
+  static let at = Flag(
+    "at",
+    .value("TIME", expecting: "a time such as 12:00:00 or 2027-01-31T12:00:00+01:00") {
+      ClockTime.parse($0, now: WallClock.now)
+    }, "start no earlier than 12:00:00 (local) or an RFC 3339 time", group: .requests, env: .ignored)
+  static let okIf = Flag(
+    "ok-if", .repeated("POINTER[=VALUE]", parse: RequestFlags.successCondition),
+    "a response is a success only if its JSON has this: /data/id, /status=done, or negated, '!/errors'",
+    group: .failures, env: .ignored)
+  static let ignoreCheck = Flag(
+    "ignore-check", .repeated("NAME", parse: RequestFlags.checks),
+    "only warn if this check fails: \(Check.names.joined(separator: ", "))", group: .failures, env: .ignored)
+}
+
 /// Parses the flags that apply to every task, such as `--header` and `--timeout`, so that common jobs need no task
 /// template.
 ///
@@ -15,54 +47,18 @@ import Messages
 /// The embedded node runs tasks inside this process when there is no cluster.
 /// A store is a named location that a node saves downloads to or reads uploads from.
 struct RequestFlags: Sendable {
-  static let flags =
+  static let flags: [AnyFlag] =
     [
-      Flag(
-        "header", .repeated("'NAME: VALUE'"), "a request header; may contain {{column}} and {{$secret.NAME}}",
-        short: "H"),
-      Flag("method", .value("METHOD"), "the request method (default GET)", short: "X"),
-      Flag("attempts", .value("N"), "maximum attempts per task, with backoff between retries"),
-      Flag(
-        "repeatable", .boolean,
-        "the POSTs change nothing, as in a search: retry them like GETs; a finished `run` then starts over",
-        readsEnvironment: false),
-      Flag("timeout", .value("SECONDS"), "timeout per attempt (default 60)"),
-      Flag("proxy", .value("URL"), "send requests through an http, https, socks4a or socks5h proxy"),
-      Flag(
-        "at", .value("TIME"), "start no earlier than 12:00:00 (local) or an RFC 3339 time", readsEnvironment: false),
-      Flag("save", .value("PATH"), "stream each body to a file: DIR/, 'img/{{name}}' or s3://bucket/prefix/"),
-      Flag(
-        "sha256", .value("'{{COLUMN}}'"), "with --save: the checksum that each file must have", readsEnvironment: false
-      ),
-      Flag(
-        "store", .value("NAME"), "with --save or --cache on a cluster: a store that its nodes declare",
-        readsEnvironment: false),
-      Flag(
-        "extract", .repeated("'NAME=SELECTOR'"),
-        "a field by CSS selector, instead of the body: 'title=h1::text', or a list: 'links[]=a::attr(href)'"),
-      Flag(
-        "each", .value("SELECTOR"), "one row for each matching element, with the fields of --extract relative to it",
-        readsEnvironment: false),
-      Flag(
-        "markdown", .boolean,
-        "each page's main content as Markdown; with --save DIR/, as .md files instead of the HTML",
-        readsEnvironment: false),
-      Flag(
-        "markdown-from", .value("SELECTOR"), "like --markdown, but this CSS selector chooses the content",
-        readsEnvironment: false),
-      Flag(
-        "ok-if", .repeated("POINTER[=VALUE]"),
-        "a response is a success only if its JSON has this: /data/id, /status=done, or negated, '!/errors'",
-        readsEnvironment: false),
-      Flag(
-        "ignore-check", .repeated("NAME"), "only warn if this check fails: \(Check.names.joined(separator: ", "))",
-        readsEnvironment: false),
-      OAuthFlag.flag, ReadableFiles.flag,
-    ] + CurlFlags.flags + PagingFlags.flags
-
-  private static let flagsUnsupportedByFlows =
-    ["extract", "each", "markdown", "markdown-from", "next", "ok-if", "method", "user", "oauth2", "cache"]
-    + CurlFlags.bodyNames
+      .header, .method, .attempts, .repeatable, .timeout, .proxy, .at, .save, .sha256, .store, .extract, .each,
+      .markdown, .markdownFrom, .okIf, .ignoreCheck, .oauth2, .readStore, .curl,
+    ] + CurlFlags.options + PagingFlags.flags
+  /// Those that apply to the pages of a crawl.
+  static let pageFlags: [AnyFlag] = [
+    .header, .attempts, .timeout, .proxy, .at, .save, .store, .extract, .each, .markdown, .markdownFrom, .ignoreCheck,
+    .oauth2, .user, .cookie,
+  ]
+  private static let flagsUnsupportedByFlows: [AnyFlag] =
+    [.extract, .each, .markdown, .markdownFrom, .next, .okIf, .method, .user, .oauth2, .cache] + CurlFlags.bodyFlags
 
   /// A partial task whose fields override those of each task; nil if no such flag is set.
   let overrides: JSONValue?
@@ -88,11 +84,11 @@ struct RequestFlags: Sendable {
   let ignoredChecks: CheckSet
 
   init(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) {
-    let attempts = try flags.integer("attempts", in: 1...1_000)
-    let timeout = try flags.duration("timeout")
-    if timeout == .zero { throw flags.error("timeout", "must be more than 0") }
-    ignoredChecks = try Self.ignoredChecks(flags)
-    let headers = try Self.headers(flags)
+    let attempts = try flags[.attempts]
+    let timeout = try flags[.timeout]
+    if timeout == .zero { throw flags.error(.timeout, "must be more than 0") }
+    ignoredChecks = try flags[.ignoreCheck]
+    let headers = try flags[.header]
     // Preflight checks inspect the tasks in this command before it submits them, so the nodes need not know that they
     // are ignored.
     let ignoredOnNodes = ignoredChecks.subtracting(Check.preflight)
@@ -103,29 +99,23 @@ struct RequestFlags: Sendable {
     template = curl.template
     defaults = Self.defaults(flags, curl.request)
     constantBodies = curl.constantBodies
-    let oauth = try OAuthFlag.argument(flags)
-    if oauth != nil, flags.has("user") { throw flags.error("user", "cannot be used with --oauth2") }
-    let save = try SavePattern(flags, isEmbedded: isEmbedded, keepsBody: PagingFlags.defaults(flags) != nil)
+    let oauth = try flags[.oauth2]
+    if oauth != nil, flags.has(.user) { throw flags.error(.user, "cannot be used with --oauth2") }
+    save = try SavePattern(flags, isEmbedded: isEmbedded, keepsBody: PagingFlags.defaults(flags) != nil)
     let extract = try ExtractFlag.arguments(flags)
     let next = try PagingFlags.argument(flags)
     paginates = next != nil
     if paginates, save?.isDirectory == false {
-      throw flags.error("save", "needs a directory with --next, such as pages/")
+      throw flags.error(.save, "needs a directory with --next, such as pages/")
     }
-    flowConflict = Self.flagsUnsupportedByFlows.filter(flags.isDeclared).first(where: flags.isOnCommandLine).map {
-      "--\($0) has no meaning for a flow, whose steps choose their methods, extract fields and repeat requests"
+    flowConflict = Self.flagsUnsupportedByFlows.first(where: flags.isOnCommandLine).map {
+      "--\($0.name) has no meaning for a flow, whose steps choose their methods, extract fields and repeat requests"
     }
-    let startAt = try flags.text("at").map { text throws(UsageError) in
-      guard let time = ClockTime.parse(text, now: WallClock.now) else {
-        throw flags.error(
-          "at", "'\(Table.printable(text))' is not a time such as 12:00:00 or 2027-01-31T12:00:00+01:00")
-      }
-      return time
-    }
-    let condition = try Self.successCondition(flags)
-    let arguments = JSONValue.object { args in
-      args.member("method", ifPresent: flags.text("method")?.uppercased())
-      args.member("proxy", ifPresent: flags.text("proxy"))
+    startAt = try flags[.at]
+    let condition = try flags[.okIf]
+    let arguments = JSONValue.object { [save] args in
+      args.member("method", ifPresent: flags.text(.method)?.uppercased())
+      args.member("proxy", ifPresent: flags.text(.proxy))
       if let save { args.member("save", save.argument) }
       extract.forEachMember { args.member($0, $1) }
       args.member("next", ifPresent: next)
@@ -133,19 +123,17 @@ struct RequestFlags: Sendable {
       args.member(SuccessCondition.argument, ifPresent: condition)
       args.member("auth", ifPresent: oauth)
       // The cookies from `--login` fill in this placeholder when a task runs.
-      if flags.isDeclared("login"), flags.has("login") { args.member("cookies", LoginFlag.placeholder) }
+      if flags.has(.login) { args.member("cookies", LoginFlag.placeholder) }
       curl.request.arguments.forEachMember { args.member($0.string, $1) }
       args.member("headers", ifPresent: CurlRequest.headersArgument(Self.grouped(headers + curl.request.headers)))
     }
-    let task = JSONValue.object { task in
+    let task = JSONValue.object { [startAt] task in
       if let attempts { task.member("attempts", attempts) }
       if let timeout { task.member("timeout_s", timeout.inSeconds) }
       task.member("start_at", ifPresent: startAt?.rfc3339)
       if arguments.members?.isEmpty == false { task.member("args", arguments) }
     }
     overrides = task.members?.isEmpty == false ? task : nil
-    self.startAt = startAt
-    self.save = save
   }
 
   /// Returns the stores of the embedded node, creating the `--save` directory if needed. `other` is the name and
@@ -173,41 +161,35 @@ struct RequestFlags: Sendable {
   /// implies.
   private static func defaults(_ flags: ScannedFlags, _ request: CurlRequest) -> JSONValue? {
     var task = PagingFlags.defaults(flags)
-    if flags.has("repeatable") { task = (task ?? .null).setting("repeatable", to: .bool(true)) }
+    if flags.has(.repeatable) { task = (task ?? .null).setting("repeatable", to: .bool(true)) }
     guard let implied = request.implied else { return task }
     return (task ?? .null).setting("args", to: implied.appending(membersOf: task?["args"] ?? .null))
   }
 
   /// Validates the `--ok-if` conditions, and returns them as a task argument; nil without the flag.
-  private static func successCondition(_ flags: ScannedFlags) throws(UsageError) -> JSONValue? {
-    guard flags.has("ok-if") else { return nil }
-    let list = JSONValue.writing { $0.array { list in for text in flags.values("ok-if") { list.string(text) } } }
+  fileprivate static func successCondition(_ texts: [String]) throws(UsageError) -> JSONValue? {
+    guard !texts.isEmpty else { return nil }
+    let list = JSONValue.writing { $0.array { list in for text in texts { list.string(text) } } }
     do { _ = try SuccessCondition(Argument(list, at: "/ok_if")) } catch {
       // Drop the message's first word, which is the argument's JSON pointer.
-      throw flags.error("ok-if", String(error.message.drop { $0 != " " }.dropFirst()))
+      throw UsageError(String(error.message.drop { $0 != " " }.dropFirst()))
     }
     return list
   }
 
-  private static func ignoredChecks(_ flags: ScannedFlags) throws(UsageError) -> CheckSet {
-    let names = flags.values("ignore-check").flatMap { $0.split(separator: ",", omittingEmptySubsequences: false) }
-    return CheckSet(
-      of: try names.map(String.init).map { name throws(UsageError) in
-        if let check = Check(rawValue: name) { return check }
-        throw flags.error(
-          "ignore-check", "'\(Table.printable(name))' is not a check; known: \(Check.names.joined(separator: ", "))")
+  fileprivate static func checks(_ texts: [String]) throws -> CheckSet {
+    CheckSet(
+      of: try texts.flatMap { $0.split(separator: ",", omittingEmptySubsequences: false) }.map { name in
+        if let check = Check(rawValue: String(name)) { return check }
+        throw UsageError("'\(name)' is not a check; known: \(Check.names.joined(separator: ", "))")
       })
   }
 
-  /// Parses the `--header` flags. Errors never quote a header, because it may contain an API key.
-  private static func headers(_ flags: ScannedFlags) throws(UsageError) -> [(name: String, values: [String])] {
-    try flags.values("header").map { text throws(UsageError) in
-      guard let colon = text.firstIndex(of: ":"), case let name = String(text[..<colon]), HTTPHeaders.isValidName(name)
-      else {
-        throw flags.error("header", "must have the form 'Name: value', in quotes")
-      }
-      return (name, [String(text[text.index(after: colon)...].drop { $0 == " " })])
-    }
+  /// Errors never quote a header, because it may contain an API key.
+  fileprivate static func header(_ text: String) throws(UsageError) -> (name: String, values: [String]) {
+    guard let colon = text.firstIndex(of: ":"), case let name = String(text[..<colon]), HTTPHeaders.isValidName(name)
+    else { throw UsageError("must have the form 'Name: value', in quotes") }
+    return (name, [String(text[text.index(after: colon)...].drop { $0 == " " })])
   }
 
   /// Merges the values of headers that have the same name, ignoring case.

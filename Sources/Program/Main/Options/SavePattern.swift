@@ -2,6 +2,19 @@ import Flags
 import JSON
 import Loop
 
+extension AnyFlag {
+  static let save = Flag(
+    "save", .value("PATH"), "stream each body to a file: DIR/, 'img/{{name}}' or s3://bucket/prefix/", group: .common,
+    rank: 4, env: .read)
+  static let sha256 = Flag(
+    "sha256", .value("'{{COLUMN}}'"), "with --save: the checksum that each file must have", group: .requests, rank: 7,
+    env: .ignored)
+  /// `IGNAREO_STORE` declares a node's stores.
+  static let store = Flag(
+    "store", .value("NAME"), "with --save or --cache on a cluster: a store that its nodes declare", group: .cluster,
+    rank: 4, env: .ignored)
+}
+
 /// Parses `--save` and `--store`: the store (a named directory or S3 bucket) that response bodies are saved to, and
 /// their path in it. The path may contain `{{placeholders}}`.
 ///
@@ -17,27 +30,23 @@ struct SavePattern: Sendable {
   private let sha256: String?
 
   init?(_ flags: ScannedFlags, isEmbedded: Bool, keepsBody: Bool = false) throws(UsageError) {
-    // Declare the flags that the command may lack as absent, so that they can be queried. For example, `crawl` has no
-    // `--sha256`.
-    var flags = flags
-    flags.declareAbsent(RequestFlags.flags + CacheFlags.flags)
-    guard var pattern = flags.text("save") else {
-      if flags.has("store"), isEmbedded {
-        let flag = flags.has("cache") ? "--cache" : "--save"
-        throw flags.error("store", "names a cluster's store; here, \(flag) DIR/ is enough")
+    guard var pattern = flags.text(.save) else {
+      if flags.has(.store), isEmbedded {
+        let flag = flags.has(.cache) ? "--cache" : "--save"
+        throw flags.error(.store, "names a cluster's store; here, \(flag) DIR/ is enough")
       }
-      if flags.has("store"), !flags.has("cache") { throw flags.error("store", "needs --save, such as --save img/") }
-      if flags.has("sha256") { throw flags.error("sha256", "verifies a download, so it needs --save") }
+      if flags.has(.store), !flags.has(.cache) { throw flags.error(.store, "needs --save, such as --save img/") }
+      if flags.has(.sha256) { throw flags.error(.sha256, "verifies a download, so it needs --save") }
       return nil
     }
-    if flags.has("sha256"), ExtractFlag.wantsMarkdown(flags) {
-      throw flags.error("sha256", "cannot be used with --markdown, which changes the file")
+    if flags.has(.sha256), ExtractFlag.wantsMarkdown(flags) {
+      throw flags.error(.sha256, "cannot be used with --markdown, which changes the file")
     }
     self.keepsBody = keepsBody
-    sha256 = flags.text("sha256")
+    sha256 = flags.text(.sha256)
     guard isEmbedded else {
-      guard let store = flags.text("store") else {
-        throw flags.error("save", "on a cluster needs --store NAME, which nodes declare with --store NAME=DIR")
+      guard let store = flags.text(.store) else {
+        throw flags.error(.save, "on a cluster needs --store NAME, which nodes declare with --store NAME=DIR")
       }
       self.store = store
       location = nil
@@ -52,7 +61,7 @@ struct SavePattern: Sendable {
     // Split the pattern into the store's location and the path, at the last slash before any placeholder.
     let literal = pattern[..<(pattern.firstRange(of: "{{")?.lowerBound ?? pattern.endIndex)]
     let pathStart = literal.lastIndex(of: "/").map(pattern.index(after:)) ?? pattern.startIndex
-    store = flags.text("store") ?? "local"
+    store = flags.text(.store) ?? "local"
     location = pathStart == pattern.startIndex ? "./" : String(pattern[..<pathStart])
     path = String(pattern[pathStart...])
   }

@@ -10,10 +10,10 @@ import Net
 struct DeadLetterPlan: Sendable {
   enum Action: String, Sendable { case errors, retry, discard }
 
-  static let flags = [
-    Flag("status", .list("S"), "error (default) or unknown"),
-    Flag("code", .list("C"), "only tasks whose error has this code, such as timeout"),
-    Flag("host", .list("H"), "only tasks that failed at this host, as `errors` names it"),
+  static let flags: [AnyFlag] = [
+    Flag("status", .list("S"), "error (default) or unknown", env: .read),
+    Flag("code", .list("C"), "only tasks whose error has this code, such as timeout", env: .read),
+    Flag("host", .list("H"), "only tasks that failed at this host, as `errors` names it", env: .read),
   ]
 
   private let action: Action
@@ -21,15 +21,13 @@ struct DeadLetterPlan: Sendable {
   private let query: String
   /// Whether to prompt for confirmation.
   private let needsConfirmation: Bool
-  private let wantsJSON: Bool
 
   init(_ action: Action, of name: String, _ flags: ScannedFlags) throws(UsageError) {
     self.action = action
     self.name = name
     let parameters = try RetryFilter(flags, statuses: ["error", "unknown"]).parameters
     query = parameters.isEmpty ? "" : "?" + parameters.joined(separator: "&")
-    needsConfirmation = !flags.has("yes") && Terminal.isInteractive
-    wantsJSON = flags.has("json")
+    needsConfirmation = !flags.has(.yes) && Terminal.isInteractive
   }
 
   func run(_ client: ClusterClient) async throws(Failure) {
@@ -59,7 +57,7 @@ struct DeadLetterPlan: Sendable {
 
   private func listErrors(_ client: ClusterClient) async throws(Failure) {
     let response = try await client.fetchJSON(request("GET", "errors", client))
-    Terminal.write(wantsJSON ? response.line : QueueText.errors(response, width: Terminal.outputColumns))
+    client.print(response, as: QueueText.errors(response, width: Terminal.outputColumns))
     if let count = response["dropped"]?.int {
       Terminal.say("\(Self.counted(count)) dropped since the coordinator started; its log has the cause")
     }
@@ -97,7 +95,7 @@ struct DeadLetterPlan: Sendable {
   {
     let response = try await client.fetchJSONOnce(request)
     let count = response[field]?.int ?? 0
-    Terminal.write(wantsJSON ? response.line : "\(field) \(Self.counted(count))\n")
+    client.print(response, as: "\(field) \(Self.counted(count))\n")
     if let remaining = response["left"]?.int {
       let reason = Table.printable(response["reason"]?.string ?? "")
       throw Failure("\(Self.counted(remaining)) left. \(reason) Repeat the command for the rest.")

@@ -8,12 +8,10 @@ struct PurgePlan: Sendable {
   private let name: String
   /// Whether to prompt for confirmation.
   private let needsConfirmation: Bool
-  private let wantsJSON: Bool
 
   init(of name: String, _ flags: ScannedFlags) {
     self.name = name
-    needsConfirmation = !flags.has("yes") && Terminal.isInteractive
-    wantsJSON = flags.has("json")
+    needsConfirmation = !flags.has(.yes) && Terminal.isInteractive
   }
 
   func run(_ client: ClusterClient) async throws(Failure) {
@@ -24,7 +22,7 @@ struct PurgePlan: Sendable {
     }
     let response = try await purge(client)
     let count = Quantity.counted(response["cancelled"]?.int ?? 0, "task")
-    Terminal.write(wantsJSON ? response.line : "cancelled \(count)\n")
+    client.print(response, as: "cancelled \(count)\n")
     // A queue is in doubt if the coordinator's data may be out of date, such as after a restore from a backup.
     if response["in_doubt"] != nil {
       Terminal.say("the queue is in doubt, so some of them may have run without a record; check the target")

@@ -24,29 +24,30 @@ enum QueueAction: Sendable {
     "create", "add", "results", "errors", "retry", "discard", "pause", "resume", "change", "purge", "drop",
   ]
 
-  /// Each flag with the subcommands that accept it.
-  private static let scopes: [(flag: Flag, subcommands: [String])] =
-    [
-      (Flag("hold", .boolean, "keep results until they are acknowledged, and slow producers down"), ["create"]),
-      (Flag("defaults", .value("JSON"), "fields for all tasks, such as {\"attempts\":3}"), ["create", "change"]),
-      (Flag("producer", .repeated("NAME"), "a token that may add tasks", readsEnvironment: false), ["change"]),
-      (Flag("consumer", .repeated("NAME"), "a token that may acknowledge", readsEnvironment: false), ["change"]),
-      (Flag("stop-after", .value("N"), "pause after N consecutive 401, 402 or 403 responses of a host"), ["create"]),
-      (
-        Flag(
-          "limit", .repeated("LIMIT"), "for each URL's host; change takes KEY=LIMIT: \(TaskLimit.syntaxExamples)"),
-        ["create", "change"]
-      ),
-      (LimitText.outageFlag, ["create", "change"]), (ChangeCommand.priorityFlag, ["create", "change"]),
-      (SecretFlag.flag, ["create", "change", "resume"]), (PauseCommand.resendFlag, ["resume"]),
-      (Flag("cursor", .value("FILE"), "continue from the position in FILE, save it, and acknowledge"), ["results"]),
-      (Flag("follow", .boolean, "wait for more results until interrupted"), ["results"]),
-      (Flag("yes", .boolean, "do not ask first", readsEnvironment: false), ["retry", "discard", "purge"]),
-    ] + AddPlan.flags.map { ($0, ["add"]) } + DeadLetterPlan.flags.map { ($0, ["retry", "discard"]) }
+  /// The subcommands that accept each flag.
+  private static let scopes: [(subcommands: [String], flags: [AnyFlag])] = [
+    (
+      ["create"],
+      [Flag("hold", .boolean, "keep results until they are acknowledged, and slow producers down", env: .read)]
+    ),
+    (
+      ["create", "change"],
+      [Flag("defaults", .value("JSON"), "fields for all tasks, such as {\"attempts\":3}", env: .read)]
+    ),
+    (["change"], [Flag("producer", .repeated("NAME"), "a token that may add tasks", env: .ignored)]),
+    (["change"], [Flag("consumer", .repeated("NAME"), "a token that may acknowledge", env: .ignored)]),
+    (["create"], [.stopAfter.described(as: "pause after N consecutive 401, 402 or 403 responses of a host")]),
+    (["create", "change"], [limitFlag, .outageTimeout, ChangeCommand.priorityFlag]),
+    (["create", "change", "resume"], [.secret]), (["resume"], [PauseCommand.resendFlag]),
+    (["results"], QueueReader.flags), (["retry", "discard", "purge"], [.yes.described(as: "do not ask first")]),
+    (["add"], AddPlan.flags), (["retry", "discard"], DeadLetterPlan.flags),
+  ]
+  private static let limitFlag = Flag(
+    "limit", .repeated("LIMIT") { try $0.map(LimitText.limit) },
+    "for each URL's host; change takes KEY=LIMIT: \(TaskLimit.syntaxExamples)", env: .read)
 
-  static let flags = scopes.map { flag, subcommands in
-    let summary = "\(subcommands.joined(separator: ", ")): \(flag.summary)"
-    return Flag(flag.name, flag.valueKind, summary, readsEnvironment: flag.readsEnvironment)
+  static let flags = scopes.flatMap { subcommands, flags in
+    flags.map { $0.described(as: "\(subcommands.joined(separator: ", ")): \($0.summary)") }
   }
 
   init(on name: String, _ flags: ScannedFlags) throws(UsageError) {
@@ -56,8 +57,8 @@ enum QueueAction: Sendable {
       throw UsageError(origin: "'\(Table.printable(subcommand))'", reason: "must be \(choices) or drop")
     }
     try flags.expectOperands(atMost: subcommand == "add" ? 3 : 2)
-    for (flag, subcommands) in Self.scopes where !subcommands.contains(subcommand) && flags.isOnCommandLine(flag.name) {
-      throw flags.error(flag.name, "applies only to \(subcommands.joined(separator: ", "))")
+    for (subcommands, scoped) in Self.scopes where !subcommands.contains(subcommand) {
+      try flags.refuse(onCommandLine: scoped, "applies only to \(subcommands.joined(separator: ", "))")
     }
     switch subcommand {
     case "create": self = .create(options: try Self.options(flags))
@@ -66,7 +67,7 @@ enum QueueAction: Sendable {
     case "pause": self = .change(PauseCommand.body(isPaused: true))
     case "resume":
       self = .change(
-        PauseCommand.body(isPaused: false, secrets: try SecretFlag.secrets(flags), resends: flags.has("resend")))
+        PauseCommand.body(isPaused: false, secrets: try flags[.secret], resends: flags.has(PauseCommand.resendFlag)))
     case "change": self = .change(try Self.change(flags))
     case "purge": self = .purge(PurgePlan(of: name, flags))
     case "drop": self = .drop
@@ -109,18 +110,18 @@ enum QueueAction: Sendable {
   /// Builds the request body of the `create` subcommand.
   private static func options(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     var defaults = try defaults(flags)
-    let limits = try LimitText.values(flags.values("limit"), flags)
+    let limits = try LimitText.values(flags[limitFlag], flags)
     guard limits.count <= 1 else { throw flags.error("limit", "create takes one limit, which applies to each host") }
     if let limit = limits.first, !limit.isNull {
       // The rate-limit key "@host" applies the limit to each host separately.
       defaults = defaults.setting("key", to: defaults["key"] ?? .string("@host")).setting("limit", to: limit)
     }
-    if let priority = try flags.integer("priority", in: TaskLimits.priorityRange) {
+    if let priority = try flags[ChangeCommand.priorityFlag] {
       defaults = defaults.setting("priority", to: .int(priority))
     }
     var options = BatchOptions()
-    options.secrets = try SecretFlag.secrets(flags)
-    options.stopAfter = try flags.integer("stop-after", in: BatchChange.stopAfterRange)
+    options.secrets = try flags[.secret]
+    options.stopAfter = try flags[.stopAfter]
     return .object {
       $0.member("hold", flags.has("hold"))
       if defaults.members?.isEmpty == false { $0.member("defaults", defaults) }

@@ -9,6 +9,11 @@ import Loop
 /// cursor (the position after the page) to the `--cursor` file, and only then acknowledges the page, which allows the
 /// queue to delete those results.
 struct QueueReader {
+  static let flags: [AnyFlag] = [
+    Flag("cursor", .value("FILE"), "continue from the position in FILE, save it, and acknowledge", env: .read),
+    Flag("follow", .boolean, "wait for more results until interrupted", env: .read),
+  ]
+
   struct Options: Sendable {
     fileprivate let cursorPath: String?
     /// Nil to start at the oldest result.

@@ -4,15 +4,18 @@ import JSON
 import Job
 import Loop
 
+extension AnyFlag {
+  static let stopAfterFailures = Flag(
+    "stop-after-failures", .integer(in: 0...1_000_000_000),
+    "stop after N consecutive failed results; a rerun sends the rest; 0 is off", group: .failures, rank: 4,
+    env: .ignored)
+}
+
 /// Implements `--stop-after-failures` on the client, so that it needs no support from the coordinator. It streams the
 /// results of the current run into a `FailureStreak`, which counts consecutive failures.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class FailureWatch: @unchecked Sendable {
-  static let flag = Flag(
-    "stop-after-failures", .value("N"), "stop after N consecutive failed results; a rerun sends the rest; 0 is off",
-    readsEnvironment: false)
-
   private let client: ClusterClient
   private let view: any JobView
   private let isCrawl: Bool
@@ -20,14 +23,6 @@ final class FailureWatch: @unchecked Sendable {
   /// The number of results that each batch had before this run, keyed by batch id.
   private var earlierResults: [String: Int] = [:]
   private var reading: Task<Void, Never>?
-
-  static func limit(_ flags: ScannedFlags) throws(UsageError) -> Int? {
-    guard let limit = try flags.integer(flag.name, in: 0...1_000_000_000) else { return nil }
-    if limit > 0, flags.has("detach") {
-      throw flags.error(flag.name, "requires following the batch, so it cannot be used with --detach")
-    }
-    return limit
-  }
 
   /// Returns nil if no watch is needed. Without the flag, only a job with many write requests is watched, in order to
   /// suggest the flag when they keep failing.

@@ -120,7 +120,7 @@ struct JobReader {
     former: (content: OnceKey, normalized: NormalizedRow)? = nil
   ) throws(Failure) {
     if Secrets.areUsed(in: task.bytes), let args = task["args"] {
-      usedSecrets.formUnion(try SecretFlag.check(args.bytes, against: submit.secrets))
+      usedSecrets.formUnion(try submit.secrets.check(usedIn: args.bytes))
     }
     let before = tasks.count
     try cache?.check(task, row: before + 1)

@@ -1,4 +1,3 @@
-import Crawl
 import Flags
 import IgnareoClient
 import JSON
@@ -30,8 +29,6 @@ struct JobRun: Sendable {
   private let events: EventWriter?
   /// Shows results and notices: `events` if that is set, or else the terminal.
   private let view: any JobView
-  /// Counts how responses differ from the cached ones. Nil without `--cache`.
-  private let changes: ChangeTally?
 
   /// - Parameter output: nil for a dry run, or if the results are delivered only as events.
   init(
@@ -45,7 +42,6 @@ struct JobRun: Sendable {
     self.client = client
     interruption = Interruption(on: client.loop)
     events = plan.job.emitsResults ? try EventWriter(plan.submit, on: client.loop, onClose: interruption.trigger) : nil
-    changes = plan.cache.map { _ in ChangeTally() }
     let stream = plan.job.stateDirectory == nil ? output : nil
     view = events ?? TerminalView(stream.map { ResultWriter(plan.submit.output, $0, emit: Terminal.show) })
     backend = ClusterBackend(plan, tasks, inputName: inputName, client, interruption, view)
@@ -55,7 +51,7 @@ struct JobRun: Sendable {
       rereadsPages: tasks.hasPages && !tasks.hasSideEffects, hasUploads: tasks.hasUploads,
       // The job fetches data with write requests if it paginates them, or splits a single response into rows.
       exportsByWrite: tasks.hasWrites && (tasks.hasPages || tasks.count == 1 && plan.job.splitsResponses),
-      hasSideEffects: tasks.hasSideEffects, checksLinks: plan.audit != nil,
+      hasSideEffects: tasks.hasSideEffects, checksLinks: plan.checksLinks,
       latencyCondition: plan.submit.conditions.all.first { tasks.hasWrites && $0.unit == .milliseconds }?.text)
   }
 
@@ -92,6 +88,7 @@ struct JobRun: Sendable {
     return status
   }
 
+  private var setups: CrawlSetup.Counts? { plan.reporters.compactMap { $0.setups }.first }
   private var stateless: StatelessJob { StatelessJob(tasks, on: backend, emit: show) }
 
   /// Shows the notices that precede the job, and routes the client's connection messages to the view.
@@ -105,18 +102,13 @@ struct JobRun: Sendable {
     for warning in plan.submit.conditions.warnings { view.show(.caution(code: "inverted_condition", warning)) }
   }
 
-  /// Handles one job event. `plan.coverage` tracks the pages that a crawl missed, and `plan.audit` checks links.
   private func show(_ event: JobEvent) {
     switch event {
     case .result(let result):
-      // A job with a state directory feeds these observers through `FinalResults` instead, which includes the results
+      // A job with a state directory feeds the reporters through `FinalResults` instead, which includes the results
       // of earlier runs.
-      if plan.job.stateDirectory == nil {
-        plan.coverage?.add(result)
-        plan.audit?.add(result)
-        changes?.add(result)
-      }
-      view.add(plan.coverage?.shown(result) ?? result)
+      if plan.job.stateDirectory == nil { for reporter in plan.reporters { reporter.add(result) } }
+      view.add(plan.reporters.reduce(result) { $1.shown($0) })
     case .caughtUp: view.flush()
     default: messages.notices(for: event).forEach(view.show)
     }
@@ -141,8 +133,7 @@ struct JobRun: Sendable {
     }
     guard plan.job.first != 0 else { return .success }
     let batch = try await job.submit()
-    plan.coverage?.begin()
-    plan.audit?.begin()
+    for reporter in plan.reporters { reporter.begin() }
     do {
       switch try await job.follow(batch) {
       case .detached: return Self.detach(from: batch)
@@ -158,12 +149,12 @@ struct JobRun: Sendable {
     warnings.add(inputWarnings)
     if let failure = view.failure { throw Failure(failure) }
     let findings = try reportFindings(isComplete: true)
-    warnings.add(findings.warnings)
-    guard let status = try await printSummary(totals: nil, warnings, findings.links) else { return .success }
+    for case .warning(let code, let text) in findings.notices { warnings.add(code: code, text) }
+    guard let status = try await printSummary(totals: nil, warnings, findings) else { return .success }
     if status.unknown > 0 {
       view.alert("tasks with the status unknown may have taken effect; check them at the server")
     }
-    return try judge(status, findings.links)
+    return try judge(status, findings)
   }
 
   /// Runs a job that has a state directory, and reports on all of its results, including those of earlier runs.
@@ -171,12 +162,11 @@ struct JobRun: Sendable {
   /// - Parameter planWarnings: returns the warnings collected so far from the input and from the job's events.
   private func run(_ runner: JobRunner, planWarnings: () -> WarningCounts) async throws -> ExitCode {
     let statistics = ResultStatistics(for: plan.submit.conditions)
-    let observers: [(any ResultObserver)?] = [plan.coverage, plan.audit, statistics, changes]
-    let results = FinalResults(
-      plan.submit.output, to: output, observers: observers.compactMap(\.self), emit: Terminal.show)
+    let observers: [any ResultObserver] = plan.reporters + [statistics].compactMap(\.self)
+    let results = FinalResults(plan.submit.output, to: output, observers: observers, emit: Terminal.show)
     let ending = try await outcome(of: runner, to: results)
     let shownWarnings = view.endResults()
-    let setupCount = plan.coverage?.setups.all ?? 0
+    let setupCount = setups?.all ?? 0
     switch ending {
     case .detached(let batch): return Self.detach(from: batch)
     case .nothingToResend:
@@ -202,9 +192,8 @@ struct JobRun: Sendable {
       }
       warnings.add(planWarnings())
       let findings = try reportFindings(isComplete: totals.pending == 0 && totals.cancelled == 0)
-      warnings.add(findings.warnings)
-      let lastBatch = try await printSummary(
-        totals: all, warnings, findings.links, outputIndexes: runner.outputIndexes)
+      for case .warning(let code, let text) in findings.notices { warnings.add(code: code, text) }
+      let lastBatch = try await printSummary(totals: all, warnings, findings, outputIndexes: runner.outputIndexes)
       // If this run sent nothing, no batch summary has shown the warnings of the stored results.
       for entry in results.warnings.entries where lastBatch == nil {
         let text = "\(Quantity.counted(entry.count, "stored result")): \(entry.example)"
@@ -215,27 +204,19 @@ struct JobRun: Sendable {
       if tasks.hasPages, tasks.hasSideEffects, totals.failed > 0 || lastBatch?.skipped.isEmpty == false {
         view.inform("to change --next, --next-while or --max-pages, add --fresh, which sends every request again")
       }
-      return try judge(
-        status(of: totals, lastBatch, statistics, results.warnings, jobWarnings: warnings), findings.links)
+      return try judge(status(of: totals, lastBatch, statistics, results.warnings, jobWarnings: warnings), findings)
     }
   }
 
   /// Reports the findings that need all results: crawl coverage, cache changes and broken links.
-  private func reportFindings(isComplete: Bool) throws(Failure) -> (warnings: WarningCounts, links: LinkSummary?) {
+  private func reportFindings(isComplete: Bool) throws(Failure) -> Findings {
     let last = backend.ended?.status
     // The results are incomplete if the last batch did not finish normally or has cancelled tasks.
     let isComplete = isComplete && last.map { $0.state == "done" && $0.cancelled == 0 } != false
-    var warnings = WarningCounts()
-    var notices = try plan.coverage?.end(isComplete: isComplete, skipped: last?.skipped ?? []) ?? []
-    if let (code, text) = changes?.warning { notices.append(.warning(code: code, text)) }
-    let links = try plan.audit?.end(isComplete: isComplete)
-    // Only `--events` gets a warning for dead links. A terminal user sees the list of links and the exit status.
-    notices += (events == nil ? [.unchecked] : [.dead, .unchecked]).compactMap { links?.warning(about: $0) }
-    for notice in notices {
-      if case .warning(let code, let text) = notice { warnings.add(code: code, text) }
-      view.show(notice)
-    }
-    return (warnings, links)
+    var findings = Findings(isComplete: isComplete, skipped: last?.skipped ?? [])
+    for reporter in plan.reporters { try reporter.report(into: &findings) }
+    findings.notices.forEach(view.show)
+    return findings
   }
 
   /// Prints the id of a batch that keeps running after the command exits (`--detach`).
@@ -259,17 +240,14 @@ struct JobRun: Sendable {
   ///   - totals: the counts across all of the job's batches; nil for a stateless job.
   ///   - outputIndexes: maps each task index in the last batch to its index in the output; empty if they are the same.
   private func printSummary(
-    totals: JobTotals?, _ warnings: WarningCounts, _ links: LinkSummary?,
-    outputIndexes: [Int32] = []
-  ) async throws
-    -> BatchStatus?
-  {
-    let setups = plan.coverage?.setups ?? CrawlSetup.Counts()
+    totals: JobTotals?, _ warnings: WarningCounts, _ findings: Findings, outputIndexes: [Int32] = []
+  ) async throws -> BatchStatus? {
+    let setups = setups ?? CrawlSetup.Counts()
     let totalsWithoutSetups = totals?.omitting(setups.all)
     let hasResultsOnStandardOutput = events != nil || output?.isStandardOutput == true
     // Print the link report last, because users look at the end of a terminal or a CI log first.
     defer {
-      if let text = links?.text {
+      for text in findings.texts {
         if hasResultsOnStandardOutput || plan.submit.wantsJSON {
           view.inform(text)
         } else {
@@ -285,7 +263,7 @@ struct JobRun: Sendable {
     }
     // Subtract the crawl's setup results from the batch's counts. If the job spans several batches, `setups` also
     // counts those of earlier batches, so use the last batch's own counts instead.
-    let isSingleBatch = plan.coverage == nil || (totals?.results ?? status.total) == status.total
+    let isSingleBatch = self.setups == nil || (totals?.results ?? status.total) == status.total
     let omitted = isSingleBatch ? setups : CrawlSetup.Counts(of: document)
     var shown = CrawlSetup.subtracting(omitted, from: document)
     // The JSON summary has the whole job's totals, so that it looks the same whether or not the job was resumed. A run
@@ -299,7 +277,7 @@ struct JobRun: Sendable {
       printing: shown, batch, took: took, plan.submit, client,
       hasResultsOnStandardOutput: hasResultsOnStandardOutput,
       resumption: backend.resumptions[status.id], omitted: omitted.all, outputIndexes: outputIndexes,
-      findings: ["changes": changes?.json, "links": links?.json], view: view
+      findings: findings.members, view: view
     ).batch
   }
 
@@ -331,10 +309,10 @@ struct JobRun: Sendable {
 
   /// Determines the exit status. With `--events`, the reading program sees failed tasks among the results, but any
   /// other failure is thrown, so that the program does not mistake the job for complete.
-  private func judge(_ status: BatchStatus, _ links: LinkSummary?) throws(Failure) -> ExitCode {
+  private func judge(_ status: BatchStatus, _ findings: Findings) throws(Failure) -> ExitCode {
     let conditions = plan.submit.conditions
     let code = conditions.judge(status, view.inform)
-    guard code != .success else { return links?.hasFailed == true ? .failed : .success }
+    guard code != .success else { return findings.hasFailed ? .failed : .success }
     guard events != nil else { return code }
     if let condition = conditions.all.first(where: { $0.verdict(on: status).hasFailed }) {
       throw Failure("the condition '\(condition.text)' holds: \(condition.verdict(on: status).measured)")

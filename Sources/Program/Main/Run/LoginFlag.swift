@@ -10,15 +10,18 @@ import Loop
 import Messages
 import Tables
 
+extension AnyFlag {
+  static let login = Flag(
+    "login", .value("FLOW"), "first run the one flow of this file, and send its cookies with every request",
+    group: .credentials, rank: 2, env: .ignored)
+}
+
 /// Implements `--login FLOW`: runs a login flow (one task with a sequence of HTTP steps) before the job, and passes the
 /// resulting cookies to the job's batches as secrets. A secret is a named value that replaces `{{$secret.NAME}}` when a
 /// task runs.
 ///
 /// The tasks contain only the placeholder, so a new login does not change the job's stored state.
 struct LoginFlag: Sendable {
-  static let flag = Flag(
-    "login", .value("FLOW"), "first run the one flow of this file, and send its cookies with every request",
-    readsEnvironment: false)
   /// The value of each task's `cookies` argument.
   static let placeholder = "{{$secret.\(secretName)}}"
 
@@ -35,18 +38,18 @@ struct LoginFlag: Sendable {
   private let ignoresLoginPageCheck: Bool
   /// The secrets that the user passed, such as the password.
   private let secrets: Secrets
-  /// The text of `--template`. A cookie value that the user wrote into this text is not masked as a secret, unless it
-  /// looks like a credential. Jobs from earlier releases rely on that.
+  /// The text of `--template`, or a crawl's task. A cookie value that the user wrote into it is not masked as a secret,
+  /// unless it looks like a credential. Jobs from earlier releases rely on that.
   private let template: ArraySlice<UInt8>
 
   /// Nil without the flag.
-  init?(_ flags: ScannedFlags, _ submit: SubmitPlan, isCrawl: Bool) throws(UsageError) {
-    guard let path = flags.text("login") else { return nil }
-    func error(_ reason: String) -> UsageError { flags.error("login", Table.printable("'\(path)' \(reason)")) }
+  init?(_ flags: ScannedFlags, _ submit: SubmitPlan) throws(UsageError) {
+    guard let path = flags.text(.login) else { return nil }
+    func error(_ reason: String) -> UsageError { flags.error(.login, Table.printable("'\(path)' \(reason)")) }
     let text = try TemplateFile.read(path) { cause, _ in error("cannot be read: \(cause)") }
     let flow: JSONValue
     do throws(Failure) { flow = try Self.flow(in: text) } catch let failure { throw error(failure.text) }
-    task = Self.applying(submit.request.overrides, to: flow, isCrawl: isCrawl)
+    task = Self.applying(submit.request.overrides, to: flow, isCrawl: submit.output.isCrawl)
     if let validationError = TaskCheck.validationError(of: task.bytes) {
       throw error("is not a valid flow: \(validationError)")
     }
@@ -60,7 +63,8 @@ struct LoginFlag: Sendable {
     ignoresLoginFormCheck = submit.request.ignoredChecks.has(.loginForm)
     secrets = submit.secrets
     ignoresLoginPageCheck = submit.request.ignoredChecks.has(.loginPage)
-    template = ArraySlice((flags.text("template") ?? "").utf8)
+    template =
+      (submit.output.isCrawl ? submit.source.task?.bytes : nil) ?? ArraySlice((flags.text(.template) ?? "").utf8)
   }
 
   /// Parses the `--login` file, which must hold exactly one flow: as a task, or in an array or a batch document.

@@ -1,4 +1,3 @@
-import Coordinator
 import Flags
 import JSON
 import Job
@@ -7,26 +6,23 @@ import Job
 /// open batch or a queue, or items (values from which batches build tasks) to a pool.
 struct AddPlan: Sendable {
   static let flags =
-    SourcePlan.flags + [
-      Flag("idempotency-key", .value("K"), "repeating the command with the same key and file adds nothing")
-    ]
+    SourcePlan.flags + [.idempotencyKey.described(as: "repeating the command with the same key and file adds nothing")]
 
   private let source: SourcePlan
   private let input: InputFile
-  private let key: String?
-  var options = BatchOptions()
+  var submission = Submission()
 
   init(_ flags: ScannedFlags, file: String?, makesItems: Bool = false) throws(UsageError) {
-    try flags.checkIdempotencyKey()
+    submission.idempotencyKey = try flags[.idempotencyKey]
     source = try SourcePlan(flags, file: file, makesItems: makesItems)
+    submission.conversionOptions = source.conversionOptions
     input = try source.input()
-    key = flags.text("idempotency-key")
   }
 
   /// - Returns: the coordinator's response; nil for a dry run.
   func send(to target: UploadTarget, _ client: ClusterClient) async throws(Failure) -> JSONValue? {
-    let submission = Submission(
-      conversionOptions: source.conversionOptions, target: target, options: options, idempotencyKey: key)
+    var submission = submission
+    submission.target = target
     guard !source.isDryRun else {
       try await DryRun(client, submission).run(input)
       return nil

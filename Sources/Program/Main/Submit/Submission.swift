@@ -50,7 +50,7 @@ struct Submission: Sendable {
     if let summaryField, FetchKind(task: task) == .http, let reason = ResultField.problem(ofPage: summaryField) {
       throw Failure("--summary-by: \(reason)", status: .usage)
     }
-    if let args = task["args"] { try SecretFlag.check(args.bytes, against: options.secrets) }
+    if let args = task["args"] { try options.secrets.check(usedIn: args.bytes) }
   }
 
   private func show(_ remarks: RowWarnings) {

@@ -7,6 +7,26 @@ import Job
 import Messages
 import Tables
 
+extension AnyFlag {
+  static let stopAfter = Flag(
+    "stop-after", .integer(in: BatchChange.stopAfterRange),
+    "pause after N consecutive 401, 402 or 403 responses of one host; 0 is off", group: .failures, rank: 3, env: .read)
+  static let batchName = Flag("name", .value("S"), "a display name for the batch", group: .output, env: .read)
+  static let idempotencyKey = Flag(
+    "idempotency-key", .value("K", parse: SubmitPlan.checked(key:)),
+    "resubmitting the same key and file returns the same batch", group: .cluster, env: .read)
+  static let open = Flag(
+    "open", .boolean, "accept more tasks from `ignareo add`, until `ignareo close`; FILE may be empty", group: .cluster,
+    rank: 6, env: .read)
+  static let resultsTo = Flag(
+    "results-to", .value("POOL"), "put the value of each successful task into a pool, for another batch",
+    group: .cluster, rank: 7, env: .read)
+  static let detach = Flag("detach", .boolean, "print the batch's id and exit", group: .cluster, rank: 5, env: .read)
+  static let summaryBy = Flag(
+    "summary-by", .value("FIELD", parse: SubmitPlan.checked(field:)),
+    "count the results by a field, such as value.status", group: .output, rank: 6, env: .read)
+}
+
 /// The parsed and validated flags of `ignareo submit`, which `ignareo run` also accepts.
 struct SubmitPlan: Sendable {
   var source: SourcePlan
@@ -18,28 +38,21 @@ struct SubmitPlan: Sendable {
   var limit: JSONValue?
   var output: OutputChoice
   let conditions: FailConditions
-  let summaryBy: String?
+  var summaryBy: String?
   let wantsJSON: Bool
 
-  static let flags =
+  static let detachConflict = "requires following the batch, so it cannot be used with --detach"
+  static let flags: [AnyFlag] =
     SourcePlan.flags + RequestFlags.flags + [
-      Flag("keep-columns", .boolean, "put the input's columns first in the output, and its rows in input order"),
-      Flag("skip-invalid", .boolean, "give each invalid line an error result instead of refusing the input"),
-      SecretFlag.flag,
-      Flag("stop-after", .value("N"), "pause after N consecutive 401, 402 or 403 responses of one host; 0 is off"),
-      Flag("name", .value("S"), "a display name for the batch"),
-      Flag("idempotency-key", .value("K"), "resubmitting the same key and file returns the same batch"),
-      Flag("open", .boolean, "accept more tasks from `ignareo add`, until `ignareo close`; FILE may be empty"),
-      Flag(
-        "limit", .value("LIMIT"),
-        "for each host of the tasks' URLs (or each key, if they have one), across all nodes: "
-          + "\(TaskLimit.syntaxExamples)"
-      ),
-      LimitText.outageFlag,
-      Flag("results-to", .value("POOL"), "put the value of each successful task into a pool, for another batch"),
-      Flag("detach", .boolean, "print the batch's id and exit"),
-      Flag("summary-by", .value("FIELD"), "count the results by a field, such as value.status"),
-    ] + OutputChoice.flags + FailConditions.flags
+      .keepColumns, .skipInvalid, .secret, .stopAfter, .batchName, .idempotencyKey, .open, .limit, .outageTimeout,
+      .resultsTo, .detach, .summaryBy, .output, .columns, .rows, .csv, .semicolons, .failIf,
+    ]
+  /// Those that apply to a crawl.
+  static let pageFlags: [AnyFlag] =
+    SourcePlan.fileFlags + [.dryRun] + RequestFlags.pageFlags + [
+      .skipInvalid, .secret, .stopAfter, .batchName, .idempotencyKey, .limit, .outageTimeout, .detach, .summaryBy,
+      .output, .columns, .csv, .semicolons, .failIf,
+    ]
 
   var secrets: Secrets { options.secrets }
 
@@ -54,51 +67,54 @@ struct SubmitPlan: Sendable {
       summaryField: summaryBy, preflight: preflight)
   }
 
+  /// For `submit`.
+  init(_ flags: ScannedFlags) throws(UsageError) {
+    let request = try RequestFlags(flags, isEmbedded: false)
+    try self.init(flags, request, SourcePlan(flags, request: request), isJob: false, defaultLimit: nil)
+  }
+
   /// - Parameters:
-  ///   - isEmbedded: whether the tasks run in this process.
-  ///   - isJob: true for `run`, which writes results even without `--output`.
-  init(_ flags: ScannedFlags, isEmbedded: Bool = false, isJob: Bool = false, defaultLimit: String? = nil)
+  ///   - isJob: whether the results are written even without `--output`.
+  ///   - defaultLimit: the default of `--limit` and `--outage-timeout`.
+  init(_ flags: ScannedFlags, _ request: RequestFlags, _ source: SourcePlan, isJob: Bool, defaultLimit: TaskLimit?)
     throws(UsageError)
   {
-    request = try RequestFlags(flags, isEmbedded: isEmbedded)
-    source = try SourcePlan(flags, request: request, isEmbedded: isEmbedded)
+    self.request = request
+    self.source = source
     if let conflict = request.flowConflict, (source.conversionOptions.template?.task).flatMap(FetchKind.init) == .flow {
       throw UsageError(conflict)
     }
-    options.secrets = try SecretFlag.secrets(flags)
-    options.stopAfter = try flags.integer("stop-after", in: BatchChange.stopAfterRange)
-    options.name = flags.text("name")
-    idempotencyKey = flags.text("idempotency-key")
-    detach = flags.has("detach")
-    options.isOpen = flags.has("open")
-    options.resultsTo = flags.text("results-to")
-    limit = try LimitText.values((flags.text("limit") ?? defaultLimit).map { [$0] } ?? [], flags).first { !$0.isNull }
-    output = try OutputChoice(flags, keepsColumns: flags.has("keep-columns"), isJob: isJob)
-    conditions = try FailConditions(flags)
-    summaryBy = flags.text("summary-by")
-    wantsJSON = flags.has("json")
-    for flag in OutputChoice.names + ["fail-if", "summary-by"] where detach && flags.has(flag) {
-      throw flags.error(flag, "requires following the batch, so it cannot be used with --detach")
+    options.secrets = try flags[.secret]
+    options.stopAfter = try flags[.stopAfter]
+    options.name = flags.text(.batchName)
+    idempotencyKey = try flags[.idempotencyKey]
+    detach = flags.has(.detach)
+    options.isOpen = flags.has(.open)
+    options.resultsTo = flags.text(.resultsTo)
+    let limits = try [flags[.limit] ?? defaultLimit].compactMap(\.self)
+    limit = try LimitText.values(limits, flags, outageTimeout: defaultLimit?.outageTimeout).first { !$0.isNull }
+    output = try OutputChoice(flags, keepsColumns: source.conversionOptions.keepsColumns, isJob: isJob)
+    conditions = try flags[.failIf]
+    wantsJSON = flags.has(.json)
+    if detach { try flags.refuse(OutputChoice.flags + [.failIf, .summaryBy], Self.detachConflict) }
+    if output.path == nil, !isJob {
+      try flags.refuse(OutputChoice.flags, "sets how results are written: specify a file with --output")
     }
-    for flag in OutputChoice.names where output.path == nil && !isJob && flags.has(flag) {
-      throw flags.error(flag, "sets how results are written: specify a file with --output")
-    }
-    if summaryBy?.contains(",") == true {
-      throw flags.error("summary-by", "takes one field, such as value.status")
-    }
-    if let problem = summaryBy.flatMap({ ResultField.problem(of: $0) }) { throw flags.error("summary-by", problem) }
+    summaryBy = try flags[.summaryBy]
     // The results go to standard output with `--output -`, and also in an attached `run` without `--output`.
     if wantsJSON, output.path == "-" || isJob && output.path == nil && !detach {
-      throw flags.error("output", "standard output cannot carry both the results and the --json summary: name a file")
+      throw flags.error(.output, "standard output cannot carry both the results and the --json summary: name a file")
     }
-    try flags.checkIdempotencyKey()
   }
-}
 
-extension ScannedFlags {
-  func checkIdempotencyKey() throws(UsageError) {
-    if let key = text("idempotency-key"), !key.utf8.allSatisfy({ (0x21...0x7e).contains($0) }) {
-      throw error("idempotency-key", "must contain only visible ASCII characters")
-    }
+  fileprivate static func checked(field: String) throws(UsageError) -> String {
+    if field.contains(",") { throw UsageError("takes one field, such as value.status") }
+    if let problem = ResultField.problem(of: field) { throw UsageError(problem) }
+    return field
+  }
+
+  fileprivate static func checked(key: String) throws(UsageError) -> String {
+    if key.utf8.allSatisfy({ (0x21...0x7e).contains($0) }) { return key }
+    throw UsageError("must contain only visible ASCII characters")
   }
 }

@@ -24,7 +24,7 @@ struct BatchConclusion {
   init(
     printing response: JSONValue, _ batch: BatchStatus, took: Duration?, _ plan: SubmitPlan, _ client: ClusterClient,
     hasResultsOnStandardOutput: Bool, resumption: Resumption? = nil, omitted: Int = 0, outputIndexes: [Int32] = [],
-    findings: KeyValuePairs<String, JSONValue?> = [:], view: any NoticeView = NoticePrinter()
+    findings: [(name: String, value: JSONValue)] = [], view: any NoticeView = NoticePrinter()
   ) async throws(Failure) {
     let by = plan.summaryBy.map { "?by=\(PercentEncoding.encoded($0))" } ?? ""
     // No timeout, because the coordinator may have to read every result, which can take more than a minute.
@@ -34,7 +34,7 @@ struct BatchConclusion {
     if let errors = summary["errors"], !outputIndexes.isEmpty {
       summary = summary.setting("errors", to: Self.renumbered(errors, outputIndexes))
     }
-    for case (let name, let value?) in findings { summary = summary.setting(name, to: value) }
+    for (name, value) in findings { summary = summary.setting(name, to: value) }
     var starts = StartSpan(batch, summary: summary)
     if let resumption, plan.limit?["rate_per_s"] != nil {
       starts = try await StartSpan(batch, since: resumption, client)

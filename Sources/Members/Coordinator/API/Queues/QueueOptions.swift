@@ -37,12 +37,11 @@ struct QueueOptions {
     } else {
       holdsResults = try query.flag("hold")
     }
-    let defaults = options.defaults
-    do { try QueueAddition.check(type: defaults?.task, hasOnce: defaults?.once != nil) } catch {
+    do { try QueueAddition.check(type: options.defaults?.task, hasOnce: options.defaults?.once != nil) } catch {
       throw .badRequest("\(error.detail).", pointer: "/defaults\(error.pointer)")
     }
     configuration.owner = exchange.caller?.name
-    configuration.defaults = defaults.map { Array($0.source.bytes) }
+    configuration.defaults = options.defaults.map { Array($0.source.bytes) }
     configuration.trace = exchange.request.headers[TraceParent.field].flatMap { TraceParent($0) }
     configuration.change.stopAfter = options.stopAfter
     configuration.secrets = options.secrets
@@ -79,10 +78,7 @@ struct QueueOptions {
   private static func parse(_ body: [UInt8], _ exchange: HTTPExchange) throws(Problem) -> JSONValue {
     guard !body.isEmpty else { return .object { _ in } }
     try exchange.requireJSONBody()
-    let value: JSONValue
-    do throws(JSONError) { value = try JSONValue.parse(body) } catch {
-      throw .invalidJSON("\(error.message) (\(error.position(in: body)))")
-    }
+    let value = try JSONValue(body: body)
     guard value.kind == .object else {
       throw .badRequest(
         "The options must be an object such as {\"hold\":true}, not \(value.kind.nameWithArticle).", pointer: "")

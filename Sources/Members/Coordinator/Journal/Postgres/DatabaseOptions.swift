@@ -3,9 +3,11 @@ import Postgres
 
 /// Selects a database and a journal in it: `--journal postgres://…` and the related flags.
 package struct DatabaseOptions: Sendable {
-  package static let declarations = [
-    Flag("journal-name", .value("NAME"), "coordinators with the same database and name form a group (default default)"),
-    Flag("journal-key-file", .value("FILE"), "the group's key for encrypting secrets in the database"),
+  package static let declarations: [AnyFlag] = [
+    Flag(
+      "journal-name", .value("NAME"), "coordinators with the same database and name form a group (default default)",
+      env: .read),
+    Flag("journal-key-file", .value("FILE"), "the group's key for encrypting secrets in the database", env: .read),
   ]
 
   let url: PostgresURL
