@@ -65,7 +65,6 @@ package struct ScannedFlags {
   }
 
   package func has(_ name: String) -> Bool { has(flag(name)) }
-  package func isOnCommandLine(_ name: String) -> Bool { isOnCommandLine(flag(name)) }
   package func values(_ name: String) -> [String] { values(flag(name)) }
   package func text(_ name: String) -> String? { text(flag(name)) }
   package func error(_ name: String, _ reason: String) -> UsageError { error(flag(name), reason) }

@@ -21,7 +21,7 @@ final class BatchDraft {
   var options = BatchOptions() {
     didSet {
       tasks.defaults = options.defaults
-      tasks.mayBeEmpty = options.isOpen
+      tasks.mayBeEmpty = options.isOpen || poolJoin != nil
       change.stopAfter = options.stopAfter ?? change.stopAfter
     }
   }
@@ -38,7 +38,9 @@ final class BatchDraft {
   var ancestor: BatchRecord?
   /// The task template, and in `take` the names of the pools whose items fill it in. Nil if the client submits the
   /// tasks directly.
-  var poolJoin: (template: JSONValue, take: [String])? { didSet { tasks.mayBeEmpty = poolJoin != nil } }
+  var poolJoin: (template: JSONValue, take: [String])? {
+    didSet { tasks.mayBeEmpty = options.isOpen || poolJoin != nil }
+  }
 
   init(id: UUIDv7, journal: BatchJournal) {
     self.id = id

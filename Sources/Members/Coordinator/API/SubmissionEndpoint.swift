@@ -73,9 +73,7 @@ final class SubmissionEndpoint {
   /// whose deduplication keys, shared context and uploaded code the new batch copies. It may have to be read from disk.
   private func withAncestor(
     _ head: SubmissionHead, _ exchange: HTTPExchange, _ body: @escaping (BatchRecord?) throws(Problem) -> Void
-  )
-    throws(Problem)
-  {
+  ) throws(Problem) {
     guard let text = head.options.inherit else { return try body(nil) }
     guard let id = UUIDv7(text) else { throw .badParameter("inherit", text, "a batch ID") }
     registry.find(id) { batch in
@@ -98,17 +96,15 @@ final class SubmissionEndpoint {
 
   func submit(_ exchange: HTTPExchange) throws(Problem) {
     let head = try SubmissionHead(of: .batch, exchange)
-    try withAncestor(head, exchange) { [self] ancestor throws(Problem) in try submit(exchange, head, ancestor) }
-  }
-
-  private func submit(_ exchange: HTTPExchange, _ head: SubmissionHead, _ ancestor: BatchRecord?) throws(Problem) {
-    try beginDraft(exchange, head) { [self] draft in
-      draft.ancestor = ancestor
-      func read(by lineDraft: some LineDraft) {
-        let submission = BatchSubmission(exchange, head, draft, readBy: lineDraft, self, journal, registry: registry)
-        SubmissionReader(exchange, head, for: submission).start()
+    try withAncestor(head, exchange) { [self] ancestor throws(Problem) in
+      try beginDraft(exchange, head) { [self] draft in
+        draft.ancestor = ancestor
+        func read(by lineDraft: some LineDraft) {
+          let submission = BatchSubmission(exchange, head, draft, readBy: lineDraft, self, journal, registry: registry)
+          SubmissionReader(exchange, head, for: submission).start()
+        }
+        if head.options.hasRetryLinks { read(by: LinkedTaskDraft(draft)) } else { read(by: draft.tasks) }
       }
-      if head.options.hasRetryLinks { read(by: LinkedTaskDraft(draft)) } else { read(by: draft.tasks) }
     }
   }
 

@@ -128,9 +128,7 @@ extension Problem {
   static let keyReused = Problem(
     status: 422, code: "key_reused", title: "The Idempotency-Key was used for a different submission",
     detail: "This key was already used with a different body or query; use a new key for a new submission.")
-}
 
-extension Problem {
   static func missingSecret(_ name: String) -> Problem {
     Problem(
       status: 400, code: "missing_secret", title: "The batch needs a secret",

@@ -11,13 +11,8 @@ package struct PythonSettings: Sendable {
   private static let threadsPerProcess = 100
   private static let coroutinesPerProcess = 5_000
 
-  static let declarations =
-    [
-      Flag(
-        "python", .boolean, "run Python code that is sent by clients with the submit role; needs --secure", env: .read)
-    ]
-    + tuningDeclarations
-
+  static let flag = Flag(
+    "python", .boolean, "run Python code that is sent by clients with the submit role; needs --secure", env: .read)
   package static let tuningDeclarations: [AnyFlag] = [
     Flag(
       "python-interpreter", .value("PATH"), "default: the virtual environment with this program, else python3",

@@ -95,10 +95,9 @@ package struct NodeConfiguration: Sendable {
 
   /// All flags of a node: the common cluster flags and the node-specific flags.
   package static var declarations: [AnyFlag] {
-    ClusterFlags.declarations(for: .node) + [
-      .loops, .capacity, .connectionsPerHost, .tag, Stores.flag, Stores.readFlag,
-    ]
-      + WorkerFlags.declarations + PythonSettings.declarations
+    let own: [AnyFlag] = [.loops, .capacity, .connectionsPerHost, .tag, Stores.flag, Stores.readFlag]
+    return ClusterFlags.declarations(for: .node) + own + WorkerFlags.declarations + [PythonSettings.flag]
+      + PythonSettings.tuningDeclarations
   }
 
   /// The flags that apply to a node that is embedded in another command.

@@ -38,21 +38,23 @@ final class ChangeTally: JobReporter, @unchecked Sendable {
       for change in PageChange.allCases { $0.member(change.rawValue, counts[change] ?? 0) }
     }
     findings.members.append(("changes", json))
-    if let (code, text) = warning { findings.notices.append(.warning(code: code, text)) }
+    if let warning { findings.notices.append(warning) }
   }
 
   /// A warning if nearly all pages were removed or changed, which usually indicates a configuration problem.
-  var warning: (code: String, text: String)? {
+  private var warning: Notice? {
     let changed = counts[.changed] ?? 0
     let missing = (counts[.removed] ?? 0) + stillMissing
     if let share = Self.nearlyAll(missing, against: changed + samePages) {
       let advice = "if the site hides its pages from visitors, check the credentials"
-      return ("all_removed", "\(share) have been removed; \(advice)")
+      return .warning(code: "all_removed", "\(share) have been removed; \(advice)")
     }
     let advice =
       "if each shows the time or a token, name the parts that matter with --extract, and only those count; "
       + "--markdown ignores sidebars"
-    return Self.nearlyAll(changed, against: samePages).map { ("all_changed", "\($0) have changed; \(advice)") }
+    return Self.nearlyAll(changed, against: samePages).map {
+      .warning(code: "all_changed", "\($0) have changed; \(advice)")
+    }
   }
 
   /// Returns text such as "95 of 100 pages" if `count` is at least 90% of the total and exceeds

@@ -29,6 +29,7 @@ struct ClusterClient: Sendable {
   var group: CoordinatorGroup { coordinator.group }
   /// Whether the coordinator runs inside this process.
   var isEmbedded: Bool { coordinator.isInProcess }
+  /// False for an embedded cluster, whose job prints its own summary.
   var wantsJSON: Bool { access.wantsJSON }
   var hasCA: Bool { coordinator.credentials.caBundle != nil }
   /// The URL of the coordinator in use, for messages.

@@ -1,4 +1,3 @@
-import Batch
 import Flags
 import Glibc
 import IgnareoClient
@@ -18,12 +17,11 @@ extension Command {
     flags: ClusterClient.flags
   ) { flags in
     let path = try flags.operand("FILE")
-    let wantsJSON = flags.has(.json)
-    if wantsJSON, path == "-" { throw flags.error(.json, "and the backup cannot share standard output") }
+    if flags.has(.json), path == "-" { throw flags.error(.json, "and the backup cannot share standard output") }
     Signals.block([SIGINT, SIGTERM])
     return try ClusterClient.runUntilSignal(flags) { client in
       let contents = try await BackupCommand.save(to: path, client)
-      contents.totals.report("backed up", asJSON: wantsJSON)
+      contents.totals.report("backed up", asJSON: client.wantsJSON)
       guard let omission = contents.omission else { return .success }
       throw Failure(
         "\(omission)\nThe rest is saved. Restore these in --data from a copy, or delete them, and restart it.")

@@ -1,6 +1,3 @@
-import Flags
-import JSON
-
 /// `ignareo cancel`, which cancels a batch.
 extension Command {
   static let cancel = Command(

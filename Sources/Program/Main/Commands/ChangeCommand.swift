@@ -1,8 +1,6 @@
 import Flags
-import HTTP
 import JSON
 import Messages
-import Net
 
 /// `ignareo change`, which changes the settings of a running batch.
 extension Command {

@@ -1,7 +1,6 @@
 import Coordinator
 import Flags
 import Gossip
-import JSON
 import Loop
 
 /// `ignareo import`, which copies a file-based journal into PostgreSQL.

@@ -1,5 +1,4 @@
 import Flags
-import JSON
 
 /// `ignareo queues` and `ignareo queue`. A queue accepts tasks and produces results indefinitely. The coordinator
 /// stores it as a chain of batches.

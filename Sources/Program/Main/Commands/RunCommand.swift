@@ -5,7 +5,6 @@ import Ignareo
 import IgnareoClient
 import Job
 import Loop
-import Messages
 
 /// `ignareo run`, which runs a job: a set of tasks whose progress is saved, so that repeating the command resumes it.
 extension Command {

@@ -1,6 +1,5 @@
 import Flags
 import Glibc
-import JSON
 import Job
 import Loop
 

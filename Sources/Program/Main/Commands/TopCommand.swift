@@ -13,13 +13,8 @@ extension Command {
     flags: ClusterClient.flags
   ) { flags in
     try flags.expectOperands(atMost: 0)
-    let wantsJSON = flags.has(.json)
-    guard !wantsJSON, Terminal.outputIsTerminal, Terminal.errorIsTerminal else {
-      return try ClusterClient.run(flags) { client in
-        let frame = try await TopCommand.frame(client)
-        Terminal.write(wantsJSON ? frame.line : TopCommand.text(frame))
-        return .success
-      }
+    guard !flags.has(.json), Terminal.outputIsTerminal, Terminal.errorIsTerminal else {
+      return try ClusterClient.show(flags, as: TopCommand.text, TopCommand.frame)
     }
     Signals.block([SIGINT, SIGTERM])
     return try ClusterClient.runUntilSignal(flags) { client in

@@ -91,11 +91,8 @@ enum CrawlFlags {
     throws(UsageError) -> SubmitPlan
   {
     let request = try RequestFlags(flags, isEmbedded: RunPlan.isEmbedded(flags))
-    let template: RowTemplate
-    do { template = try RowTemplate(task(arguments, url: start.isFile ? nil : "{{url}}")) } catch {
-      throw UsageError(error.text)
-    }
-    let source = try SourcePlan(flags, from: start, template: template, request: request)
+    let task = task(arguments, url: start.isFile ? nil : "{{url}}")
+    let source = try SourcePlan(flags, from: start, task: task, request: request)
     // One site of a file must not stop the others, neither by being down nor by denying access.
     var limit = RunPlan.defaultLimit
     if start.isFile { limit.outageTimeout = CrawlLimits.longestWaitForSite }

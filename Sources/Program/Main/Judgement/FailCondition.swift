@@ -68,7 +68,6 @@ struct FailCondition: Equatable {
     (limit, unit) = try Self.limit(remainder.dropFirst(comparison.rawValue.count), of: measure, comparison)
   }
 
-  /// A syntax error in a condition. `text` explains the error and the correct syntax.
   /// Whether even a flawless batch meets this condition, as with `error<1%`. The user then probably wrote a success
   /// criterion, as the thresholds of other tools expect, instead of a failure criterion.
   var isMetByHealthyBatch: Bool {

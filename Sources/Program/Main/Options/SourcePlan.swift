@@ -114,12 +114,12 @@ struct SourcePlan: Sendable {
   }
 
   /// For a crawl. One from URLs ignores the file flags, whose variables are meant for other commands.
-  init(_ flags: ScannedFlags, from start: CrawlStart, template: RowTemplate, request: RequestFlags) throws(UsageError) {
+  init(_ flags: ScannedFlags, from start: CrawlStart, task: JSONValue, request: RequestFlags) throws(UsageError) {
     file = start.urls.first ?? flags.operands.first
     isDryRun = flags.has(.dryRun)
     if start.isFile { try readFileFlags(flags) }
-    task = template.task
-    conversionOptions.template = template
+    self.task = task
+    conversionOptions.template = try Self.template(task, flags.has(.url) ? .url : .pageArg, flags)
     conversionOptions.listsSites = start.isFile
     // The task lists the other start URLs.
     apply(request, urls: Array(start.urls.prefix(1)), flags)

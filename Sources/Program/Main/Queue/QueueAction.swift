@@ -1,11 +1,8 @@
-import Batch
 import Coordinator
 import Flags
-import HTTP
 import IgnareoClient
 import JSON
 import Messages
-import Net
 
 /// A subcommand of `ignareo queue NAME`, with its validated flags. A queue accepts tasks indefinitely, and keeps its
 /// failed tasks as dead letters, which can be retried or discarded.
@@ -24,27 +21,25 @@ enum QueueAction: Sendable {
     "create", "add", "results", "errors", "retry", "discard", "pause", "resume", "change", "purge", "drop",
   ]
 
+  private static let hold = Flag(
+    "hold", .boolean, "keep results until they are acknowledged, and slow producers down", env: .read)
+  private static let defaults = Flag(
+    "defaults", .value("JSON", parse: object), "fields for all tasks, such as {\"attempts\":3}", env: .read)
+  private static let limit = Flag(
+    "limit", .repeated("LIMIT") { try $0.map(LimitText.limit) },
+    "for each URL's host; change takes KEY=LIMIT: \(TaskLimit.syntaxExamples)", env: .read)
+
   /// The subcommands that accept each flag.
   private static let scopes: [(subcommands: [String], flags: [AnyFlag])] = [
-    (
-      ["create"],
-      [Flag("hold", .boolean, "keep results until they are acknowledged, and slow producers down", env: .read)]
-    ),
-    (
-      ["create", "change"],
-      [Flag("defaults", .value("JSON"), "fields for all tasks, such as {\"attempts\":3}", env: .read)]
-    ),
+    (["create"], [hold]), (["create", "change"], [defaults]),
     (["change"], [Flag("producer", .repeated("NAME"), "a token that may add tasks", env: .ignored)]),
     (["change"], [Flag("consumer", .repeated("NAME"), "a token that may acknowledge", env: .ignored)]),
     (["create"], [.stopAfter.described(as: "pause after N consecutive 401, 402 or 403 responses of a host")]),
-    (["create", "change"], [limitFlag, .outageTimeout, ChangeCommand.priorityFlag]),
+    (["create", "change"], [limit, .outageTimeout, ChangeCommand.priorityFlag]),
     (["create", "change", "resume"], [.secret]), (["resume"], [PauseCommand.resendFlag]),
     (["results"], QueueReader.flags), (["retry", "discard", "purge"], [.yes.described(as: "do not ask first")]),
     (["add"], AddPlan.flags), (["retry", "discard"], DeadLetterPlan.flags),
   ]
-  private static let limitFlag = Flag(
-    "limit", .repeated("LIMIT") { try $0.map(LimitText.limit) },
-    "for each URL's host; change takes KEY=LIMIT: \(TaskLimit.syntaxExamples)", env: .read)
 
   static let flags = scopes.flatMap { subcommands, flags in
     flags.map { $0.described(as: "\(subcommands.joined(separator: ", ")): \($0.summary)") }
@@ -80,12 +75,9 @@ enum QueueAction: Sendable {
     }
   }
 
-  /// Parses `--defaults`, the fields that apply to all of the queue's tasks.
-  private static func defaults(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
-    guard let defaults = try? JSONValue.parse(flags.text("defaults") ?? "{}"), defaults.kind == .object else {
-      throw flags.error("defaults", "must be a JSON object, such as {\"attempts\":3}")
-    }
-    return defaults
+  private static func object(_ text: String) throws -> JSONValue {
+    if let object = try? JSONValue.parse(text), object.kind == .object { return object }
+    throw UsageError("must be a JSON object, such as {\"attempts\":3}")
   }
 
   /// Builds the request body of the `change` subcommand.
@@ -100,7 +92,7 @@ enum QueueAction: Sendable {
       body = body.setting("\(flag)s", to: .writing { $0.array { array in names.forEach { array.string($0) } } })
     }
     // Only the command line counts here, because the environment variable IGNAREO_DEFAULTS is meant for `create`.
-    if flags.isOnCommandLine("defaults") { body = body.setting("defaults", to: try defaults(flags)) }
+    if flags.isOnCommandLine(defaults) { body = body.setting("defaults", to: try flags[defaults]) }
     guard body.members?.isEmpty == false else {
       throw UsageError("nothing to change; pass --priority, --limit, --secret, --defaults, --producer or --consumer")
     }
@@ -109,8 +101,8 @@ enum QueueAction: Sendable {
 
   /// Builds the request body of the `create` subcommand.
   private static func options(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
-    var defaults = try defaults(flags)
-    let limits = try LimitText.values(flags[limitFlag], flags)
+    var defaults = try flags[defaults] ?? .object { _ in }
+    let limits = try LimitText.values(flags[limit], flags)
     guard limits.count <= 1 else { throw flags.error("limit", "create takes one limit, which applies to each host") }
     if let limit = limits.first, !limit.isNull {
       // The rate-limit key "@host" applies the limit to each host separately.
@@ -123,7 +115,7 @@ enum QueueAction: Sendable {
     options.secrets = try flags[.secret]
     options.stopAfter = try flags[.stopAfter]
     return .object {
-      $0.member("hold", flags.has("hold"))
+      $0.member("hold", flags.has(hold))
       if defaults.members?.isEmpty == false { $0.member("defaults", defaults) }
       options.addMembers(to: &$0)
     }

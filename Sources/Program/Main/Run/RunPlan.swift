@@ -71,18 +71,18 @@ struct RunPlan: Sendable {
     try self.init(flags, SubmitPlan(flags, request, source, isJob: true, defaultLimit: Self.defaultLimit))
   }
 
-  init(_ flags: ScannedFlags, _ submit: SubmitPlan, writesResults: Bool = true) throws(UsageError) {
+  init(_ flags: ScannedFlags, _ plan: SubmitPlan, writesResults: Bool = true) throws(UsageError) {
     let isEmbedded = !flags.has(.coordinator)
-    self.submit = submit
+    submit = plan
     self.writesResults = writesResults
     node = isEmbedded ? try NodeConfiguration(tuning: flags) : nil
-    login = try LoginFlag(flags, submit)
-    cache = try CacheFlags(flags, submit, isEmbedded: isEmbedded)
+    login = try LoginFlag(flags, plan)
+    cache = try CacheFlags(flags, plan, isEmbedded: isEmbedded)
     failureLimit = try flags[.stopAfterFailures]
-    if submit.detach, failureLimit ?? 0 > 0 { throw flags.error(.stopAfterFailures, SubmitPlan.detachConflict) }
+    if plan.detach, (failureLimit ?? 0) > 0 { throw flags.error(.stopAfterFailures, SubmitPlan.detachConflict) }
     resumeDirectory = flags.text(.resume).map(ResumeDirectory.init)
     if let cache { use(cache) }
-    job.limit = self.submit.limit ?? .null
+    job.limit = submit.limit ?? .null
     job.hasExplicitLimit = flags.has(.limit)
     job.listsSites = submit.output.hasSites
     job.keepsSiteCells = job.listsSites && submit.output.keepsColumns
