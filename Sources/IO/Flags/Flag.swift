@@ -14,7 +14,7 @@ package final class Flag<Value>: AnyFlag, @unchecked Sendable {
   }
 }
 
-/// What the scanner, help pages and completions need of a `Flag`. Shared flags are static members of this type, each
+/// A type-erased `Flag`, for the scanner, help pages and completions. Shared flags are its static members, each
 /// declared in the file that interprets it.
 ///
 /// Guarded by: nothing, because it is immutable.

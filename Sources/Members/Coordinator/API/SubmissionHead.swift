@@ -3,7 +3,7 @@ import HTTP
 import Messages
 import Net
 
-/// What a request with tasks or pool items says before its body: its options, the body's format, and its idempotency
+/// The parsed query and headers of a request with tasks or pool items: its options, body format and idempotency
 /// key.
 struct SubmissionHead {
   /// The format of the request body.

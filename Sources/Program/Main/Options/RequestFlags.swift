@@ -52,7 +52,7 @@ struct RequestFlags: Sendable {
       .header, .method, .attempts, .repeatable, .timeout, .proxy, .at, .save, .sha256, .store, .extract, .each,
       .markdown, .markdownFrom, .okIf, .ignoreCheck, .oauth2, .readStore, .curl,
     ] + CurlFlags.options + PagingFlags.flags
-  /// Those that apply to the pages of a crawl.
+  /// The flags that also apply to the pages of a crawl.
   static let pageFlags: [AnyFlag] = [
     .header, .attempts, .timeout, .proxy, .at, .save, .store, .extract, .each, .markdown, .markdownFrom, .ignoreCheck,
     .oauth2, .user, .cookie,

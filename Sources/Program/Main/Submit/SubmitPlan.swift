@@ -47,7 +47,7 @@ struct SubmitPlan: Sendable {
       .keepColumns, .skipInvalid, .secret, .stopAfter, .batchName, .idempotencyKey, .open, .limit, .outageTimeout,
       .resultsTo, .detach, .summaryBy, .output, .columns, .rows, .csv, .semicolons, .failIf,
     ]
-  /// Those that apply to a crawl.
+  /// The flags that `crawl` has too.
   static let pageFlags: [AnyFlag] =
     SourcePlan.fileFlags + [.dryRun] + RequestFlags.pageFlags + [
       .skipInvalid, .secret, .stopAfter, .batchName, .idempotencyKey, .limit, .outageTimeout, .detach, .summaryBy,
