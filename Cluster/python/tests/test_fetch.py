@@ -114,6 +114,20 @@ def test_a_link_check_writes_its_report_and_warns(shop, place, tmp_path):
         list(crawl(url, check_links=True, fail_if="warnings>0", cluster=place))
 
 
+def test_a_link_check_of_a_directory(tmp_path):
+    site, report, output = tmp_path / "public", tmp_path / "dead.csv", tmp_path / "pages.csv"
+    site.mkdir()
+    (site / "a.html").write_text("<a href=https://docs.example/b#1-2></a><a href=#L3></a><a href=#gone></a>")
+    (site / "b.html").write_text("<p>tea")
+    flags = {"check_links": True, "public_url": "https://docs.example/", "exclude_fragment": ["^1-2$", "^L3$"]}
+    with pytest.warns(JobWarning, match="1 dead link"):
+        pages = list(crawl(site, report=report, **flags))
+    assert {page.text for page in pages if page.url == "http://site.invalid/b.html"} == {"<p>tea"}
+    assert "a.html#gone,dead" in report.read_text()
+    with pytest.warns(JobWarning):
+        assert len(list(crawl(site, output=output, **flags))) == len(output.read_text().splitlines()) - 1 == 3
+
+
 def test_each_submitted_crawl_has_its_own_visited_set(shop, local, monkeypatch):
     monkeypatch.setattr(batches, "CRAWLS", 2)
     added = []

@@ -8,6 +8,8 @@ struct LinkCollector: TagCollector {
   private var isPageNofollow = false
   private var hasScript = false
 
+  var count: Int { links.count }
+
   var result: PageLinks {
     let links = isPageNofollow ? links.map { .init(href: $0.href, isNofollow: true) } : links
     return PageLinks(base: base, links: links, hasScript: hasScript, isNofollow: isPageNofollow)

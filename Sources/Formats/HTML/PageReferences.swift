@@ -8,6 +8,12 @@ package struct PageReferences: Sendable {
   /// They are not resolved against the base URL. Character references are decoded, and surrounding whitespace is
   /// removed.
   package var assets: [String]
+  /// The indexes in `links.links` of `a` and `area` elements.
+  package let hyperlinks: [Int]
+  /// The indexes in `assets` of images, scripts and style sheets.
+  package let subresources: [Int]
+  /// The unresolved URL of the first `<link rel=canonical>`.
+  package let canonical: String?
   /// The values of all `id` and `xml:id` attributes and of the `name` attribute of each `a` element, with character
   /// references decoded.
   package let ids: [String]
@@ -33,15 +39,23 @@ private struct ReferenceCollector: TagCollector {
   ]
   /// The `rel` values of `link` elements that `LinkCollector` already collects as links.
   private static let followedRelations: [StaticString] = ["next", "prev"]
+  /// The `rel` values of `link` elements that load an image, a script or a style sheet.
+  private static let subresourceRelations: [StaticString] = ["stylesheet", "icon", "apple-touch-icon", "modulepreload"]
+  private static let scriptTypes: [StaticString] = ["module", "text/javascript", "application/javascript"]
 
   private var links = LinkCollector()
   private var assets: [String] = []
+  private var hyperlinks: [Int] = []
+  private var subresources: [Int] = []
+  private var canonical: String?
   private var ids: [String] = []
   private var hasMetaRedirect = false
   private var openTemplates = 0
 
   var result: PageReferences {
-    PageReferences(links: links.result, assets: assets, ids: ids, hasMetaRedirect: hasMetaRedirect)
+    PageReferences(
+      links: links.result, assets: assets, hyperlinks: hyperlinks, subresources: subresources, canonical: canonical,
+      ids: ids, hasMetaRedirect: hasMetaRedirect)
   }
 
   var awaitsEndTag: Bool { openTemplates > 0 }
@@ -53,8 +67,15 @@ private struct ReferenceCollector: TagCollector {
     if name.equals("a"), let id = tokenizer.attribute("name") { add(id: id) }
     if name.equals("template") { openTemplates += 1 }
     guard openTemplates == 0, !tokenizer.attributes.isEmpty || name.equals("script") else { return }
+    let firstLink = links.count
     links.startTag(name, tokenizer)
+    if name.equals("a") || name.equals("area") { hyperlinks += firstLink..<links.count }
+    let firstAsset = assets.count
     addAssets(of: name, tokenizer)
+    if assets.count > firstAsset, Self.loadsSubresource(name, tokenizer) { subresources += firstAsset..<assets.count }
+    if canonical == nil, name.equals("link"), tokenizer.hasToken("canonical", in: "rel") {
+      canonical = tokenizer.attribute("href")?.urlText
+    }
     if name.equals("meta"), tokenizer.hasToken("refresh", in: "http-equiv") {
       // A value without letters is only a delay, so the page reloads itself instead of redirecting.
       hasMetaRedirect = hasMetaRedirect || tokenizer.attribute("content")?.contains(where: \.isLetter) == true
@@ -84,6 +105,15 @@ private struct ReferenceCollector: TagCollector {
       add(tokenizer.attribute("href")?.urlText)
       for url in tokenizer.attribute("imagesrcset")?.sourceSetURLs ?? [] { add(url) }
     }
+  }
+
+  /// Whether the element's assets are images, scripts or style sheets.
+  private static func loadsSubresource(_ name: Bytes, _ tokenizer: Tokenizer) -> Bool {
+    if name.equals("link") { return subresourceRelations.contains { tokenizer.hasToken($0, in: "rel") } }
+    if name.equals("source") { return tokenizer.attribute("src") == nil }
+    guard name.equals("script") else { return name.equals("img") || name.equals("image") || name.equals("input") }
+    // A script of another type is data, such as an HTML template.
+    return tokenizer.attribute("type")?.isEmpty != false || scriptTypes.contains { tokenizer.hasToken($0, in: "type") }
   }
 
   private static func isAsset(link tokenizer: Tokenizer) -> Bool {

@@ -1,3 +1,4 @@
+import HTTP
 package import Pattern
 
 /// The user's options for a crawl.
@@ -21,6 +22,9 @@ package struct CrawlOptions: Sendable {
   /// Whether assets are requested too, and each result includes the data for a link check (`LinkEvidence`). Links to
   /// other origins are checked only with `checksExternal`.
   package var checksLinks = false
+  /// Set if a link check reads a directory, or a preview with a public URL. No argument sets this, because only a node
+  /// that is embedded in the command supports it.
+  package internal(set) var preview: SitePreview?
   package var ignoresRobots = false
   /// Whether each result lists the URLs that its task has found (`LinkReport`).
   package var listsLinks = false
@@ -33,6 +37,18 @@ package struct CrawlOptions: Sendable {
   package var isAmended = false
 
   package init() {}
+
+  /// Makes the crawl read this preview.
+  package mutating func read(_ preview: SitePreview) {
+    self.preview = preview
+    // A prefix under the public URL would add that origin to the crawl's own.
+    within = within.map { ParsedURL($0.bytes).flatMap { CrawlURL(preview.target(of: $0)) } ?? $0 }
+    guard preview.isDirectory else { return }
+    // Files have no crawler rules and no actions, and their number is finite.
+    ignoresRobots = true
+    followsActions = true
+    if !hasMaxPages { maxPages = CrawlLimits.largestBound }
+  }
 
   /// Whether `maxPages` is the user's bound, and not a default.
   package var hasMaxPages: Bool { maxPages != CrawlLimits.defaultPages && maxPages != CrawlLimits.largestBound }

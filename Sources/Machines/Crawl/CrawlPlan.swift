@@ -104,6 +104,7 @@ package final class CrawlPlan: Sendable {
     options.maxPages = fields["max_pages"]?.int ?? options.maxPages
     options.checksExternal = fields["check_external"]?.bool == true
     options.checksLinks = revision == .checkingLinks || fields["check_links"]?.bool == true
+    options.preview = fields["preview"].flatMap(SitePreview.init(json:))
     options.ignoresRobots = fields["ignore_robots"]?.bool == true
     options.followsActions = fields["follow_actions"]?.bool
     options.isAmended = fields["amended"]?.bool == true
@@ -131,6 +132,7 @@ package final class CrawlPlan: Sendable {
       plan.member("max_pages", options.maxPages)
       plan.member("max_pages_per_site", ifPresent: options.maxPagesPerSite)
       if options.checksLinks { plan.member("check_links", true) }
+      plan.member("preview", ifPresent: options.preview?.json)
       plan.member("check_external", options.checksExternal)
       plan.member("ignore_robots", options.ignoresRobots)
       if let follows = options.followsActions { plan.member("follow_actions", follows) }
@@ -250,6 +252,7 @@ package final class CrawlPlan: Sendable {
 
   /// Requests per second to one of `sites`, or to any other host; nil is no limit.
   func rate(atSite index: Int?) -> Double? {
+    if index != nil, options.preview?.isDirectory == true { return nil }
     guard let delay = index.flatMap({ sites[$0].delay }) else { return requestLimit.limit.ratePerSecond }
     return min(1 / delay, requestLimit.limit.ratePerSecond ?? TaskLimit.rateRange.upperBound)
   }

@@ -162,9 +162,12 @@ package struct LinkFilter: Sendable {
     }
   }
 
+  /// The absolute URL that the page's links are relative to.
+  package func base(of page: PageLinks) -> String { declaredBase(of: page)?.text ?? url.text }
+
   /// The URL in the page's `<base>` element, if it has one.
   private func declaredBase(of page: PageLinks) -> ParsedURL? {
-    page.base.flatMap { ParsedURL($0, base: ParsedURL(url.bytes)) }
+    page.base.flatMap { ResolvedLink($0, base: ParsedURL(url.bytes), preview: plan.options.preview)?.url }
   }
 
   /// Leaves out the links that the batch has taken, if they are simple enough to be hashed without resolving them.
@@ -172,6 +175,7 @@ package struct LinkFilter: Sendable {
   private func untakenLinks(among links: [PageLinks.Link], base: ParsedURL?, _ isTaken: (OnceKey) -> Bool)
     -> [PageLinks.Link]
   {
+    guard plan.options.preview?.movesPaths != true else { return links }
     // `PlainLinks` computes the key of a simple link from its text, and returns nil for any other link.
     let plain = (base.map { CrawlURL($0) } ?? url).map(PlainLinks.init)
     return links.filter { plain?.key(of: $0.href).map(isTaken) != true }

@@ -10,7 +10,7 @@ struct FoundLink {
   var key: OnceKey
   /// A hash of the URL as it is, without the duplicate rules applied.
   let exactKey: OnceKey
-  /// Whether an `include` pattern exempts the URL from the rules for crawler traps and duplicates.
+  /// Whether the URL is exempt from the rules for crawler traps and duplicates, as by an `include` pattern.
   let isIncluded: Bool
   var isNofollow = false
   /// Whether an earlier link on the same page differs only in a guessed session id. A page has only one session, so the
@@ -25,16 +25,19 @@ struct LinkResolver: Sendable {
   var decoder: CharsetDecoder?
   private let include: [Pattern]
   private let revision: CrawlRevision
+  private let preview: SitePreview?
 
   init(_ plan: CrawlPlan, steps: Int) {
     include = plan.options.include
     revision = plan.revision
+    preview = plan.options.preview
     stepsLeft = steps
   }
 
   mutating func link(to url: CrawlURL) -> FoundLink {
-    var isIncluded = false
-    if !include.isEmpty, stepsLeft > 0 {
+    // A directory has a finite number of pages, so it has no traps.
+    var isIncluded = preview?.isInDirectory(url) == true
+    if !isIncluded, !include.isEmpty, stepsLeft > 0 {
       var steps = CrawlLimits.stepsPerURL
       isIncluded = url.matches(include, decoder: decoder, steps: &steps) == true
       stepsLeft -= CrawlLimits.stepsPerURL - steps
@@ -67,7 +70,7 @@ struct LinkResolver: Sendable {
       }
       var position: Int?
       defer { spellings[spelling] = .some(position) }
-      guard let parsed = ParsedURL(link.href, base: base) else {
+      guard let parsed = ResolvedLink(link.href, base: base, preview: preview)?.target else {
         bytesLeft -= CrawlLimits.urlBytes
         continue
       }

@@ -1,3 +1,5 @@
+import Clockwork
+
 /// Percent-encoding and decoding of URI components (RFC 3986, section 2.1).
 package enum PercentEncoding {
   /// Decodes the `%XX` escapes in `bytes`. A percent sign that is not followed by two hexadecimal digits is kept as is.
@@ -40,6 +42,12 @@ package enum PercentEncoding {
       }
     }
     return String(decoding: encoded, as: UTF8.self)
+  }
+
+  /// Percent-encodes only the characters that a terminal would interpret.
+  package static func encodingControls(in text: String) -> String {
+    guard text.unicodeScalars.contains(where: \.isTerminalControl) else { return text }
+    return text.unicodeScalars.map { $0.isTerminalControl ? encoded(String($0)) : String($0) }.joined()
   }
 
   private static func isUnreserved(_ byte: UInt8) -> Bool {

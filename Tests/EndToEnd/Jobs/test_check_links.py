@@ -113,6 +113,22 @@ def test_a_missing_anchor_alone_fails_the_job_whatever_the_conditions_are():
     assert f"{site.url}/#gone" in done.stderr
 
 
+def test_the_summary_names_the_flag_that_exempts_a_dead_anchor():
+    site = site_of({"/": page("/src#9-12", "/src#20"), "/src": html("<p>")})
+    assert check(site)[0].stdout.count("--exclude-fragment") == 1
+    done, _ = check(site, "--exclude-fragment", r"^\d+-\d+$", "--exclude-fragment", "^20$", "--fail-if", "warnings>0")
+    assert (done.returncode, "--exclude-fragment" in done.stdout) == (0, False)
+
+
+def test_an_image_for_which_the_site_falls_back_to_its_index_is_unchecked():
+    index = "<!doctype html><a href=/route></a><iframe src=/frame></iframe><img src=/gone.png><script src=/js></script>"
+    site = Site(
+        lambda request: html("var visits" if request.path == "/js" else index if request.path == "/" else "<p>")
+    )
+    done, found = check(site)
+    assert (done.returncode, found) == (0, {("/", "/gone.png"): "unchecked"})
+
+
 def test_an_anchor_that_may_be_out_of_sight_only_warns():
     pages = {
         "/long": html("<p id=early>" + "x" * 2000 + "<p id=late>"),
@@ -208,6 +224,8 @@ def test_it_resumes_with_the_links_of_earlier_pages(stop):
     site.open_gate()
     done, found = check(site)
     assert (done.returncode, site.paths().count("/")) == (1, 1), done.stderr
+    (note,) = (line for line in done.stderr.splitlines() if "--fresh" in line)
+    assert " old, " in note and "warning" not in note
     assert sorted(found) == [("/", "/gone"), ("/", "/slow#gone"), ("/slow", "/#gone"), ("/slow", "/gone")]
 
 

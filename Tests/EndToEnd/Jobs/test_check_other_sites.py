@@ -30,6 +30,23 @@ def test_a_refusal_only_warns():
     assert check(site, "--arg", 'expect_status=["<400",401,403,405,503]')[1] == {("/", other.url + "/999"): "unchecked"}
 
 
+@pytest.mark.parametrize("flags", [[], ["--cache", "cache"]])
+def test_a_missing_page_is_requested_once_more_as_a_browser_would(flags):
+    def script(request):
+        first, second = map(int, request.path[1:].split("-"))
+        if "text/html" not in request.headers.get("accept", ""):
+            return first
+        return 304 if "if-none-match" in request.headers else (second, "", {"ETag": '"1"'})
+
+    other = Site(script)
+    once, twice = ["/200-404", "/410-200"], ["/404-200", "/404-302", "/404-403", "/406-200", "/406-404"]
+    site = site_of({"/": page(*(other.url + path for path in once + twice))})
+    for runs in 1, 2:
+        check(site, *flags)
+        assert verdicts(other) == {"/410-200": "dead", "/404-302": "dead", "/404-403": "dead", "/406-404": "unchecked"}
+        assert sorted(other.paths()) == sorted((once + twice * 2) * runs)
+
+
 def test_what_fails_in_a_browser_is_dead():
     responses = {"/500": 500, "/old": moved("/404"), "/a": moved("/b"), "/b": moved("/a"), "/bad": moved("http://[x")}
     responses |= {f"/hop/{n}": moved(f"/hop/{n + 1}") for n in range(30)}
@@ -62,7 +79,7 @@ def test_each_spelling_is_requested_unless_it_has_a_secret():
         ("dead", False),
         ("unchecked", True),
     ]
-    assert sorted(other.paths()) == [first, second]
+    assert sorted(other.paths()) == [first, second, second]
     assert "planted-key" not in pathlib.Path("dead.csv").read_text()
 
 
@@ -106,7 +123,7 @@ def test_other_sites_get_no_credentials_and_with_internal_only_no_request():
     done, found = check(site, "--internal-only")
     assert (done.returncode, found, other.requests) == (0, {}, [])
     check(site, "-H", "X-Api-Key: 1234", "-u", "ann:secret", "-b", "session=1")
-    assert sorted(other.paths()) == ["/a", "/b"]
+    assert sorted(other.paths()) == ["/a", "/a", "/b", "/b"]
     assert not any({"x-api-key", "authorization", "cookie"} & set(request.headers) for request in other.requests)
 
 

@@ -1,5 +1,6 @@
 import Crawl
 import HTML
+import HTTP
 import JSON
 import Messages
 
@@ -25,6 +26,7 @@ func fuzzCrawl(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     require(url.key(.second) == escaped.key(.second), "an escape changes the key")
     follow(bytes, at: url)
     checkLinks(of: bytes, at: url)
+    serve(url)
   }
   _ = RobotsTag.isNofollow(line, agents: ["ignareo"])
   let locations = (try? Sitemap(bytes))?.locations ?? []
@@ -42,15 +44,24 @@ private func follow(_ page: [UInt8], at url: CrawlURL) {
   }
 }
 
+/// Checks that no URL makes a static host look outside its directory.
+private func serve(_ url: CrawlURL) {
+  guard let path = ParsedURL(url.text)?.path, let local = ParsedURL(SitePreview.directoryOrigin + path) else { return }
+  _ = StaticHost(SitePreview(directoryAt: nil), pages: ["a.html"]).response(to: local) { names in
+    require(!names.contains { $0 == ".." || $0.utf8.contains(UInt8(ascii: "/")) }, "a name leaves the directory")
+    return .directory
+  }
+}
+
 /// Checks that a page's link evidence (the links that it contributes to a search for dead links) survives a round trip
 /// through JSON, and that the link checker accepts any JSON as a task result.
 private func checkLinks(of page: [UInt8], at url: CrawlURL) {
   let found = PageReferences(page)
   var evidence = LinkEvidence()
-  evidence.setLinks(found.links.links.map(\.href) + found.assets, base: url.text)
+  evidence.setLinks(of: found, base: url.text)
   require(LinkEvidence(json: evidence.json, reading: .links).links == evidence.links, "links change in their JSON")
   evidence.setIDs(found.ids)
-  var judge = LinkJudge(exclude: [], checksOtherSites: true)
+  var judge = LinkJudge(exclude: [], checksOtherSites: true, preview: SitePreview(directoryAt: ParsedURL(url.text)))
   judge.isComplete = true
   let result = JSONValue.object {
     $0.member("id", url.text)

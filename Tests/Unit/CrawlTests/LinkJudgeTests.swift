@@ -1,5 +1,6 @@
 import Crawl
 import JSON
+import Pattern
 import Testing
 
 @Suite struct LinkJudgeTests {
@@ -23,7 +24,7 @@ import Testing
     -> [String]
   {
     var page = LinkEvidence()
-    page.setLinks(links, base: Self.origin + "/")
+    page.setLinks(links.map { .init($0) }, base: Self.origin + "/")
     let all = try [results, results.reversed()].map { order in
       var judge = LinkJudge(exclude: [], checksOtherSites: true)
       judge.isComplete = isComplete
@@ -80,9 +81,47 @@ import Testing
 
   @Test func linksThatDoNotFitAreReported() {
     var page = LinkEvidence()
-    page.setLinks(["mailto:a", "/" + String(repeating: "a", count: 8 << 20), "/b"], base: Self.origin)
+    page.setLinks(
+      ["mailto:a", "/" + String(repeating: "a", count: 8 << 20), "/b"].map { .init($0) }, base: Self.origin)
     let judge = LinkJudge(exclude: [], checksOtherSites: true)
     #expect(judge.findings(in: LinkEvidence(json: page.json, reading: .links)).map(\.problem.verdict) == [.unchecked])
+  }
+
+  private func findings(_ links: [LinkEvidence.Link], excluding fragments: [String] = []) throws -> [LinkJudge.Finding]
+  {
+    var judge = try LinkJudge(exclude: [], excludedFragments: fragments.map { try Pattern($0) }, checksOtherSites: true)
+    for (result, evidence) in [
+      Self.result("/a", #"{"status":200}"#, evidence: #"{"ids":[],"html":true}"#), Self.redirect("/old", to: "/a"),
+      Self.result("/script", #"{"status":200}"#, evidence: #"{"ids":[]}"#), Self.result("/gone", #"{"status":404}"#),
+    ] {
+      try judge.add(JSONValue.parse(result), LinkEvidence(json: JSONValue.parse(evidence), reading: .target))
+    }
+    var page = LinkEvidence()
+    page.setLinks(links, base: Self.origin + "/")
+    return judge.findings(in: LinkEvidence(json: page.json, reading: .links))
+  }
+
+  @Test func anExcludedFragmentNeedsItsPageButNoAnchor() throws {
+    let links = ["/a#9-12", "/old#9-12", "/a#caf%C3%A9", "/a#a%20b c", "/a#ü", "/a#x=1", "/a#9-x", "/gone#9-12"]
+    let found = try findings(
+      links.map { .init($0) }, excluding: [#"^\d+-\d+$"#, "^café$", "^a%20b c$", "^%C3%BC", "="])
+    #expect(found.map(\.link) == [Self.origin + "/a#9-x", Self.origin + "/gone#9-12"])
+    #expect(found.map(\.problem.isMissingAnchor) == [true, false])
+  }
+
+  @Test func onlyASubresourceIsUncheckedForBeingHTML() throws {
+    let found = try findings([
+      .init("a", roles: .hyperlink), .init("./a"), .init("/script", roles: .subresource),
+      .init("/old", roles: .hyperlink), .init("/old", roles: .subresource),
+    ])
+    #expect(found.map(\.link) == [Self.origin + "/old"])
+    #expect(found.map(\.problem.verdict) == [.unchecked])
+  }
+
+  @Test func controlCharactersArePercentEncoded() throws {
+    let found = try findings([.init("/a#%1B[2J%0Aé%C2%9B"), .init("http://a\u{1b}[2J\u{7f}/")])
+    #expect(found[0].problem.reason == "the page has no anchor #%1B[2J%0Aé%C2%9B")
+    #expect(found[1].link == "http://a%1B[2J%7F/")
   }
 
   @Test func onlyAnInvalidHTTPURLIsDead() throws {

@@ -19,6 +19,19 @@ import Testing
     #expect(references("<img srcset='\(value)'>").assets == urls)
   }
 
+  @Test func knowsHowEachURLIsUsed() {
+    let page = references(
+      """
+      <link rel=next href=no><a href=a></a><iframe src=no></iframe><area href=b><link rel=canonical href=here>
+      <img src=1 srcset=2><script src=3></script><script type=Module src=4></script><link rel='shortcut icon' href=5>
+      <link rel=stylesheet href=6><source srcset=7><script type=text/ng-template src=no></script><object data=no>
+      <embed src=no><link rel=alternate href=no><link rel=canonical href=no>
+      """)
+    #expect(page.hyperlinks.map { page.links.links[$0].href } == ["a", "b"])
+    #expect(page.subresources.map { page.assets[$0] } == ["1", "2", "3", "4", "5", "6", "7"])
+    #expect(page.canonical == "here")
+  }
+
   @Test func separatesAssetsFromLinks() {
     let page = references(
       """

@@ -53,10 +53,10 @@ import Testing
   @Test("each flag of a job keeps reading or ignoring the environment, as scripts expect", arguments: ["run", "crawl"])
   func ignoredVariables(name: String) throws {
     let ignoring = """
-      at cache check-links cookie curl data data-binary each events first flags-from follow follow-actions form \
-      fresh id-column idempotency-header ignore-check internal-only login markdown markdown-from oauth2 offline \
-      ok-if only-new read-store repeatable report resend resume retry-failed sha256 skipped store \
-      stop-after-failures upload-file url user
+      at cache check-links cookie curl data data-binary each events exclude-fragment first flags-from follow \
+      follow-actions form fresh id-column idempotency-header ignore-check internal-only login markdown \
+      markdown-from oauth2 offline ok-if only-new public-url read-store repeatable report resend resume \
+      retry-failed sha256 skipped store stop-after-failures upload-file url user
       """
     let flags = try Command.named(name).flags
     var names = Set(ignoring.split(separator: " ").map(String.init))

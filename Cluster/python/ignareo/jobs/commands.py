@@ -91,6 +91,7 @@ def crawl(
 
     Args:
         url: the start URL, or several that share a scope. With the path of a file, each row is a site of its own.
+            With `check_links=True`, it may be the directory of a static site.
         flags: any flag of `ignareo crawl --help`: `depth=2`, `within="/docs/"`, `sitemap=True`. The other arguments are
             as for `fetch`.
     """

@@ -39,6 +39,14 @@ package struct Directory: Sendable {
     return String(decoding: resolved.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
   }
 
+  /// Returns the target of a symbolic link (readlink(2)), or nil if `path` is another kind of file.
+  package static func linkTarget(at path: String) throws(FileError) -> String? {
+    var target = [CChar](repeating: 0, count: Int(PATH_MAX))
+    let count = readlink(path, &target, target.count)
+    guard try succeeded(Int32(count), unless: EINVAL, "read the link \(path)") else { return nil }
+    return String(decoding: target.prefix(count).map { UInt8(bitPattern: $0) }, as: UTF8.self)
+  }
+
   /// Returns the names of the entries in unspecified order, without `.` and `..`. The result is empty if the directory
   /// does not exist.
   package static func names(in path: String) throws(FileError) -> [String] {

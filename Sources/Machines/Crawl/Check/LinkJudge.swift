@@ -12,6 +12,14 @@ package struct LinkJudge {
     /// Absolute, unless it is not a valid URL.
     package let link: String
     package let problem: LinkProblem
+
+    /// Encodes control characters, with which a page could write to the terminal of the report's reader.
+    fileprivate init(link: String, problem: LinkProblem) {
+      self.link = PercentEncoding.encodingControls(in: link)
+      var problem = problem
+      problem.reason = PercentEncoding.encodingControls(in: problem.reason)
+      self.problem = problem
+    }
   }
 
   /// Each task follows at most `CrawlLimits.redirects` redirects, but the chains of several tasks may connect.
@@ -20,12 +28,18 @@ package struct LinkJudge {
   /// Whether the crawl has ended. Until then, a link without a result has no finding.
   package var isComplete = false
   private let exclude: [Pattern]
+  private let excludedFragments: [Pattern]
   private let checksOtherSites: Bool
+  private let preview: SitePreview?
   private var targets = LinkTargets()
 
   /// Takes the command's current filters, which may have changed since a resumed crawl read its first pages.
-  package init(exclude: [Pattern], checksOtherSites: Bool) {
+  package init(
+    exclude: [Pattern], excludedFragments: [Pattern] = [], checksOtherSites: Bool, preview: SitePreview? = nil
+  ) {
     self.exclude = exclude
+    self.excludedFragments = excludedFragments
+    self.preview = preview
     self.checksOtherSites = checksOtherSites
   }
 
@@ -33,7 +47,7 @@ package struct LinkJudge {
 
   /// Returns one finding for each distinct link of the page that is dead or could not be checked.
   package func findings(in page: LinkEvidence) -> [Finding] {
-    let base = BaseURL(page: page.base ?? "", baseHref: nil)
+    let base = page.base.flatMap { ParsedURL($0)?.withoutCredentials }
     let skipReasons = page.skipReasons
     var reported: Set<OnceKey> = []
     var findings: [Finding] = []
@@ -42,16 +56,25 @@ package struct LinkJudge {
     func omitting(from link: String) -> [Finding] {
       findings + [Finding(link: link, problem: .unchecked("its page has too many links from this one on"))]
     }
-    for text in page.links {
-      guard bytesLeft > 0 else { return omitting(from: text) }
-      let link = base.url(of: text)?.withoutCredentials
-      bytesLeft -= link?.bytes.count ?? CrawlLimits.urlBytes
-      guard let problem = link.map({ problem(of: $0, skipReasons) }) ?? problem(ofInvalid: text),
-        case let absolute = link?.text ?? text, reported.insert(OnceKey(absolute.utf8)).inserted
+    for link in page.links {
+      guard bytesLeft > 0 else { return omitting(from: link.href) }
+      let resolved = ResolvedLink(link.href, base: base, preview: preview)
+      bytesLeft -= resolved?.target.bytes.count ?? CrawlLimits.urlBytes
+      guard let problem = resolved.map({ problem(of: link, $0, skipReasons) }) ?? problem(ofInvalid: link.href),
+        case let absolute = resolved?.url.withoutCredentials.text ?? link.href,
+        reported.insert(OnceKey(absolute.utf8)).inserted
       else { continue }
       findings.append(Finding(link: absolute, problem: problem))
     }
     return page.firstOmittedLink.map(omitting) ?? findings
+  }
+
+  /// Whether a task has reported on the URL, or on one that counts as the same page.
+  func hasResult(for url: CrawlURL) -> Bool { targets[LinkTargets.Address(url)] != nil }
+
+  /// Whether a task has read a page at the URL, as it does only at the crawl's own origins.
+  func hasRead(_ url: CrawlURL) -> Bool {
+    if case .page = targets[LinkTargets.Address(url)]?.outcome { true } else { false }
   }
 
   /// Judges a link that could not be parsed. Returns nil if it has a scheme other than HTTP, or is excluded.
@@ -61,23 +84,46 @@ package struct LinkJudge {
     guard bytes.dropFirst(scheme.count).first != .colon || ["http", "https"].contains(scheme.lowercased) else {
       return nil
     }
-    var steps = CrawlLimits.stepsPerURL
-    for pattern in exclude where (try? pattern.firstMatch(in: bytes.span, groups: 0, stepsLeft: &steps)) != nil {
-      return nil
-    }
+    guard !Self.matches(exclude, bytes) else { return nil }
     // `ParsedURL` refuses the host names that need Unicode normalization.
     return bytes.allSatisfy { $0 < 0x80 } ? .dead("not a valid URL") : .unchecked("the URL could not be parsed")
   }
 
-  private func problem(of link: ParsedURL, _ skipReasons: [OnceKey: SkipReason]) -> LinkProblem? {
-    guard let url = CrawlURL(link) else { return nil }
-    var chain: [LinkTargets.Redirect] = []
-    guard let problem = follow(url, skippedFor: skipReasons[url.exactKey], fragment: link.fragment, &chain) else {
-      return nil
+  private static func matches(_ patterns: [Pattern], _ text: [UInt8]) -> Bool {
+    var steps = CrawlLimits.stepsPerURL
+    return patterns.contains { (try? $0.firstMatch(in: text.span, groups: 0, stepsLeft: &steps)) != nil }
+  }
+
+  private func problem(of link: LinkEvidence.Link, _ resolved: ResolvedLink, _ skipReasons: [OnceKey: SkipReason])
+    -> LinkProblem?
+  {
+    guard let url = CrawlURL(resolved.target) else { return nil }
+    // Such a link has often just lost the site's path, so omitting it like other sites' links would hide a mistake.
+    if resolved.leavesDirectory, !checksOtherSites, !isExcluded(url) {
+      return .unchecked("it leads out of the path of --public-url; without --internal-only, it is requested there")
     }
-    guard let last = chain.last else { return problem }
-    let reason = "redirects to \(last.location ?? "another URL"): \(problem.reason)"
-    return LinkProblem(verdict: problem.verdict, reason: reason)
+    var chain: [LinkTargets.Redirect] = []
+    let problem = follow(url, skippedFor: skipReasons[url.exactKey], &chain) { anchors, isHTML, keepsFragment in
+      if isHTML, link.roles.contains(.subresource) {
+        return .unchecked("the response is an HTML page, and not an image, script or style sheet")
+      }
+      guard keepsFragment, let fragment = resolved.target.fragment,
+        var missing = targets.anchors.problem(of: fragment, in: anchors), !isExcluded(fragment: fragment, of: link)
+      else { return nil }
+      missing.isMissingAnchor = true
+      return missing
+    }
+    guard var problem, let last = chain.last else { return problem }
+    problem.reason = "redirects to \(last.location ?? "another URL"): \(problem.reason)"
+    return problem
+  }
+
+  /// Matches the fragment as the page wrote it, as the report shows it, and decoded.
+  private func isExcluded(fragment: String, of link: LinkEvidence.Link) -> Bool {
+    let written = link.href.utf8.drop { $0 != UInt8(ascii: "#") }.dropFirst()
+    return [Array(written), Array(fragment.utf8), PercentEncoding.decoded(fragment.utf8, plusIsSpace: false)].contains {
+      Self.matches(excludedFragments, $0)
+    }
   }
 
   /// Follows the recorded redirects from `url`, and returns the problem at their end, or nil if there is none to
@@ -86,9 +132,10 @@ package struct LinkJudge {
   /// - Parameters:
   ///   - firstReason: why the linking page's task has skipped `url`, if it has.
   ///   - chain: receives the redirects that lead to the problem.
+  ///   - examine: judges the page at the end. `keepsFragment` is false if a redirect has replaced the link's fragment.
   private func follow(
-    _ url: CrawlURL, skippedFor firstReason: SkipReason?, fragment: String?,
-    _ chain: inout [LinkTargets.Redirect]
+    _ url: CrawlURL, skippedFor firstReason: SkipReason?, _ chain: inout [LinkTargets.Redirect],
+    examine: (AnchorIndex.Page, _ isHTML: Bool, _ keepsFragment: Bool) -> LinkProblem?
   ) -> LinkProblem? {
     var visited: [OnceKey] = []
     while chain.count <= Self.maxRedirectChain {
@@ -111,9 +158,7 @@ package struct LinkJudge {
       case .skipped(let reason): return LinkProblem(skippedFor: reason)
       case .problem(let index): return targets.problems[Int(index)]
       case .redirect(let index): chain.append(targets.redirects[Int(index)])
-      case .page(let page):
-        guard let fragment, !chain.contains(where: \.replacesFragment) else { return nil }
-        return targets.anchors.problem(of: fragment, in: page)
+      case .page(let page, let isHTML): return examine(page, isHTML, !chain.contains(where: \.replacesFragment))
       }
     }
     return endlessRedirectProblem(chain, "too many redirects")
@@ -130,7 +175,7 @@ package struct LinkJudge {
 
   /// Whether a URL that a node has excluded is still excluded. True if that cannot be decided, as for escapes that only
   /// the charset of the linking page decodes.
-  private func isExcluded(_ url: CrawlURL?) -> Bool {
+  func isExcluded(_ url: CrawlURL?) -> Bool {
     guard let url, !url.isCloudflarePath else { return true }
     var steps = CrawlLimits.stepsPerURL
     return url.matches(exclude, decoder: nil, steps: &steps) != false

@@ -3,7 +3,9 @@ package struct LinkProblem: Hashable, Sendable {
   package enum Verdict: String, Sendable { case dead, unchecked }
 
   package let verdict: Verdict
-  package let reason: String
+  package internal(set) var reason: String
+  /// Whether the link's page exists, and only lacks the anchor.
+  package internal(set) var isMissingAnchor = false
 
   static func dead(_ reason: String) -> LinkProblem { LinkProblem(verdict: .dead, reason: reason) }
   static func unchecked(_ reason: String) -> LinkProblem { LinkProblem(verdict: .unchecked, reason: reason) }

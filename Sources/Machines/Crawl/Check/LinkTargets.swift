@@ -8,8 +8,8 @@ struct LinkTargets {
   enum Outcome {
     /// The URL works, and its element ids are unknown.
     case fine
-    /// The URL is an HTML page with these element ids.
-    case page(AnchorIndex.Page)
+    /// The URL is a page with these element ids. `isHTML` is as in `LinkEvidence`.
+    case page(AnchorIndex.Page, isHTML: Bool)
     /// An index into `problems`.
     case problem(Int32)
     /// An index into `redirects`.
@@ -95,7 +95,9 @@ struct LinkTargets {
     case let status where [404, 410].contains(status): return intern(.dead("status \(status)"))
     case let status where [301, 302, 303, 307, 308].contains(status):
       return intern(.dead("status \(status) without a Location"))
-    default: return evidence.ids.map { .page(anchors.add($0, incompleteness: evidence.incompleteness)) } ?? .fine
+    default:
+      guard let ids = evidence.ids else { return .fine }
+      return .page(anchors.add(ids, incompleteness: evidence.incompleteness), isHTML: evidence.isHTML)
     }
   }
 

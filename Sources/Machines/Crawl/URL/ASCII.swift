@@ -1,11 +1,13 @@
 extension UInt8 {
   static let slash = UInt8(ascii: "/")
   static let colon = UInt8(ascii: ":")
+  static let dot = UInt8(ascii: ".")
   static let question = UInt8(ascii: "?")
   static let percent = UInt8(ascii: "%")
   static let star = UInt8(ascii: "*")
   static let dollar = UInt8(ascii: "$")
   static let equals = UInt8(ascii: "=")
+  static let zeroDigit = UInt8(ascii: "0")
 
   var isDigit: Bool { self &- 0x30 < 10 }
   var isLetter: Bool { (self | 0x20) &- 0x61 < 26 }

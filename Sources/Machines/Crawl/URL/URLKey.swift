@@ -9,7 +9,7 @@ extension CrawlURL {
   package func key(_ revision: CrawlRevision) -> OnceKey { OnceKey(isPlain ? bytes : canonical(revision)) }
 
   /// The key for a URL that is exempt from the duplicate rules. Only its percent-encoding is normalized.
-  var literalKey: OnceKey { OnceKey(originBytes + PercentEncoding.normalized(pathAndQuery)) }
+  package var literalKey: OnceKey { OnceKey(originBytes + PercentEncoding.normalized(pathAndQuery)) }
 
   /// A hash of the URL exactly as it is.
   var exactKey: OnceKey { OnceKey(bytes) }

@@ -77,6 +77,12 @@ struct CrawlPosition: Sendable {
   /// False for the kinds whose URL is only checked: links outside the scope, and links that the crawl may not read.
   var followsLinks: Bool { step.kind != .external && step.kind != .check }
 
+  /// Whether the response is a file of a directory at one of its other URLs, such as `/guide/index.html` for `/guide/`.
+  /// The task of the file's own URL checks its links.
+  func isDuplicateFile(_ response: HTTPClientResponse) -> Bool {
+    crawl.options.preview?.isDirectory == true && CrawlURL(response.url)?.literalKey != url.literalKey
+  }
+
   /// The position after a redirect that this task follows itself.
   func redirected(to target: CrawlURL) -> CrawlPosition {
     var next = self
@@ -218,7 +224,7 @@ struct CrawlPosition: Sendable {
     guard [301, 302, 303, 307, 308].contains(head.status), let location = head.headers.firstValue("location") else {
       return nil
     }
-    let parsed = ParsedURL(location, base: ParsedURL(url.text))
+    let parsed = ParsedURL(location, base: ParsedURL(url.text)).map { crawl.options.preview?.target(of: $0) ?? $0 }
     let target = parsed.flatMap { CrawlURL($0) }
     var filter = filter(for: page, steps: .max)
     // Why the target is not followed, or nil if it is.

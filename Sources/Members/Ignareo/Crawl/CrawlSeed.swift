@@ -25,6 +25,8 @@ struct CrawlSeed: Sendable {
   private let context: TaskContext
 
   init(_ seed: CrawlArgument.Seed, _ request: FetchRequest, _ context: TaskContext) {
+    var seed = seed
+    if let preview = context.runner.checkedSite?.preview { seed.options.read(preview) }
     self.seed = seed
     self.request = request
     self.context = context
@@ -35,7 +37,26 @@ struct CrawlSeed: Sendable {
     try refuseSecrets()
     try refuseOldCoordinator()
     try await context.waitForStartTime()
+    if let directory = context.runner.checkedSite?.directory { return try await start(in: directory.host) }
     return seed.options.hasSeparateSites ? try await startRow(sharing: existingPlan) : try await startAll()
+  }
+
+  /// Starts the link check of a directory with sitemaps of its pages. Its root need not be a page.
+  private func start(in host: StaticHost) async throws -> JSONValue {
+    let root = seed.startURLs[0]
+    let plan = plan(seed.options, sites: [CrawlSite(origin: root.origin, isStart: true)])
+    context.run.shared.begin()
+    var output = PageOutput()
+    output.add(
+      try await context.offLoop { [masks = context.run.shared.masks] in
+        var filter = LinkFilter(plan, at: root, step: nil, masks: masks, steps: CrawlLimits.stepsPerPage)
+        let sitemaps = host.sitemaps + (plan.options.readsSitemaps ? [host.ownSitemap] : [])
+        filter.start(sitemaps: sitemaps, of: root.origin, isPublic: false)
+        return filter.children
+      })
+    try context.additions().setContext(plan.json)
+    try output.commit(to: context)
+    return resultValue(plan.sites).appending(membersOf: output.reports ?? .null)
   }
 
   /// Starts one site of a crawl with separate sites. The sitemaps are left to the start URL's task, so that a failing

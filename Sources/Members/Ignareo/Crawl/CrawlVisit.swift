@@ -71,6 +71,8 @@ final class CrawlVisit {
   func value() async throws -> JSONValue {
     do { return try await fetch() } catch let failure as TaskFailure where isBrokenProbe(failure) {
       return ProbeStep.value
+    } catch let obstacle as LinkObstacle {
+      return value(of: obstacle)
     } catch let failure as TaskFailure where position.crawl.row != nil {
       // `nonRetryableIfWaitIsLong` keeps one site's long `Retry-After` from delaying the job.
       if position.step.kind == .start { throw failure.nonRetryableIfWaitIsLong }
@@ -160,21 +162,24 @@ final class CrawlVisit {
     try await position.prepareStartURL(with: template.plan.request, context)
   }
 
-  /// Checks a link to an external site. An obstacle (a reason why the site cannot be checked) becomes the task's result
-  /// instead of failing it.
+  /// Checks a link to an external site.
   @inline(never)
   private func checkOtherSite() async throws -> JSONValue {
     let otherSite = (position.url.origin, position.crawl)
     let visit = Visit(cookies: CookieJar(), referrer: referrer, traversal: .crawl(nil), otherSite: otherSite)
-    do { return try await pipeline(at: position, visit).value() } catch let obstacle as OtherSiteLayer.Obstacle {
-      var evidence = LinkEvidence()
-      if obstacle.status == nil { evidence.obstacle = obstacle.cause }
-      return .object { value in
-        value.member("status", obstacle.status.map(JSONValue.int) ?? .null)
-        value.member("url", position.url.text)
-        for name in ["content_type", "location"] { value.member(name, JSONValue.null) }
-        value.member(LinkEvidence.field, evidence.json)
-      }
+    return try await pipeline(at: position, visit).value()
+  }
+
+  /// The result value for a URL that could not be checked.
+  @inline(never)
+  private func value(of obstacle: LinkObstacle) -> JSONValue {
+    var evidence = LinkEvidence()
+    if obstacle.status == nil { evidence.obstacle = obstacle.cause }
+    return .object { value in
+      value.member("status", obstacle.status.map(JSONValue.int) ?? .null)
+      value.member("url", position.url.text)
+      for name in ["content_type", "location"] { value.member(name, JSONValue.null) }
+      value.member(LinkEvidence.field, evidence.json)
     }
   }
 

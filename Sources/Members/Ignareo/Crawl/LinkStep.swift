@@ -19,7 +19,8 @@ struct LinkStep: PageStep {
   func apply(to page: Page, _ output: inout PageOutput) throws {
     let response = page.response
     let location = try position.followRedirect(page, &output)
-    let hasLinks = !response.body.isEmpty && response.head.isPage && position.followsLinks
+    let hasLinks =
+      !response.body.isEmpty && response.head.isPage && position.followsLinks && !position.isDuplicateFile(response)
     let selected = hasLinks ? try selectedLinks(of: page) : nil
     let references = position.checksAnchors && response.head.isPage ? try page.references() : nil
     if hasLinks, !position.crawl.ignoresLinks(of: position.step) {
@@ -111,10 +112,7 @@ struct LinkStep: PageStep {
     output.isNofollow = isNofollow
     // A depth limit requires that each page is first reached through its shortest chain of links.
     if position.crawl.options.depth != nil { output.isBreadthFirst = true }
-    if let references {
-      let base = BaseURL(page: position.url.text, baseHref: links.base)
-      output.evidence?.setLinks(links.links.map(\.href) + references.assets, base: base.text)
-    }
+    if let references { output.evidence?.setLinks(of: references, base: filter.base(of: links)) }
     // Warns about a page whose content only its scripts render, as in a single-page application.
     guard links.hasScript, ScriptShell.matches(try page.text() ?? [], links: links) else { return }
     let url = URLTarget.forDisplay(page.response.url)
@@ -128,9 +126,10 @@ struct LinkStep: PageStep {
   private func recordIDs(_ references: PageReferences, of page: Page, _ output: inout PageOutput) throws {
     let response = page.response
     // A body without a content type may be any kind of file, in which a URL fragment need not refer to an element ID.
-    let isHTML = response.head.isHTML || FileKind(Array(response.body.prefix(StoreLimits.sniffedBytes))) == .html
-    guard isHTML, response.status == 200 else { return }
+    let beginsWithHTML = FileKind(Array(response.body.prefix(StoreLimits.sniffedBytes))) == .html
+    guard response.head.isHTML || beginsWithHTML, response.status == 200 else { return }
     var evidence = output.evidence ?? LinkEvidence()
+    evidence.isHTML = response.head.isHTML && beginsWithHTML
     if response.bodyBytes > response.body.count {
       evidence.incompleteness = .truncated
     } else if ScriptShell.matches(try page.text() ?? [], links: references.links) {

@@ -45,7 +45,8 @@ struct RobotsFetch: Sendable {
     // A redirect to another origin drops nearly all headers, not only those that look like credentials.
     request.hasStrictScope = true
     request.maxBodyBytes = CrawlLimits.robotsBytes
-    request.followsRedirects = true
+    // A preview may redirect to its public URL, which must not be requested.
+    request.followsRedirects = options.preview == nil
     request.maxRedirects = CrawlLimits.robotsRedirects
     // A public site must not redirect the request to a private address.
     request.staysPublic = true

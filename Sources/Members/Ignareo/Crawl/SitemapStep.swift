@@ -32,13 +32,16 @@ struct SitemapStep: PageStep {
     var filter = position.filter(for: page, steps: CrawlLimits.stepsPerPage)
     filter.list(sitemap)
     output.add(filter.children)
-    // A broken-link check records the sitemap's in-scope entries as its links.
-    if position.crawl.options.checksLinks, !sitemap.isIndex {
-      let base = BaseURL(page: position.url.text, baseHref: nil)
+    // A link check records the in-scope entries of a site's own sitemap as its links.
+    let preview = position.crawl.options.preview
+    let isGenerated = preview?.isInDirectory(position.url) == true && StaticHost.isGenerated(position.url)
+    if position.crawl.options.checksLinks, !sitemap.isIndex, !isGenerated {
+      let base = ParsedURL(position.url.text)
       let pages = sitemap.locations.filter {
-        base.url(of: $0).flatMap { CrawlURL($0) }.map(position.crawl.isInScope) == true
+        ResolvedLink($0, base: base, preview: preview).flatMap { CrawlURL($0.target) }.map(position.crawl.isInScope)
+          == true
       }
-      output.evidence?.setLinks(pages, base: base.text)
+      output.evidence?.setLinks(pages.map { LinkEvidence.Link($0) }, base: position.url.text)
     }
     return sitemap.locations.count
   }

@@ -86,6 +86,9 @@ struct Fetcher {
   @inline(never)
   private func layers(for request: FetchRequest) -> any FetchLayer {
     var layer: any FetchLayer = Transport(context: context)
+    if let directory = context.runner.checkedSite?.directory {
+      layer = DirectoryLayer(directory: directory, context: context, next: layer)
+    }
     // `otherSite` is set if the request checks a link that leads outside the crawl.
     if let (origin, crawl) = visit?.otherSite {
       layer = OtherSiteLayer(origin: origin, crawl: crawl, context: context, next: layer)

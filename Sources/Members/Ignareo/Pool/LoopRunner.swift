@@ -33,6 +33,7 @@ package final class LoopRunner: @unchecked Sendable {
   let tokens: TokenCache
   /// The node's circuit breakers, which stop a crawl's link checks to external sites that keep failing.
   let breakers: CircuitBreakers
+  let checkedSite: CheckedSite?
   /// Records the start and end of each attempt. Set only for a node that is embedded in another command.
   private let attemptLog: AttemptLog?
   /// How long a cancelled task may clean up before its result is reported anyway.
@@ -68,7 +69,7 @@ package final class LoopRunner: @unchecked Sendable {
   init(
     loop: EventLoop, types: TaskTypes, log: Log, http: HTTPClientConfiguration = HTTPClientConfiguration(),
     workers: WorkerPools = .none, stores: Stores = Stores(), tokens: TokenCache = TokenCache(),
-    breakers: CircuitBreakers = CircuitBreakers(), attemptLog: AttemptLog? = nil,
+    breakers: CircuitBreakers = CircuitBreakers(), attemptLog: AttemptLog? = nil, checkedSite: CheckedSite? = nil,
     cleanupTimeout: Duration = Limits.cleanupTimeout
   ) {
     self.http = http
@@ -81,6 +82,7 @@ package final class LoopRunner: @unchecked Sendable {
     self.stores = stores
     self.tokens = tokens
     self.attemptLog = attemptLog
+    self.checkedSite = checkedSite
     self.cleanupTimeout = cleanupTimeout
   }
 

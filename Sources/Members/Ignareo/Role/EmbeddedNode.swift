@@ -22,7 +22,7 @@ package final class EmbeddedNode: Sendable {
       loops: try NodeRole.loops(configuration.loops, first: loop), capacity: configuration.capacity, types: types,
       connectionsPerHost: configuration.connectionsPerHost, memory: configuration.cluster.memory,
       targets: rules.isEmpty ? nil : TargetGuard(rules), stores: configuration.stores,
-      attemptLog: configuration.attemptLog, log: log)
+      attemptLog: configuration.attemptLog, checkedSite: configuration.checkedSite, log: log)
     _ = try service.listen(.inProcess(port: port))
     // The endpoints for cluster membership respond with 404, because this node is not in a cluster.
     let notFound = { (exchange: HTTPExchange) in exchange.respond(.notFound(exchange.request.path)) }

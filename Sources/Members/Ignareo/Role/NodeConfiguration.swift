@@ -40,6 +40,8 @@ package struct NodeConfiguration: Sendable {
   package var stores = Stores()
   /// The log of started and finished tasks. Set only for a node that is embedded in another command.
   package var attemptLog: AttemptLog?
+  /// The directory or preview whose links are checked. Set only for a node that is embedded in that command.
+  package var checkedSite: CheckedSite?
 
   /// Creates a configuration with the documented defaults.
   package init(cluster: ClusterOptions = ClusterOptions(role: .node)) {

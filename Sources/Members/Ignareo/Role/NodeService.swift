@@ -43,20 +43,20 @@ package final class NodeService: @unchecked Sendable {
   package convenience init(
     loops: [EventLoop], capacity: Int, types: TaskTypes, connectionsPerHost: Int = Limits.connectionsPerHost,
     memory: Int = .max, grace: Duration? = nil, targets: TargetGuard? = nil, stores: Stores = Stores(),
-    attemptLog: AttemptLog? = nil, log: Log
+    attemptLog: AttemptLog? = nil, checkedSite: CheckedSite? = nil, log: Log
   ) {
     var shards = ShardRegistry.Bounds(grace: grace ?? Limits.shardGrace)
     shards.maxIdleBytes = min(Limits.maxFinishedShardBytes, memory / 8)
     self.init(
       loops: loops, capacity: capacity, types: types, connectionsPerHost: connectionsPerHost, memory: memory,
-      shards: shards, targets: targets, stores: stores, attemptLog: attemptLog, log: log)
+      shards: shards, targets: targets, stores: stores, attemptLog: attemptLog, checkedSite: checkedSite, log: log)
   }
 
   /// - Parameter shards: the time and size limits for retaining coordinators' shards and their results.
   init(
     loops: [EventLoop], capacity: Int, types: TaskTypes, connectionsPerHost: Int = Limits.connectionsPerHost,
     memory: Int = .max, shards: ShardRegistry.Bounds, targets: TargetGuard? = nil, stores: Stores = Stores(),
-    attemptLog: AttemptLog? = nil, log: Log
+    attemptLog: AttemptLog? = nil, checkedSite: CheckedSite? = nil, log: Log
   ) {
     self.connectionsPerHost = connectionsPerHost
     var http = HTTPClientConfiguration()
@@ -79,7 +79,7 @@ package final class NodeService: @unchecked Sendable {
     let runners = loops.map {
       LoopRunner(
         loop: $0, types: types, log: log, http: http, workers: workers, stores: stores, tokens: tokens,
-        breakers: breakers, attemptLog: attemptLog)
+        breakers: breakers, attemptLog: attemptLog, checkedSite: checkedSite)
     }
     let loopWatch = LoopWatch(runners)
     let pool = TaskPool(runners: runners, capacity: capacity, types: types, memory: memory, log: log)

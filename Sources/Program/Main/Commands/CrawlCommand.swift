@@ -1,12 +1,13 @@
 /// `ignareo crawl`, which runs a job that follows links.
 extension Command {
   static let crawl = Command(
-    "crawl", "URL...|FILE", "crawls sites, with one result for each URL; repeat the command to resume it",
+    "crawl", "URL...|FILE|DIR", "crawls sites, with one result for each URL; repeat the command to resume it",
     examples: [
       "ignareo crawl https://docs.example/ --extract 'title=h1::text' -o pages.csv",
       "ignareo crawl https://shop.example/ --follow a.next --each li --extract name=h3 -o items.csv",
       "ignareo crawl https://docs.example/ --markdown --save docs/ -o pages.csv",
       "ignareo crawl https://docs.example/ --check-links --report dead.csv",
+      "ignareo crawl public/ --check-links --public-url https://docs.example/ --internal-only",
       "ignareo crawl https://docs.example/guide/ --within /guide/ --save site/ -o saved.csv",
       "ignareo crawl https://docs.example/ --cache cache/ -o changes.csv",
       "ignareo crawl domains.csv --max-pages-per-site 10 --extract 'title=title' -o pages.csv",
@@ -24,6 +25,8 @@ extension Command {
       or 410 is ok, unless you pass --arg 'expect_status=<400'.
       With --check-links, a dead link gives 1, and one that could not be checked only warns. The findings replace the \
       results unless you ask for those, and --report FILE then remembers the crawl as --output would.
+      DIR needs --check-links, and is checked as a static host would serve it. A check of DIR or with --public-url \
+      runs on this machine, and never resumes.
       \(FailConditions.details)
       """,
     flags: CrawlFlags.flags, groupsFlags: true

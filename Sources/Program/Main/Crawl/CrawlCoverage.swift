@@ -18,8 +18,8 @@ final class CrawlCoverage: JobReporter, @unchecked Sendable {
 
   /// The list for `--skipped`; nil without that flag.
   private var skipped: SkippedList?
-  /// Whether the flags limit the crawl to its start URLs, so that finding a single page is expected.
-  private let isLimitedToStartURLs: Bool
+  /// Whether a single page is no surprise: the flags limit the crawl to its start URLs, or it reads a whole directory.
+  private let mayHaveOnePage: Bool
   /// Detects `--follow` selectors that match no link.
   private var follow: FollowWatch
   /// The number of results that are not redirects, capped at two.
@@ -32,11 +32,12 @@ final class CrawlCoverage: JobReporter, @unchecked Sendable {
   private var replay: ReplayWatch?
   private(set) var setups: CrawlSetup.Counts? = CrawlSetup.Counts()
 
-  init(_ flags: ScannedFlags, hasSeparateSites: Bool) throws(UsageError) {
-    sites = hasSeparateSites ? SiteWatch() : nil
+  init(_ flags: ScannedFlags, _ start: CrawlStart) throws(UsageError) {
+    sites = start.isFile ? SiteWatch() : nil
     skipped = try SkippedList(flags)
-    isLimitedToStartURLs =
-      flags.text(.depth) == "0" || [AnyFlag.maxURLs, .maxPagesPerSite].contains { flags.text($0) == "1" }
+    mayHaveOnePage =
+      start.directory != nil || flags.text(.depth) == "0"
+      || [AnyFlag.maxURLs, .maxPagesPerSite].contains { flags.text($0) == "1" }
     follow = FollowWatch(flags)
     replay = try ReplayWatch(flags)
   }
@@ -111,7 +112,7 @@ final class CrawlCoverage: JobReporter, @unchecked Sendable {
       return notices + follow.warnings(isComplete: isComplete, skipped: counts, listing: listingAdvice)
     }
     // Warn if a finished crawl found only one page, unless a limit or a failed request explains that.
-    guard isComplete, !isLimitedToStartURLs, !hasReachedLimit else { return notices }
+    guard isComplete, !mayHaveOnePage, !hasReachedLimit else { return notices }
     if let sites { return notices + [sites.sitesWithOnePage(listing: listingAdvice)].compactMap(\.self) }
     guard pageCount == 1, !hasFailure else { return notices }
     let reasons = counts.map { "\(Table.printable($0.reason)): \($0.count)" }.joined(separator: ", ")

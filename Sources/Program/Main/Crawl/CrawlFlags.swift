@@ -2,6 +2,7 @@ import Coordinator
 import Crawl
 import Fetch
 import Flags
+import Ignareo
 import JSON
 import Job
 import Messages
@@ -63,28 +64,43 @@ enum CrawlFlags {
     .within, .follow, .exclude, .include, .skipped, .depth, .maxURLs, .maxPagesPerSite, .sitemap, .checkExternal,
     .ignoreRobots, .followActions, .pageArg,
     .url.described(as: "with a FILE: each site's start URL, such as '{{Website}}'"), .keepSiteColumns, .checkLinks,
-    .internalOnly, .report,
+    .internalOnly, .publicURL, .excludeFragment, .report,
   ]
   static let flags = ownFlags + ClusterClient.flags + SubmitPlan.pageFlags + RunPlan.jobFlags
 
-  static func plan(_ flags: ScannedFlags) throws(UsageError) -> RunPlan {
+  static func plan(_ flags: ScannedFlags) throws -> RunPlan {
     let start = try CrawlStart(flags)
     let arguments = try self.arguments(flags, start)
     try check(start.isFile ? arguments.setting("url", to: nil) : arguments, url: start.urls.first ?? exampleURL, flags)
     try ReportFile.check(.skipped, in: flags)
-    try LinkCheckFlags.check(flags)
+    try LinkCheckFlags.check(flags, start)
     let writesResults = !LinkCheckFlags.replacesResults(flags)
     var plan = try RunPlan(flags, submit(flags, start, arguments, isJob: writesResults), writesResults: writesResults)
     if flags.has(.checkLinks) { plan.newestFeature = ("--check-links", MessageVersion.linkChecks) }
     if start.isFile || flags.has(.maxPagesPerSite) {
       plan.newestFeature = (start.isFile ? "a FILE of sites" : "--max-pages-per-site", MessageVersion.sites)
     }
+    if let preview = start.preview { plan.check(try site(preview, in: start.directory)) }
     plan.loginWarning = caution(for: plan, flags)
     guard !plan.submit.source.isDryRun else { return plan }
-    plan.reporters.insert(try CrawlCoverage(flags, hasSeparateSites: start.isFile), at: 0)
+    plan.reporters.insert(try CrawlCoverage(flags, start), at: 0)
     plan.checksLinks = flags.has(.checkLinks)
-    if plan.checksLinks { plan.reporters.append(try LinkAudit(flags)) }
+    if plan.checksLinks { plan.reporters.append(try LinkAudit(flags, start)) }
     return plan
+  }
+
+  private static func site(_ preview: SitePreview, in path: String?) throws(Failure) -> CheckedSite {
+    guard let path else { return CheckedSite(preview) }
+    let name = "'\(Table.printable(path))'"
+    let directory: SiteDirectory
+    do { directory = try SiteDirectory(path, preview: preview) } catch {
+      throw Failure("\(name) cannot be checked: \(Table.printable("cannot \(error)"))")
+    }
+    guard directory.pageCount > 0 else {
+      throw Failure(
+        "\(name) has no .html file, so no link was checked; name the directory into which the site is built")
+    }
+    return CheckedSite(preview, directory: directory)
   }
 
   private static func submit(_ flags: ScannedFlags, _ start: CrawlStart, _ arguments: JSONValue, isJob: Bool)

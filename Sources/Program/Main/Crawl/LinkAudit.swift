@@ -2,6 +2,7 @@ import Crawl
 import Flags
 import JSON
 import Job
+import Messages
 import Pattern
 
 /// Implements `--check-links`. It spools the links of each page as results arrive, and classifies them after the last
@@ -18,7 +19,11 @@ final class LinkAudit: JobReporter, @unchecked Sendable {
   /// The initial state of `judge`, to which `begin()` resets it.
   private let emptyJudge: LinkJudge
   private var judge: LinkJudge
-  /// One JSON line `[PAGE,EVIDENCE]` for each page that has links.
+  private let emptyWatch: PublicURLWatch?
+  private var watch: PublicURLWatch?
+  /// The pages of a directory that could not be read. If no link leads to one, no finding shows that.
+  private var unreadPages = WarningCounts()
+  /// One JSON line `[PAGE,DEPTH,EVIDENCE]` for each page that has links.
   private var spool = LineFile()
   /// The first error in writing to `spool`. If it is set, the spool is incomplete.
   private var failure: JobError?
@@ -28,17 +33,22 @@ final class LinkAudit: JobReporter, @unchecked Sendable {
   /// Whether the results come from a crawl that was started without `--check-links`.
   private var lacksEvidence = false
 
-  init(_ flags: ScannedFlags) throws(UsageError) {
+  init(_ flags: ScannedFlags, _ start: CrawlStart) throws(UsageError) {
     warnedVerdicts = flags.has(.events) ? [.dead, .unchecked] : [.unchecked]
     file = try ReportFile(.report, in: flags, columns: ["page", "link", "verdict", "reason"])
     let exclude = flags.values(.exclude).compactMap { try? Pattern($0) }
-    emptyJudge = LinkJudge(exclude: exclude, checksOtherSites: !flags.has(.internalOnly))
+    emptyJudge = LinkJudge(
+      exclude: exclude, excludedFragments: try LinkCheckFlags.excludedFragments(flags),
+      checksOtherSites: !flags.has(.internalOnly), preview: start.preview)
+    emptyWatch = try PublicURLWatch(flags, start)
     judge = emptyJudge
   }
 
   /// Resets the state. Called before the crawl's complete results are passed to `add`.
   func begin() {
     judge = emptyJudge
+    watch = emptyWatch
+    unreadPages = WarningCounts()
     pageCount = 0
     spool = LineFile()
     failure = nil
@@ -53,7 +63,15 @@ final class LinkAudit: JobReporter, @unchecked Sendable {
     // The crawl's first task reads robots.txt, and its result has evidence whenever links are checked.
     if value?["crawl"]?.isString("robots") == true, evidence == nil { lacksEvidence = true }
     // This first pass reads only what is needed to judge links that point to this URL, such as its element IDs.
-    judge.add(result, LinkEvidence(json: evidence ?? .null, reading: .target))
+    let target = LinkEvidence(json: evidence ?? .null, reading: .target)
+    judge.add(result, target)
+    watch?.observe(result, target)
+    let depth = result["meta"]?["depth"] ?? .null
+    if let obstacle = target.obstacle, depth.int == 0, let url = result["id"]?.string,
+      url.hasPrefix(SitePreview.directoryOrigin + "/")
+    {
+      unreadPages.add(code: "unread_pages", "\(url) (\(obstacle))")
+    }
     // Only a document that was searched for links has a `base` (the URL that its links are relative to). Name the page
     // by its final URL rather than by the task's ID (the requested URL). The two differ if the site redirected the
     // request to test for cookie support.
@@ -61,7 +79,7 @@ final class LinkAudit: JobReporter, @unchecked Sendable {
     pageCount += 1
     guard evidence["links"] != nil else { return }
     let entry = JSONValue.writing { writer in
-      writer.array { list in for cell in [page, evidence] { list.value(cell) } }
+      writer.array { list in for cell in [page, depth, evidence] { list.value(cell) } }
     }
     do { try spool.append(entry.bytes) } catch { failure = failure ?? error }
   }
@@ -81,6 +99,11 @@ final class LinkAudit: JobReporter, @unchecked Sendable {
       try collectFindings(into: &summary) { _ in }
     }
     findings.notices += warnedVerdicts.compactMap(summary.warning)
+    findings.notices += [watch?.warning].compactMap(\.self)
+    for entry in unreadPages.entries {
+      let count = Quantity.counted(entry.count, "unread page")
+      findings.notices.append(.warning(code: entry.code, "\(count), such as \(entry.example)"))
+    }
     findings.members.append(("links", summary.json))
     findings.texts.append(summary.text)
     findings.hasFailed = findings.hasFailed || summary.hasFailed
@@ -92,7 +115,9 @@ final class LinkAudit: JobReporter, @unchecked Sendable {
     let reader = LineFile.Reader(spool)
     while let line = try Failure.wrapping(reader.nextLine) {
       guard let entry = JSONValue(trusted: line).elements, let page = entry[0].string else { continue }
-      let findings = judge.findings(in: LinkEvidence(json: entry[1], reading: .links))
+      let links = LinkEvidence(json: entry[2], reading: .links)
+      watch?.examine(page, depth: entry[1].int ?? 0, links, judge)
+      let findings = judge.findings(in: links)
       summary.add(findings, on: page)
       for finding in findings {
         addRow([page, finding.link, finding.problem.verdict.rawValue, finding.problem.reason].map(JSONValue.string))

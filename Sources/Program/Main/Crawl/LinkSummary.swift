@@ -13,6 +13,7 @@ struct LinkSummary {
   /// The number of dead links. A link counts once for each page that contains it.
   private var dead = 0
   private var unchecked = 0
+  private var hasDeadAnchor = false
   private let pages: Int
   private let hasReport: Bool
   private var lines: [String] = []
@@ -34,6 +35,7 @@ struct LinkSummary {
     for finding in findings {
       let verdict = finding.problem.verdict
       if verdict == .dead { dead += 1 } else { unchecked += 1 }
+      hasDeadAnchor = hasDeadAnchor || verdict == .dead && finding.problem.isMissingAnchor
       guard shownByVerdict[verdict] ?? 0 < (verdict == .dead ? Self.maxShownDead : Self.maxShownUnchecked),
         case let link = finding.link.prefix(Self.maxLinkLength), case let key = Self.groupingKey(of: finding, link),
         shownByLink[key] ?? 0 < Self.maxPagesPerLink
@@ -57,9 +59,10 @@ struct LinkSummary {
     let hidden = dead + unchecked - shownByVerdict.values.reduce(0, +)
     let listing = hasReport ? "the file of --report lists all" : "--report FILE lists all"
     let overflow = hidden > 0 ? ["and \(Quantity.count(hidden)) more; \(listing)"] : []
+    let advice = hasDeadAnchor ? ["if a script resolves a dead anchor, exempt it with --exclude-fragment REGEX"] : []
     let counts = "\(Quantity.count(dead)) dead, \(Quantity.count(unchecked)) unchecked"
     let total = "links on \(Quantity.counted(pages, "page")): \(counts)"
-    return (lines + overflow + [total]).joined(separator: "\n")
+    return (lines + overflow + advice + [total]).joined(separator: "\n")
   }
 
   /// The value of `links` in the command's JSON summary.

@@ -1,5 +1,6 @@
 import Clockwork
 import Job
+import Loop
 import Messages
 
 /// Builds the messages and warnings that `ignareo run` shows for a job's events.
@@ -58,7 +59,7 @@ struct JobMessages: Sendable {
         "the batch \(batch) lacks results that the job has stored, so the coordinator runs on an older copy of its "
           + "data. Writes without a result may have been sent, and are unknown"
       ]
-    case .resuming(let startedAt): return ["resuming the job that started at \(startedAt)"]
+    case .resuming(let startedAt): return ["resuming the job that started at \(startedAt)"] + ageNote(since: startedAt)
     case .startingOver(.urlChanged): return ["the URL has changed, and the job only reads, so it starts over"]
     case .startingOver(.batchMissing): return ["its batch no longer exists, and the job only reads, so it starts over"]
     // The first value is the number of rows with an unknown outcome.
@@ -95,6 +96,15 @@ struct JobMessages: Sendable {
       let again = summary.resent > 0 ? " (\(Quantity.count(summary.resent)) again)" : ""
       return ["sending \(rows(summary.toSend))\(again), and keeping the results of \(Quantity.count(summary.kept))"]
     }
+  }
+
+  /// A link check that resumes does not read its earlier pages again, although the site may have been edited.
+  private func ageNote(since startedAt: String) -> [String] {
+    guard checksLinks, let age = Timestamp(rfc3339: startedAt)?.duration(to: WallClock.now) else { return [] }
+    return [
+      "its stored results are up to \(Quantity.span(seconds: max(0, age.inSeconds))) old, so it misses later edits of "
+        + "those pages; --fresh checks all of them again"
+    ]
   }
 
   /// The warnings for an event. They count toward `--fail-if 'warnings>0'`.

@@ -1,4 +1,5 @@
 import Flags
+import Ignareo
 import IgnareoClient
 import JSON
 import Job
@@ -41,9 +42,12 @@ struct JobRun: Sendable {
     self.tasks = tasks
     self.client = client
     interruption = Interruption(on: client.loop)
-    events = plan.job.emitsResults ? try EventWriter(plan.submit, on: client.loop, onClose: interruption.trigger) : nil
     let stream = plan.job.stateDirectory == nil ? output : nil
-    view = events ?? TerminalView(stream.map { ResultWriter(plan.submit.output, $0, emit: Terminal.show) })
+    let writer = stream.map { ResultWriter(plan.submit.output, $0, emit: Terminal.show) }
+    events =
+      plan.job.emitsResults
+      ? try EventWriter(plan.submit, copyingTo: writer, on: client.loop, onClose: interruption.trigger) : nil
+    view = events ?? TerminalView(writer)
     backend = ClusterBackend(plan, tasks, inputName: inputName, client, interruption, view)
     let name = plan.submit.output.path ?? plan.resumeDirectory?.path ?? (plan.writesResults ? "-" : "the crawl")
     messages = JobMessages(
@@ -137,7 +141,10 @@ struct JobRun: Sendable {
     do {
       switch try await job.follow(batch) {
       case .detached: return Self.detach(from: batch)
-      case .suspended(let cause, _): throw Self.failure(cause, "Only a run with \(flag) can be resumed.")
+      case .suspended(let cause, _):
+        let isResumable = plan.node?.checkedSite == nil
+        throw Self.failure(
+          cause, isResumable ? "Only a run with \(flag) can be resumed." : "The next check starts over.")
       case .ended: break
       }
     } catch {

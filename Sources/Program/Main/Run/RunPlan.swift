@@ -31,7 +31,7 @@ struct RunPlan: Sendable {
 
   var submit: SubmitPlan
   /// The configuration of the embedded node, or nil if the job runs on a remote cluster.
-  let node: NodeConfiguration?
+  private(set) var node: NodeConfiguration?
   let resumeDirectory: ResumeDirectory?
   let login: LoginFlag?
   let cache: CacheFlags?
@@ -139,6 +139,12 @@ struct RunPlan: Sendable {
     // headers and body.
     job.showsResponses = submit.output.path == nil
     job.stateDirectory = resumeDirectory?.statePath ?? job.stateDirectory
+  }
+
+  /// Makes the embedded node read this site. Such a job keeps no state.
+  mutating func check(_ site: CheckedSite) {
+    node?.checkedSite = site
+    job.stateDirectory = nil
   }
 
   /// The `--stop-after` value for a batch. It is off by default for a retry, because all its tasks have failed before,

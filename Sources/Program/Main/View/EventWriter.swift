@@ -18,6 +18,8 @@ final class EventWriter: JobView, @unchecked Sendable {
   let needsValidation = false
 
   private let output: OutputFile
+  /// Also gets each result, if a job without a state directory has an output file.
+  private let copy: ResultWriter?
   private let isCrawl: Bool
   /// Picks the members of a result's value that go into an event's `fields`.
   private let fields: ResultFields
@@ -37,9 +39,12 @@ final class EventWriter: JobView, @unchecked Sendable {
 
   /// - Parameter onClose: called when the reader has closed standard output or a write has failed. It may be called
   ///   more than once.
-  init(_ plan: SubmitPlan, on loop: EventLoop, onClose: @escaping () -> Void) throws(UsageError) {
+  init(_ plan: SubmitPlan, copyingTo copy: ResultWriter?, on loop: EventLoop, onClose: @escaping () -> Void)
+    throws(UsageError)
+  {
     let choice = plan.output
     output = try OutputFile("-")
+    self.copy = copy
     isCrawl = choice.isCrawl
     self.onClose = onClose
     // Collect the names for `ResultFields`. `reserved` has the bookkeeping members of a crawl or of pagination, which
@@ -62,7 +67,7 @@ final class EventWriter: JobView, @unchecked Sendable {
     }
   }
 
-  var failure: JobError? { output.failure }
+  var failure: JobError? { output.failure ?? copy?.output.failure }
 
   /// Stops watching standard output.
   func close() { watch.take()?.cancel() }
@@ -94,6 +99,7 @@ final class EventWriter: JobView, @unchecked Sendable {
   /// Writes a `result` event for one result, preceded by any new warnings that the result causes.
   func add(_ line: ArraySlice<UInt8>) {
     guard failure == nil else { return onClose() }
+    copy?.add(line)
     let result = JSONValue(trusted: line)
     let previousCount = resultWarnings.entries.count
     resultWarnings.add(ofResult: line)
@@ -120,11 +126,13 @@ final class EventWriter: JobView, @unchecked Sendable {
 
   func flush() {
     output.flush()
+    copy?.flush()
     if failure != nil { onClose() }
   }
 
   /// Writes and returns the warnings that need all results, such as for a selector that never matched.
   @discardableResult func endResults() -> WarningCounts {
+    copy?.end()
     var counts = WarningCounts()
     for text in selectors.unreported { warn("no_match", text) }
     for text in selectors.warnings { counts.add(code: "no_match", text) }

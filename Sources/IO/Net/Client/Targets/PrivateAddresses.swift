@@ -47,6 +47,9 @@ package final class AddressLog: @unchecked Sendable {
 
   package func recordRefusal() { hasRefusal = true }
 
+  /// Records a response that came from this machine without a connection.
+  package func recordLocalResponse() { isPrivate = !hasPublicHop }
+
   func record(_ route: Route) {
     hasPublicHop = hasPublicHop || PrivateAddresses.scope(of: route) != .private
     isPrivate = !hasPublicHop

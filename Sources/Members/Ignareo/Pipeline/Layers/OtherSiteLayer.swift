@@ -11,12 +11,8 @@ internal import Net
 ///
 /// A circuit breaker stops requests to an origin after a 429 or several timeouts.
 struct OtherSiteLayer: FetchLayer {
-  /// Thrown when the check ends without a complete response. This error does not fail the task.
-  struct Obstacle: Error {
-    let cause: String
-    /// Set if only the body failed, and the status already shows whether the link works.
-    var status: Int?
-  }
+  /// The `Accept` header with which a browser follows a link (Fetch Standard, "document `Accept` header value").
+  private static let browserAccept = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
 
   /// The URL origin (scheme, host and port) of the external site.
   let origin: String
@@ -40,12 +36,20 @@ struct OtherSiteLayer: FetchLayer {
     do {
       let response = try await next.send(&request, into: sink)
       if response.status == 429 { outcome = .rateLimited }
-      return response
+      guard [404, 406].contains(response.status) else { return response }
+      // Some sites have a page only for clients that ask for HTML by name. Some APIs refuse exactly those, so the
+      // browser's header is not sent first.
+      var retry = request.sideRequest(for: request.url)
+      retry.headers.remove("accept")
+      retry.headers.add("Accept", Self.browserAccept)
+      let second = try await next.sendSideRequest(retry, into: sink, context).response
+      if second?.status == 429 { outcome = .rateLimited }
+      return second.flatMap { $0.status / 100 == 2 ? $0 : nil } ?? response
     } catch let error as HTTPClientError where error.code != .cancelled && !Self.showsDeadLink(error) {
       if [.timeout, .connect, .dns].contains(error.code) { outcome = .noResponse }
       // If the headers arrived before the error, keep a status that settles the check: a success, a 404 or a 410.
       let status = error.response.map(\.status).flatMap { $0 < 300 || CachedResponse.isMissing(status: $0) ? $0 : nil }
-      throw Obstacle(cause: error.message, status: status)
+      throw LinkObstacle(cause: error.message, status: status)
     }
   }
 
@@ -62,7 +66,7 @@ struct OtherSiteLayer: FetchLayer {
     guard let cause else { return }
     // An attempt normally begins when its first request is sent. None will be sent, so mark it as begun here.
     context.run.shared.begin()
-    throw Obstacle(cause: "not requested, because \(cause)")
+    throw LinkObstacle(cause: "not requested, because \(cause)")
   }
 
   /// Reports the outcome to the circuit breaker. If the breaker is open, records the origin in the batch's context (a

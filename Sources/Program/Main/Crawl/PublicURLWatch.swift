@@ -1,0 +1,51 @@
+import Crawl
+import Flags
+import HTTP
+import JSON
+
+/// Warns if a link check of a preview needs `--public-url`. `PublicURLEvidence` decides that, and this type leaves out
+/// the links that the user's bounds would have omitted anyway.
+struct PublicURLWatch {
+  private var evidence: PublicURLEvidence
+  private let maxDepth: Int
+  /// How many more URLs `--max-pages` and `--max-pages-per-site` allow.
+  private var urlsLeft: Int
+  /// What else the command must change for the flag to be accepted.
+  private let condition: String
+  private var missed: (link: String, page: String, publicURL: ParsedURL)?
+
+  /// Returns nil if the check has a public URL, or follows only selected links.
+  init?(_ flags: ScannedFlags, _ start: CrawlStart) throws(UsageError) {
+    guard !flags.has(.publicURL), !flags.has(.follow), let url = start.urls.first.flatMap({ ParsedURL($0) }) else {
+      return nil
+    }
+    evidence = PublicURLEvidence(start: url, within: flags.values(.within))
+    maxDepth = try flags[.depth] ?? .max
+    urlsLeft = try min(flags[.maxURLs] ?? .max, flags[.maxPagesPerSite] ?? .max)
+    let conflicts =
+      LinkCheckFlags.notForPreviews.filter(flags.has).map { "--\($0.name)" }
+      + (start.urls.count > 1 ? ["the other start URLs"] : [])
+    condition = conflicts.isEmpty ? "" : ", and omit \(conflicts.joined(separator: " and "))"
+  }
+
+  /// The first pass, over all results.
+  mutating func observe(_ result: JSONValue, _ target: LinkEvidence) {
+    guard result["value"]?["crawl"] == nil else { return }
+    urlsLeft -= 1
+    if let page = result["id"]?.string { evidence.add(page: page, target) }
+  }
+
+  /// The second pass, over the pages that have links.
+  mutating func examine(_ page: String, depth: Int, _ links: LinkEvidence, _ judge: LinkJudge) {
+    guard missed == nil, judge.isComplete, urlsLeft > 0, depth < maxDepth, let publicURL = evidence.publicURL else {
+      return
+    }
+    missed = evidence.missedLink(in: links, under: publicURL, judge).map { ($0, page, publicURL) }
+  }
+
+  var warning: Notice? {
+    guard let (link, page, publicURL) = missed else { return nil }
+    let cause = "\(page) links to \(link), which by the canonical links is a page of this site, but was not read here"
+    return .warning(code: "public_url", "\(cause); to check such pages, add --public-url \(publicURL)\(condition)")
+  }
+}
