@@ -12,6 +12,8 @@ package struct PageReferences: Sendable {
   package let hyperlinks: [Int]
   /// The indexes in `assets` of images, scripts and style sheets.
   package let subresources: [Int]
+  /// The indexes in `assets` of audio, video, their posters and their tracks.
+  package let media: [Int]
   /// The unresolved URL of the first `<link rel=canonical>`.
   package let canonical: String?
   /// The values of all `id` and `xml:id` attributes and of the `name` attribute of each `a` element, with character
@@ -41,12 +43,14 @@ private struct ReferenceCollector: TagCollector {
   private static let followedRelations: [StaticString] = ["next", "prev"]
   /// The `rel` values of `link` elements that load an image, a script or a style sheet.
   private static let subresourceRelations: [StaticString] = ["stylesheet", "icon", "apple-touch-icon", "modulepreload"]
+  private static let mediaElements: [StaticString] = ["audio", "video", "source", "track"]
   private static let scriptTypes: [StaticString] = ["module", "text/javascript", "application/javascript"]
 
   private var links = LinkCollector()
   private var assets: [String] = []
   private var hyperlinks: [Int] = []
   private var subresources: [Int] = []
+  private var media: [Int] = []
   private var canonical: String?
   private var ids: [String] = []
   private var hasMetaRedirect = false
@@ -54,7 +58,8 @@ private struct ReferenceCollector: TagCollector {
 
   var result: PageReferences {
     PageReferences(
-      links: links.result, assets: assets, hyperlinks: hyperlinks, subresources: subresources, canonical: canonical,
+      links: links.result, assets: assets, hyperlinks: hyperlinks, subresources: subresources, media: media,
+      canonical: canonical,
       ids: ids, hasMetaRedirect: hasMetaRedirect)
   }
 
@@ -72,7 +77,11 @@ private struct ReferenceCollector: TagCollector {
     if name.equals("a") || name.equals("area") { hyperlinks += firstLink..<links.count }
     let firstAsset = assets.count
     addAssets(of: name, tokenizer)
-    if assets.count > firstAsset, Self.loadsSubresource(name, tokenizer) { subresources += firstAsset..<assets.count }
+    if assets.count > firstAsset, Self.loadsSubresource(name, tokenizer) {
+      subresources += firstAsset..<assets.count
+    } else if assets.count > firstAsset, Self.mediaElements.contains(where: { name.equals($0) }) {
+      media += firstAsset..<assets.count
+    }
     if canonical == nil, name.equals("link"), tokenizer.hasToken("canonical", in: "rel") {
       canonical = tokenizer.attribute("href")?.urlText
     }

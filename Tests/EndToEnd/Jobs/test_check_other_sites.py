@@ -47,6 +47,15 @@ def test_a_missing_page_is_requested_once_more_as_a_browser_would(flags):
         assert sorted(other.paths()) == sorted((once + twice * 2) * runs)
 
 
+def test_an_image_stays_dead_if_its_site_has_only_a_page_for_it():
+    other = Site(lambda request: html("<p>") if "text/html" in request.headers.get("accept", "") else 404)
+    markup = "<a href={0}/a></a><iframe src={0}/b></iframe><img src={0}/c><video src={0}/d></video>"
+    site = site_of({"/": html(markup.format(other.url))})
+    for flags in ["--cache", "cache"], ["--cache", "cache", "--offline"]:
+        check(site, *flags)
+        assert verdicts(other) == {"/c": "dead", "/d": "dead"}
+
+
 def test_what_fails_in_a_browser_is_dead():
     responses = {"/500": 500, "/old": moved("/404"), "/a": moved("/b"), "/b": moved("/a"), "/bad": moved("http://[x")}
     responses |= {f"/hop/{n}": moved(f"/hop/{n + 1}") for n in range(30)}

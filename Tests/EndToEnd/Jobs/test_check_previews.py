@@ -33,7 +33,8 @@ def test_links_under_the_public_url_are_checked_at_the_preview():
     public = live.url + "/docs"
     site = site_of(
         {
-            "/robots.txt": (200, f"Sitemap: {public}/map.txt"),
+            "/robots.txt": moved(f"{public}/rules"),
+            "/rules": (200, f"Sitemap: {public}/map.txt"),
             "/map.txt": (200, f"{public}/listed"),
             "/": page(f"{public}/a#gone", "/moved", f"{public}/private", f"{public}-old", f"{live.url}/old"),
             "/a": html(f"<base href={public}/deep/><img src=gone.png><a href=/docs/a>"),
@@ -60,6 +61,16 @@ def test_a_preview_that_links_to_unread_public_pages_warns_unless_the_user_omits
     assert check(site, "--internal-only", "--fail-if", "warnings>0")[0].returncode == 1
     for flags in ["--exclude", "/a/$"], ["--exclude", "docs.example"], ["--depth", 0], ["--max-pages", 2]:
         assert "--public-url" not in check(site, "--internal-only", *flags)[0].stderr
+
+
+def test_a_site_that_is_served_under_another_path_than_expected_gets_advice():
+    public = "https://docs.example/manual/"
+    home = f"<link rel=canonical href={public}><a href=/manual/></a>"
+    site = site_of({"/": moved("/manual/"), "/manual/": html(home)})
+    assert f"redirects to {site.url}/manual/, so" in check(site, "--public-url", public)[0].stderr
+    build({"index.html": home})
+    done, _ = check_directory("--internal-only")
+    assert (done.returncode, f"add --public-url {public}" in done.stderr) == (1, True)
 
 
 def test_a_check_with_a_public_url_starts_over():
@@ -139,7 +150,7 @@ def test_nothing_outside_the_directory_is_read():
     done, rows = check_directory(directory="current")
     dead = [("/", f"/{link}", "dead") for link in links[-3:]] + [("/v2/", "/gone", "dead")]
     assert rows == sorted(dead + [("/", f"/{link}", "unchecked") for link in links[2:5]])
-    assert "2 unread pages" in done.stderr
+    assert "5 unread paths" in done.stderr
 
 
 def test_a_directory_needs_a_page_and_one_is_enough():

@@ -20,6 +20,8 @@ package struct LinkEvidence: Equatable, Sendable {
     package static let hyperlink = Roles(rawValue: 1)
     /// An image, script or style sheet, for which HTML is useless.
     package static let subresource = Roles(rawValue: 2)
+    /// Audio or video.
+    package static let media = Roles(rawValue: 4)
 
     package let rawValue: UInt8
 
@@ -56,6 +58,8 @@ package struct LinkEvidence: Equatable, Sendable {
   package var incompleteness: Incompleteness?
   /// Whether both the type and the first bytes of the response are HTML.
   package var isHTML = false
+  /// Set if an external site has sent HTML only when asked for it by name: its status for the first request.
+  package var firstStatus: Int?
   /// The URLs that the task has not offered to the batch, grouped by `SkipReason` (the JSON of a `LinkReport`).
   package var skipped: JSONValue?
   /// Why the URL could not be checked, if its site has not shown whether it exists.
@@ -77,6 +81,7 @@ package struct LinkEvidence: Equatable, Sendable {
       case "links" where reading == .links: links = texts(value).map { Link($0) }
       case "roles" where reading == .links: roles = Array((value.string ?? "").utf8)
       case "canonical": canonical = value.string
+      case "first_status": firstStatus = value.int
       case "html": isHTML = true
       case "ids" where reading == .target: ids = texts(value)
       case "omitted": firstOmittedLink = value.string
@@ -100,6 +105,7 @@ package struct LinkEvidence: Equatable, Sendable {
         object.member("roles", String(decoding: links.map { .zeroDigit &+ $0.roles.rawValue }, as: UTF8.self))
       }
       object.member("canonical", ifPresent: canonical)
+      object.member("first_status", ifPresent: firstStatus)
       if isHTML { object.member("html", true) }
       object.member("omitted", ifPresent: firstOmittedLink)
       if let ids { object.member("ids", ids) }
@@ -116,6 +122,7 @@ package struct LinkEvidence: Equatable, Sendable {
     var all = page.links.links.map { Link($0.href) } + page.assets.map { Link($0) }
     for index in page.hyperlinks { all[index].roles = .hyperlink }
     for index in page.subresources { all[page.links.links.count + index].roles = .subresource }
+    for index in page.media { all[page.links.links.count + index].roles = .media }
     setLinks(all, base: base)
     canonical = page.canonical.flatMap { ParsedURL($0, base: ParsedURL(base)) }.flatMap {
       $0.bytes.count <= CrawlLimits.urlBytes ? $0.text : nil

@@ -103,16 +103,8 @@ package struct LinkJudge {
       return .unchecked("it leads out of the path of --public-url; without --internal-only, it is requested there")
     }
     var chain: [LinkTargets.Redirect] = []
-    let problem = follow(url, skippedFor: skipReasons[url.exactKey], &chain) { anchors, isHTML, keepsFragment in
-      if isHTML, link.roles.contains(.subresource) {
-        return .unchecked("the response is an HTML page, and not an image, script or style sheet")
-      }
-      guard keepsFragment, let fragment = resolved.target.fragment,
-        var missing = targets.anchors.problem(of: fragment, in: anchors), !isExcluded(fragment: fragment, of: link)
-      else { return nil }
-      missing.isMissingAnchor = true
-      return missing
-    }
+    let problem = follow(
+      link, to: url, fragment: resolved.target.fragment, skippedFor: skipReasons[url.exactKey], &chain)
     guard var problem, let last = chain.last else { return problem }
     problem.reason = "redirects to \(last.location ?? "another URL"): \(problem.reason)"
     return problem
@@ -132,10 +124,9 @@ package struct LinkJudge {
   /// - Parameters:
   ///   - firstReason: why the linking page's task has skipped `url`, if it has.
   ///   - chain: receives the redirects that lead to the problem.
-  ///   - examine: judges the page at the end. `keepsFragment` is false if a redirect has replaced the link's fragment.
   private func follow(
-    _ url: CrawlURL, skippedFor firstReason: SkipReason?, _ chain: inout [LinkTargets.Redirect],
-    examine: (AnchorIndex.Page, _ isHTML: Bool, _ keepsFragment: Bool) -> LinkProblem?
+    _ link: LinkEvidence.Link, to url: CrawlURL, fragment: String?, skippedFor firstReason: SkipReason?,
+    _ chain: inout [LinkTargets.Redirect]
   ) -> LinkProblem? {
     var visited: [OnceKey] = []
     while chain.count <= Self.maxRedirectChain {
@@ -158,7 +149,17 @@ package struct LinkJudge {
       case .skipped(let reason): return LinkProblem(skippedFor: reason)
       case .problem(let index): return targets.problems[Int(index)]
       case .redirect(let index): chain.append(targets.redirects[Int(index)])
-      case .page(let page, let isHTML): return examine(page, isHTML, !chain.contains(where: \.replacesFragment))
+      // A browser does not ask for HTML when it loads an image or a video.
+      case .onlyAsPage(let index):
+        return link.roles.isDisjoint(with: [.subresource, .media]) ? nil : targets.problems[Int(index)]
+      case .page(_, isHTML: true) where link.roles.contains(.subresource):
+        return .unchecked("the response is an HTML page, and not an image, script or style sheet")
+      case .page(let page, _):
+        guard let fragment, !chain.contains(where: \.replacesFragment),
+          var missing = targets.anchors.problem(of: fragment, in: page), !isExcluded(fragment: fragment, of: link)
+        else { return nil }
+        missing.isMissingAnchor = true
+        return missing
       }
     }
     return endlessRedirectProblem(chain, "too many redirects")

@@ -10,6 +10,8 @@ struct LinkTargets {
     case fine
     /// The URL is a page with these element ids. `isHTML` is as in `LinkEvidence`.
     case page(AnchorIndex.Page, isHTML: Bool)
+    /// The URL works only for a request that asks for HTML. Any other has the problem with this index.
+    case onlyAsPage(Int32)
     /// An index into `problems`.
     case problem(Int32)
     /// An index into `redirects`.
@@ -22,7 +24,7 @@ struct LinkTargets {
     fileprivate var rank: Int {
       switch self {
       case .skipped: 0
-      case .fine, .problem, .redirect: 1
+      case .fine, .onlyAsPage, .problem, .redirect: 1
       case .page: 2
       }
     }
@@ -91,6 +93,10 @@ struct LinkTargets {
     }
     if let obstacle = evidence.obstacle { return intern(.unchecked(obstacle), orElse: "the site did not respond") }
     if let location = value["location"]?.string { return outcome(ofRedirectTo: location, evidence) }
+    if let status = evidence.firstStatus {
+      return .onlyAsPage(
+        index(of: LinkProblem(verdict: status == 404 ? .dead : .unchecked, reason: "status \(status)")))
+    }
     switch value["status"]?.int ?? 0 {
     case let status where [404, 410].contains(status): return intern(.dead("status \(status)"))
     case let status where [301, 302, 303, 307, 308].contains(status):
@@ -127,11 +133,18 @@ struct LinkTargets {
 
   /// - Parameter general: a generic reason that replaces the specific one once the `textBytes` budget is used up.
   private mutating func intern(_ problem: LinkProblem, orElse general: String? = nil) -> Outcome {
-    if let index = problemIndexes[problem] { return .problem(index) }
-    if let general, !reserve(problem.reason) { return intern(LinkProblem(verdict: problem.verdict, reason: general)) }
+    guard let general, problemIndexes[problem] == nil, !reserve(problem.reason) else {
+      return .problem(index(of: problem))
+    }
+    return .problem(index(of: LinkProblem(verdict: problem.verdict, reason: general)))
+  }
+
+  /// Adds the problem to `problems`, unless it is there.
+  private mutating func index(of problem: LinkProblem) -> Int32 {
+    if let index = problemIndexes[problem] { return index }
     problemIndexes[problem] = Int32(problems.count)
     problems.append(problem)
-    return .problem(Int32(problems.count - 1))
+    return Int32(problems.count - 1)
   }
 
   /// Charges the text to the `textBytes` budget, and returns whether it fits.

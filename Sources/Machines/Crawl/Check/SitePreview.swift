@@ -70,7 +70,14 @@ package final class SitePreview: Sendable {
     return ParsedURL(target) ?? url
   }
 
-  /// Returns a link's URL at the public origin, if it resolves to the preview's origin but makes no sense there.
+  /// Whether the start URL's redirect to `location` shows that the preview serves the site under its public path, so
+  /// that the user should start there.
+  package func isServedUnderPublicPath(redirectingTo location: ParsedURL) -> Bool {
+    guard let publicURL, location.hasSameOrigin(as: start.url), publicURL.depth > start.depth else { return false }
+    return publicURL.remainder(of: location).map { $0.count <= 1 } == true
+  }
+
+  /// Returns the public URL of a link that resolves to the preview's origin, if its path is not the preview's own.
   fileprivate func publicForm(of url: ParsedURL, written href: String) -> ParsedURL? {
     guard let publicURL, url.hasSameOrigin(as: start.url) else { return nil }
     if isDirectory {

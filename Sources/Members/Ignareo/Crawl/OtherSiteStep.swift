@@ -13,6 +13,12 @@ struct OtherSiteStep: PageStep {
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
     let response = page.response
+    if response.head.isHTML, let status = response.headers[OtherSiteLayer.firstStatusField].flatMap({ Int($0) }),
+      OtherSiteLayer.repeatedStatuses.contains(status)
+    {
+      output.evidence = LinkEvidence()
+      output.evidence?.firstStatus = status
+    }
     guard !accepted.contains(response.status) else { return }
     // An error with `Retry-After` is temporary. It does not fail the task, because the retry would have to wait that
     // long.

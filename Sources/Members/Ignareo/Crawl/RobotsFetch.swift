@@ -45,8 +45,7 @@ struct RobotsFetch: Sendable {
     // A redirect to another origin drops nearly all headers, not only those that look like credentials.
     request.hasStrictScope = true
     request.maxBodyBytes = CrawlLimits.robotsBytes
-    // A preview may redirect to its public URL, which must not be requested.
-    request.followsRedirects = options.preview == nil
+    request.followsRedirects = true
     request.maxRedirects = CrawlLimits.robotsRedirects
     // A public site must not redirect the request to a private address.
     request.staysPublic = true
@@ -60,7 +59,7 @@ struct RobotsFetch: Sendable {
     isOffline = cache?.isOffline == true
     let response: HTTPClientResponse
     do {
-      response = try await fetcher.response(to: request, into: BufferSink(reading: .successes))
+      response = try await Self.response(to: request, at: options.preview, fetcher)
     } catch is TaskFailure where addresses.hasRefusal {
       // The request was blocked because it led to a private address. The site is treated as having no rules.
       return
@@ -82,6 +81,25 @@ struct RobotsFetch: Sendable {
     let isTruncated = response.bodyBytes > body.count
     let parse = { @Sendable in RobotsFile(body, agents: agents, isTruncated: isTruncated) }
     file = body.count <= Self.maxBytesParsedOnLoop ? parse() : try await context.offLoop(parse)
+  }
+
+  /// A preview may redirect to its public URL, which must not be requested. Its redirects are therefore followed here,
+  /// and only within its own origin.
+  private static func response(to request: FetchRequest, at preview: SitePreview?, _ fetcher: Fetcher) async throws
+    -> HTTPClientResponse
+  {
+    var request = request
+    request.followsRedirects = preview == nil
+    var redirectsLeft = CrawlLimits.robotsRedirects
+    while true {
+      let response = try await fetcher.response(to: request, into: BufferSink(reading: .successes))
+      guard let preview, response.status / 100 == 3, redirectsLeft > 0, let source = ParsedURL(request.url),
+        let target = response.headers["location"].flatMap({ ParsedURL($0, base: source) }).map(preview.target),
+        target.hasSameOrigin(as: source), let next = try? URLRules.client.target(Argument(.string(target.text)))
+      else { return response }
+      request.target = next
+      redirectsLeft -= 1
+    }
   }
 
   /// The approximate memory usage of this value, including fixed overheads.

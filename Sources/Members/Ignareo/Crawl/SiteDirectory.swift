@@ -47,18 +47,19 @@ package final class SiteDirectory: Sendable {
   /// Returns the first `count` bytes of a file that `response(to:)` has named.
   func read(_ count: Int, of path: String) throws -> [UInt8] { try files.open(path).read(count, at: 0) }
 
-  /// Returns the sorted relative paths of the HTML files. A symbolic link to a directory is not entered: its pages are
-  /// either listed under their real paths, or outside.
+  /// Returns the sorted relative paths of the HTML files. An entry that may be a directory but cannot be entered, such
+  /// as a symbolic link, is listed too, so that the check reports it if it leads outside or nowhere.
   private static func pages(in root: String) throws(FileError) -> [String] {
     var pages: [String] = []
     var directories = [""]
     while let directory = directories.popLast() {
       for name in try Directory.names(in: "\(root)/\(directory)") {
         let path = directory + name
-        // A name that is not UTF-8 has no status. If it is a page, the check reports it as missing.
-        if (try? FileStatus(at: "\(root)/\(path)", followsLink: false).isDirectory) == true {
+        // Nil for a name that is not UTF-8.
+        let status = try? FileStatus(at: "\(root)/\(path)", followsLink: false)
+        if status?.isDirectory == true {
           directories.append(path + "/")
-        } else if StaticHost.isPage(name.utf8) {
+        } else if StaticHost.isPage(name.utf8) || status?.isRegular != true && !name.contains(".") {
           pages.append(path)
         }
       }

@@ -80,7 +80,7 @@ enum CrawlFlags {
     if start.isFile || flags.has(.maxPagesPerSite) {
       plan.newestFeature = (start.isFile ? "a FILE of sites" : "--max-pages-per-site", MessageVersion.sites)
     }
-    if let preview = start.preview { plan.check(try site(preview, in: start.directory)) }
+    if let preview = start.preview { plan.read(try site(preview, in: start.directory)) }
     plan.loginWarning = caution(for: plan, flags)
     guard !plan.submit.source.isDryRun else { return plan }
     plan.reporters.insert(try CrawlCoverage(flags, start), at: 0)

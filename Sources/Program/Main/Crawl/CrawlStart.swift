@@ -49,7 +49,9 @@ struct CrawlStart {
     guard flags.operands.count == 1 else {
       throw UsageError(origin: "FILE", reason: "must be the only operand; put all sites into one file")
     }
-    try flags.refuse([.login, .checkLinks], "cannot be used with a FILE of sites; crawl each site by its URL")
+    let refusal = "cannot be used with a FILE of sites; crawl each site by its URL"
+    try flags.refuse([.login], refusal)
+    try flags.refuse([.checkLinks], refusal + ", or name the directory of a site's files")
     if flags.text(.format) == "tasks" { throw flags.error(.format, "a FILE of sites has URLs or rows, not tasks") }
     for flag in scopeFlags where flags.values(flag).contains(where: { $0.contains("{{") }) {
       throw flags.error(flag, "applies to all sites, so it cannot have a {{placeholder}}")

@@ -2,7 +2,6 @@ import Crawl
 import Flags
 import JSON
 import Job
-import Messages
 import Pattern
 
 /// Implements `--check-links`. It spools the links of each page as results arrive, and classifies them after the last
@@ -21,8 +20,8 @@ final class LinkAudit: JobReporter, @unchecked Sendable {
   private var judge: LinkJudge
   private let emptyWatch: PublicURLWatch?
   private var watch: PublicURLWatch?
-  /// The pages of a directory that could not be read. If no link leads to one, no finding shows that.
-  private var unreadPages = WarningCounts()
+  /// Never reset, because a check of a preview does not resume.
+  private var previewWatch: PreviewWatch?
   /// One JSON line `[PAGE,DEPTH,EVIDENCE]` for each page that has links.
   private var spool = LineFile()
   /// The first error in writing to `spool`. If it is set, the spool is incomplete.
@@ -40,6 +39,7 @@ final class LinkAudit: JobReporter, @unchecked Sendable {
     emptyJudge = LinkJudge(
       exclude: exclude, excludedFragments: try LinkCheckFlags.excludedFragments(flags),
       checksOtherSites: !flags.has(.internalOnly), preview: start.preview)
+    previewWatch = start.preview.map(PreviewWatch.init)
     emptyWatch = try PublicURLWatch(flags, start)
     judge = emptyJudge
   }
@@ -48,7 +48,6 @@ final class LinkAudit: JobReporter, @unchecked Sendable {
   func begin() {
     judge = emptyJudge
     watch = emptyWatch
-    unreadPages = WarningCounts()
     pageCount = 0
     spool = LineFile()
     failure = nil
@@ -66,12 +65,7 @@ final class LinkAudit: JobReporter, @unchecked Sendable {
     let target = LinkEvidence(json: evidence ?? .null, reading: .target)
     judge.add(result, target)
     watch?.observe(result, target)
-    let depth = result["meta"]?["depth"] ?? .null
-    if let obstacle = target.obstacle, depth.int == 0, let url = result["id"]?.string,
-      url.hasPrefix(SitePreview.directoryOrigin + "/")
-    {
-      unreadPages.add(code: "unread_pages", "\(url) (\(obstacle))")
-    }
+    previewWatch?.observe(result, target)
     // Only a document that was searched for links has a `base` (the URL that its links are relative to). Name the page
     // by its final URL rather than by the task's ID (the requested URL). The two differ if the site redirected the
     // request to test for cookie support.
@@ -79,7 +73,7 @@ final class LinkAudit: JobReporter, @unchecked Sendable {
     pageCount += 1
     guard evidence["links"] != nil else { return }
     let entry = JSONValue.writing { writer in
-      writer.array { list in for cell in [page, depth, evidence] { list.value(cell) } }
+      writer.array { list in for cell in [page, result["meta"]?["depth"] ?? .null, evidence] { list.value(cell) } }
     }
     do { try spool.append(entry.bytes) } catch { failure = failure ?? error }
   }
@@ -99,11 +93,8 @@ final class LinkAudit: JobReporter, @unchecked Sendable {
       try collectFindings(into: &summary) { _ in }
     }
     findings.notices += warnedVerdicts.compactMap(summary.warning)
-    findings.notices += [watch?.warning].compactMap(\.self)
-    for entry in unreadPages.entries {
-      let count = Quantity.counted(entry.count, "unread page")
-      findings.notices.append(.warning(code: entry.code, "\(count), such as \(entry.example)"))
-    }
+    findings.notices += [watch?.notice(hasDeadLinks: summary.dead > 0)].compactMap(\.self)
+    findings.notices += previewWatch?.warnings ?? []
     findings.members.append(("links", summary.json))
     findings.texts.append(summary.text)
     findings.hasFailed = findings.hasFailed || summary.hasFailed

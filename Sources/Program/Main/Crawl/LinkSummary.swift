@@ -11,7 +11,7 @@ struct LinkSummary {
   private static let maxLinkLength = 500
 
   /// The number of dead links. A link counts once for each page that contains it.
-  private var dead = 0
+  private(set) var dead = 0
   private var unchecked = 0
   private var hasDeadAnchor = false
   private let pages: Int

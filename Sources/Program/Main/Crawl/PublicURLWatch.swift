@@ -7,6 +7,7 @@ import JSON
 /// the links that the user's bounds would have omitted anyway.
 struct PublicURLWatch {
   private var evidence: PublicURLEvidence
+  private let startPath: String
   private let maxDepth: Int
   /// How many more URLs `--max-pages` and `--max-pages-per-site` allow.
   private var urlsLeft: Int
@@ -20,6 +21,7 @@ struct PublicURLWatch {
       return nil
     }
     evidence = PublicURLEvidence(start: url, within: flags.values(.within))
+    startPath = url.path
     maxDepth = try flags[.depth] ?? .max
     urlsLeft = try min(flags[.maxURLs] ?? .max, flags[.maxPagesPerSite] ?? .max)
     let conflicts =
@@ -43,9 +45,17 @@ struct PublicURLWatch {
     missed = evidence.missedLink(in: links, under: publicURL, judge).map { ($0, page, publicURL) }
   }
 
-  var warning: Notice? {
-    guard let (link, page, publicURL) = missed else { return nil }
-    let cause = "\(page) links to \(link), which by the canonical links is a page of this site, but was not read here"
-    return .warning(code: "public_url", "\(cause); to check such pages, add --public-url \(publicURL)\(condition)")
+  func notice(hasDeadLinks: Bool) -> Notice? {
+    guard let (link, page, publicURL) = missed else {
+      // Links such as `/docs/style.css` are dead if the site is served under another path than it was built for.
+      guard hasDeadLinks, let publicURL = evidence.publicURL, !startPath.hasPrefix(publicURL.path) else { return nil }
+      return .info("if the site was built for \(publicURL), as its canonical links say, \(advice(publicURL))")
+    }
+    let cause =
+      "\(page) links to \(link), which was not read here, although the canonical links make it a page of this site"
+    let fix = "if it is not, --exclude it; to check such pages, \(advice(publicURL))"
+    return .warning(code: "public_url", "\(cause); \(fix)")
   }
+
+  private func advice(_ publicURL: ParsedURL) -> String { "add --public-url \(publicURL)\(condition)" }
 }

@@ -142,7 +142,7 @@ struct RunPlan: Sendable {
   }
 
   /// Makes the embedded node read this site. Such a job keeps no state.
-  mutating func check(_ site: CheckedSite) {
+  mutating func read(_ site: CheckedSite) {
     node?.checkedSite = site
     job.stateDirectory = nil
   }

@@ -11,6 +11,11 @@ internal import Net
 ///
 /// A circuit breaker stops requests to an origin after a 429 or several timeouts.
 struct OtherSiteLayer: FetchLayer {
+  /// The statuses after which the request is repeated as a browser would send it.
+  static let repeatedStatuses = [404, 406]
+  /// A header that this layer adds to a repeated request's response, with the first status. Unlike a property, it is
+  /// kept in the response cache.
+  static let firstStatusField = "ignareo-first-status"
   /// The `Accept` header with which a browser follows a link (Fetch Standard, "document `Accept` header value").
   private static let browserAccept = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
 
@@ -36,15 +41,17 @@ struct OtherSiteLayer: FetchLayer {
     do {
       let response = try await next.send(&request, into: sink)
       if response.status == 429 { outcome = .rateLimited }
-      guard [404, 406].contains(response.status) else { return response }
+      guard Self.repeatedStatuses.contains(response.status) else { return response }
       // Some sites have a page only for clients that ask for HTML by name. Some APIs refuse exactly those, so the
       // browser's header is not sent first.
       var retry = request.sideRequest(for: request.url)
       retry.headers.remove("accept")
       retry.headers.add("Accept", Self.browserAccept)
       let second = try await next.sendSideRequest(retry, into: sink, context).response
-      if second?.status == 429 { outcome = .rateLimited }
-      return second.flatMap { $0.status / 100 == 2 ? $0 : nil } ?? response
+      outcome = second.map { $0.status == 429 ? .rateLimited : .other } ?? .noResponse
+      guard var second, second.status / 100 == 2 else { return response }
+      second.head.headers.add(Self.firstStatusField, String(response.status))
+      return second
     } catch let error as HTTPClientError where error.code != .cancelled && !Self.showsDeadLink(error) {
       if [.timeout, .connect, .dns].contains(error.code) { outcome = .noResponse }
       // If the headers arrived before the error, keep a status that settles the check: a success, a 404 or a 410.
