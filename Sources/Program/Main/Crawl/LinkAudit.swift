@@ -93,7 +93,9 @@ final class LinkAudit: JobReporter, @unchecked Sendable {
       try collectFindings(into: &summary) { _ in }
     }
     findings.notices += warnedVerdicts.compactMap(summary.warning)
-    findings.notices += [watch?.notice(hasDeadLinks: summary.dead > 0)].compactMap(\.self)
+    if let watch, let notice = watch.notice(hasDeadLinks: summary.dead > 0) {
+      if watch.mayFail { findings.notices.append(notice) } else { findings.advisories.append(notice) }
+    }
     findings.notices += previewWatch?.warnings ?? []
     findings.members.append(("links", summary.json))
     findings.texts.append(summary.text)

@@ -11,7 +11,10 @@ struct PublicURLWatch {
   private let maxDepth: Int
   /// How many more URLs `--max-pages` and `--max-pages-per-site` allow.
   private var urlsLeft: Int
-  /// What else the command must change for the flag to be accepted.
+  /// Whether the warning counts for `--fail-if`. It does not if the public links of a server's pages are requested.
+  /// Such a link may lead to another application under the same prefix, and its response shows whether it works.
+  let mayFail: Bool
+  /// The end of the advice, which names the flags and operands that `--public-url` refuses.
   private let condition: String
   private var missed: (link: String, page: String, publicURL: ParsedURL)?
 
@@ -22,6 +25,7 @@ struct PublicURLWatch {
     }
     evidence = PublicURLEvidence(start: url, within: flags.values(.within))
     startPath = url.path
+    mayFail = flags.has(.internalOnly) || start.directory != nil
     maxDepth = try flags[.depth] ?? .max
     urlsLeft = try min(flags[.maxURLs] ?? .max, flags[.maxPagesPerSite] ?? .max)
     let conflicts =

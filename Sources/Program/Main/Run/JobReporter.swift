@@ -19,6 +19,8 @@ struct Findings {
   /// The number of URLs that the last batch skipped, by reason.
   let skipped: [(reason: String, count: Int)]
   var notices: [Notice] = []
+  /// Shown like `notices`, but their warnings do not count for `--fail-if`.
+  var advisories: [Notice] = []
   /// Members of the JSON summary.
   var members: [(name: String, value: JSONValue)] = []
   /// The reports that follow the summary.

@@ -222,7 +222,7 @@ struct JobRun: Sendable {
     let isComplete = isComplete && last.map { $0.state == "done" && $0.cancelled == 0 } != false
     var findings = Findings(isComplete: isComplete, skipped: last?.skipped ?? [])
     for reporter in plan.reporters { try reporter.report(into: &findings) }
-    findings.notices.forEach(view.show)
+    (findings.notices + findings.advisories).forEach(view.show)
     return findings
   }
 
