@@ -32,7 +32,7 @@ let layers: KeyValuePairs = [
   "Primitives": ["Checksum", "Clockwork", "Digests"],
   "Formats": ["HTML", "JSON", "JSONScan", "Pattern", "Substitution", "XML"],
   "Protocols": ["DNS", "HTTP", "Messages", "Postgres", "Swim"],
-  "Machines": ["Batch", "Crawl", "Fetch", "Flow", "Gate", "Pagination", "Simulation", "Tables"],
+  "Machines": ["Batch", "Crawl", "Cron", "Fetch", "Flow", "Gate", "Pagination", "Simulation", "Tables"],
   "IO": ["Charsets", "Flags", "Loop", "Net", "OpenAPIFiles", "TLS"],
   "Members": ["Coordinator", "Gossip", "Ignareo", "IgnareoClient", "Pages", "Role"],
   "Program": ["Job", "Main"],
@@ -123,6 +123,7 @@ let package = Package(
         "Clockwork", "Checksum", "Digests", "JSON", "HTML", "Pattern", "Substitution", "HTTP", "Messages", "Crawl",
         "Flow", "Pagination",
       ]),
+    machine("Cron", ["Clockwork"]),
     target("Checksum"),
     machine("Batch", ["Clockwork", "JSON", "Substitution", "Fetch", "Flow", "Messages", "Checksum"]),
     machine(
@@ -158,8 +159,7 @@ let package = Package(
       "Coordinator",
       [
         "Clockwork", "Digests", "JSON", "HTTP", "Messages", "Batch", "Gate", "Loop", "Net", "Flags", "Gossip", "Role",
-        "Pages",
-        "Postgres", "Tables",
+        "Pages", "Postgres", "Tables", "Cron",
       ]),
     machine("Simulation", ["Clockwork", "JSON", "HTTP", "Swim", "Messages", "Gate", "Batch"]),
     target(
@@ -173,7 +173,7 @@ let package = Package(
       dependencies: [
         "Clockwork", "JSON", "HTTP", "Messages", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role", "Ignareo",
         "Batch", "Coordinator", "Simulation", "Tables", "Crawl", "Fetch", "Flow", "Pagination", "Job", "Digests",
-        "Pattern", "IgnareoClient",
+        "Pattern", "IgnareoClient", "Cron",
       ],
       path: path(of: "Main"), swiftSettings: settings, plugins: ["Commit"]),
     .plugin(name: "Commit", capability: .buildTool, path: "Cluster/packaging/commit"),
@@ -210,6 +210,7 @@ let package = Package(
     tests(of: "Gate", ["Gate", "Clockwork", "HTTP", "Messages", "Optimized", "Seeds"]),
     tests(of: "Crawl", ["Crawl", "HTML", "HTTP", "JSON", "Messages", "Pattern"]),
     tests(of: "Fetch", ["Fetch", "Clockwork", "HTTP", "JSON", "Messages"]),
+    tests(of: "Cron", ["Cron", "Clockwork"]),
     tests(of: "Checksum", ["Checksum"]),
     tests(of: "Batch", ["Batch", "Fetch", "Messages", "Clockwork", "JSON", "Seeds"]),
     tests(of: "Tables", ["Tables", "JSON", "Messages"]),
@@ -234,7 +235,7 @@ let package = Package(
       [
         "Coordinator", "Digests", "Contract", "Messages", "Batch", "Flags", "Gossip", "Swim", "Net", "Loop", "JSON",
         "HTTP",
-        "Clockwork", "Postgres", "Journals", "Optimized", "Tables",
+        "Clockwork", "Postgres", "Journals", "Optimized", "Tables", "Cron",
       ]),
     tests(of: "Job", ["Job", "Batch", "Clockwork", "Fetch", "JSON", "Loop", "Tables"]),
     tests(of: "Simulation", ["Simulation", "Swim", "Seeds"]),

@@ -15,7 +15,7 @@ FROM debian:12-slim
 # curl brings libcurl, and asks for the member's health.
 # hadolint ignore=DL3008
 RUN apt-get update \
-  && apt-get install -y --no-install-recommends ca-certificates curl libssl3 publicsuffix \
+  && apt-get install -y --no-install-recommends ca-certificates curl libssl3 publicsuffix tzdata \
   && rm -rf /var/lib/apt/lists/* \
   && useradd --system --uid 10001 --home-dir /var/lib/ignareo ignareo \
   && install -d -m 770 -o ignareo -g root /var/lib/ignareo

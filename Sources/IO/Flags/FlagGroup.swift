@@ -13,5 +13,6 @@ package enum FlagGroup: String, CaseIterable, Sendable {
   case cache = "The response cache"
   case programs = "For programs"
   case cluster = "On a cluster"
+  case schedules = "Schedules"
   case resources = "Resources and workers, without a cluster"
 }

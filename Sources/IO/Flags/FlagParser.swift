@@ -106,7 +106,7 @@ extension FlagParser<Duration?> {
   package static var duration: Self {
     time(
       "a number of seconds, such as 30 or 0.5, nor a duration such as 30s or 2m",
-      units: [("ms", 0.001), ("s", 1), ("min", 60), ("m", 60), ("h", 3_600)])
+      units: [("ms", 0.001), ("s", 1), ("min", 60), ("m", 60), ("h", 3_600), ("d", 86_400)])
   }
 
   private static func time(_ expected: String, units: [(suffix: String, seconds: Double)]) -> Self {

@@ -70,6 +70,9 @@ static const struct OpenAPIFile files[] = {
     {"coordinator/queues.json", (const unsigned char[]){
 #embed "coordinator/queues.json"
     , 0}},
+    {"coordinator/schedules.json", (const unsigned char[]){
+#embed "coordinator/schedules.json"
+    , 0}},
     {"coordinator/backup.json", (const unsigned char[]){
 #embed "coordinator/backup.json"
     , 0}},

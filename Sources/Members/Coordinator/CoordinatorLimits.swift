@@ -53,6 +53,11 @@ enum CoordinatorLimits {
   static let copiedResultBytesPerStep = 1 << 20
   static let maxPools = 10_000
   static let maxQueues = 1_000
+  static let maxSchedules = 256
+  /// The size of the batch that a schedule submits at each tick, without its secrets.
+  static let maxScheduledBytes = 1 << 20
+  /// The delay before a schedule tries again to start a run that the coordinator has refused.
+  static let runRetryDelay: Duration = .seconds(5)
   /// The bytes of dead letters that are read in one step.
   static let deadLetterPieceBytes = 512 << 10
   /// The number of segments whose failed tasks are copied to dead letters concurrently in the background.

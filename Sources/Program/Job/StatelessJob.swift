@@ -23,15 +23,20 @@ package final class StatelessJob: ResultSink, @unchecked Sendable {
     (RerunSummary(toSend: count, postponed: input.count - count), try (0..<min(shown, count)).map(input.task))
   }
 
-  /// - Returns: the batch to `follow`.
-  package func submit() async throws -> String {
+  /// The tasks to submit.
+  package func lines() throws -> LineFile {
     let id = input.job.batchKey ?? JobRounds.uniqueID()
     let count = count
     let now = WallClock.now
-    let lines = try RoundBuilder(input: input, now: now)
+    return try RoundBuilder(input: input, now: now)
       .lines(
         since: now.rfc3339, startTime: nil, names: input.downloadNames, includes: { $0 < count },
         keySeed: { "\(id) \($0)" })
+  }
+
+  /// - Returns: the batch to `follow`.
+  package func submit() async throws -> String {
+    let lines = try lines()
     try await backend.open(journal: nil)
     return try await backend.submit(BatchRequest(tasks: .lines(lines), key: input.job.batchKey))
   }

@@ -44,6 +44,7 @@ struct Command: Sendable {
       heading: "Submit and control batches",
       commands: [.submit, .add, .close, .retry, .pause, .resume, .change, .cancel, .pools, .pool]),
     Group(heading: "Run a queue", commands: [QueueCommand.list, QueueCommand.queue]),
+    Group(heading: "Run a batch periodically", commands: [ScheduleCommand.list, ScheduleCommand.schedule]),
     Group(heading: "Inspect batches", commands: [.batches, .batch, .results, .errors, .report, .why]),
     Group(
       heading: "Operate a cluster",

@@ -22,6 +22,10 @@ package enum AuditAction: String {
   case dropQueue = "drop_queue"
   case retryDeadLetters = "retry_dead_letters"
   case discardDeadLetters = "discard_dead_letters"
+  case pauseSchedule = "pause_schedule"
+  case resumeSchedule = "resume_schedule"
+  case changeSchedule = "change_schedule"
+  case dropSchedule = "drop_schedule"
   case changeKeys = "change_keys"
   case drain, takeover, backup
 }

@@ -55,6 +55,9 @@ package struct BatchManifest: Sendable, Equatable {
   package var resultsTo: NamedPool?
   /// Nil unless the batch is a segment of a queue (a queue is a chain of open batches).
   package var queue: QueueMembership?
+  /// For a batch that only stores the definition of a schedule, that definition as JSON. To older releases, it is an
+  /// empty open batch.
+  package var schedule: [UInt8]?
   /// The idempotency key of the request that added the latest group of tasks, if the request had one. Repeating that
   /// request adds nothing.
   package var addition: Addition?
@@ -160,6 +163,7 @@ package struct BatchManifest: Sendable, Equatable {
     poolJoin = PoolJoin(json)
     resultsTo = json["results_to"].flatMap { NamedPool.list($0).first }
     queue = json["queue"].flatMap(QueueMembership.init)
+    schedule = json["schedule"].map { Array($0.bytes) }
     addedAt = json["added_ms"]?.int.map { Timestamp(milliseconds: Int64($0)) }
     if let key = json["added_key"]?.string, let digest = json["added_digest"].flatMap({ Digest($0) }) {
       addition = Addition(key: key, owner: json["added_by"]?.string, digest: digest)
@@ -188,6 +192,7 @@ package struct BatchManifest: Sendable, Equatable {
     }
     if let resultsTo { writer.object("results_to") { $0.member(resultsTo.name, resultsTo.pool.text) } }
     if let queue { writer.object("queue") { queue.write(into: &$0) } }
+    if let schedule { writer.member("schedule", JSONValue(trusted: schedule[...])) }
     Self.write(addedAt: addedAt, addition, into: &writer)
   }
 

@@ -5,8 +5,20 @@ import JSON
 import Messages
 import Net
 
-/// The body of `PATCH /batches/{id}` and `PATCH /queues/{name}`.
+/// The body of `PATCH /batches/{id}`, `PATCH /queues/{name}` and `PATCH /schedules/{name}`.
 struct ChangeDocument: Equatable {
+  enum Subject {
+    case batch, queue, schedule
+
+    fileprivate var fields: [String] {
+      switch self {
+      case .batch: ["paused", "priority", "limits", "stop_after", "secrets", "resend"]
+      case .queue: Subject.batch.fields + QueueSettings.fields
+      case .schedule: ["paused", "secrets"]
+      }
+    }
+  }
+
   private(set) var isPaused: Bool?
   /// Whether resuming the batch resends its unfinished tasks that must not run twice. This applies to a batch that was
   /// paused because another coordinator may already have run them.
@@ -28,15 +40,15 @@ struct ChangeDocument: Equatable {
     return fields
   }
 
-  init(_ body: [UInt8], isForQueue: Bool = false) throws(Problem) {
+  init(_ body: [UInt8], of subject: Subject = .batch) throws(Problem) {
     let value = try JSONValue(body: body)
     guard value.kind == .object, let members = value.members, !members.isEmpty else {
-      throw .badRequest(
-        "A change is an object with paused, priority or limits, such as {\"priority\":5}, "
-          + "not \(value.kind.nameWithArticle).",
-        pointer: "")
+      let form =
+        subject == .schedule
+        ? #"paused or secrets, such as {"paused":true}"# : #"paused, priority or limits, such as {"priority":5}"#
+      throw .badRequest("A change is an object with \(form), not \(value.kind.nameWithArticle).", pointer: "")
     }
-    try Self.checkFields(of: value, isForQueue: isForQueue)
+    try Self.checkFields(of: value, allowed: subject.fields)
     if let paused = value["paused"] {
       guard let flag = paused.bool else { throw .badRequest("paused must be true or false.", pointer: "/paused") }
       isPaused = flag
@@ -53,12 +65,10 @@ struct ChangeDocument: Equatable {
     }
   }
 
-  private static func checkFields(of value: JSONValue, isForQueue: Bool) throws(Problem) {
+  private static func checkFields(of value: JSONValue, allowed: [String]) throws(Problem) {
     func firstField(of object: JSONValue?, outside allowed: [String]) -> String? {
       object?.members?.map(\.key.string).first { !allowed.contains($0) }
     }
-    let common = ["paused", "priority", "limits", "stop_after", "secrets", "resend"]
-    let allowed = isForQueue ? common + QueueSettings.fields : common
     if let other = firstField(of: value, outside: allowed) {
       let reason =
         QueueSettings.fields.contains(other) ? "applies only to PATCH /queues/{name}" : "is not a known field"

@@ -110,9 +110,10 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     case (.ready, _): throw refusal
     case (.login, _), (.keys, _), (.nodeDrain, _): break
     // Stale means that a node has seen newer data than this coordinator has. An operator can then still take over, or
-    // change or cancel batches and queues.
+    // change or cancel batches, queues and schedules.
     case (.takeover, .stale), (.batch, .stale): break
     case (.queue, .stale) where exchange.request.method != "PUT": break
+    case (.schedule, .stale) where exchange.request.method != "PUT": break
     default: if !exchange.request.isSafe { throw refusal }
     }
   }
@@ -149,6 +150,9 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
       try checkFencing(exchange, route)
       // Reject batch requests that would interfere with the queue that the batch belongs to.
       try endpoints.queues.checkSegment(route, method: exchange.request.method)
+      if !exchange.request.isSafe, let name = route.batch.flatMap({ registry.definitions[$0]?.name }) {
+        throw ScheduleProblem.definitionInUse(of: name)
+      }
       try dispatch(exchange, route, environment)
     } catch { exchange.respond(error) }
   }
@@ -206,6 +210,9 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     case (.queues, _), (.queue, _), (.queueTasks, _), (.queueResults, _), (.queueAck, _), (.queueErrors, _),
       (.queueRetry, _), (.queueRetryable, _):
       try endpoints.queues.serve(exchange, route, isDraining: isDraining)
+    case (.schedules, _): endpoints.schedules.list(exchange)
+    case (.schedule, "PUT") where isDraining: throw .draining
+    case (.schedule(let name), _): try endpoints.schedules.serve(name, exchange)
     case (.nodes, _): environment.nodes(exchange)
     case (.node(let name), _): environment.node(exchange, name)
     case (.nodeDrain(let name), _): environment.nodeDrain(exchange, name)
@@ -263,7 +270,7 @@ extension Problem {
 
   /// The error for a caller that does not own the resource.
   ///
-  /// - Parameter kind: "batch" or "queue".
+  /// - Parameter kind: "batch", "queue" or "schedule".
   static func notOwner(_ kind: String, _ caller: Caller) -> Problem {
     Problem(
       status: 403, code: "forbidden", title: "The \(kind) belongs to another token",

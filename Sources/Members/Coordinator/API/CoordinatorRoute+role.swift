@@ -11,10 +11,10 @@ extension CoordinatorRoute.Template {
     case .alive, .ready, .login: nil
     case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .pools,
       .nodes, .node, .taskTypes, .status, .metrics, .openAPI, .retries, .retryable, .queues, .queueResults,
-      .queueRetryable, .problems:
+      .queueRetryable, .problems, .schedules:
       .read
     case .batches, .batch, .task, .tasks, .close, .code, .retry, .poolItems, .poolClose, .queue, .queueTasks, .queueAck,
-      .queueErrors, .queueRetry:
+      .queueErrors, .queueRetry, .schedule:
       isSafe ? .read : .submit
     // A pool (a shared collection of input items) has no owner, so deleting one affects all users.
     case .pool, .nodeDrain, .keys, .takeover: isSafe ? .read : .operate

@@ -52,6 +52,8 @@ enum CoordinatorRoute: Equatable {
   case queueErrors(String)
   case queueRetry(String)
   case queueRetryable(String)
+  case schedules
+  case schedule(String)
   case nodes
   case node(String)
   case nodeDrain(String)
@@ -103,6 +105,8 @@ enum CoordinatorRoute: Equatable {
     case (3, "queues") where parts[2] == "errors": self = .queueErrors(parts[1])
     case (3, "queues") where parts[2] == "retry": self = .queueRetry(parts[1])
     case (3, "queues") where parts[2] == "retryable": self = .queueRetryable(parts[1])
+    case (1, "schedules"): self = .schedules
+    case (2, "schedules"): self = .schedule(parts[1])
     case (1, "nodes"): self = .nodes
     case (2, "nodes"): self = .node(parts[1])
     case (3, "nodes") where parts[2] == "drain": self = .nodeDrain(parts[1])
@@ -165,6 +169,8 @@ enum CoordinatorRoute: Equatable {
     case .queueErrors: .queueErrors
     case .queueRetry: .queueRetry
     case .queueRetryable: .queueRetryable
+    case .schedules: .schedules
+    case .schedule: .schedule
     case .nodes: .nodes
     case .node: .node
     case .nodeDrain: .nodeDrain
@@ -185,7 +191,7 @@ enum CoordinatorRoute: Equatable {
   enum Template: CaseIterable {
     case dashboard, asset, clusterEvents, problems, hosts, activity, report, code, retries, retryable
     case batches, batch, tasks, close, results, summary, errors, retry, events, task, pools, pool, poolItems, poolClose
-    case queues, queue, queueTasks, queueResults, queueAck, queueErrors, queueRetry, queueRetryable
+    case queues, queue, queueTasks, queueResults, queueAck, queueErrors, queueRetry, queueRetryable, schedules, schedule
     case nodes, node, nodeDrain, keys, backup, takeover, taskTypes, status, metrics, alive, ready, openAPI, login
 
     var path: String {
@@ -222,6 +228,8 @@ enum CoordinatorRoute: Equatable {
       case .queueErrors: "/queues/{name}/errors"
       case .queueRetry: "/queues/{name}/retry"
       case .queueRetryable: "/queues/{name}/retryable"
+      case .schedules: "/schedules"
+      case .schedule: "/schedules/{name}"
       case .nodes: "/nodes"
       case .node: "/nodes/{name}"
       case .nodeDrain: "/nodes/{name}/drain"
@@ -243,14 +251,14 @@ enum CoordinatorRoute: Equatable {
       case .batches, .keys: ["GET", "HEAD", "POST"]
       case .code: ["PUT"]
       case .batch: ["GET", "HEAD", "PATCH", "DELETE"]
-      case .queue: ["GET", "HEAD", "PUT", "PATCH", "DELETE"]
+      case .queue, .schedule: ["GET", "HEAD", "PUT", "PATCH", "DELETE"]
       case .pool, .task, .queueErrors: ["GET", "HEAD", "DELETE"]
       case .login, .tasks: ["GET", "HEAD", "POST", "DELETE"]
       case .queueTasks: ["POST", "DELETE"]
       case .close, .retry, .poolItems, .poolClose, .queueAck, .queueRetry, .nodeDrain, .takeover: ["POST"]
       case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .pools,
         .nodes, .node, .backup, .taskTypes, .status, .metrics, .alive, .ready, .openAPI, .retries, .retryable,
-        .queues, .queueResults, .queueRetryable, .problems:
+        .queues, .queueResults, .queueRetryable, .problems, .schedules:
         ["GET", "HEAD"]
       }
     }

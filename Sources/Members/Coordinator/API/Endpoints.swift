@@ -13,6 +13,7 @@ struct Endpoints {
   let reports: ReportEndpoints
   let pools: PoolEndpoints
   let queues: QueueEndpoints
+  let schedules: ScheduleEndpoints
   let hosts: HostListing
   let backups: BackupEndpoint
   let problems: ProblemWatch
@@ -61,10 +62,19 @@ struct Endpoints {
       queues: service.queues, registry: registry, journal: journal, dispatcher: dispatcher, keeper: keeper,
       fencing: fencing,
       changer: changer, admission: admission, log: log)
+    let editor = ScheduleEditor(
+      schedules: service.schedules, starter: service.starter, registry: registry, controller: service.controller,
+      secrets: service.secrets, fencing: fencing)
+    let health = ScheduleHealth(
+      schedules: service.schedules, starter: service.starter, registry: registry, secrets: service.secrets,
+      fencing: fencing)
+    schedules = ScheduleEndpoints(
+      schedules: service.schedules, editor: editor, starter: service.starter, health: health, registry: registry,
+      log: log)
     hosts = HostListing(dispatcher: dispatcher, keeper: keeper, names: service.keyNames, loop: loop)
     backups = BackupEndpoint(directory: directory, registry: registry, journal: journal, pools: service.pools, log: log)
     problems = ProblemWatch(
-      queues: QueueProblems(queues: service.queues, registry: registry, quota: quota),
+      queues: QueueProblems(queues: service.queues, registry: registry, quota: quota), schedules: health,
       tasks: TaskProblems(dispatcher: dispatcher, registry: registry, keeper: keeper, secrets: service.secrets),
       limits: LimitNotices(dispatcher: dispatcher, registry: registry, keeper: keeper, keyNames: service.keyNames),
       dispatcher: dispatcher, registry: registry, nodes: service.nodes, log: log)

@@ -62,6 +62,24 @@ extension LineDraft {
     case .failure(let error): add(error, line: line)
     }
   }
+
+  /// Adds as many values of a JSON document as one turn of the event loop allows, and returns the index after them.
+  ///
+  /// - Parameter path: the JSON pointer tokens of the values' array within the document.
+  func addSlice(of values: [JSONValue], from start: Int, at path: [String]) -> Int {
+    var end = start
+    var byteCount = 0
+    // The defaults are written with every task, so they count toward each task's size.
+    let defaultsBytes = sharedBytesPerValue
+    while end < values.count, end - start < CoordinatorLimits.tasksPerTurn,
+      byteCount < CoordinatorLimits.taskBytesPerTurn
+    {
+      add(values[end], at: JSONPointer(tokens: path + [String(end)]))
+      byteCount += values[end].bytes.count + defaultsBytes
+      end += 1
+    }
+    return end
+  }
 }
 
 /// Reads a request body of tasks or items, and passes them to a `SubmissionReceiver`. NDJSON is parsed as it arrives. A
@@ -311,17 +329,7 @@ final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable 
 
   /// Validates one slice of a document's tasks. Working in slices lets the event loop serve other requests in between.
   private func check(_ slice: Slice) {
-    var end = slice.start
-    var byteCount = 0
-    // The defaults are written with every task, so they count toward each task's size.
-    let defaultsBytes = receiver.draft.sharedBytesPerValue
-    while end < slice.tasks.count, end - slice.start < CoordinatorLimits.tasksPerTurn,
-      byteCount < CoordinatorLimits.taskBytesPerTurn
-    {
-      receiver.draft.add(slice.tasks[end], at: JSONPointer(tokens: slice.path + [String(end)]))
-      byteCount += slice.tasks[end].bytes.count + defaultsBytes
-      end += 1
-    }
+    let end = receiver.draft.addSlice(of: slice.tasks, from: slice.start, at: slice.path)
     if let problem = receiver.rejection { return refuse(problem) }
     if end == slice.tasks.count || receiver.draft.hasReachedErrorLimit { return accept() }
     var next = slice

@@ -11,6 +11,7 @@ import Net
 final class BatchCreator {
   private let registry: BatchRegistry
   private let journal: Journal
+  private let secrets: SecretStore
   private let callbacks: Callbacks
   private let loop: EventLoop
   private let log: Log
@@ -20,8 +21,9 @@ final class BatchCreator {
   /// The most recently issued ID and its timestamp.
   private var latest: (time: Timestamp, id: UUIDv7)?
 
-  init(registry: BatchRegistry, callbacks: Callbacks, loop: EventLoop, log: Log) {
+  init(registry: BatchRegistry, secrets: SecretStore, callbacks: Callbacks, loop: EventLoop, log: Log) {
     self.registry = registry
+    self.secrets = secrets
     self.callbacks = callbacks
     self.loop = loop
     self.log = log
@@ -51,6 +53,20 @@ final class BatchCreator {
     let tasks = draft.journal.takeDraft()
     let table = draft.takeTable(isOpen: manifest.isOpen)
     journal.writer.feed(.submit(JournalMachine.Submission(manifest, tasks, table, change: draft.change), request))
+  }
+
+  /// Makes the batch's secrets durable first, so that no accepted batch lacks them.
+  func commit(
+    _ draft: BatchDraft, as manifest: BatchManifest, secrets values: Secrets,
+    _ completion: @escaping (Result<BatchRecord, Problem>) -> Void
+  ) {
+    secrets.store(values, for: draft.id) { [self] failure in
+      if let failure { return journal.drop(draft.id) { completion(.failure(.secretsNotStored(failure))) } }
+      commit(draft, as: manifest) { [secrets] created in
+        if case .failure = created { secrets.erase(draft.id) }
+        completion(created)
+      }
+    }
   }
 
   /// Returns an ID that is greater than all earlier ones, even within one millisecond, by letting the timestamp run

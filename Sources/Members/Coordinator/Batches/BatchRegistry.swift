@@ -47,6 +47,9 @@ final class BatchRegistry {
   private var batches: [UUIDv7: BatchRecord] = [:]
   /// The subset of `batches` that has not ended.
   private var unended: [UUIDv7: BatchRecord] = [:]
+  /// The subset of `batches` that only stores definitions of schedules. They are in no list or count of batches, and are
+  /// deleted when they end.
+  private(set) var definitions: [UUIDv7: BatchRecord] = [:]
   private var evicted: [UUIDv7: EvictedBatch] = [:]
   /// The ended batches in memory, in eviction order.
   private var evictionQueue = FIFO<UUIDv7>()
@@ -68,6 +71,8 @@ final class BatchRegistry {
   var lostKeys = LostKeys()
   /// Records which batches rerun the failed tasks of other batches.
   var retries = RetryRegistry()
+  /// The batches that schedules have submitted.
+  private(set) var runs = RunIndex()
   /// The registry of queues, which is notified when a batch is added, ends or is deleted.
   weak var queues: QueueRegistry?
   /// Limits the memory that the activity charts of ended batches use.
@@ -103,7 +108,7 @@ final class BatchRegistry {
   var running: some Collection<BatchRecord> { unended.values }
 
   /// The number of batches in any state, including evicted ones.
-  var count: Int { batches.count + evicted.count }
+  var count: Int { batches.count - definitions.count + evicted.count }
 
   /// Returns up to `limit` batches: the newest running ones, followed by the newest ended ones. Evicted batches are
   /// omitted, but start loading so that a later call includes them.
@@ -126,6 +131,10 @@ final class BatchRegistry {
   /// Adds a batch that is in memory: a new one, or one that was restored from the journal.
   func add(_ batch: BatchRecord) {
     batches[batch.id] = batch
+    guard batch.manifest.schedule == nil else {
+      definitions[batch.id] = batch
+      return batch.outcome == nil ? () : remove(batch.id)
+    }
     retries.register(batch.id, RetryRecord(batch.manifest))
     insertID(batch.id)
     if let segment = SegmentRecord(batch.manifest, SegmentSummary(batch)) { queues?.segmentAdded(batch.id, segment) }
@@ -200,7 +209,7 @@ final class BatchRegistry {
     return (ids, start == 0 ? nil : sortedIDs[start])
   }
 
-  private func state(of id: UUIDv7) -> String? {
+  func state(of id: UUIDv7) -> String? {
     batches[id].map { BatchDocument.state(of: $0) } ?? evicted[id].map { $0.isCancelled ? "cancelled" : "done" }
   }
 
@@ -223,7 +232,9 @@ final class BatchRegistry {
 
   /// Moves a batch from the running batches to the ended ones, which may be evicted and deleted.
   func batchDidEnd(_ batch: BatchRecord) {
+    guard definitions[batch.id] == nil else { return remove(batch.id) }
     unended[batch.id] = nil
+    if let key = keyOfBatch[batch.id] { runs.finish(batch.id, key) }
     if !pinned.contains(batch.id) { retention.recordEnd(of: batch.id, at: endTime(of: batch.id) ?? uptime.now) }
     cache(batch)
     queues?.batchEnded(batch)
@@ -280,7 +291,7 @@ final class BatchRegistry {
     } else {
       return then()
     }
-    countStaleID()
+    if definitions.removeValue(forKey: id) == nil { countStaleID() }
     retries.forget(id)
     pinned.remove(id)
     queues?.batchRemoved(id)
@@ -290,6 +301,7 @@ final class BatchRegistry {
     }
     // A tombstone is a small record that remains on disk, so that the idempotency key survives a restart.
     let key = keyOfBatch.removeValue(forKey: id)
+    if let key { runs.remove(id, key) }
     guard let key, let until = endedAt.map({ $0 + CoordinatorLimits.idempotencyKeyRetentionMilliseconds }),
       until > uptime.now
     else {
@@ -409,5 +421,6 @@ final class BatchRegistry {
   func bind(_ key: IdempotencyKey, to batch: UUIDv7) {
     keys[key.scoped] = .accepted(key.digest, batch)
     keyOfBatch[batch] = key.scoped
+    runs.add(batch, key, isFinished: unended[batch] == nil)
   }
 }

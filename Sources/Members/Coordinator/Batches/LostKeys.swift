@@ -31,12 +31,12 @@ struct LostKeys {
     return first.id
   }
 
+  /// A key that was stored without an owner (`unowned`) matches every client.
+  func contains(_ key: ScopedKey) -> Bool { recordCounts[key] ?? recordCounts[key.unowned] != nil }
+
   /// Throws if the key belongs to a lost request. Usually none is lost, and the key need not be built.
   func check(_ key: @autoclosure () -> ScopedKey) throws(Problem) {
-    guard !recordCounts.isEmpty else { return }
-    let key = key()
-    // A key that was stored without an owner (`unowned`) matches every client.
-    guard recordCounts[key] ?? recordCounts[key.unowned] != nil else { return }
+    guard !recordCounts.isEmpty, contains(key()) else { return }
     throw Problem(
       status: 410, code: "batch_gone", title: "The request with this key was lost in a database failover",
       detail: "A request with this Idempotency-Key was accepted, and its tasks may have run, but the database has lost "

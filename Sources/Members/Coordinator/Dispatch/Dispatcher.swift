@@ -226,8 +226,10 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
 
   func task(_ index: Int, of batch: BatchRecord) -> TaskProgress? { machine.scheduler.task(index, of: batch.id) }
 
-  /// The number of batches that have not ended.
-  var runningBatches: Int { machine.runningBatches + keeper.endingBatches }
+  /// The number of batches that have not ended, without those that only store a schedule.
+  var runningBatches: Int { max(0, unendedBatches - registry.definitions.count) }
+
+  private var unendedBatches: Int { machine.runningBatches + keeper.endingBatches }
 
   /// The number of running batches that can make progress. This excludes, for example, a batch that is only waiting for
   /// its client to add tasks, and batches that have no node to run on.
@@ -237,7 +239,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     // A node that has joined but not yet reported its task types may support the type that a batch is waiting for.
     let allNodesReported = expected?.allSatisfy { nodes.authorities[$0] != nil } ?? true
     // While no node is known (`expected` is nil), restored batches cannot make progress either.
-    return runningBatches - machine.scheduler.idleBatches(allNodesReported: allNodesReported)
+    return unendedBatches - machine.scheduler.idleBatches(allNodesReported: allNodesReported)
       - (expected == nil ? machine.takeover.count : 0)
   }
 

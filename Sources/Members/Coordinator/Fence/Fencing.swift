@@ -48,6 +48,8 @@ final class Fencing: @unchecked Sendable {
   /// The queues that the unfinished batches belong to. A queue is a series of batches, and if one is in doubt, the
   /// later ones are too.
   private var inheritedQueues: Set<UUIDv7> = []
+  /// The schedules that an earlier process left, by name. If one is in doubt, so are its later runs.
+  private var inheritedSchedules: Set<String> = []
   /// The webhooks and pools that an earlier process left. Set this before `begin`.
   var inheritedData = DataDoubt()
   /// Whether this coordinator was elected from a group that shares a PostgreSQL journal.
@@ -102,6 +104,7 @@ final class Fencing: @unchecked Sendable {
   func inherit(_ batch: BatchManifest, resultBytes: Int) {
     inheritedResultBytes[batch.id] = resultBytes
     if let queue = batch.queue?.queue { inheritedQueues.insert(queue) }
+    if batch.schedule != nil, let name = batch.name { inheritedSchedules.insert(name) }
   }
 
   /// Creates the machine, and passes it the nodes that have been reported so far.
@@ -228,27 +231,35 @@ final class Fencing: @unchecked Sendable {
     let batches = registry.all.filter { batch in
       let pools = batch.manifest.poolJoin?.sources ?? []
       let isInherited =
-        batch.manifest.queue.map { inheritedQueues.contains($0.queue) } ?? (inheritedResultBytes[batch.id] != nil)
+        inheritedResultBytes[batch.id] != nil || batch.manifest.queue.map { inheritedQueues.contains($0.queue) } == true
+        || batch.manifest.scheduleName.map(inheritedSchedules.contains) == true
       return batch.outcome == nil && (isInherited || pools.contains { dataDoubt.covers(pool: $0.pool) })
     }.sorted { $0.id < $1.id }
     guard !batches.isEmpty else { return feed(.doubtRecorded) }
-    log.warning(
-      "batches_in_doubt", ["batches": "\(batches.count)", "cause": cause.text, "way_out": BatchDoubt.choices()])
+    // A schedule in doubt is logged as a problem.
+    if case let count = batches.count(where: { $0.manifest.schedule == nil }), count > 0 {
+      log.warning("batches_in_doubt", ["batches": "\(count)", "cause": cause.text, "way_out": BatchDoubt.choices()])
+    }
     var pendingBatches = batches.count
     for batch in batches {
-      var change = BatchChange()
-      // A batch grows without a client if it draws on pools, or if its results add tasks. The latter is assumed if it
-      // is not open for client additions, or if its results have already added tasks.
-      let growsByItself = batch.manifest.poolJoin != nil || !batch.isOpen || batch.growth.added > 0
-      let doubt = BatchDoubt(cause, tasks: batch.total, growsAutomatically: growsByItself)
-      // A doubt covers the tasks with an index below `bound`. Record the new doubt if the batch has none, if the
-      // operator has already decided on the earlier one, or if the new one covers more tasks.
-      if batch.change.doubt.map({ $0.decision != .pending || $0.bound < doubt.bound }) ?? true { change.doubt = doubt }
-      delegate?.pause(batch, change) { [weak self] in
+      pause(batch, inDoubt: cause) { [weak self] in
         pendingBatches -= 1
         if pendingBatches == 0 { self?.feed(.doubtRecorded) }
       }
     }
+  }
+
+  /// - Parameter then: called once the pause is durable.
+  func pause(_ batch: BatchRecord, inDoubt cause: BatchDoubt.Cause, _ then: @escaping () -> Void) {
+    var change = BatchChange()
+    // A batch grows without a client if it draws on pools, or if its results add tasks. The latter is assumed if it
+    // is not open for client additions, or if its results have already added tasks.
+    let growsByItself = batch.manifest.poolJoin != nil || !batch.isOpen || batch.growth.added > 0
+    let doubt = BatchDoubt(cause, tasks: batch.total, growsAutomatically: growsByItself)
+    // A doubt covers the tasks with an index below `bound`. Record the new doubt if the batch has none, if the
+    // operator has already decided on the earlier one, or if the new one covers more tasks.
+    if batch.change.doubt.map({ $0.decision != .pending || $0.bound < doubt.bound }) ?? true { change.doubt = doubt }
+    delegate?.pause(batch, change, then)
   }
 
   private func handleTermStored(failure: String?) {

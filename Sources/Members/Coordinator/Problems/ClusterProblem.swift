@@ -21,6 +21,7 @@ struct ClusterProblem {
     /// queue.
     case batch(BatchLabel)
     case queue(String, segment: UUIDv7?)
+    case schedule(String, run: UUIDv7?)
 
     /// Uses `.cluster` if `batch` is nil.
     init(_ batch: BatchLabel?) { self = batch.map { .batch($0) } ?? .cluster }
@@ -28,7 +29,7 @@ struct ClusterProblem {
     var text: String {
       switch self {
       case .cluster: "cluster"
-      case .member(let name), .queue(let name, _): name
+      case .member(let name), .queue(let name, _), .schedule(let name, _): name
       case .batch(let batch): batch.queue ?? batch.id.text
       }
     }
@@ -98,6 +99,10 @@ struct ClusterProblem {
       // For an unknown kind of problem, released versions of `ignareo top` show only the `name` field.
       object.member("name", name)
       object.member("queue", name)
+    case .schedule(let name, let run):
+      object.member("batch", ifPresent: run?.text)
+      object.member("name", name)
+      object.member("schedule", name)
     }
   }
 }

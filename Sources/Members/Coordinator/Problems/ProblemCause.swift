@@ -12,9 +12,11 @@ enum ProblemCause: Int, CaseIterable {
   /// A suspect node may be dead, a slow node's event loop lags, and a degraded node has a warning.
   case suspectNode, slowNode, degradedNode
   /// - `deadLetters`: a queue is dropping its stored failed tasks, or soon will.
+  /// - `blockedSchedule`, `failedRun`: a schedule cannot start a run, or its latest run had failures.
   /// - `silence`: tasks are running, but none ends.
   /// - `unknown`, `failed`: recent batches have tasks with an unknown outcome, or with an error.
-  case storage, noStandby, deadLetters, paused, dns, silence, unknown, expiringCertificate, failed
+  case storage, noStandby, deadLetters, blockedSchedule, failedRun, paused, dns, silence, unknown, expiringCertificate,
+    failed
   /// A rate or concurrency limit holds tasks back.
   case limit
 
@@ -33,6 +35,7 @@ enum ProblemCause: Int, CaseIterable {
     case .storage: "storage"
     case .noStandby: "no_standby"
     case .deadLetters: "dead_letters"
+    case .blockedSchedule, .failedRun: "schedule"
     case .paused: "paused"
     case .dns: "dns"
     case .silence: "silent"
@@ -58,7 +61,7 @@ enum ProblemCause: Int, CaseIterable {
 
   /// Whether the start of such a problem is logged. The other causes have their own log events, or appear in task
   /// results.
-  var isLogged: Bool { [.queueFull, .paused, .deadLetters, .noStandby].contains(self) }
+  var isLogged: Bool { [.queueFull, .paused, .deadLetters, .noStandby, .blockedSchedule].contains(self) }
 }
 
 enum ProblemSeverity: Comparable {

@@ -22,6 +22,7 @@ final class ProblemWatch {
   private let nodes: NodeRegistry
   private let log: Log
   private let queues: QueueProblems
+  private let schedules: ScheduleHealth
   private var tasks: TaskProblems
   private var limits: LimitNotices
   private var members = MemberProblems()
@@ -31,10 +32,12 @@ final class ProblemWatch {
   var hasDatabase = false
 
   init(
-    queues: QueueProblems, tasks: TaskProblems, limits: LimitNotices, dispatcher: Dispatcher, registry: BatchRegistry,
+    queues: QueueProblems, schedules: ScheduleHealth, tasks: TaskProblems, limits: LimitNotices, dispatcher: Dispatcher,
+    registry: BatchRegistry,
     nodes: NodeRegistry, log: Log
   ) {
     self.queues = queues
+    self.schedules = schedules
     self.tasks = tasks
     self.limits = limits
     self.dispatcher = dispatcher
@@ -56,7 +59,7 @@ final class ProblemWatch {
     if let report { members = MemberProblems(report, hasDatabase: hasDatabase, at: WallClock.now) }
     let problems = [
       storageProblems(), members.all(with: dispatcher.scheduler, unreachable: nodes.findings.unreachable),
-      queues.all(at: now), tasks.all(at: now), limits.all(at: now),
+      queues.all(at: now), schedules.problems, tasks.all(at: now), limits.all(at: now),
     ]
     for problem in list.update(Array(problems.joined()), at: now, WallClock.now) {
       log.warning(

@@ -40,8 +40,6 @@ struct SegmentFactory {
     self.journal = journal
   }
 
-  /// Creates a segment. Its secrets are made durable first, so that no accepted segment lacks them.
-  ///
   /// - Parameter membership: called with the new batch's ID.
   func create(
     _ configuration: Configuration, membership: (UUIDv7) -> QueueMembership, _ completion: @escaping Completion
@@ -57,17 +55,9 @@ struct SegmentFactory {
     manifest.defaults = configuration.defaults
     manifest.trace = configuration.trace
     manifest.secretNames = Set(configuration.secretNames + configuration.secrets.names).sorted()
-    secrets.store(configuration.secrets, for: draft.id) { [manifest] failure in
-      if let failure {
-        return journal.drop(draft.id) { completion(.failure(.secretsNotStored(failure))) }
-      }
-      creator.commit(draft, as: manifest) { created in
-        switch created {
-        case .success(let segment): dispatcher.pauseIfSecretsAreMissing(segment)
-        case .failure: secrets.erase(draft.id)
-        }
-        completion(created)
-      }
+    creator.commit(draft, as: manifest, secrets: configuration.secrets) { created in
+      if case .success(let segment) = created { dispatcher.pauseIfSecretsAreMissing(segment) }
+      completion(created)
     }
   }
 

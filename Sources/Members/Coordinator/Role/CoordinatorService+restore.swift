@@ -51,8 +51,8 @@ extension CoordinatorService {
     pools.endRestoring()
     queues.restoreDeadLetters()
     let running = dispatcher.runningBatches
-    if !contents.batches.isEmpty {
-      log.info("batches_restored", ["batches": "\(contents.batches.count)", "running": "\(running)"])
+    if contents.batchCount > 0 {
+      log.info("batches_restored", ["batches": "\(contents.batchCount)", "running": "\(running)"])
     }
     registry.deleteExpired()
   }

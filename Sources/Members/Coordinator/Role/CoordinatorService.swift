@@ -45,6 +45,9 @@ final class CoordinatorService: @unchecked Sendable {
   let pools: PoolRegistry
   /// The queues. Each is a chain of batches (segments), whose failed tasks are kept as dead letters.
   let queues: QueueRegistry
+  let schedules: ScheduleRegistry
+  /// Submits the batches of schedules at their ticks.
+  let starter: RunStarter
   private var retentionTimer: LoopTimer?
   /// Lazy only because the endpoints need the other parts. `connectEvents` creates it during initialization.
   private lazy var api = CoordinatorAPI(
@@ -113,12 +116,16 @@ final class CoordinatorService: @unchecked Sendable {
     callbacks = Callbacks(
       rules: rules, targets: targets, renderer: renderer, fencing: fencing, journal: journal, loop: loop, log: log)
     pools = PoolRegistry(dispatcher: dispatcher, registry: registry, fencing: fencing, loop: loop, log: log)
-    creator = BatchCreator(registry: registry, callbacks: callbacks, loop: loop, log: log)
+    creator = BatchCreator(registry: registry, secrets: secrets, callbacks: callbacks, loop: loop, log: log)
     queues = QueueRegistry(
       factory: SegmentFactory(
         creator: creator, dispatcher: dispatcher, controller: controller, secrets: secrets, journal: journal),
       dispatcher: dispatcher, registry: registry, controller: controller, keeper: keeper, fencing: fencing, loop: loop,
       log: log)
+    schedules = ScheduleRegistry(registry: registry, creator: creator, secrets: secrets, loop: loop, log: log)
+    starter = RunStarter(
+      schedules: schedules, registry: registry, creator: creator, dispatcher: dispatcher, secrets: secrets,
+      fencing: fencing, loop: loop, log: log)
     connectEvents()
   }
 
@@ -128,6 +135,7 @@ final class CoordinatorService: @unchecked Sendable {
       secrets.erase($0.id)
       registry.batchDidEnd($0)
     }
+    starter.tokens = { [weak self] in self?.server?.security.authenticator?.tokens }
     registry.onRemoved = { [weak callbacks] in callbacks?.forget($0) }
     journal.onLostResults = { [weak registry, log] id, count in
       registry?[id]?.recordLostResults(count)
@@ -198,6 +206,8 @@ final class CoordinatorService: @unchecked Sendable {
       lastSegment: queues.lastSegmentWithDeadLetters)
     dispatcher.begin(term, raiseEpoch: raiseEpoch)
     queues.start()
+    schedules.restore()
+    starter.check()
     api.serve(environment)
     scheduleRetention()
   }
@@ -287,6 +297,7 @@ final class CoordinatorService: @unchecked Sendable {
           // stored value and so must not overwrite it.
           journal.engine.save(uptime: registry.uptime.now)
         }
+        starter.close()
         pools.close()
         dashboardFeed.close()
         dispatcher.close()

@@ -110,8 +110,8 @@ function outdated() {
 /** The sentence about outdated nodes; empty if there are none. */
 export const outdatedText = () => outdated().map(description).join("");
 
-const identity = ({ kind, key, type, code, subject, http_status: status }) =>
-  [kind, key ?? type ?? code ?? subject, status].join();
+const identity = ({ kind, key, type, code, subject, batch, http_status: status }) =>
+  [kind, key ?? type ?? code ?? subject, kind === "schedule" ? batch : status].join();
 
 /** The values for the placeholders in a problem's texts. */
 function values(problem) {

@@ -1,4 +1,5 @@
 import Batch
+import JSON
 
 /// Verifies a backup (a tar archive of a coordinator's data directory) as it streams through, and counts the batches
 /// and pools in it. A pool is a stored collection of input items for tasks.
@@ -10,9 +11,9 @@ struct BackupContents {
   private(set) var totals = JournalTotals()
   /// The name of the archive member (file) that is being read.
   private var memberName = ""
-  /// Reads the first record of a pool's log. That record shows whether the log only holds a queue's dead letters
-  /// (failed tasks), in which case the log is not counted as a pool.
-  private var poolScanner: RecordScanner?
+  /// Reads the first record of a pool's or a batch's log. That record shows whether the log only holds a queue's dead
+  /// letters (failed tasks) or the definition of a schedule, in which case the log is not counted.
+  private var scanner: RecordScanner?
   /// The number of omitted directories, and the start of their list, which has one name per line.
   private var omitted = (count: 0, lines: [UInt8]())
 
@@ -26,28 +27,31 @@ struct BackupContents {
         // Each batch has one `tasks.log`, and each pool has one `items.log`.
         if name.hasSuffix("/tasks.log") { totals.batches += 1 }
         if name.hasSuffix("/items.log") { totals.pools += 1 }
-        poolScanner = name.hasSuffix("/items.log") ? RecordScanner() : nil
+        scanner = name.hasSuffix("/items.log") || name.hasSuffix("/tasks.log") ? RecordScanner() : nil
       case .data(let bytes) where memberName == BackupFormat.omittedName:
         omitted.count += bytes.count { $0 == 0x0a }
         omitted.lines += bytes.prefix(Self.maxOmittedListBytes - omitted.lines.count)
-      case .data(let bytes): inspectPool(bytes)
+      case .data(let bytes): inspectFirstRecord(bytes)
       }
     }
     totals.bytes += chunk.count
     return events
   }
 
-  private mutating func inspectPool(_ bytes: ArraySlice<UInt8>) {
-    var holdsDeadLetters = false
-    let needsMore = poolScanner?.feed(Array(bytes)) { _, payload in
-      if case .pool(let json)? = JournalRecord(payload) {
-        holdsDeadLetters = PoolManifest(json)?.holdsDeadLetters == true
-      }
+  private mutating func inspectFirstRecord(_ bytes: ArraySlice<UInt8>) {
+    var first: JournalRecord?
+    let needsMore = scanner?.feed(Array(bytes)) { _, payload in
+      first = JournalRecord(payload)
       // Stop after the first record.
       return false
     }
-    if needsMore == false { poolScanner = nil }
-    if holdsDeadLetters { totals.pools -= 1 }
+    if needsMore == false { scanner = nil }
+    switch first {
+    case .pool(let json)? where PoolManifest(json)?.holdsDeadLetters == true: totals.pools -= 1
+    case .accepted(_, let json)? where (try? JSONValue.parse(json)).flatMap(BatchManifest.init)?.schedule != nil:
+      totals.batches -= 1
+    default: break
+    }
   }
 
   func finish() throws(BackupReader.Failure) { try reader.finish() }

@@ -74,11 +74,16 @@ struct PoolPlan: Sendable {
 
   /// Returns the name of a pool or queue if it is safe in a URL path. The coordinator does the remaining validation.
   static func name(of kind: String, _ flags: ScannedFlags) throws(UsageError) -> String {
-    let name = try flags.operand("NAME", of: .max)
+    try checked(name: flags.operand("NAME", of: .max), of: kind, origin: "NAME")
+  }
+
+  static func checked(name: String, of kind: String, origin: String) throws(UsageError) -> String {
     // ASCII letters (`| 0x20` converts to lowercase), digits, `_` and `-`.
-    guard name.utf8.allSatisfy({ ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || $0 == 0x5f || $0 == 0x2d }) else {
+    guard !name.isEmpty,
+      name.utf8.allSatisfy({ ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || $0 == 0x5f || $0 == 0x2d })
+    else {
       throw UsageError(
-        origin: "NAME", reason: "'\(Table.printable(name))' is not a valid \(kind) name; use letters, digits, _ and -")
+        origin: origin, reason: "'\(Table.printable(name))' is not a valid \(kind) name; use letters, digits, _ and -")
     }
     return name
   }

@@ -11,7 +11,7 @@ extension Command {
     examples: [
       "ignareo submit urls.txt -o results.csv",
       "ignareo submit rows.csv --template '{\"task\":\"http\",\"args\":{\"url\":\"{{url}}\"}}'",
-      "ignareo submit --url http://example.com/",
+      "ignareo submit --url http://example.com/", "ignareo submit urls.txt --schedule nightly --cron '0 3 * * *'",
     ],
     details: """
       FILE is in UTF-8 or an encoding that Windows and spreadsheets use, optionally gzip-compressed; - is standard \
@@ -48,7 +48,7 @@ extension Command {
       Exit status: 0 every task is ok, 1 a task failed or the batch was cancelled.
       \(FailConditions.details)
       """,
-    flags: ClusterClient.flags + SubmitPlan.flags, groupsFlags: true
+    flags: ClusterClient.flags + SubmitPlan.flags + SchedulePlan.flags, groupsFlags: true
   ) { flags in
     let plan = try SubmitPlan(flags)
     let input = try plan.source.input()

@@ -66,9 +66,10 @@ enum CrawlFlags {
     .url.described(as: "with a FILE: each site's start URL, such as '{{Website}}'"), .keepSiteColumns, .checkLinks,
     .internalOnly, .publicURL, .excludeFragment, .report,
   ]
-  static let flags = ownFlags + ClusterClient.flags + SubmitPlan.pageFlags + RunPlan.jobFlags
+  static let flags = ownFlags + ClusterClient.flags + SubmitPlan.pageFlags + RunPlan.jobFlags + SchedulePlan.flags
 
   static func plan(_ flags: ScannedFlags) throws -> RunPlan {
+    try SchedulePlan.refuseConflicts(flags)
     let start = try CrawlStart(flags)
     let arguments = try self.arguments(flags, start)
     try check(start.isFile ? arguments.setting("url", to: nil) : arguments, url: start.urls.first ?? exampleURL, flags)

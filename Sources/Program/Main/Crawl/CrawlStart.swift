@@ -1,6 +1,7 @@
 import Crawl
 import Flags
 import HTTP
+import JSON
 import Loop
 
 /// The starting point of `ignareo crawl`, parsed from its operands: start URLs, a file of sites, or the directory of
@@ -37,7 +38,9 @@ struct CrawlStart {
       urls = [preview.start.url.text]
       return
     }
-    let parsed = try parse(flags.operands, checksLinks: flags.has(.checkLinks))
+    // Parsing a URL would percent-encode the braces of `{{$tick}}`.
+    let operands = flags.operands.compactMap { SampleTick.inserted(into: .string($0), for: flags).string }
+    let parsed = try parse(operands, checksLinks: flags.has(.checkLinks))
     guard let publicURL else { return }
     guard parsed.count == 1 else { throw flags.error(.publicURL, "is the address of one start URL; omit the others") }
     preview = SitePreview(start: parsed[0], publicURL: publicURL)

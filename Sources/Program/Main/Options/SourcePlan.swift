@@ -108,7 +108,8 @@ struct SourcePlan: Sendable {
     apply(request, urls: areURLs ? flags.operands : [], flags)
     // With `--format tasks`, each `--arg` is a default for the tasks' arguments.
     for (key, text) in try flags[.format] == .tasks ? try flags[.arg] : [] {
-      let arguments = (conversionOptions.defaults?["args"] ?? .null).setting(key, to: Self.httpArgument(key, text))
+      let arguments = (conversionOptions.defaults?["args"] ?? .null).setting(
+        key, to: SampleTick.inserted(into: Self.httpArgument(key, text), for: flags))
       conversionOptions.defaults = (conversionOptions.defaults ?? .null).setting("args", to: arguments)
     }
   }
@@ -137,8 +138,8 @@ struct SourcePlan: Sendable {
   private mutating func apply(_ request: RequestFlags, urls: [String], _ flags: ScannedFlags) {
     self.urls = urls
     if !urls.isEmpty { conversionOptions.format = .urls }
-    conversionOptions.defaults = request.defaults
-    conversionOptions.overrides = request.overrides
+    conversionOptions.defaults = request.defaults.map { SampleTick.inserted(into: $0, for: flags) }
+    conversionOptions.overrides = request.overrides.map { SampleTick.inserted(into: $0, for: flags) }
     guard request.save?.location != nil else { return }
     conversionOptions.overrides = JobCredentials(request.overrides, self, flags).addingJobArgument(request.overrides)
   }
@@ -212,7 +213,9 @@ struct SourcePlan: Sendable {
   private static func template(_ value: JSONValue, _ flag: AnyFlag, _ flags: ScannedFlags) throws(UsageError)
     -> RowTemplate
   {
-    do throws(TableError) { return try RowTemplate(value) } catch { throw flags.error(flag, error.text) }
+    do throws(TableError) { return try RowTemplate(SampleTick.inserted(into: value, for: flags)) } catch {
+      throw flags.error(flag, error.text)
+    }
   }
 
   /// Parses the value of an `--arg` as JSON if it is a number, Boolean, array or object. Anything else stays a literal

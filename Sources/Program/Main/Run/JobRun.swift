@@ -1,3 +1,4 @@
+import Coordinator
 import Flags
 import Ignareo
 import IgnareoClient
@@ -17,6 +18,7 @@ struct JobRun: Sendable {
 
   private let plan: RunPlan
   private let tasks: JobInput
+  private let inputName: String
   private let client: ClusterClient
   /// Restricts Ctrl-C to the waits that are wrapped in `allowed`, so that an interrupted job can still store its
   /// results.
@@ -40,6 +42,7 @@ struct JobRun: Sendable {
     self.output = output
     self.plan = plan
     self.tasks = tasks
+    self.inputName = inputName
     self.client = client
     interruption = Interruption(on: client.loop)
     let stream = plan.job.stateDirectory == nil ? output : nil
@@ -122,13 +125,29 @@ struct JobRun: Sendable {
   private func preview(_ runner: JobRunner?) async throws -> ExitCode {
     let (summary, first) =
       try await runner?.preview(tasks: Self.previewTaskCount) ?? stateless.preview(tasks: Self.previewTaskCount)
-    for task in first { if let events { events.alert(task.text) } else { Terminal.write(task.line) } }
+    for task in first.map({ JSONValue(trusted: plan.submit.target.original(of: $0.bytes)) }) {
+      if let events { events.alert(task.text) } else { Terminal.write(task.line) }
+    }
     messages.dryRun(summary, shown: first.count).forEach(view.show)
     return .success
   }
 
+  /// Leaves the job to the coordinator, which submits it at each tick.
+  private func store(as schedule: SchedulePlan) async throws -> ExitCode {
+    var submission = Submission(
+      conversionOptions: plan.submit.source.conversionOptions, target: .schedule(schedule), options: plan.submit.options
+    )
+    submission.options.stopAfter = plan.stopAfter(isRetry: false)
+    let upload = Upload(client, submission, view: view)
+    let response = try await interruption.allowed {
+      try await upload.send(stateless.lines(), from: inputName, checksFirstTask: true)
+    }
+    return schedule.report(response, client)
+  }
+
   /// Runs a job without a state directory as one batch, and outputs its results as they arrive.
   private func runStateless() async throws -> ExitCode {
+    if let schedule = plan.submit.schedule { return try await store(as: schedule) }
     let job = stateless
     let flag = events != nil ? "--resume" : plan.writesResults ? "--output FILE" : "--report FILE"
     if plan.job.first != nil, tasks.hasSideEffects {

@@ -53,7 +53,7 @@ struct RunPlan: Sendable {
     let isEmbedded = !flags.has(.coordinator)
     if isEmbedded {
       let reason = "needs a cluster; name its coordinator with --coordinator"
-      try flags.refuse(onCommandLine: [.detach, .open, .resultsTo, .secure, .ca], reason)
+      try flags.refuse(onCommandLine: [.detach, .schedule, .open, .resultsTo, .secure, .ca], reason)
     } else {
       let reason = "configures the embedded node; on a cluster, pass it to `ignareo node`"
       try flags.refuse(onCommandLine: NodeConfiguration.tuningDeclarations, reason)

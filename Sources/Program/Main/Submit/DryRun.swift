@@ -88,14 +88,14 @@ final class DryRun: @unchecked Sendable {
   private func check(_ task: ArraySlice<UInt8>, at location: String, isComplete: Bool = true) {
     guard task.contains(where: { $0 > 0x20 }) else { return }
     count += 1
-    if isComplete, target.takesCompleteTasks, let reason = TaskCheck.validationError(of: task) {
+    if isComplete, target.takesCompleteTasks, let reason = TaskCheck.validationError(of: target.sample(of: task)) {
       invalid.record("\(location): \(reason)")
     } else if invalid.count == 0, count <= Self.maxShownTasks {
       if count == 1 {
         if let warning = TaskCheck.warning(of: task) { Terminal.say(warning) }
         if !submission.conversionOptions.makesItems { firstType = JSONValue(trusted: task)["task"]?.string }
       }
-      Terminal.write(Array(task) + [0x0a])
+      Terminal.write(Array(target.original(of: task)) + [0x0a])
     }
   }
 }

@@ -26,7 +26,9 @@ final class Submit: @unchecked Sendable {
     plan.conditions.warnings.forEach(Terminal.say)
     if let note = plan.request.startNote { Terminal.say(note) }
     let start = MonotonicClock.now
-    let (response, batch, isNew) = try await uploadInput()
+    let (response, isNew) = try await uploadInput()
+    if let schedule = plan.schedule { return schedule.report((response, isNew), client) }
+    guard let batch = BatchStatus(response) else { throw client.notACoordinator }
     output?.begin()
     if !isNew { Terminal.say(Self.existingBatchMessage(batch)) }
     if let count = response["duplicates"]?.int { Terminal.say(Self.message(duplicates: count)) }
@@ -60,16 +62,13 @@ final class Submit: @unchecked Sendable {
     }
   }
 
-  private func uploadInput() async throws(Failure) -> (JSONValue, BatchStatus, isNew: Bool) {
-    let (response, isNew): Upload.Response
+  private func uploadInput() async throws(Failure) -> Upload.Response {
     do throws(Failure) {
-      (response, isNew) = try await Upload(client, plan.submission(preflight)).send(input)
+      return try await Upload(client, plan.submission(preflight)).send(input)
     } catch {
       guard Task.isCancelled else { throw error }
       throw Failure("interrupted before the coordinator had confirmed the batch", status: .interrupted)
     }
-    guard let batch = BatchStatus(response) else { throw client.notACoordinator }
-    return (response, batch, isNew)
   }
 
   /// - Parameter took: the elapsed time, or nil if the batch was created before this command started.

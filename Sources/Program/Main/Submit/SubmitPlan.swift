@@ -33,6 +33,8 @@ struct SubmitPlan: Sendable {
   let request: RequestFlags
   var options = BatchOptions()
   let idempotencyKey: String?
+  let schedule: SchedulePlan?
+  /// Whether the command exits without following a batch.
   let detach: Bool
   /// The rate and concurrency limit as API JSON; nil for none.
   var limit: JSONValue?
@@ -55,6 +57,7 @@ struct SubmitPlan: Sendable {
     ]
 
   var secrets: Secrets { options.secrets }
+  var target: UploadTarget { schedule.map { .schedule($0) } ?? .batches }
 
   func submission(_ preflight: Preflight) -> Submission {
     var options = options
@@ -63,12 +66,13 @@ struct SubmitPlan: Sendable {
     // `stop_after` as unknown.
     if !secrets.isEmpty { options.stopAfter = options.stopAfter ?? 0 }
     return Submission(
-      conversionOptions: source.conversionOptions, options: options, idempotencyKey: idempotencyKey,
+      conversionOptions: source.conversionOptions, target: target, options: options, idempotencyKey: idempotencyKey,
       summaryField: summaryBy, preflight: preflight)
   }
 
   /// For `submit`.
   init(_ flags: ScannedFlags) throws(UsageError) {
+    try SchedulePlan.refuseConflicts(flags)
     let request = try RequestFlags(flags, isEmbedded: false)
     try self.init(flags, request, SourcePlan(flags, request: request), isJob: false, defaultLimit: nil)
   }
@@ -88,7 +92,8 @@ struct SubmitPlan: Sendable {
     options.stopAfter = try flags[.stopAfter]
     options.name = flags.text(.batchName)
     idempotencyKey = try flags[.idempotencyKey]
-    detach = flags.has(.detach)
+    schedule = try SchedulePlan(flags)
+    detach = flags.has(.detach) || schedule != nil
     options.isOpen = flags.has(.open)
     options.resultsTo = flags.text(.resultsTo)
     let limits = try [flags[.limit] ?? defaultLimit].compactMap(\.self)

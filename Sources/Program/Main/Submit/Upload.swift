@@ -33,6 +33,9 @@ final class Upload: @unchecked Sendable {
     self.view = view
   }
 
+  /// A schedule gets all tasks in one uncompressed document.
+  private var schedule: SchedulePlan? { submission.target.schedule }
+
   /// Reads the input, converts it, and sends it as one JSON document or as a stream of lines.
   func send(_ input: InputFile) async throws(Failure) -> Response {
     isStream = input.isStream
@@ -44,20 +47,23 @@ final class Upload: @unchecked Sendable {
     let document: (body: [UInt8], gzip: [UInt8]?)?
     do { document = try await source.document(batchName: submission.options.name) } catch { throw Failure(error) }
     if let document {
-      if let gzip = document.gzip { return try await send(document: gzip, isGzip: true) }
+      if let gzip = document.gzip, schedule == nil { return try await send(document: gzip, isGzip: true) }
       let marked = try await marker?.marking(document: document.body)
       return try await send(document: marked ?? document.body, isGzip: false)
     }
+    let isGzip = source.isCompressed && schedule == nil
     let chunks = Self.body { () async throws(Failure) in
       var piece: [UInt8]?
-      do throws(JobError) { piece = try await source.nextEncodedLines() } catch { throw Failure(error) }
+      do throws(JobError) { piece = try await isGzip ? source.nextEncodedLines() : source.nextLines() } catch {
+        throw Failure(error)
+      }
       // Compressed input is sent without inspection.
-      guard let lines = piece, !source.isCompressed else { return piece }
+      guard let lines = piece, !isGzip else { return piece }
       piece = try await marker?.marking(lines: lines)
       try await preflight?.check(lines: piece ?? lines)
       return piece ?? lines
     }
-    return try await send(chunks, from: input.name, isGzip: source.isCompressed, checksFirstTask: !source.isCompressed)
+    return try await send(chunks, from: input.name, isGzip: isGzip, checksFirstTask: !isGzip)
   }
 
   /// Wraps the failures of `source`, which `ClusterClient.failure` later unwraps.
@@ -81,6 +87,7 @@ final class Upload: @unchecked Sendable {
     // The document has the name.
     var options = submission.options
     options.name = nil
+    if let schedule { return try await schedule.store(JSONValue(trusted: document[...]), options, client) }
     return try await submit(request(options, "application/json", .bytes(document), isGzip: isGzip))
   }
 
@@ -93,7 +100,24 @@ final class Upload: @unchecked Sendable {
     do { first = try await chunks.next() } catch { throw client.failure(error) }
     if checksFirstTask, let task = first.flatMap(submission.firstTask) { try check(task, from: inputName) }
     guard chunks.rewind() else { throw Failure("cannot write a temporary file in \(ScratchDirectory.parent)") }
+    if let schedule {
+      return try await schedule.store(document(of: chunks, from: inputName), submission.options, client)
+    }
     return try await submit(request(submission.options, "application/x-ndjson", .none, isGzip: isGzip), chunks)
+  }
+
+  /// Collects the NDJSON lines of a schedule's tasks.
+  private func document(of chunks: ReplayableBody, from inputName: String) async throws(Failure) -> JSONValue {
+    var text: [UInt8] = []
+    do {
+      while text.count <= SchedulePlan.maxInputBytes, let piece = try await chunks.next() { text += piece }
+    } catch { throw client.failure(error) }
+    guard text.count <= SchedulePlan.maxInputBytes else { throw SchedulePlan.tooLarge(inputName) }
+    let lines = zip(1..., text.split(separator: 0x0a, omittingEmptySubsequences: false))
+    let tasks = try lines.filter { $1.contains { $0 > 0x20 } }.map { number, line throws(Failure) in
+      do { return try JSONValue.parse(line) } catch { throw Failure("\(inputName), line \(number): is not valid JSON") }
+    }
+    return .object { $0.array("tasks") { array in for task in tasks { array.value(task) } } }
   }
 
   /// - Parameter chunks: the body to stream, or nil if the request has its own.
@@ -122,7 +146,7 @@ final class Upload: @unchecked Sendable {
 
   /// Validates the first task, because an error in it is most likely in all tasks.
   private func check(_ task: JSONValue, from inputName: String) throws(Failure) {
-    if let reason = TaskCheck.validationError(of: task.bytes) {
+    if let reason = TaskCheck.validationError(of: submission.target.sample(of: task.bytes)) {
       throw Failure("\(inputName): \(reason)", status: submission.conversionOptions.template == nil ? .failed : .usage)
     }
     try submission.checkFlags(against: task)

@@ -149,8 +149,7 @@ package struct BatchOptions: Sendable {
     var items = Self.all.filter { !$0.query.isEmpty }.compactMap { option in
       option.text(in: self).map { Query.Item(name: option.name, value: $0) }
     }
-    // The rate-limit key "@host" applies the limit to each host separately.
-    if let hostLimit { items += [.init(name: "key", value: "@host"), .init(name: "limit", value: hostLimit.text)] }
+    limitDefaults?.forEachMember { items.append(Query.Item(name: $0.string, value: $1.string ?? $1.text)) }
     return items.isEmpty ? path : path + (path.contains("?") ? "&" : "?") + Query(items: items).encoded
   }
 
@@ -164,6 +163,28 @@ package struct BatchOptions: Sendable {
 
   package func addMembers(to body: inout JSONWriter) {
     for option in Self.all where !option.body.isEmpty { body.member(option.name, ifPresent: option.encode(self)) }
+  }
+
+  /// Returns a JSON submission with these options, for a request without a query. The submission overrules them.
+  package func applied(to submission: JSONValue) -> JSONValue {
+    var options = JSONValue.object { addMembers(to: &$0) }
+    if let limitDefaults { options = options.setting("defaults", to: limitDefaults) }
+    return (options.members ?? []).reduce(submission) { submission, option in
+      let name = option.key.string
+      guard let given = submission[name], !given.isNull else { return submission.setting(name, to: option.value) }
+      guard let members = given.members else { return submission }
+      return submission.setting(name, to: members.reduce(option.value) { $0.setting($1.key.string, to: $1.value) })
+    }
+  }
+
+  private var limitDefaults: JSONValue? {
+    hostLimit.map { limit in
+      .object {
+        // The rate-limit key "@host" applies the limit to each host separately.
+        $0.member("key", "@host")
+        $0.member("limit", limit)
+      }
+    }
   }
 
   // MARK: Validation

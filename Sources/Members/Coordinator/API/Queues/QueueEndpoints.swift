@@ -146,7 +146,7 @@ final class QueueEndpoints {
     try exchange.requireJSONBody()
     withBody(exchange) { [dispatcher, changer] body throws(Problem) in
       guard !queue.isDropped else { throw QueueProblem.missing(name) }
-      let document = try ChangeDocument(body, isForQueue: true)
+      let document = try ChangeDocument(body, of: .queue)
       let request = ChangeRequest(document: document, exchange: exchange) { queue.unfinished }
       try changer.start(request, auditedAs: .queue(name)) { QueueDocument(queue, dispatcher).bytes }
     }

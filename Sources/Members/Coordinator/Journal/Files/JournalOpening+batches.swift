@@ -118,8 +118,9 @@ extension JournalOpening {
     contents.poolsOfEndedBatches.formUnion(batch.manifest.pools)
     contents.sourcePoolsOfEndedBatches.formUnion(batch.manifest.poolJoin?.sources.map(\.pool) ?? [])
     let isCallbackSettled = batch.manifest.callbackURL == nil || batch.callback?.isPending == false
-    // A batch stays in memory while its webhook (callback) is pending or it has corruption to report.
-    guard isCallbackSettled, batch.outcome.corruptionReport == nil else {
+    // A batch stays in memory while its webhook (callback) is pending or it has corruption to report. The definition of
+    // a schedule is loaded to be deleted.
+    guard isCallbackSettled, batch.outcome.corruptionReport == nil, batch.manifest.schedule == nil else {
       return Batch(id: id, state: .ended(batch), bytes: [:])
     }
     // Any other batch is evicted: it stays on disk, and only summaries are loaded. `segment` summarizes the batch for
@@ -164,5 +165,18 @@ extension JournalOpening {
     try directory.truncate(log, at: end)
     contents.truncations.append(
       Truncation(path: directory.path(of: log), offset: end, bytes: read.bytes - end, copy: copy))
+  }
+}
+
+extension JournalOpening.Contents {
+  /// The number of batches, without those that only store a schedule.
+  var batchCount: Int {
+    batches.count {
+      switch $0.state {
+      case .running(let recovery): recovery.manifest?.schedule == nil
+      case .ended(let batch): batch.manifest.schedule == nil
+      case .evicted, .deleted, .lost: true
+      }
+    }
   }
 }

@@ -28,7 +28,7 @@ struct ImportSource {
     identity = term.identity
     uptime = contents.uptime
     metadata = [.term(term)]
-    batchCount = contents.batches.count
+    batchCount = contents.batchCount
     poolCount = contents.ordinaryPools.count
     owners = try directory.owners
     let running = contents.batches.compactMap { if case .running = $0.state { $0.id } else { nil } }

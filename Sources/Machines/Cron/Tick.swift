@@ -1,0 +1,39 @@
+package import Clockwork
+
+/// A time at which a schedule is due.
+package struct Tick: Sendable, Equatable {
+  /// The text that stands for the tick's time in the submission of a schedule.
+  package static let placeholder = "{{$tick}}"
+
+  package let time: Timestamp
+  /// Identifies the tick among those of its schedule. In a time zone it is the local time, because two coordinators
+  /// whose zone files differ give the same tick different values of `time`.
+  package let key: String
+
+  init(seconds: Int64) {
+    time = Timestamp(seconds: seconds)
+    key = Self.text(of: time)
+  }
+
+  /// - Parameter isRepeat: whether the zone's clocks show `local` for the second time.
+  init(seconds: Int64, local: Int64, in zone: String, isRepeat: Bool) {
+    time = Timestamp(seconds: seconds)
+    key = "\(Self.text(of: Timestamp(seconds: local)).dropLast())[\(zone)]\(isRepeat ? "#2" : "")"
+  }
+
+  package var text: String { Self.text(of: time) }
+
+  package func filling(_ submission: [UInt8]) -> [UInt8] {
+    submission.replacing(Self.placeholder.utf8, with: text.utf8)
+  }
+
+  /// A tick's time in RFC 3339, in UTC and without a fraction: `2027-01-31T03:00:00Z`.
+  package static func text(of time: Timestamp) -> String { time.rfc3339.prefix(19) + "Z" }
+}
+
+extension Timestamp {
+  init(seconds: Int64) { self.init(milliseconds: seconds * 1_000) }
+
+  /// A time outside of the years 1970 to 9000 can only come from a broken clock, and is clamped.
+  var seconds: Int64 { min(max(0, milliseconds / 1_000), 221_845_392_000) }
+}
