@@ -12,23 +12,20 @@ package struct Tick: Sendable, Equatable {
 
   init(seconds: Int64) {
     time = Timestamp(seconds: seconds)
-    key = Self.text(of: time)
+    key = time.rfc3339
   }
 
   /// - Parameter isRepeat: whether the zone's clocks show `local` for the second time.
   init(seconds: Int64, local: Int64, in zone: String, isRepeat: Bool) {
     time = Timestamp(seconds: seconds)
-    key = "\(Self.text(of: Timestamp(seconds: local)).dropLast())[\(zone)]\(isRepeat ? "#2" : "")"
+    key = "\(Timestamp(seconds: local).rfc3339.dropLast())[\(zone)]\(isRepeat ? "#2" : "")"
   }
 
-  package var text: String { Self.text(of: time) }
+  package var text: String { time.rfc3339 }
 
   package func filling(_ submission: [UInt8]) -> [UInt8] {
     submission.replacing(Self.placeholder.utf8, with: text.utf8)
   }
-
-  /// A tick's time in RFC 3339, in UTC and without a fraction: `2027-01-31T03:00:00Z`.
-  package static func text(of time: Timestamp) -> String { time.rfc3339.prefix(19) + "Z" }
 }
 
 extension Timestamp {

@@ -5,7 +5,7 @@ package enum Timing: Sendable {
   /// The multiples of this many seconds, counted from the epoch.
   case interval(Int64)
   /// A nil zone is UTC.
-  case cron(CronExpression, TimeZone?)
+  case cron(CronExpression, ZoneInfo?)
 
   /// In seconds, up to a year.
   package static let intervalRange = 60...366 * 86_400
@@ -34,7 +34,7 @@ package enum Timing: Sendable {
   }
 
   /// Searches one period of the zone after another, because local time is continuous only within a period.
-  private static func firstTick(of expression: CronExpression, in zone: TimeZone, from first: Int64) -> Tick {
+  private static func firstTick(of expression: CronExpression, in zone: ZoneInfo, from first: Int64) -> Tick {
     var from = first
     while true {
       let period = zone.period(at: from)

@@ -47,8 +47,8 @@ struct ZoneRule: Sendable {
     daylight = (offset, start, end)
   }
 
-  func period(at time: Int64) -> TimeZone.Period {
-    guard let daylight else { return TimeZone.Period(offset: standardOffset) }
+  func period(at time: Int64) -> ZoneInfo.Period {
+    guard let daylight else { return ZoneInfo.Period(offset: standardOffset) }
     // A change can fall into the year before or after its own.
     let year = CalendarDay(daysSince1970: time / 86_400).year
     let changes = (year - 2...year + 2).flatMap { year in
@@ -60,8 +60,8 @@ struct ZoneRule: Sendable {
     // The sort is stable, so daylight saving time that starts when that of the previous year ends is permanent.
     let sorted = changes.sorted { $0.time < $1.time }
     let current = sorted.last { $0.time <= time } ?? sorted[0]
-    let end = sorted.first { $0.time > time }?.time ?? TimeZone.forever
-    return TimeZone.Period(start: current.time, end: end, offset: current.offset)
+    let end = sorted.first { $0.time > time }?.time ?? ZoneInfo.forever
+    return ZoneInfo.Period(start: current.time, end: end, offset: current.offset)
   }
 }
 

@@ -36,7 +36,7 @@ REPEAT_S = 5
 
 
 def text(tick):
-    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(tick))
+    return time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime(tick))
 
 
 def sleep_until(moment):

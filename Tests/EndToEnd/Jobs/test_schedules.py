@@ -231,7 +231,7 @@ def test_a_command_creates_repeats_and_changes_a_schedule(cluster, command):
     env = {"IGNAREO_COORDINATOR": cluster.url}
     assert "schedule nightly is created" in ok(command, URL, *NIGHTLY, env=env).stderr
     created = show(cluster)
-    assert created["next_at"].endswith("-02-29T03:00:00Z")
+    assert created["next_at"].endswith("-02-29T03:00:00.000Z")
 
     assert "schedule nightly is up to date" in ok(command, URL, *NIGHTLY, env=env).stderr
     assert show(cluster) == created
@@ -239,7 +239,7 @@ def test_a_command_creates_repeats_and_changes_a_schedule(cluster, command):
     ok(command, f"{URL}/other", *NIGHTLY, env=env)
     assert show(cluster)["defined_at"] > created["defined_at"]
     changed = json.loads(ok(command, URL, *NIGHTLY, "--time-zone", "Asia/Tokyo", "--json", env=env).stdout)
-    assert changed == show(cluster) and changed["next_at"].endswith("-02-28T18:00:00Z")
+    assert changed == show(cluster) and changed["next_at"].endswith("-02-28T18:00:00.000Z")
     assert json.loads(cluster.call("/batches")[1])["batches"] == []
 
 
@@ -306,7 +306,7 @@ def test_a_schedule_keeps_a_time_zone_that_the_coordinator_lacks(cluster):
     assert show(cluster) == before
     assert (cluster.call("/schedules/nightly", body, "PUT")[0], show(cluster)) == (200, before)
     assert cluster.call("/schedules/nightly", body | {"cron": "0 4 29 2 *"}, "PUT")[0] == 200
-    assert show(cluster)["next_at"].endswith("-02-28T19:00:00Z")
+    assert show(cluster)["next_at"].endswith("-02-28T19:00:00.000Z")
     status, text = cluster.call("/schedules/other", body, "PUT")
     assert (status, "tzdata" in text) == (400, True)
 

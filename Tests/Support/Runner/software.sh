@@ -2,9 +2,9 @@
 # Installs the software that tests need, for Tests/run in the checkout `root`.
 : "${root:?}"
 
-# Workers are in Python, and `openssl` is a TLS server.
+# Workers are in Python, `openssl` is a TLS server, and schedules need time zones.
 need_basics() {
-  local packages=(libcurl4-openssl-dev libssl-dev python3 openssl)
+  local packages=(libcurl4-openssl-dev libssl-dev python3 openssl tzdata)
   need_swift
   # Only root can run the tests that use `ip`, and nobody should need root just for a faster allocator.
   if ((EUID == 0)); then packages+=(iproute2 libmimalloc-dev); fi

@@ -103,14 +103,3 @@ import Testing
     try await coordinator.expect(200, "POST", "/queues/q/ack", #"{"cursor":"\#(cursor)"}"#)
   }
 }
-
-extension TestCoordinator {
-  @discardableResult fileprivate func expect(
-    _ status: Int, _ method: String, _ path: String, _ body: String? = nil,
-    sourceLocation: SourceLocation = #_sourceLocation
-  ) async throws -> JSONValue {
-    let response = try await send(method, path, body: body, sourceLocation: sourceLocation)
-    try #require(response.status == status, "\(method) \(path): \(response.text)", sourceLocation: sourceLocation)
-    return response.body.isEmpty ? .null : try response.json
-  }
-}

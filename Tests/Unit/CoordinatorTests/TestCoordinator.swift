@@ -175,6 +175,16 @@ final class TestCoordinator: @unchecked Sendable {
     try await send("GET", path, sourceLocation: sourceLocation)
   }
 
+  /// Sends a request whose response must have this status, and returns its JSON body.
+  @discardableResult func expect(
+    _ status: Int, _ method: String, _ path: String, _ body: String? = nil,
+    sourceLocation: SourceLocation = #_sourceLocation
+  ) async throws -> JSONValue {
+    let response = try await send(method, path, body: body, sourceLocation: sourceLocation)
+    try #require(response.status == status, "\(method) \(path): \(response.text)", sourceLocation: sourceLocation)
+    return response.body.isEmpty ? .null : try response.json
+  }
+
   /// Submits a batch and returns its URL path.
   func submit(_ tasks: String, query: String = "") async throws -> String {
     let response = try await send("POST", "/batches\(query)", body: "{\"tasks\":\(tasks)}")

@@ -60,7 +60,9 @@ import Testing
       """
     let flags = try Command.named(name).flags
     var names = Set(ignoring.split(separator: " ").map(String.init))
-    if name == "crawl" { names.insert("keep-columns") }
+    if name == "crawl" {
+      names.formUnion(["keep-columns", "schedule", "cron", "time-zone", "every", "catch-up", "overlap"])
+    }
     #expect(flags.filter { ($0.env == .ignored) != names.contains($0.name) }.map(\.name) == [])
   }
 

@@ -1,6 +1,5 @@
 import Batch
 import Clockwork
-import Cron
 import JSON
 import Loop
 import Messages
@@ -64,7 +63,7 @@ final class BatchRenderer {
       $0.member("owner", ifPresent: batch.manifest.owner)
       $0.member("queue", ifPresent: batch.manifest.queue?.name)
       $0.member("schedule", ifPresent: batch.manifest.scheduleName)
-      $0.member("tick", ifPresent: IdempotencyKey(batch.manifest)?.run.map { Tick.text(of: $0.tick) })
+      $0.member("tick", ifPresent: IdempotencyKey(batch.manifest)?.run?.tick.rfc3339)
       batch.manifest.retry?.write(into: &$0)
       let retries = registry.retries.latest(of: batch.manifest)
       if !retries.isEmpty { $0.member("retried_as", retries.map(\.text)) }

@@ -28,7 +28,8 @@ final class BatchController {
   /// Records that the coordinator itself, not a client, has paused the batch.
   func recordStop(of batch: BatchRecord, _ reason: String) {
     let reason = Redactor().text(reason)
-    log.warning("batch_stopped", ["batch": batch.id.text, "reason": reason])
+    // A schedule that is paused is logged as a problem, with its name.
+    if batch.manifest.schedule == nil { log.warning("batch_stopped", ["batch": batch.id.text, "reason": reason]) }
     batch.journal.append(.suspended(true, reason: reason), commits: true)
     batch.lastKnownProgress.isPaused = true
     batch.stopReason = reason

@@ -47,8 +47,8 @@ final class BatchRegistry {
   private var batches: [UUIDv7: BatchRecord] = [:]
   /// The subset of `batches` that has not ended.
   private var unended: [UUIDv7: BatchRecord] = [:]
-  /// The subset of `batches` that only stores definitions of schedules. They are in no list or count of batches, and are
-  /// deleted when they end.
+  /// The subset of `batches` that only stores definitions of schedules. They are in no list or count of batches, and
+  /// are deleted when they end.
   private(set) var definitions: [UUIDv7: BatchRecord] = [:]
   private var evicted: [UUIDv7: EvictedBatch] = [:]
   /// The ended batches in memory, in eviction order.

@@ -194,6 +194,7 @@ final class ResultKeeper {
     batch.journal.ended()
     batch.finish(outcome.progress, at: outcome.finishedAt, uptime: outcome.uptimeAtEnd, growth: outcome.growth)
     onEnded(batch)
+    guard batch.manifest.schedule == nil else { return }
     let counts = outcome.progress.counts
     tally.recordEnd(of: BatchLabel(batch), counts, at: loop.now)
     log.info(

@@ -50,6 +50,8 @@ enum ProblemCause: Int, CaseIterable {
     switch self {
     case .limit: .seconds(10)
     case .dns: .seconds(2)
+    // After a restart, a tick that is due waits for the first node.
+    case .blockedSchedule: .seconds(3)
     case .silence: .seconds(60)
     default: .zero
     }

@@ -37,9 +37,9 @@ struct ScheduleDefinition: Sendable {
 
 extension ScheduleDefinition {
   /// - Parameter zone: looks up the system's version of a time zone, which may be newer than the stored one.
-  init?(_ bytes: [UInt8], zone: (String) -> TimeZone?) {
+  init?(_ bytes: [UInt8], zone: (String) -> ZoneInfo?) {
     let json = JSONValue(trusted: bytes[...])
-    let stored = { name in json["zone_file"]?.string.flatMap(Base64.decode).flatMap { TimeZone(name: name, file: $0) } }
+    let stored = { name in json["zone_file"]?.string.flatMap(Base64.decode).flatMap { ZoneInfo(name: name, file: $0) } }
     guard let revision = json["revision"]?.int,
       let submission = json["batch"].flatMap(ScheduledSubmission.init(encoded:)),
       let options = try? ScheduleOptions(json, zone: { zone($0) ?? stored($0) })

@@ -112,7 +112,7 @@ struct ScheduleHealth {
     guard let (id, counts) = schedule.latestOutcome, id == run.id, counts.failures > 0 else { return nil }
     return Finding(
       cause: .failedRun,
-      predicate: "had failures in its run of \(Tick.text(of: run.tick)): \(counts.failures.grouped) of "
+      predicate: "had failures in its run of \(run.tick.rfc3339): \(counts.failures.grouped) of "
         + "\(counts.total.counted("task")). `ignareo errors \(id.text)` shows the causes", run: id)
   }
 
@@ -121,6 +121,7 @@ struct ScheduleHealth {
   }
 
   private static func resume(_ schedule: ScheduleRecord, secrets: [String] = []) -> String {
-    "`ignareo schedule \(schedule.name) resume\(secrets.map { " --secret \($0)" }.joined())` continues it with the next tick"
+    let flags = secrets.map { " --secret \($0)" }.joined()
+    return "`ignareo schedule \(schedule.name) resume\(flags)` continues it with the next tick"
   }
 }

@@ -13,7 +13,7 @@ struct ScheduleOptions: Sendable {
   let allowsOverlap: Bool
 
   /// - Parameter zone: looks up a time zone by its name.
-  init(_ json: JSONValue, zone: (String) -> TimeZone?) throws(Problem) {
+  init(_ json: JSONValue, zone: (String) -> ZoneInfo?) throws(Problem) {
     let members = Members(json: json)
     switch (try members.string("cron"), try members.integer("every_s", in: Timing.intervalRange)) {
     case (let text?, nil):
@@ -36,7 +36,7 @@ struct ScheduleOptions: Sendable {
   }
 
   /// Nil for an interval, and for UTC.
-  var zone: TimeZone? { if case .cron(_, let zone) = timing { zone } else { nil } }
+  var zone: ZoneInfo? { if case .cron(_, let zone) = timing { zone } else { nil } }
 
   /// Equal for the same options, however a request has spelled them.
   var text: String { JSONValue.object { write(into: &$0) }.text }
@@ -56,7 +56,7 @@ struct ScheduleOptions: Sendable {
     do { return try CronExpression(text) } catch { throw .badRequest("cron \(error.message).", pointer: "/cron") }
   }
 
-  private static func zone(named name: String, _ find: (String) -> TimeZone?) throws(Problem) -> TimeZone {
+  private static func zone(named name: String, _ find: (String) -> ZoneInfo?) throws(Problem) -> ZoneInfo {
     if let zone = find(name) { return zone }
     throw .badRequest(
       "time_zone '\(name.prefix(64))' is not among the coordinator's zones. Use a name such as Europe/Berlin, and "

@@ -12,7 +12,8 @@ extension Command {
     details: """
       FILE was written by `ignareo backup`; a truncated or corrupt one is refused. No coordinator needs to run.
       A coordinator starts the directory with its batches paused, because their tasks may have run since the backup. \
-      `ignareo resume ID` continues one: its unfinished non-repeatable tasks end unknown, unless --resend sends them.
+      `ignareo resume ID` continues one: its unfinished non-repeatable tasks end unknown, unless --resend sends them. \
+      Schedules are paused too, until `ignareo schedule NAME resume`.
       """,
     flags: [Flag("data", .value("DIR"), "the directory to create; it must be new or empty", env: .read)]
   ) { flags in

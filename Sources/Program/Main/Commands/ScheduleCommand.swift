@@ -10,7 +10,7 @@ enum ScheduleCommand {
   ) { flags in
     try flags.expectOperands(atMost: 0)
     return try ClusterClient.show(flags, as: ScheduleText.table) { client in
-      try await requiringSupport(of: client) { () throws(Failure) in try await client.fetchJSON("/schedules") }
+      try await client.using("schedules") { () throws(Failure) in try await client.fetchJSON("/schedules") }
     }
   }
 
@@ -22,7 +22,7 @@ enum ScheduleCommand {
     ],
     details: """
       `ignareo submit` and `ignareo crawl` create or change a schedule with --schedule NAME. They read their input \
-      once. In it and in flags, {{$tick}} is the time of the run's tick, such as 2027-01-31T03:00:00Z.
+      once. In it and in flags, {{$tick}} is the time of the run's tick, such as 2027-01-31T03:00:00.000Z.
       Each run is an ordinary batch, whose ID `ignareo results`, `errors` and `why` take.
       pause: starts no more runs. An unfinished one continues.
       resume: continues with the next tick. --secret replaces a secret, also if the schedule is not paused.
@@ -34,7 +34,7 @@ enum ScheduleCommand {
     let (method, body) = try request(flags)
     return try ClusterClient.show(flags, as: ScheduleText.details) { client in
       let request = body.map { client.request(path, method: method, json: $0) } ?? client.request(path, method: method)
-      let response = try await requiringSupport(of: client) { () throws(Failure) in try await client.send(request) }
+      let response = try await client.using("schedules") { () throws(Failure) in try await client.send(request) }
       return method == "DELETE" ? nil : try client.json(response)
     }
   }
@@ -52,16 +52,6 @@ enum ScheduleCommand {
       throw UsageError(
         origin: "'\(Table.printable(other))'",
         reason: "must be pause, resume or drop; `ignareo submit` with --schedule creates a schedule")
-    }
-  }
-
-  /// Explains the error of a coordinator that has no route for schedules.
-  static func requiringSupport<Value>(of client: ClusterClient, _ send: () async throws(Failure) -> Value)
-    async throws(Failure) -> Value
-  {
-    do { return try await send() } catch {
-      guard error.code == "not_found" else { throw error }
-      throw Failure("\(client.base) runs an older release; upgrade it to use schedules")
     }
   }
 }

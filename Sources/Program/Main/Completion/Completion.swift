@@ -55,7 +55,7 @@ extension Command {
   }
 
   private func completion(_ operand: String) -> Completion {
-    ["pool", "queue"].contains(name) && operand == "NAME" ? .column(of: "\(name)s") : Completion(operand)
+    ["pool", "queue", "schedule"].contains(name) && operand == "NAME" ? .column(of: "\(name)s") : Completion(operand)
   }
 }
 

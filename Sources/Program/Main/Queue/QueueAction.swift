@@ -124,7 +124,7 @@ enum QueueAction: Sendable {
   /// - Returns: the queue's JSON status document, or nil if the subcommand has none to print.
   func run(on name: String, _ client: ClusterClient) async throws(Failure) -> JSONValue? {
     let path = "/queues/\(name)"
-    do throws(Failure) {
+    return try await client.using("queues") { () throws(Failure) in
       switch self {
       case .show: return try await client.fetchJSON(path)
       case .create(let options): return try await create(path, options, client)
@@ -135,10 +135,8 @@ enum QueueAction: Sendable {
       case .purge(let plan): try await plan.run(client)
       case .drop: try await client.sendIgnoringResponse(path, method: "DELETE")
       }
-    } catch  where error.code == "not_found" {
-      throw Failure("\(client.base) runs an older release; upgrade it to use queues")
+      return nil
     }
-    return nil
   }
 
   private func create(_ path: String, _ options: JSONValue, _ client: ClusterClient) async throws(Failure) -> JSONValue

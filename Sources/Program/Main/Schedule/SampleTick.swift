@@ -2,11 +2,11 @@ import Cron
 import Flags
 import JSON
 
-/// Stands in for `{{$tick}}` while a command builds and validates the tasks of a schedule. Templates and checks then
+/// Replaces `{{$tick}}` while a command builds and validates the tasks of a schedule. Templates and checks then
 /// see a plain time, as a node will, and need to know nothing about schedules.
 enum SampleTick {
   /// A valid time that no input contains.
-  private static let text = "0987-06-05T04:32:19Z"
+  private static let text = "0987-06-05T04:32:19.876Z"
 
   /// `-d` and `--data-urlencode` turn a form's placeholders into `{{NAME|url}}`. A time needs no encoding there.
   static func inserted(into json: ArraySlice<UInt8>) -> ArraySlice<UInt8> {

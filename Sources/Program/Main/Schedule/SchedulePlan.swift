@@ -113,7 +113,7 @@ struct SchedulePlan: Sendable {
   {
     let batch = options.applied(to: JSONValue(trusted: SampleTick.removed(from: document.bytes)))
     let request = client.request(path, method: "PUT", json: timing.setting("batch", to: batch))
-    let response = try await ScheduleCommand.requiringSupport(of: client) { () throws(Failure) in
+    let response = try await client.using("schedules") { () throws(Failure) in
       try await client.send(request)
     }
     return (try client.json(response), response.status == 201)
@@ -123,7 +123,7 @@ struct SchedulePlan: Sendable {
   func report(_ response: Upload.Response, _ client: ClusterClient) -> ExitCode {
     client.print(response.document, as: ScheduleText.details(response.document))
     Terminal.say(
-      "schedule \(name) is \(response.isNew ? "created" : "up to date"); "
+      "schedule \(name) \(response.isNew ? "is created" : "existed, and now has this batch and timing"); "
         + "`ignareo schedule \(name)\(client.connectionFlags)` lists its runs")
     return .success
   }

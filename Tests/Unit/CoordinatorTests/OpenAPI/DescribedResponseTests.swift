@@ -41,6 +41,7 @@ struct DescribedResponseTests {
       try await exerciser.exercisePools()
       try await exerciser.exerciseQueues()
       try await exerciser.exerciseDeadLetters()
+      try await exerciser.exerciseSchedules()
       try await exerciser.exerciseProcess()
       try await exerciser.exerciseDashboard()
       try await exerciser.exerciseBackup(is: 200)
@@ -189,6 +190,25 @@ private final class RouteExerciser: @unchecked Sendable {
     try await coordinator.until { coordinator.service.registry.use(ofKey: ScopedKey("held", owner: nil)) != nil }
     try await ask("POST", "/batches", "{}", key: "held", is: 409)
     peer.close()
+  }
+
+  func exerciseSchedules() async throws {
+    let schedule = "/schedules/s0"
+    let body = #"{"cron":"0 0 29 2 *","batch":{"tasks":[{"task":"echo"}]}}"#
+    for number in 0..<CoordinatorLimits.maxSchedules { try await ask("PUT", "/schedules/s\(number)", body, is: 201) }
+    for (path, status) in [(schedule, 200), ("/schedules/more", 409)] { try await ask("PUT", path, body, is: status) }
+    for method in ["PUT", "PATCH"] {
+      try await ask(method, schedule, large + large, is: 413)
+      try await ask(method, schedule, "x", type: "text/plain", is: 415)
+    }
+    for (path, status) in [(schedule, 200), ("/schedules/none", 404)] {
+      for method in ["GET", "HEAD"] { try await ask(method, path, is: status) }
+      try await ask("PATCH", path, #"{"paused":true}"#, is: status)
+    }
+    for method in ["GET", "HEAD"] { try await ask(method, "/schedules", is: 200) }
+    let definition = try #require(coordinator.service.schedules["s0"]).batch.id
+    try await ask("DELETE", "/batches/\(definition.text)/tasks?index=0", is: 409)
+    for status in [204, 404] { try await ask("DELETE", schedule, is: status) }
   }
 
   func exerciseQueues() async throws {

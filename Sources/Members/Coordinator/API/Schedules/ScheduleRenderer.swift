@@ -31,7 +31,7 @@ struct ScheduleRenderer {
     object.array("runs") { array in
       for run in registry.runs[schedule.name].suffix(Self.maxListedRuns).reversed() {
         array.object {
-          $0.member("tick", Tick.text(of: run.tick))
+          $0.member("tick", run.tick.rfc3339)
           $0.member("batch", run.id.text)
           $0.member("state", ifPresent: registry.state(of: run.id))
         }

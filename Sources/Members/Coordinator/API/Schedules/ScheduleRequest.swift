@@ -14,7 +14,7 @@ struct ScheduleRequest: Sendable {
   /// Blocks while it reads a time zone.
   ///
   /// - Parameter storedZone: the zone of the existing schedule, which this coordinator's system may lack.
-  init(_ body: [UInt8], storedZone: TimeZone?) throws(Problem) {
+  init(_ body: [UInt8], storedZone: ZoneInfo?) throws(Problem) {
     let json = try JSONValue(body: body)
     guard json.kind == .object else {
       throw .badRequest(#"A schedule must be an object such as {"cron":"0 3 * * *","batch":{…}}."#, pointer: "")

@@ -1,10 +1,10 @@
 /// A time zone's offsets from UTC, as its TZif file has them (RFC 9636).
-package struct TimeZone: Sendable {
+package struct ZoneInfo: Sendable {
   /// A span of time in which the offset does not change.
   struct Period {
-    var start = -TimeZone.forever
+    var start = -ZoneInfo.forever
     /// The start of the next period.
-    var end = TimeZone.forever
+    var end = ZoneInfo.forever
     /// Local time minus UTC.
     let offset: Int64
   }
@@ -98,9 +98,9 @@ private struct Block {
       let types = take(counts[4], of: 6), take(1, of: counts[5] + counts[0] + counts[1]) != nil
     else { return nil }
     offsets = types.map { Self.integer($0.prefix(4)) }
-    guard !offsets.isEmpty, offsets.allSatisfy(TimeZone.offsets.contains) else { return nil }
+    guard !offsets.isEmpty, offsets.allSatisfy(ZoneInfo.offsets.contains) else { return nil }
     for (time, index) in zip(times.map(Self.integer), indexes.joined().map(Int.init)) {
-      guard time > transitions.last?.time ?? -TimeZone.forever, time < TimeZone.forever, index < offsets.count else {
+      guard time > transitions.last?.time ?? -ZoneInfo.forever, time < ZoneInfo.forever, index < offsets.count else {
         return nil
       }
       transitions.append((time, offsets[index]))
