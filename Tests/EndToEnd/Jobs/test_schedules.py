@@ -225,6 +225,17 @@ def test_a_coordinator_without_the_routes_is_called_older(words):
     assert (done.returncode, "upgrade it to use schedules" in done.stderr) == (1, True), done.stderr
 
 
+def test_a_misspelled_task_type_and_an_invalid_line_are_reported_before_the_first_tick(cluster, tmp_path):
+    env = {"IGNAREO_COORDINATOR": cluster().url}
+    assert "did you mean echo?" in ok("submit", "--task", "ecoh", *NIGHTLY, env=env).stderr
+    tasks = tmp_path / "tasks.ndjson"
+    tasks.write_text('{"task":"echo"}\n\n{"task":"echo","bogus":1}\n')
+    done = ignareo("submit", str(tasks), *NIGHTLY, env=env)
+    assert done.returncode == 1 and "line 3: /bogus" in done.stderr
+    tasks.write_text('\ufeff {"task":"echo"}\r\n\r\n{"task":"echo"}\r\n', encoding="utf-8")
+    ok("submit", str(tasks), *NIGHTLY, env=env)
+
+
 @pytest.mark.parametrize("command", ["submit", "crawl"])
 def test_a_command_creates_repeats_and_changes_a_schedule(cluster, command):
     cluster = cluster(nodes=0)
@@ -233,7 +244,7 @@ def test_a_command_creates_repeats_and_changes_a_schedule(cluster, command):
     created = show(cluster)
     assert created["next_at"].endswith("-02-29T03:00:00.000Z")
 
-    assert "schedule nightly is up to date" in ok(command, URL, *NIGHTLY, env=env).stderr
+    assert "schedule nightly existed" in ok(command, URL, *NIGHTLY, env=env).stderr
     assert show(cluster) == created
 
     ok(command, f"{URL}/other", *NIGHTLY, env=env)

@@ -50,6 +50,8 @@ final class Fencing: @unchecked Sendable {
   private var inheritedQueues: Set<UUIDv7> = []
   /// The schedules that an earlier process left, by name. If one is in doubt, so are its later runs.
   private var inheritedSchedules: Set<String> = []
+  /// Why the inherited batches were put in doubt. That happens at most once.
+  private var doubtCause: BatchDoubt.Cause?
   /// The webhooks and pools that an earlier process left. Set this before `begin`.
   var inheritedData = DataDoubt()
   /// Whether this coordinator was elected from a group that shares a PostgreSQL journal.
@@ -227,14 +229,8 @@ final class Fencing: @unchecked Sendable {
 
   /// Pauses the unfinished batches that another process may have run, and notifies the machine once that is durable.
   private func pauseInherited(_ cause: BatchDoubt.Cause) {
-    // Even a batch submitted after this process started may have taken pool items that the other coordinator has used.
-    let batches = registry.all.filter { batch in
-      let pools = batch.manifest.poolJoin?.sources ?? []
-      let isInherited =
-        inheritedResultBytes[batch.id] != nil || batch.manifest.queue.map { inheritedQueues.contains($0.queue) } == true
-        || batch.manifest.scheduleName.map(inheritedSchedules.contains) == true
-      return batch.outcome == nil && (isInherited || pools.contains { dataDoubt.covers(pool: $0.pool) })
-    }.sorted { $0.id < $1.id }
+    doubtCause = cause
+    let batches = registry.all.filter(isCoveredByDoubt).sorted { $0.id < $1.id }
     guard !batches.isEmpty else { return feed(.doubtRecorded) }
     // A schedule in doubt is logged as a problem.
     if case let count = batches.count(where: { $0.manifest.schedule == nil }), count > 0 {
@@ -249,8 +245,27 @@ final class Fencing: @unchecked Sendable {
     }
   }
 
+  private func isCoveredByDoubt(_ batch: BatchRecord) -> Bool {
+    let manifest = batch.manifest
+    let isInherited =
+      inheritedResultBytes[batch.id] != nil || manifest.queue.map { inheritedQueues.contains($0.queue) } == true
+      || manifest.scheduleName.map(inheritedSchedules.contains) == true
+    // Even a batch submitted after this process started may have taken pool items that the other coordinator has used.
+    let pools = manifest.poolJoin?.sources ?? []
+    return batch.outcome == nil && (isInherited || pools.contains { dataDoubt.covers(pool: $0.pool) })
+  }
+
+  /// A doubt cannot find a batch that is still being committed. Call this before the commit, and the returned function
+  /// after it. That function pauses the batch if such a doubt covers it, and then calls its second argument.
+  func watchCommit() -> (BatchRecord, @escaping () -> Void) -> Void {
+    { [self, earlier = doubtCause] batch, then in
+      guard earlier == nil, let doubtCause, isCoveredByDoubt(batch) else { return then() }
+      pause(batch, inDoubt: doubtCause, then)
+    }
+  }
+
   /// - Parameter then: called once the pause is durable.
-  func pause(_ batch: BatchRecord, inDoubt cause: BatchDoubt.Cause, _ then: @escaping () -> Void) {
+  private func pause(_ batch: BatchRecord, inDoubt cause: BatchDoubt.Cause, _ then: @escaping () -> Void) {
     var change = BatchChange()
     // A batch grows without a client if it draws on pools, or if its results add tasks. The latter is assumed if it
     // is not open for client additions, or if its results have already added tasks.

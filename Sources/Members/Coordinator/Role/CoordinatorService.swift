@@ -122,7 +122,8 @@ final class CoordinatorService: @unchecked Sendable {
         creator: creator, dispatcher: dispatcher, controller: controller, secrets: secrets, journal: journal),
       dispatcher: dispatcher, registry: registry, controller: controller, keeper: keeper, fencing: fencing, loop: loop,
       log: log)
-    schedules = ScheduleRegistry(registry: registry, creator: creator, secrets: secrets, loop: loop, log: log)
+    schedules = ScheduleRegistry(
+      registry: registry, creator: creator, secrets: secrets, fencing: fencing, loop: loop, log: log)
     starter = RunStarter(
       schedules: schedules, registry: registry, creator: creator, dispatcher: dispatcher, secrets: secrets,
       fencing: fencing, loop: loop, log: log)

@@ -115,10 +115,12 @@ final class RunStarter {
       schedule.failure = failure.map { ($0, loop.now + CoordinatorLimits.runRetryDelay) }
       completion()
     }
-    if let rejection = registry.rejection(registry.journal) { return finish(rejection) }
+    let rejection = { [registry] in registry.rejection(registry.journal) }
+    if let problem = rejection() { return finish(problem) }
     do { try registry.admitBatch(of: token(of: schedule)) } catch { return finish(error) }
     let draft = creator.makeDraft()
-    schedule.definition.submission.read(at: tick, into: draft.tasks, on: loop, applying: { draft.options = $0 }) {
+    let submission = schedule.definition.submission
+    submission.read(at: tick, into: draft.tasks, on: loop, applying: { draft.options = $0 }, rejection: rejection) {
       [self] problem in
       // Reading may have taken several turns of the loop.
       guard problem == nil, case .start = decision(for: schedule, at: tick.time) else {
@@ -138,14 +140,13 @@ final class RunStarter {
       callbackURL: draft.options.callbackURL)
     manifest.owner = schedule.owner
     manifest.secretNames = secrets.names
+    let applyDoubt = fencing.watchCommit()
     creator.commit(draft, as: manifest, secrets: secrets) { [self] created in
       switch created {
       case .failure(let problem): completion(problem)
       case .success(let run):
         log.info("run_started", ["schedule": schedule.name, "tick": tick.text, "batch": run.id.text])
-        // A doubt that arose during the commit has not found the run among the batches.
-        if let cause = schedule.doubt { fencing.pause(run, inDoubt: cause) {} }
-        completion(nil)
+        applyDoubt(run) { completion(nil) }
       }
     }
   }

@@ -16,14 +16,18 @@ final class ScheduleRegistry {
   private let registry: BatchRegistry
   private let creator: BatchCreator
   private let secrets: SecretStore
+  private let fencing: Fencing
   private let log: Log
   /// The open definitions by name, oldest first. There are several only until the older ones are closed.
   private var definitions: [String: [ScheduleRecord]] = [:]
 
-  init(registry: BatchRegistry, creator: BatchCreator, secrets: SecretStore, loop: EventLoop, log: Log) {
+  init(
+    registry: BatchRegistry, creator: BatchCreator, secrets: SecretStore, fencing: Fencing, loop: EventLoop, log: Log
+  ) {
     self.registry = registry
     self.creator = creator
     self.secrets = secrets
+    self.fencing = fencing
     self.log = log
     operations = SerialOperations(on: loop)
   }
@@ -66,13 +70,14 @@ final class ScheduleRegistry {
     manifest.owner = owner
     manifest.secretNames = secrets.names
     manifest.schedule = definition.bytes
+    let applyDoubt = fencing.watchCommit()
     creator.commit(draft, as: manifest, secrets: secrets) { [self] created in
       switch created {
       case .failure(let problem): completion(problem)
       case .success(let batch):
         definitions[name, default: []].append(ScheduleRecord(name, definition, storedIn: batch))
-        // The change has taken effect even if this fails. The next change or restart closes the old definition then.
-        close(name, keeping: 1) { _ in completion(nil) }
+        // The change holds even if closing fails. The next change or restart then closes the old definition.
+        applyDoubt(batch) { [self] in close(name, keeping: 1) { _ in completion(nil) } }
       }
     }
   }

@@ -22,7 +22,7 @@ struct ScheduledSubmission: Sendable {
   func validate(at tick: Tick, on loop: EventLoop, _ completion: @escaping (Problem?) -> Void) {
     var bytes = 0
     let tasks = TaskDraft { task throws(TaskSpecError) in
-      // The defaults are written with every task, so a small submission could otherwise fill the journal.
+      // The defaults are written with every task, so a small submission could otherwise become a huge run.
       bytes += task.bytes.count
       guard bytes <= CoordinatorLimits.maxJSONBodyBytes else {
         throw TaskSpecError(.tooLarge, at: JSONPointer(), "with their defaults, the tasks of a run exceed 64 MiB")
@@ -31,19 +31,22 @@ struct ScheduledSubmission: Sendable {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["task"]), "a schedule does not store shipped code; install the worker on the nodes")
     }
-    read(at: tick, into: tasks, on: loop, applying: { tasks.defaults = $0.defaults }, completion)
+    read(at: tick, into: tasks, on: loop, applying: { tasks.defaults = $0.defaults }, rejection: { nil }, completion)
   }
 
   /// Adds the tasks of the tick's run to `tasks`, over several turns of the loop.
   ///
-  /// - Parameter apply: receives the options before the first task is added.
+  /// - Parameters:
+  ///   - apply: receives the options before the first task is added.
+  ///   - rejection: returns a reason to give up, such as a full journal. It is called after each turn.
   func read(
     at tick: Tick, into tasks: TaskDraft, on loop: EventLoop, applying apply: @escaping (BatchOptions) -> Void,
-    _ completion: @escaping (Problem?) -> Void
+    rejection: @escaping () -> Problem?, _ completion: @escaping (Problem?) -> Void
   ) {
     func add(_ values: [JSONValue], from start: Int) {
-      let end = tasks.addSlice(of: values, from: start, at: ["batch", "tasks"])
-      guard end < values.count, !tasks.hasReachedErrorLimit else { return completion(tasks.problem) }
+      let end = tasks.addSlice(of: values, from: start, at: ["tasks"])
+      if let problem = rejection() { return completion(problem) }
+      guard end < values.count, !tasks.hasReachedErrorLimit else { return completion(tasks.problem?.inBatch) }
       loop.schedule(after: .zero) { add(values, from: end) }
     }
     let parse: @Sendable () -> Result<SubmissionDocument, Problem> = {

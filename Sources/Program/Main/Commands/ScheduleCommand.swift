@@ -22,7 +22,7 @@ enum ScheduleCommand {
     ],
     details: """
       `ignareo submit` and `ignareo crawl` create or change a schedule with --schedule NAME. They read their input \
-      once. In it and in flags, {{$tick}} is the time of the run's tick, such as 2027-01-31T03:00:00.000Z.
+      once. In flags, templates and tasks, {{$tick}} is the time of the run's tick, such as 2027-01-31T03:00:00.000Z.
       Each run is an ordinary batch, whose ID `ignareo results`, `errors` and `why` take.
       pause: starts no more runs. An unfinished one continues.
       resume: continues with the next tick. --secret replaces a secret, also if the schedule is not paused.

@@ -42,7 +42,7 @@ struct SchedulePlan: Sendable {
     ([.open, .resultsTo], "is not available to the runs of a schedule"),
   ]
 
-  /// The coordinator allows 1 MiB. Each `{{$tick}}` is more than twice as long while the input is read.
+  /// The coordinator allows 1 MiB. Each `{{$tick}}` is nearly three times as long while the input is read.
   static let maxInputBytes = 3 << 20
 
   static func tooLarge(_ input: String) -> Failure {
@@ -98,7 +98,7 @@ struct SchedulePlan: Sendable {
     guard let duration = try flags[flag] else { return nil }
     let (seconds, fraction) = duration.components
     guard fraction == 0, range.contains(Int(seconds)) else {
-      throw flags.error(flag, "must be whole seconds, from \(limits)")
+      throw flags.error(flag, "must be from \(limits), in whole seconds; a number without a unit is seconds")
     }
     return Int(seconds)
   }
@@ -116,6 +116,9 @@ struct SchedulePlan: Sendable {
     let response = try await client.using("schedules") { () throws(Failure) in
       try await client.send(request)
     }
+    // A run would wait for such a node, and block all later ones.
+    let types = (batch["tasks"]?.elements ?? []).compactMap { ($0["task"] ?? batch["defaults"]?["task"])?.string }
+    await MissingTypes.report(Set(types).sorted(), client, hasBatch: false)
     return (try client.json(response), response.status == 201)
   }
 

@@ -115,7 +115,9 @@ final class Upload: @unchecked Sendable {
     guard text.count <= SchedulePlan.maxInputBytes else { throw SchedulePlan.tooLarge(inputName) }
     let lines = zip(1..., text.split(separator: 0x0a, omittingEmptySubsequences: false))
     let tasks = try lines.filter { $1.contains { $0 > 0x20 } }.map { number, line throws(Failure) in
-      do { return try JSONValue.parse(line) } catch { throw Failure("\(inputName), line \(number): is not valid JSON") }
+      let reason = TaskMaker.validationError(of: submission.target.sample(of: line))
+      if reason == nil, let task = try? JSONValue.parse(line) { return task }
+      throw Failure("\(inputName), line \(number): \(reason ?? "is not valid JSON")")
     }
     return .object { $0.array("tasks") { array in for task in tasks { array.value(task) } } }
   }

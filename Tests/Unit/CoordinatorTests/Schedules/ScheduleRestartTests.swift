@@ -15,6 +15,14 @@ import Testing
     #"{"every_s":60,"batch":{"tasks":[{"task":"echo","args":"\#(text)"}]}}"#
   }
 
+  /// Reports a node that has worked for another copy of the data.
+  private static func findNewerData(_ fencing: Fencing) {
+    var record = ClaimRecord()
+    record.holder = ClaimHolder(epoch: fencing.sender.epoch - 1, token: 7)
+    fencing.feed(.nodeSeen("late", supportsClaims: true, process: 1))
+    fencing.feed(.inspected("late", request: 1, record))
+  }
+
   /// Runs `scenario` after `setUp`, and returns what `inspect` finds in each state that a crash in it could leave.
   private static func afterEachCrash<Value: Sendable>(
     setUp: @escaping @Sendable (TestCoordinator) async throws -> Void,
@@ -130,17 +138,38 @@ import Testing
       try coordinator.node("n1", types: [])
       try await coordinator.define(as: "fresh", at: "00:00:00")
       try await coordinator.advance(to: "00:01:00")
-      // A node that has worked for another copy of the data.
-      let fencing = coordinator.service.fencing
-      var record = ClaimRecord()
-      record.holder = ClaimHolder(epoch: fencing.sender.epoch - 1, token: 7)
-      fencing.feed(.nodeSeen("late", supportsClaims: true, process: 1))
-      fencing.feed(.inspected("late", request: 1, record))
+      Self.findNewerData(coordinator.service.fencing)
       for (name, doubt) in [("s", "stale"), ("fresh", nil)] {
         #expect(try await coordinator.get("/schedules/\(name)").json["in_doubt"]?.string == doubt)
         #expect(
           try await coordinator.get("/batches/\(coordinator.runs(of: name)[0])").json["in_doubt"]?.string == doubt)
       }
+    }
+  }
+
+  @Test("a doubt covers a run or a definition whose commit is in progress", arguments: [true, false])
+  func doubtInCommit(isRun: Bool) async throws {
+    let directory = TemporaryDirectory()
+    defer { directory.remove() }
+    _ = try await TestCoordinator.run(in: directory.path) { try await $0.define(at: "00:00:00") }
+    try await TestCoordinator.run(in: directory.path) { coordinator in
+      let service = coordinator.service
+      try coordinator.node("n1", types: [])
+      try await coordinator.until { service.fencing.standing == .active }
+      let old = try #require(service.schedules["s"])
+      let now = Timestamp(milliseconds: old.batch.createdAt.milliseconds + 60_000)
+      var isDone = false
+      if isRun {
+        service.starter.startIfDue(old, at: now) { isDone = true }
+      } else {
+        service.schedules.define("s", as: old.definition, owner: nil, secrets: Secrets(), at: now) {
+          isDone = $0 == nil
+        }
+      }
+      Self.findNewerData(service.fencing)
+      try await coordinator.until { isDone }
+      let path = isRun ? "/batches/\(try await coordinator.runs()[0])" : "/schedules/s"
+      #expect(try await coordinator.get(path).json["in_doubt"]?.string == "stale")
     }
   }
 

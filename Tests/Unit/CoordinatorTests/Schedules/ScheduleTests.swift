@@ -185,14 +185,14 @@ import Testing
   }
 
   @Test("a run that the full storage refuses is a warning, and stays due") func full() async throws {
-    try await TestCoordinator.run(journalBytes: 1 << 20) { coordinator in
+    try await TestCoordinator.run(journalBytes: 3 << 19) { coordinator in
       try coordinator.node("n1", types: [])
       let large = String(repeating: "x", count: 600_000)
       try await coordinator.define(
         Self.body(#"{"tasks":[{"task":"echo","args":"\#(large)"}]}"#, #""every_s":60,"overlap":"allow""#),
         at: "00:00:00")
       for time in ["00:01:00", "00:02:00"] { try await coordinator.advance(to: time) }
-      #expect(try await coordinator.blockedBy() == "full")
+      #expect(try await coordinator.blockedBy() == "full" && coordinator.service.journal.byteCount < 3 << 19)
       #expect(try await coordinator.scheduleWarnings().first?.contains("--keep") == true)
       let first = try await coordinator.runs()[0]
       try await coordinator.expect(200, "DELETE", "/batches/\(first)")
@@ -212,7 +212,8 @@ import Testing
       (Self.body(tasks, #""every_s":60,"overlap":true"#), "/overlap"), (Self.body(tasks, #""every":60"#), "/every"),
       (Self.body(tasks, #""every_s":60,"time_zone":"Europe/Berlin""#), "/time_zone"),
       (Self.body(tasks, #""cron":"* * * * *","time_zone":"Mars/Olympus""#), "/time_zone"),
-      (#"{"every_s":60}"#, "/batch"), (Self.body(#"{"open":true}"#), "/batch/open"),
+      (#"{"every_s":60}"#, "/batch"), (Self.body(#"{"tasks":[]}"#), "/batch/tasks"),
+      (Self.body(#"{"open":true}"#), "/batch/open"),
       (Self.body(#"{"template":{"task":"echo"},"take":["p"]}"#), "/batch/take"),
       (Self.body(#"{"tasks":[{"task":"echo"}],"results_to":"p"}"#), "/batch/results_to"),
       (Self.body(#"{"tasks":[{}],"defaults":{"task":"python.call"}}"#), "/batch/tasks/0/task"),
