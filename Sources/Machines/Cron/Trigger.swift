@@ -5,7 +5,7 @@ package import Clockwork
 /// That a tick has run is known only from its run. A stored time of the last run would block the schedule after one
 /// run under a clock that was ahead.
 package struct Trigger: Sendable {
-  /// What the coordinator knows about the schedule.
+  /// The state of the schedule and of its coordinator.
   package struct Facts: Sendable {
     package var isPaused = false
     /// Whether the schedule's owner may still submit batches.

@@ -3,7 +3,7 @@ import Cron
 import Digests
 import JSON
 
-/// What the journal stores of a schedule: the member `schedule` in the manifest of an empty open batch. The manifest
+/// The stored form of a schedule: the member `schedule` in the manifest of an empty open batch. The manifest
 /// itself has the schedule's name, its owner, the names of its secrets, and the time of the definition.
 ///
 /// A definition never changes. A newer one replaces it.

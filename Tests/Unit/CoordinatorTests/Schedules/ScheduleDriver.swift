@@ -54,11 +54,18 @@ extension TestCoordinator {
     try #require(await expect(200, "GET", "/schedules/\(name)")["runs"]?.elements).compactMap { $0[field]?.string }
   }
 
+  func cancel(run id: String) async throws {
+    try await expect(200, "DELETE", "/batches/\(id)")
+    _ = try await done("/batches/\(id)")
+  }
+
   func blockedBy() async throws -> String? { try await expect(200, "GET", "/schedules/s")["blocked_by"]?.string }
 
   func scheduleWarnings() async throws -> [String] {
     for delay in [.zero, ProblemCause.blockedSchedule.minDuration] { service.problems.refresh(at: loop.now + delay) }
-    let problems = try await get("/problems").json["problems"]?.elements ?? []
+    // The list is read at once, because the coordinator's own next refresh is earlier than the last one here.
+    let problems = try JSONValue.parse(service.problems.document)["problems"]?.elements ?? []
+    try await expect(200, "GET", "/problems")
     return problems.filter { $0["kind"]?.string == "schedule" && $0["severity"]?.string == "warning" }
       .compactMap { $0["message"]?.string }
   }

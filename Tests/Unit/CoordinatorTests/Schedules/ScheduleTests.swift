@@ -53,7 +53,7 @@ import Testing
       let first = try await coordinator.runs()[0]
       #expect(try await coordinator.blockedBy() == first)
       #expect(try await coordinator.scheduleWarnings().map { $0.contains("ignareo why \(first)") } == [true])
-      try await coordinator.expect(200, "DELETE", "/batches/\(first)")
+      try await coordinator.cancel(run: first)
       try await coordinator.advance(to: "00:02:30")
       let overlapping = Self.body(#"{"tasks":[{"task":"echo"}]}"#, #""every_s":60,"overlap":"allow""#)
       try await coordinator.define(overlapping, at: "00:02:40", status: 200)
@@ -195,7 +195,7 @@ import Testing
       #expect(try await coordinator.blockedBy() == "full" && coordinator.service.journal.byteCount < 3 << 19)
       #expect(try await coordinator.scheduleWarnings().first?.contains("--keep") == true)
       let first = try await coordinator.runs()[0]
-      try await coordinator.expect(200, "DELETE", "/batches/\(first)")
+      try await coordinator.cancel(run: first)
       try await coordinator.expect(204, "DELETE", "/batches/\(first)?purge=true")
       coordinator.service.schedules["s"]?.failure = nil
       try await coordinator.advance(to: "00:02:10")
