@@ -226,7 +226,9 @@ def test_a_coordinator_without_the_routes_is_called_older(words):
 
 
 def test_a_misspelled_task_type_and_an_invalid_line_are_reported_before_the_first_tick(cluster, tmp_path):
-    env = {"IGNAREO_COORDINATOR": cluster().url}
+    cluster = cluster()
+    until(lambda: "echo" in cluster.call("/task-types")[1])
+    env = {"IGNAREO_COORDINATOR": cluster.url}
     assert "did you mean echo?" in ok("submit", "--task", "ecoh", *NIGHTLY, env=env).stderr
     tasks = tmp_path / "tasks.ndjson"
     tasks.write_text('{"task":"echo"}\n\n{"task":"echo","bogus":1}\n')
