@@ -17,6 +17,14 @@ enum ScheduleProblem {
     detail: "The batch of a schedule has at most \(CoordinatorLimits.maxScheduledBytes) bytes (1 MiB). Split it, or "
       + "submit it from cron with an idempotency key.")
 
+  /// The same error, for a submission that is the member `batch` of the request.
+  static func inBatch(_ error: Problem) -> Problem {
+    var problem = error
+    problem.detail = "batch: \(error.detail)"
+    problem.errors = error.errors.map { Problem.ErrorDetail(pointer: "/batch\($0.pointer ?? "")", detail: $0.detail) }
+    return problem
+  }
+
   static func definitionInUse(of name: String) -> Problem {
     Problem(
       status: 409, code: "schedule_definition", title: "The batch stores a schedule",

@@ -46,7 +46,9 @@ struct ScheduledSubmission: Sendable {
     func add(_ values: [JSONValue], from start: Int) {
       let end = tasks.addSlice(of: values, from: start, at: ["tasks"])
       if let problem = rejection() { return completion(problem) }
-      guard end < values.count, !tasks.hasReachedErrorLimit else { return completion(tasks.problem?.inBatch) }
+      guard end < values.count, !tasks.hasReachedErrorLimit else {
+        return completion(tasks.problem.map(ScheduleProblem.inBatch))
+      }
       loop.schedule(after: .zero) { add(values, from: end) }
     }
     let parse: @Sendable () -> Result<SubmissionDocument, Problem> = {
@@ -54,7 +56,7 @@ struct ScheduledSubmission: Sendable {
     }
     BackgroundThread.offloadIfLarge(encoded.bytes.count, on: loop, parse) { parsed in
       switch parsed {
-      case .failure(let problem): completion(problem.inBatch)
+      case .failure(let problem): completion(ScheduleProblem.inBatch(problem))
       case .success(let document):
         apply(document.options)
         add(document.tasks, from: 0)
@@ -74,15 +76,5 @@ struct ScheduledSubmission: Sendable {
         pointer: document.take == nil ? "/results_to" : "/take")
     }
     return document
-  }
-}
-
-extension Problem {
-  /// The same error, for a submission that is the member `batch` of the request.
-  var inBatch: Problem {
-    var problem = self
-    problem.detail = "batch: \(detail)"
-    problem.errors = errors.map { ErrorDetail(pointer: "/batch\($0.pointer ?? "")", detail: $0.detail) }
-    return problem
   }
 }

@@ -32,7 +32,9 @@ struct ScheduleRequest: Sendable {
     guard batch.bytes.count - (given?.bytes.count ?? 0) <= CoordinatorLimits.maxScheduledBytes else {
       throw ScheduleProblem.tooLarge
     }
-    do { secrets = try BatchOptions.checked(secrets: given ?? Secrets().json) } catch { throw error.inBatch }
+    do { secrets = try BatchOptions.checked(secrets: given ?? Secrets().json) } catch {
+      throw ScheduleProblem.inBatch(error)
+    }
     submission = ScheduledSubmission(batch)
   }
 }
