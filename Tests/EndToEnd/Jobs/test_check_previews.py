@@ -58,17 +58,18 @@ def test_a_preview_that_links_to_unread_public_pages_warns_unless_the_user_omits
     )
     done, _ = check(site, "--internal-only")
     assert (done.returncode, done.stderr.count(f"add --public-url {public}\n")) == (0, 1), done.stderr
-    assert check(site, "--internal-only", "--fail-if", "warnings>0")[0].returncode == 1
     for flags in ["--exclude", "/a/$"], ["--exclude", "docs.example"], ["--depth", 0], ["--max-pages", 2]:
         assert "--public-url" not in check(site, "--internal-only", *flags)[0].stderr
 
 
 def test_a_working_link_to_another_application_under_the_public_url_fails_no_check():
     live = Site()
-    site = site_of({"/": html(f"<link rel=canonical href={live.url}/><a href={live.url}/blog/></a>")})
-    done, _ = check(site, "--fail-if", "warnings>0")
-    (advice,) = (line for line in done.stderr.splitlines() if "--public-url" in line)
-    assert (done.returncode, advice.startswith("warning: ")) == (0, True), done.stderr
+    home = f"<link rel=canonical href={live.url}/><a href=/faq></a><a href={live.url}/blog/></a>"
+    site = site_of({"/": html(home), "/faq": html("FAQ")})
+    for flags in [], ["--internal-only"]:
+        done, _ = check(site, "--fail-if", "warnings>0", *flags)
+        (advice,) = (line for line in done.stderr.splitlines() if "--public-url" in line)
+        assert (done.returncode, advice.startswith("warning: ")) == (0, True), done.stderr
 
 
 def test_a_site_that_is_served_under_another_path_than_expected_gets_advice():

@@ -11,8 +11,8 @@ struct PublicURLWatch {
   private let maxDepth: Int
   /// How many more URLs `--max-pages` and `--max-pages-per-site` allow.
   private var urlsLeft: Int
-  /// Whether the warning counts for `--fail-if`. It does not if the public links of a server's pages are requested.
-  /// Such a link may lead to another application under the same prefix, and its response shows whether it works.
+  /// Whether the warning counts for `--fail-if`. It does not at a server, because the link may lead to another
+  /// application under the same prefix, and such a check passes in 0.6.0.
   let mayFail: Bool
   /// The end of the advice, which names the flags and operands that `--public-url` refuses.
   private let condition: String
@@ -25,7 +25,7 @@ struct PublicURLWatch {
     }
     evidence = PublicURLEvidence(start: url, within: flags.values(.within))
     startPath = url.path
-    mayFail = flags.has(.internalOnly) || start.directory != nil
+    mayFail = start.directory != nil
     maxDepth = try flags[.depth] ?? .max
     urlsLeft = try min(flags[.maxURLs] ?? .max, flags[.maxPagesPerSite] ?? .max)
     let conflicts =
