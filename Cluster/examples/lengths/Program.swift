@@ -3,7 +3,8 @@ import Ignareo
 
 /// A node and a client that share one task definition. With `ignareo up` running:
 ///
-///     swift run LengthsExample node --join 127.0.0.1:7946 --http 127.0.0.1:0 --gossip 127.0.0.1:0
+///     gossip=$(ignareo nodes --role coordinator | awk 'END { print $5 }')
+///     swift run LengthsExample node --join "$gossip" --http 127.0.0.1:0 --gossip 127.0.0.1:0
 ///     swift run LengthsExample measure http://example.net/ http://example.org/
 ///
 /// For another cluster, the client reads `IGNAREO_COORDINATOR` and `IGNAREO_SECURE`.

@@ -76,6 +76,11 @@ def imported(target: str) -> Any:
         if error.name is None or target == error.name or target.startswith(f"{error.name}."):
             give_up(f"{target!r} cannot be imported from {os.getcwd()}: {error}")
         raise
+    except ImportError as error:
+        if target.endswith(".py") and "no known parent package" in str(error):
+            name = os.path.relpath(target).removesuffix(".py").replace(os.sep, ".")
+            give_up(f"{target!r} has a relative import, so give its name as a module, such as {name}")
+        raise
 
 
 def run_worker(target: str, threads: int, reloads: bool) -> None:

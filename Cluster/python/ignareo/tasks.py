@@ -101,7 +101,7 @@ def checked_fields(fields: Mapping[str, Any]) -> dict[str, Any]:
         if name not in FIELDS:
             near = importlib.import_module("difflib").get_close_matches(name, FIELDS, 1)
             hint = f"; did you mean {near[0]!r}?" if near else ""
-            raise TypeError(f"a task has no field {name!r}{hint} (its fields: {', '.join(FIELDS)})")
+            raise TypeError(f"a task has no field {name!r}{hint} (its fields in Python: {', '.join(FIELDS)})")
     return {name: limits.parse(value) if name == "limit" else value for name, value in fields.items()}
 
 
@@ -252,8 +252,14 @@ def finished(name: str, head: bytes, args: bytes) -> bytes:
 
 def function_arguments(given: dict[str, Any]) -> bytes:
     """Tagged values put the arguments into a list, which an older worker refuses instead of misreading them."""
-    text = to_json(given)
+    text = without_placeholders(to_json(given))
     return b'["%b",%b]' % (TAGGED_ARGUMENTS.encode(), text) if values.TAG_BYTES in text else text
+
+
+def without_placeholders(arguments: bytes) -> bytes:
+    """A function's arguments may be anybody's text, which must not request a secret. A node looks for placeholders
+    without decoding escapes, so the function gets the text unchanged."""
+    return arguments.replace(b"{{$secret.", rb"{{\u0024secret.")
 
 
 @functools.lru_cache(maxsize=256)

@@ -237,6 +237,11 @@ def _datetime(text: str, tags: dict[str, Any]) -> datetime.datetime:
     return local if local.utcoffset() == moment.utcoffset() else moment.astimezone(zone)
 
 
+def _time(text: str, tags: dict[str, Any]) -> datetime.time:
+    time = datetime.time.fromisoformat(text)
+    return time.replace(tzinfo=importlib.import_module("zoneinfo").ZoneInfo(tags["zone"])) if "zone" in tags else time
+
+
 def _http_headers(pairs: list[list[str]]) -> Any:
     headers = importlib.import_module("http.client").HTTPMessage()
     for name, text in pairs:
@@ -250,10 +255,23 @@ def _dataclass(fields: dict[str, Any], tags: dict[str, Any]) -> Any:
     if kind is None or declared is None or not fields.keys() <= declared.keys():
         return SimpleNamespace(**fields)
     instance: Any = object.__new__(kind)
-    for name, item in fields.items():
+    added = {} if len(fields) == len(declared) else _defaults(kind, fields)
+    for name, item in {**fields, **added}.items():
         object.__setattr__(instance, name, item)
     getattr(instance, "__dict__", {}).update(decode(tags.get("attributes", {})))
     return instance
+
+
+def _defaults(kind: type, given: dict[str, Any]) -> dict[str, Any]:
+    """For the fields that the class has gained since the value was encoded, as while a job waited."""
+    dataclasses = importlib.import_module("dataclasses")
+    found = {}
+    for field in dataclasses.fields(kind):
+        if field.name not in given and field.default_factory is not dataclasses.MISSING:
+            found[field.name] = field.default_factory()
+        elif field.name not in given and field.default is not dataclasses.MISSING:
+            found[field.name] = field.default
+    return found
 
 
 def _namedtuple(fields: dict[str, Any], tags: dict[str, Any]) -> Any:
@@ -288,12 +306,12 @@ DECODERS: dict[str, Callable[[Any], Any]] = {
     "bytes": base64.b64decode,
     "bytearray": lambda text: bytearray(base64.b64decode(text)),
     "date": datetime.date.fromisoformat,
-    "time": datetime.time.fromisoformat,
     "timedelta": lambda parts: datetime.timedelta(*parts),
     "range": lambda parts: range(*parts),
 }
 TAGGED_DECODERS: dict[str, Callable[[Any, dict[str, Any]], Any]] = {
     "datetime": _datetime,
+    "time": _time,
     "dataclass": _dataclass,
     "namedtuple": _namedtuple,
     "enum": _enum,

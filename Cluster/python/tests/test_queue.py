@@ -66,6 +66,14 @@ print(ignareo.Queue({jobs.name!r}, {url!r}).options(delay_s=0.3).put("echo", 7),
     assert (jobs.job(id).result(WAIT_S), jobs.job(id).state) == (7, "ok")
 
 
+def test_only_a_task_type_by_name_can_request_a_secret(url):
+    jobs, text = Queue(f"q{uuid.uuid4().hex}", url), "{{$secret.KEY}}"
+    jobs.create(secrets={"KEY": "example-key"})
+    ids = [jobs.put(identity, text), jobs.put("identity", value=text)]
+    assert [jobs.job(id).result(WAIT_S) for id in ids] == [text, "…"]
+    call(url, "DELETE", f"/queues/{jobs.name}")
+
+
 def test_put_takes_what_submit_takes(jobs):
     price = Price("tea", Decimal("1.50"))
     ids = [jobs.put(identity, price), jobs.put(partial(add, 1), c=3), jobs.put("sleep", seconds=0), jobs.put("echo")]

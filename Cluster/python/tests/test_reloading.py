@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 import pytest
-from conftest import environment, until, write_files
+from conftest import WAIT_S, environment, until, write_files
 
 
 @contextlib.contextmanager
@@ -75,3 +75,23 @@ def test_a_module_that_does_not_import_the_changed_one_keeps_its_state(tmp_path,
         assert [ask(), ask()] == [[1, 0], [1, 1]]
         write_files(tmp_path, {changed: files[changed].replace("1", "2")})
         assert until(lambda: (value := ask())[0] == 2 and value)[1] >= 2
+
+
+def test_a_module_that_refuses_a_second_version_is_loaded_again_too(tmp_path):
+    files = {
+        "job.py": "import models\ndef work():\n    return models.VERSION\n",
+        "models.py": "import base\nassert not base.tables\nbase.tables.append('user')\nVERSION = 1",
+        "base.py": "tables = []",
+    }
+    write_files(tmp_path, files)
+    with worker(tmp_path, "job.py:work") as ask:
+        assert ask() == 1
+        write_files(tmp_path, {"models.py": files["models.py"].replace("1", "2")})
+        until(lambda: ask() == 2)
+
+
+def test_a_file_with_a_relative_import_is_named_as_a_module(tmp_path):
+    write_files(tmp_path, {"shop/__init__.py": "", "shop/tasks.py": "from . import models"})
+    command = [sys.executable, "-m", "ignareo", "work", "shop/tasks.py:work"]
+    done = subprocess.run(command, cwd=tmp_path, env=environment(), capture_output=True, text=True, timeout=WAIT_S)
+    assert (done.returncode, "such as shop.tasks" in done.stderr) == (2, True), done.stderr

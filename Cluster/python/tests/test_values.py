@@ -2,6 +2,7 @@
 
 import base64
 import collections
+import dataclasses
 import datetime
 import json
 import pickle
@@ -118,7 +119,25 @@ def test_a_time_zone_keeps_its_rules():
     # The first occurs twice, and the second never.
     moments = [datetime.datetime(2024, 10, 27, 2, 30, tzinfo=zone, fold=1), datetime.datetime(2024, 3, 31, 2, 30)]
     moments[1] = moments[1].replace(tzinfo=zone)
+    moments.append(datetime.time(9, tzinfo=zone))
     assert reprs(through_json(moments)) == reprs(moments)
+
+
+@dataclasses.dataclass
+class Mail:
+    to: str
+    copies: list = dataclasses.field(default_factory=list)
+
+
+def test_a_field_that_a_dataclass_has_gained_gets_its_default():
+    stored = {"$python": "dataclass", "class": f"{__name__}:Mail", "value": {"to": "ann"}}
+    assert values.decode(stored) == Mail("ann")
+
+
+def test_an_argument_that_looks_like_a_secret_is_text(cluster, shipping):
+    text = "write {{$secret.KEY}}"
+    assert cluster.submit(functions.identity, text).result(WAIT_S) == text
+    assert shipping.submit(calls.identity, {text: (text,)}).result(WAIT_S) == {text: (text,)}
 
 
 def test_results_stay_readable(cluster):

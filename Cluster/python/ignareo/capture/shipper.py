@@ -84,7 +84,7 @@ class ShippedFunction:
             return is_deployed and not self._deployment.is_outdated() and self._snapshot.is_current(is_exact=False)
 
     def __call__(self, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> tuple[bytes, Kind]:
-        arguments = tasks.encoded(self._label, self._encode, (args, kwargs))
+        arguments = tasks.without_placeholders(tasks.encoded(self._label, self._encode, (args, kwargs)))
         if self._revision != self._snapshot.revision:
             with self._lock:
                 self._pack()

@@ -15,8 +15,9 @@ enum QueueProblem {
   static func optionsMismatch(_ name: String) -> Problem {
     Problem(
       status: 409, code: "queue_exists", title: "The queue exists with other options",
-      detail: "Nothing was changed. Repeat the options that it was created with, or use another name. "
-        + "PATCH /queues/{name} changes limits, the priority, secrets, attempts and timeout_s.",
+      detail: "Nothing was changed. Repeat the options that it was created with. PATCH /queues/{name} changes "
+        + "limits, the priority, secrets, attempts and timeout_s. For anything else, such as hold, use another name, "
+        + "or drop the queue with all its tasks.",
       instance: "/queues/\(name)")
   }
 

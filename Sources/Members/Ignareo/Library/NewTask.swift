@@ -1,5 +1,6 @@
 internal import Clockwork
 internal import JSON
+internal import Messages
 
 /// The description of a task to submit with `Cluster.submit`, or to add to the current batch with
 /// `TaskContext.add(_:once:)`. Its properties correspond to the JSON fields of a submitted task.
@@ -47,7 +48,8 @@ public struct NewTask: Sendable {
   /// - Throws: A `TaskFailure` with the code `internal` if JSON cannot represent the arguments.
   public init<Arguments, Value>(_ definition: TaskDefinition<Arguments, Value>, _ arguments: Arguments) throws {
     type = definition.name
-    self.arguments = AnyJSON(try definition.arguments.encode(arguments))
+    // Typed arguments may hold anybody's text, which must not request a secret.
+    self.arguments = AnyJSON(SecretPlaceholder.escaped(try definition.arguments.encode(arguments)))
   }
 
   /// Creates the description of a task of a type that takes no arguments, in which all optional properties are `nil`.

@@ -59,6 +59,16 @@ import Testing
     }
   }
 
+  @Test("only a task type by name can request a secret")
+  func secrets() async throws {
+    try await FakeCoordinator.serveCluster(Self.accept) { cluster, fake in
+      let echo = TaskDefinition<String, String>("echo", repeatable: true, summary: "its text")
+      _ = try await cluster.submit([NewTask(echo, "{{$secret.KEY}}"), NewTask("echo", "{{$secret.KEY}}")])
+      let lines = [#"{"task":"echo","args":"{{\u0024secret.KEY}}"}"#, #"{"task":"echo","args":"{{$secret.KEY}}"}"#]
+      #expect(fake.bodies.map(\.text) == [lines.joined(separator: "\n") + "\n"])
+    }
+  }
+
   @Test("invalid input never completes a request")
   func invalidInput() async throws {
     try await FakeCoordinator.serveCluster(Self.accept) { cluster, fake in
