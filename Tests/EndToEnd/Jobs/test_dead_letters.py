@@ -130,6 +130,40 @@ def test_filters_choose_and_unknown_needs_its_status(cluster):
     assert (dead_letters(queue), status(main, queue.path)["queued"]) == (0, 3)
 
 
+def test_an_empty_or_misplaced_filter_selects_nothing(cluster):
+    main = cluster()
+    queue = Queue(main)
+    run(queue, *Shop().orders(range(2)))
+    for action, route, method in ("retry", "retry", "POST"), ("discard", "errors", "DELETE"):
+        for flag in ["--code", ""], ["--host", ""], ["--status="], ["--code", "timeout,"]:
+            assert "a value is empty" in command(main, "queue", "q", action, *flag, code=2).stderr
+        assert main.call(f"{queue.path}/{route}", {"code": "connect"}, method=method)[0] == 400
+    assert (dead_letters(queue), status(main, queue.path)["total"]) == (2, 2)
+    assert command(main, "queue", "q", "discard", "--code", "dns,connect").stdout == "discarded 0 dead letters\n"
+    assert main.call(f"{queue.path}/errors", {}, method="DELETE") == (200, '{"discarded":2}')
+
+
+def test_a_discarded_task_is_not_retried_with_its_segment(cluster):
+    main, shop = cluster(), Shop()
+    queue = Queue(main)
+    segment = run(queue, *shop.orders(range(2)))
+    shop.is_down = False
+    command(main, "queue", "q", "discard")
+    main.restart_coordinator()
+    assert "queue has retried or discarded 2" in command(main, "retry", segment, code=1).stderr
+    assert not shop.accepted
+
+
+def test_a_retry_gets_the_longer_timeout_to_which_the_queue_was_changed(cluster):
+    main = cluster()
+    queue = Queue(main, defaults={"timeout_s": 0.01})
+    run(queue, {"task": "sleep", "args": {"seconds": 0.2}})
+    assert dead_letters(queue) == 1
+    queue.change(defaults={"timeout_s": 60})
+    command(main, "queue", "q", "retry")
+    assert [result["status"] for result in queue.read(1)] == ["ok"]
+
+
 def test_a_retry_has_the_present_secrets_and_no_delay(cluster):
     main = cluster()
     site = Site(lambda request: 200 if request.headers["x-key"] == "second-value" else 500)
@@ -150,7 +184,7 @@ def test_a_batch_and_its_queue_never_retry_the_same_task(cluster):
     command(main, "queue", "q", "retry")
     queue.read(3)
     main.restart_coordinator()
-    assert "queue has retried 3" in command(main, "retry", segment, code=1).stderr
+    assert "queue has retried or discarded 3" in command(main, "retry", segment, code=1).stderr
 
     shop.is_down = True
     run(queue, *shop.orders([3, 4]))

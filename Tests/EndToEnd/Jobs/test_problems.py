@@ -132,6 +132,29 @@ def test_failures_of_a_queue_stop_being_a_problem_when_they_are_discarded(cluste
         until(lambda: not problems(main))
 
 
+def test_each_queue_with_dead_letters_is_named_while_other_tasks_wait(cluster):
+    main = cluster()
+    Queue(main, "reminders").add(LATE)
+    for name, count in ("a", 3), ("b", 2):
+        Queue(main, name).add(*[{"task": "fail", "args": {"code": "assertion"}}] * count)
+    until(lambda: {each["subject"]: each["tasks"] for each in problems(main, "failed")} == {"a": 3, "b": 2})
+
+
+def test_the_suggested_command_shows_the_tasks_that_missed_their_deadline(cluster):
+    main = cluster()
+    Queue(main).add({"task": "sleep", "args": {"seconds": 60}, "deadline_s": 0.05})
+    [errors] = wait_for(main, "errors")
+    _, *words = errors["message"].split("`")[1].split()
+    assert "deadline" in ignareo(*words, "--coordinator", main.url).stdout
+
+
+def test_a_queue_that_a_wrong_key_has_paused_names_its_secret(cluster):
+    main, site = cluster(), Site(lambda _: 401)
+    task = {"task": "http", "args": {"url": site.url, "headers": {"X-Key": "{{$secret.KEY}}"}}}
+    Queue(main, secrets={"KEY": "first-value"}, stop_after=1).add(task)
+    assert "`--secret KEY`" in wait_for(main, "paused")[0]["message"]
+
+
 def test_the_suggested_command_resumes_a_queue_that_has_lost_its_secrets(cluster):
     main = cluster(nodes=0)
     Queue(main, secrets={"KEY": "first-value"}).add(LATE)

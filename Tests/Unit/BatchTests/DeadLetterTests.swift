@@ -18,9 +18,9 @@ import Testing
       seq: 7, status: .error, bytes: Array((#"{"seq":7,"index":4,"status":"error"}"# + "\n").utf8)[...])
     let letter = DeadLetter(DeadLetter.item(task: Array(task.utf8)[...], result: line))
     #expect(letter.seq == 7 && letter.index == 4 && letter.status == .error)
-    let retried = String(decoding: try #require(letter.taskToRetry).bytes, as: UTF8.self)
+    let retried = String(decoding: try #require(letter.taskToRetry(timeout: nil)).bytes, as: UTF8.self)
     #expect(retried == #"{"task":"http","id":"a","attempts":2,"args":{"body":"b","url":"http://a/"}}"#)
-    #expect(DeadLetter(DeadLetter.item(task: nil, result: line)).taskToRetry == nil)
+    #expect(DeadLetter(DeadLetter.item(task: nil, result: line)).taskToRetry(timeout: nil) == nil)
   }
 
   @Test("stored log names and keys keep their format, and a client's names and keys are never parsed as such")
@@ -44,7 +44,7 @@ import Testing
     var index = DeadLetterIndex()
     index.append(4, through: 90, at: 5_000)
     #expect(index.uncopied(of: 6, among: 100) == 2 && index.uncopied(of: 6, among: 90) == 0)
-    let settlements = index.settle([1, 9], as: .retried) + index.settle([1, 2], as: .dismissed)
+    let settlements = index.settle([1, 9], as: .removed) + index.settle([1, 2], as: .dismissed)
     #expect(settlements.map(\.use.item) == [1, 2])
 
     func payload(_ record: JournalRecord) -> ArraySlice<UInt8> {
@@ -57,8 +57,8 @@ import Testing
     recovery.applyItemRecord(payload(.itemsAccepted(total: 4, origin: origin.bytes[...])), at: 0)
     recovery.applyUseRecord(payload(.itemsSettled(settlements)))
     for each in [index, DeadLetterIndex(recovery, of: name)] {
-      #expect(each.items(.pending, from: 0, upTo: 9) == [0, 3] && each.items(.retried, from: 0, upTo: 9) == [1])
-      #expect(each.pending == 2 && each.retried == 1 && each.lastExaminedSeq == 90 && each.copiedAt == 5_000)
+      #expect(each.items(.pending, from: 0, upTo: 9) == [0, 3] && each.items(.removed, from: 0, upTo: 9) == [1])
+      #expect(each.pending == 2 && each.removed == 1 && each.lastExaminedSeq == 90 && each.copiedAt == 5_000)
     }
   }
 

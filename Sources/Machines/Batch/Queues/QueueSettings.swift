@@ -37,6 +37,8 @@ package struct QueueSettings: Sendable, Equatable {
     return Array(changed.reduce(base) { $0.setting($1.key, to: $1.value) }.bytes)
   }
 
+  package var changedTimeout: JSONValue? { defaults["timeout_s"] }
+
   private var changedDefaults: [(key: String, value: JSONValue)] {
     defaults.filter { !$0.value.isNull }.sorted { $0.key < $1.key }
   }

@@ -103,7 +103,7 @@ struct RetriedFailures: Sendable {
   private var results: [Kind: Int] = [:]
   /// The links whose source tasks count as retried.
   private let links: [RetryLink]
-  /// If the batch belongs to a queue, the indexes of the tasks that the queue itself has retried.
+  /// If the batch belongs to a queue, the indexes of the tasks that the queue itself has retried or discarded.
   var byQueue: Set<Int> = []
 
   /// Includes every failure that the filters of the retries match. Links are used only for retries without a usable

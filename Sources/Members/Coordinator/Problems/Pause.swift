@@ -72,7 +72,9 @@ struct Pause {
       return secrets.isEmpty ? explained : "\(explained). Add `\(secrets.joined(separator: " "))`"
     }
     let command = label.queue.map { "ignareo queue \($0) resume" } ?? "ignareo resume \(label.id.text)"
-    return "\(explained). `\(([command] + secrets).joined(separator: " "))` continues it"
+    let advice = "\(explained). `\(([command] + secrets).joined(separator: " "))` continues it"
+    guard reason != nil, secrets.isEmpty, let name = representative.manifest.secretNames.first else { return advice }
+    return "\(advice), with the old secrets unless you add new values, as in `--secret \(name)`"
   }
 
   /// Removes the quoted server response from `reason`. A server that rejects a credential may echo it, and it cannot be

@@ -2,8 +2,8 @@ import Batch
 import Clockwork
 import JSON
 
-/// Finds the problems of queues: a queue rejects new tasks, or loses dead letters (its stored failed tasks). A queue is
-/// a chain of batches, called segments.
+/// Finds the problems of queues: a queue rejects new tasks, or has or loses dead letters (its stored failed tasks). A
+/// queue is a chain of batches, called segments.
 ///
 /// Guarded by: the loop's thread.
 struct QueueProblems {
@@ -39,6 +39,7 @@ struct QueueProblems {
       // `usage` names the queue that would lose dead letters first, and how full the limit is.
       let share = usage?.queue == queue.membership.queue ? usage?.share : nil
       if let loss = deadLetterProblem(of: queue, subject, share: share ?? 0, at: now) { problems.append(loss) }
+      if let failed = failedTaskProblem(of: queue, subject) { problems.append(failed) }
     }
     return problems
   }
@@ -80,6 +81,15 @@ struct QueueProblems {
     }
   }
 
+  /// A queue never finishes, so its failures are a problem until somebody has dealt with them.
+  private func failedTaskProblem(of queue: QueueRecord, _ subject: ClusterProblem.Subject) -> ClusterProblem? {
+    guard case let count = queue.deadLetterCount, count > 0 else { return nil }
+    return ClusterProblem(
+      .failed, .warning, of: subject, key: queue.membership.queue, tasks: count,
+      message: "queue \(queue.name) has \(count.counted("dead letter")). `ignareo queue \(queue.name) errors` shows "
+        + "the causes; retry or discard them")
+  }
+
   /// - Parameter share: the used fraction of the limit on all queues' dead letters if this queue would be the first to
   ///   lose some, and otherwise 0.
   private func deadLetterProblem(
@@ -97,7 +107,7 @@ struct QueueProblems {
       : "queue \(name) will soon drop dead letters: they use \(Int(min(1, share) * 100))% of their bound"
     return ClusterProblem(
       .deadLetters, .warning, of: subject, key: queue.membership.queue,
-      message: "\(finding). `ignareo queue \(name) errors` shows them; retry or discard them, or raise --keep"
+      message: "\(finding). Retry or discard dead letters sooner, or raise --keep"
     ) { $0.member("dropped", ifPresent: hasDropped ? dropped : nil) }
   }
 }

@@ -41,9 +41,12 @@ struct TaskProblems {
     let totals = loads.reduce(into: TaskCounts()) { $0.add($1.load.counts) }
     let unfinished = totals.waiting + totals.running
     let failures = failures(unfinished: unfinished, at: now)
-    // List the failed tasks of recent batches only when the cluster is idle, and no `errors` problem covers them
-    // already.
-    let includesErrors = unfinished == 0 && !failures.contains { $0.cause == .errors }
+    // List the failed tasks of recent batches only when all batches are idle, and no `errors` problem covers them
+    // already. A queue may always have a task.
+    let isIdle = loads.allSatisfy {
+      $0.batch.manifest.queue != nil || $0.load.counts.waiting + $0.load.counts.running == 0
+    }
+    let includesErrors = isIdle && !failures.contains { $0.cause == .errors }
     let problems = [
       unmetConstraintProblems(), failures, outcomes(of: loads, includesErrors: includesErrors, at: now),
       loads.filter(\.load.awaitsHosts).flatMap { hostWaitProblems(of: $0.batch) },
@@ -98,9 +101,12 @@ struct TaskProblems {
       cause == .errors
       ? "\(count.counted("task")) failed within a minute" : "\(count.counted("attempt")) failed and being retried"
     let code = [source.code, source.httpStatus.map(String.init), source.host.map { "at \($0)" }].compactMap(\.self)
+    // A task that misses its deadline is cancelled, and so is no dead letter.
+    let hint = Self.hint(
+      for: rate.batch, areDeadLetters: cause == .errors && source.code != ErrorCode.deadline.rawValue)
     return ClusterProblem(
       cause, .error, of: ClusterProblem.Subject(rate.batch), key: source, tasks: tasks,
-      message: "\(finding): \(code.joined(separator: " ")). \(Self.hint(for: rate.batch, areFinal: cause == .errors))"
+      message: "\(finding): \(code.joined(separator: " ")). \(hint)"
     ) {
       $0.member("code", source.code)
       $0.member("host", ifPresent: source.host)
@@ -111,23 +117,23 @@ struct TaskProblems {
 
   /// Returns advice on which command shows the failures.
   ///
-  /// - Parameter areFinal: whether the tasks have failed for good. In a queue, they are then dead letters (stored
-  ///   failed tasks).
-  private static func hint(for batch: BatchLabel?, areFinal: Bool = true) -> String {
+  /// - Parameter areDeadLetters: whether a queue would store the tasks for a retry.
+  private static func hint(for batch: BatchLabel?, areDeadLetters: Bool = true) -> String {
     guard let batch else { return "`ignareo top` shows which batches fail" }
-    let command = (areFinal ? batch.queue : nil).map { "queue \($0) errors" } ?? "errors \(batch.id.text)"
+    let command = (areDeadLetters ? batch.queue : nil).map { "queue \($0) errors" } ?? "errors \(batch.id.text)"
     return "`ignareo \(command)` shows the causes"
   }
 
   /// Reports the tasks that failed or whose outcome is `unknown`, in batches that are running or ended recently. Failed
-  /// tasks are reported only if `includesErrors` is true.
+  /// tasks are reported only if `includesErrors` is true, and `QueueProblems` reports those of queues.
   private func outcomes(of loads: [(batch: BatchRecord, load: BatchLoad)], includesErrors: Bool, at now: Instant)
     -> [ClusterProblem]
   {
     let running = loads.filter { $0.load.counts.failures > 0 }.map {
       (batch: BatchLabel($0.batch), counts: $0.load.counts)
     }
-    var unknown = Outcomes()
+    // By queue. All ordinary batches share the key nil.
+    var unknown: [String?: Outcomes] = [:]
     var failed = Outcomes()
     for (batch, counts) in running + keeper.tally.recentlyFailed(at: now) {
       // Cap the counts at the failures that are still unresolved. A segment (one of the batches that make up a queue)
@@ -136,20 +142,20 @@ struct TaskProblems {
       let maxCount =
         batch.queue != nil
         ? registry.queues?.deadLetterCount(of: batch.id) ?? 0 : registry.contains(batch.id) ? .max : 0
-      unknown.add(min(counts.unknown, maxCount), of: batch)
-      if includesErrors { failed.add(min(counts.error, maxCount), of: batch) }
+      unknown[batch.queue, default: Outcomes()].add(min(counts.unknown, maxCount), of: batch)
+      if includesErrors, batch.queue == nil { failed.add(min(counts.error, maxCount), of: batch) }
     }
-    return [
-      problem(.unknown, unknown, "may or may not have taken effect. Check that at the target"),
-      problem(.failed, failed, "failed in recent batches"),
-    ].compactMap(\.self)
+    let doubts = unknown.values.map {
+      problem(.unknown, $0, "may or may not have taken effect. Check that at the target")
+    }
+    return (doubts + [problem(.failed, failed, "failed in recent batches")]).compactMap(\.self)
   }
 
   /// Builds a warning about the counted tasks, which names the batch that has the most of them. Nil if there are none.
   private func problem(_ cause: ProblemCause, _ outcomes: Outcomes, _ finding: String) -> ClusterProblem? {
     outcomes.worst.map { batch, _ in
       ClusterProblem(
-        cause, .warning, of: .batch(batch), tasks: outcomes.tasks,
+        cause, .warning, of: .batch(batch), key: batch.queue, tasks: outcomes.tasks,
         message: "\(outcomes.tasks.counted("task")) \(finding). \(Self.hint(for: batch))")
     }
   }

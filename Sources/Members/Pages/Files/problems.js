@@ -68,13 +68,15 @@ function healthyHeadline(isEmpty) {
 }
 
 /** The problem's key in `chineseProblems`. */
-function topic({ kind, state, cause, in_doubt: isInDoubt }) {
+function topic({ kind, state, cause, queue, in_doubt: isInDoubt }) {
   if (kind === "node") return state;
+  if (kind === "failed" && queue) return "failed_in_queue";
   return kind === "queue_full" ? `full_${cause}` : isInDoubt ? "in_doubt" : kind;
 }
 
 function headlineOf(problem) {
   if (problem.kind === "certificate") return expiryOf(problem).words;
+  if (topic(problem) === "failed_in_queue") return t("headline_dead_letters", values(problem));
   const isStuck = ({ kind }) => kind === "task_type" || kind === "where";
   // Tasks are stuck if no live node supports their type (`task_type`) or has the tags that they require (`where`). Both
   // kinds have the headline "… cannot run", so it counts the tasks of all such problems. Likewise, a headline about a

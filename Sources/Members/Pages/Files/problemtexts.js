@@ -67,5 +67,6 @@ export const chineseProblems = {
   silent: "{tasks}正在运行，但一分钟内没有一个结束",
   unknown: "{tasks}可能已生效，也可能没有。运行 `{errors}` 查看原因",
   failed: "最近的批次中有 {tasks}失败。运行 `{errors}` 查看原因",
+  failed_in_queue: "队列 {queue} 的死信中有 {tasks}。运行 `{errors}` 查看原因，然后重试或清除它们",
   limit: "{tasks}等待 {key}：限制 {limit}",
 };

@@ -10,10 +10,11 @@ import Net
 struct DeadLetterPlan: Sendable {
   enum Action: String, Sendable { case errors, retry, discard }
 
+  /// They are not lists, which drop an empty value. An unset shell variable would then select every dead letter.
   static let flags: [AnyFlag] = [
-    Flag("status", .list("S"), "error (default) or unknown", env: .read),
-    Flag("code", .list("C"), "only tasks whose error has this code, such as timeout", env: .read),
-    Flag("host", .list("H"), "only tasks that failed at this host, as `errors` names it", env: .read),
+    Flag("status", .repeated("S"), "error (default) or unknown", env: .read),
+    Flag("code", .repeated("C"), "only tasks whose error has this code, such as timeout", env: .read),
+    Flag("host", .repeated("H"), "only tasks that failed at this host, as `errors` names it", env: .read),
   ]
 
   private let action: Action

@@ -32,8 +32,15 @@ package struct DeadLetter: Sendable {
   /// The task to resubmit. `delay_s` is removed, because the task has already waited. The queue's defaults are not
   /// applied, because the task already includes them and they could restore the delay. The deduplication key `once` is
   /// removed, because the retry would otherwise be dropped as a duplicate of the original.
-  package var taskToRetry: TaskSpec? {
-    task.flatMap { try? TaskSpec($0.setting("delay_s", to: nil).setting("once", to: nil)) }
+  ///
+  /// - Parameter timeout: the `timeout_s` to which the queue was changed. It replaces a shorter one, under which a task
+  ///   that has timed out could never succeed.
+  package func taskToRetry(timeout: JSONValue?) -> TaskSpec? {
+    guard var task = task?.setting("delay_s", to: nil).setting("once", to: nil) else { return nil }
+    if let seconds = timeout?.double, task["timeout_s"]?.double ?? 0 < seconds {
+      task = task.setting("timeout_s", to: timeout)
+    }
+    return try? TaskSpec(task)
   }
 }
 

@@ -7,9 +7,9 @@ package struct DeadLetterIndex: Sendable {
   package enum State: UInt8, Sendable {
     /// The item has been neither retried nor discarded.
     case pending
-    /// The task was added to its queue again.
-    case retried
-    /// The item was discarded, or a separate batch retried it. Neither affects a retry of the segment itself.
+    /// The task was added to its queue again, or discarded. A retry of the segment itself skips it.
+    case removed
+    /// A separate batch retried the task, or the item is corrupt. Neither affects a retry of the segment itself.
     case dismissed
   }
 
@@ -17,19 +17,19 @@ package struct DeadLetterIndex: Sendable {
   package private(set) var lastExaminedSeq = 0
   /// When items were last copied, in milliseconds of the coordinators' cumulative running time.
   package private(set) var copiedAt: Int64 = 0
-  /// The numbers of items in the states `pending` and `retried`.
+  /// The numbers of items in the states `pending` and `removed`.
   package private(set) var pending = 0
-  package private(set) var retried = 0
+  package private(set) var removed = 0
   private var states: [State] = []
 
   package init() {}
 
   /// Restores the index from the journal. The log is stored as a pool (the journal's generic collection of items), in
-  /// which the outcome `used` stands for `retried` and any other outcome for `dismissed`.
+  /// which the outcome `used` stands for `removed` and any other outcome for `dismissed`.
   package init(_ recovery: PoolRecovery, of name: DeadLetterLogName) {
     append(recovery.count, through: recovery.resultsThrough[name.segment] ?? 0, at: recovery.resultsAddedAt ?? 0)
     for item in 0..<recovery.count {
-      if let outcome = recovery.outcome(of: item) { settle(item, as: outcome == .used ? .retried : .dismissed) }
+      if let outcome = recovery.outcome(of: item) { settle(item, as: outcome == .used ? .removed : .dismissed) }
     }
   }
 
@@ -63,8 +63,8 @@ package struct DeadLetterIndex: Sendable {
     items.compactMap { item in
       guard settle(item, as: state) else { return nil }
       // The log is stored as a pool, so the state is encoded as the outcome of the item's first and only use: `used`
-      // for `retried`, and `unsent` for `dismissed`.
-      return ItemSettlement(ItemUse(item: UInt32(item), use: 1), state == .retried ? .used : .unsent)
+      // for `removed`, and `unsent` for `dismissed`.
+      return ItemSettlement(ItemUse(item: UInt32(item), use: 1), state == .removed ? .used : .unsent)
     }
   }
 
@@ -73,7 +73,7 @@ package struct DeadLetterIndex: Sendable {
     guard states.indices.contains(item), states[item] == .pending else { return false }
     states[item] = state
     pending -= 1
-    if state == .retried { retried += 1 }
+    if state == .removed { removed += 1 }
     return true
   }
 }

@@ -44,15 +44,15 @@ final class DeadLetterRemoval {
     } remove: { [self] log, piece, next in
       removed += piece.count
       awaitSettlement(next)
-      log.settle(piece.map(\.item), as: .dismissed) { [settlement] in settlement.resumeAll(nil) }
+      log.settle(piece.map(\.item), as: .removed) { [settlement] in settlement.resumeAll(nil) }
     }
   }
 
   /// Adds the tasks of the selected dead letters to the queue again, subject to the same storage checks (`admission`)
   /// as new tasks.
   func retry(through target: QueueAddition, _ admission: TaskAddition.Admission) throws(Problem) {
-    try run(.retryDeadLetters, counting: "retried") {
-      $0.taskToRetry
+    try run(.retryDeadLetters, counting: "retried") { [timeout = queue.settings.changedTimeout] in
+      $0.taskToRetry(timeout: timeout)
     } remove: { [self] log, piece, next in
       let tasks = piece.compactMap { item, task in task.map { (item: item, task: $0) } }
       remaining += piece.count - tasks.count

@@ -57,10 +57,12 @@ final class QueueEndpoints {
     case (.queueTasks(let name), _): try add(to: name, exchange)
     case (.queueResults(let name), _): try results(of: name, exchange)
     case (.queueAck(let name), _): try acknowledge(name, exchange)
-    case (.queueErrors(let name), "DELETE"): try removal(in: find(name, exchange), exchange).discard()
+    case (.queueErrors(let name), "DELETE"):
+      try removeDeadLetters(of: name, exchange) { removal, _ throws(Problem) in try removal.discard() }
     case (.queueRetry(let name), _):
-      let queue = try find(name, exchange)
-      try removal(in: queue, exchange).retry(through: addition(to: queue, exchange), admission)
+      try removeDeadLetters(of: name, exchange) { [self] removal, queue throws(Problem) in
+        try removal.retry(through: addition(to: queue, exchange), admission)
+      }
     case (.queueErrors(let name), _): try DeadLetterReport(of: find(name, exchange), exchange, fencing).listErrors()
     case (.queueRetryable(let name), _):
       try DeadLetterReport(of: find(name, exchange), exchange, fencing).previewRetry()
@@ -189,8 +191,19 @@ final class QueueEndpoints {
       .start()
   }
 
-  private func removal(in queue: QueueRecord, _ exchange: HTTPExchange) throws(Problem) -> DeadLetterRemoval {
-    try DeadLetterRemoval(in: queue, exchange, journal: journal, fencing: fencing, log: log)
+  /// Refuses a body that says anything, because ignoring a filter in it would select every dead letter.
+  private func removeDeadLetters(
+    of name: String, _ exchange: HTTPExchange,
+    _ start: @escaping (DeadLetterRemoval, QueueRecord) throws(Problem) -> Void
+  ) throws(Problem) {
+    _ = try find(name, exchange)
+    withBody(exchange) { [self] body throws(Problem) in
+      guard body.isEmpty || ["{}", "null"].contains((try? JSONValue.parse(body))?.compacted.text) else {
+        throw QueueProblem.filterInBody
+      }
+      let queue = try find(name, exchange)
+      try start(DeadLetterRemoval(in: queue, exchange, journal: journal, fencing: fencing, log: log), queue)
+    }
   }
 
   /// Responds with the page of results after the `?after=` cursor. With `?wait=`, it long-polls if there are none yet.

@@ -174,7 +174,8 @@ extension Problem {
       unknown == 0
       ? "?status=, ?code= and ?host= select other tasks; GET /batches/{id}/errors shows what failed."
       : "\(unknown) ended as unknown and may have taken effect; ?status=unknown retries them."
-    let queue = choice.retriedByQueue == 0 ? "" : "Its queue has retried \(choice.retriedByQueue) of its tasks. "
+    let removed = choice.removedByQueue
+    let queue = removed == 0 ? "" : "Its queue has retried or discarded \(removed) of its tasks. "
     return Problem(
       status: 409, code: "nothing_to_retry", title: "There is nothing to retry",
       detail: missing ?? "So far no task of this batch ended as \(choice.text). \(queue)\(others)")

@@ -22,8 +22,8 @@ struct RetryChoice: Sendable {
   private let onlyIndex: Int?
 
   var skipsRetried: Bool { alreadyRetried != nil }
-  /// How many tasks of a segment are skipped because its queue has already retried them.
-  var retriedByQueue: Int { alreadyRetried?.byQueue.count ?? 0 }
+  /// How many tasks of a segment are skipped because its queue has retried or discarded them.
+  var removedByQueue: Int { alreadyRetried?.byQueue.count ?? 0 }
 
   static let filters = ["status", "code", "host"]
   private static let statusesByName: [String: TaskState] = [
@@ -136,10 +136,10 @@ extension BatchRegistry {
     let query = RequestQuery(exchange)
     let choice = try RetryChoice(query, retries.retriedFailures(of: batch.manifest))
     guard choice.skipsRetried, let queue = queues?.queue(withDeadLettersOf: batch.id) else { return try body(choice) }
-    queue.deadLetters.findRetried(in: batch.id) { [self] retriedIndexes in
+    queue.deadLetters.findRemoved(in: batch.id) { [self] removedIndexes in
       do throws(Problem) {
         var alreadyRetried = retries.retriedFailures(of: batch.manifest)
-        alreadyRetried.byQueue = try retriedIndexes.get()
+        alreadyRetried.byQueue = try removedIndexes.get()
         try body(RetryChoice(query, alreadyRetried))
       } catch { exchange.respond(error) }
     }

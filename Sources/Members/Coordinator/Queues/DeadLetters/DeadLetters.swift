@@ -140,7 +140,7 @@ final class DeadLetters {
   private func settle(_ key: DeadLetterKey, _ then: @escaping () -> Void = {}) {
     guard let log = store[key.segment] else { return then() }
     unsettledRetries += 1
-    log.settle(key.items, as: .retried) { [self] in
+    log.settle(key.items, as: .removed) { [self] in
       endRetry()
       then()
     }
@@ -154,23 +154,23 @@ final class DeadLetters {
 
   // MARK: Retries in a separate batch
 
-  /// Finds the indexes of the segment's tasks that were already retried within the queue, so that a separate batch that
+  /// Finds the indexes of the segment's tasks that the queue has retried or discarded, so that a separate batch that
   /// retries the segment's failures can skip them. The caller must record that batch in the `RetryRegistry` in the same
   /// event loop iteration, which prevents the queue from retrying more of the tasks in the meantime.
-  func findRetried(in segment: UUIDv7, _ then: @escaping (Result<Set<Int>, Problem>) -> Void) {
+  func findRemoved(in segment: UUIDv7, _ then: @escaping (Result<Set<Int>, Problem>) -> Void) {
     guard let log = store[segment] else {
       return then(isLocked ? .failure(QueueProblem.retryInProgress) : .success([]))
     }
     whenReady { [self] problem in
       if let problem { return then(.failure(problem)) }
-      let count = log.index.retried
+      let count = log.index.removed
       var indexes: Set<Int> = []
-      store.walk(log, .retried) { $0.index }.start { piece, next in
+      store.walk(log, .removed) { $0.index }.start { piece, next in
         indexes.formUnion(piece.lazy.map(\.value))
         next(nil)
       } done: { [self] problem in
         // The indexes are unreliable if a retry started, or the log changed, while it was being read.
-        let isOutdated = isLocked || log.index.retried != count || log.isRemoved
+        let isOutdated = isLocked || log.index.removed != count || log.isRemoved
         then((problem ?? (isOutdated ? QueueProblem.retryInProgress : nil)).map { .failure($0) } ?? .success(indexes))
       }
     }
