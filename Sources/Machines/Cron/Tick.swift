@@ -4,6 +4,8 @@ package import Clockwork
 package struct Tick: Sendable, Equatable {
   /// The text that stands for the tick's time in the submission of a schedule.
   package static let placeholder = "{{$tick}}"
+  /// `|url` changes nothing, because a time needs no encoding in a URL or a form.
+  package static let spellings = [placeholder, "{{$tick|url}}"]
 
   package let time: Timestamp
   /// Identifies the tick among those of its schedule. In a time zone it is the local time, because two coordinators
@@ -24,7 +26,7 @@ package struct Tick: Sendable, Equatable {
   package var text: String { time.rfc3339 }
 
   package func filling(_ submission: [UInt8]) -> [UInt8] {
-    submission.replacing(Self.placeholder.utf8, with: text.utf8)
+    Self.spellings.reduce(submission) { $0.replacing($1.utf8, with: text.utf8) }
   }
 }
 

@@ -26,8 +26,8 @@ package struct Trigger: Sendable {
     case wait
     case start(Tick)
     case blocked(Tick, by: Obstacle)
-    /// The latest tick has not run, and is too old to start.
-    case missed(Tick)
+    /// The latest tick has not run, and is too old to start. The obstacle is the present one, if any.
+    case missed(Tick, Obstacle?)
   }
 
   package static let maxUnfinishedRuns = 100
@@ -58,7 +58,7 @@ package struct Trigger: Sendable {
     guard let tick = ticks(around: now).latest, case let age = tick.time.duration(to: now),
       age < .seconds(Self.catchUpRange.upperBound), !hasRun(tick)
     else { return .wait }
-    guard age < catchUp else { return .missed(tick) }
+    guard age < catchUp else { return .missed(tick, obstacle(facts())) }
     return obstacle(facts()).map { .blocked(tick, by: $0) } ?? .start(tick)
   }
 

@@ -43,7 +43,7 @@ import Testing
   {
     let tick = Timing.interval(7 * 86_400).tick(after: time("2027-01-01T00:00"))
     for (age, expected) in [
-      (59, Trigger.Decision.start(tick)), (60, .missed(tick)), (86_399, .missed(tick)), (86_400, .wait),
+      (59, Trigger.Decision.start(tick)), (60, .missed(tick, nil)), (86_399, .missed(tick, nil)), (86_400, .wait),
     ] {
       var schedule = Schedule(every: 7 * 86_400, catchUp: 60)
       #expect(schedule.decide(at: Timestamp(milliseconds: tick.time.milliseconds + Int64(age) * 1_000)) == expected)

@@ -12,23 +12,31 @@ struct RunIndex {
     let tick: Timestamp
   }
 
-  /// By the schedule's name, oldest first.
+  /// By the schedule's name, in the order of their ticks.
   private var runs: [String: [Run]] = [:]
   private var unfinished: [String: Set<UUIDv7>] = [:]
 
-  subscript(schedule: String) -> [Run] { runs[schedule] ?? [] }
+  private subscript(schedule: String) -> [Run] { runs[schedule] ?? [] }
+
+  /// A run whose tick is still to come has started while the clock was ahead. It counts as the oldest, or it would hide
+  /// all later runs until then.
+  func newestFirst(of schedule: String, at now: Timestamp) -> some Sequence<Run> {
+    let runs = self[schedule]
+    let end = runs.lastIndex { $0.tick <= now }.map { $0 + 1 } ?? 0
+    return [runs[..<end].reversed(), runs[end...].reversed()].joined()
+  }
 
   func unfinishedRuns(of schedule: String) -> Set<UUIDv7> { unfinished[schedule] ?? [] }
 
-  func latestFinishedRun(of schedule: String) -> Run? {
+  func latestFinishedRun(of schedule: String, at now: Timestamp) -> Run? {
     let unfinished = unfinishedRuns(of: schedule)
-    return self[schedule].last { !unfinished.contains($0.id) }
+    return newestFirst(of: schedule, at: now).first { !unfinished.contains($0.id) }
   }
 
   /// Ignores a batch that is not a run, as the other mutating methods do.
   mutating func add(_ id: UUIDv7, _ key: IdempotencyKey, isFinished: Bool) {
     guard let (schedule, tick) = key.run else { return }
-    let index = self[schedule].lastIndex { $0.id < id }.map { $0 + 1 } ?? 0
+    let index = self[schedule].lastIndex { ($0.tick, $0.id) < (tick, id) }.map { $0 + 1 } ?? 0
     runs[schedule, default: []].insert(Run(id: id, tick: tick), at: index)
     if !isFinished { unfinished[schedule, default: []].insert(id) }
   }

@@ -70,29 +70,37 @@ struct ScheduleHealth {
   }
 
   private func dueTick(of schedule: ScheduleRecord) -> Finding? {
-    func blocked(_ tick: Tick, by code: String, _ reason: String) -> Finding {
-      Self.blocked(by: code, "cannot start its run of \(tick.text): \(reason)")
-    }
     switch starter.decision(for: schedule, at: starter.clock()) {
-    case .wait, .blocked(_, by: .unauthorized): return nil
+    case .wait: return nil
     case .start(let tick):
-      return schedule.failure.map { blocked(tick, by: $0.problem.code, "\($0.problem.title). \($0.problem.detail)") }
-    case .blocked(let tick, by: .paused): return blocked(tick, by: "paused", "it is paused. \(Self.resume(schedule))")
-    case .blocked(let tick, by: .inactive): return blocked(tick, by: "coordinator", inactivity)
-    case .blocked(let tick, by: .unfinishedRun):
+      return schedule.failure.map { failure, _ in
+        Self.blocked(by: failure.code, "cannot start its run of \(tick.text): \(failure.title). \(failure.detail)")
+      }
+    case .blocked(let tick, let obstacle):
+      return finding("cannot start its run of \(tick.text)", obstacle, of: schedule)
+    case .missed(let tick, let obstacle?): return finding("has missed its run of \(tick.text)", obstacle, of: schedule)
+    case .missed(let tick, nil):
+      return Finding(
+        cause: .blockedSchedule,
+        predicate: "has missed its run of \(tick.text): it could not start within "
+          + "\(schedule.definition.options.catchUpSeconds) s. Submit the batch by hand if it is needed, or raise "
+          + "--catch-up")
+    }
+  }
+
+  private func finding(_ effect: String, _ obstacle: Trigger.Obstacle, of schedule: ScheduleRecord) -> Finding? {
+    switch obstacle {
+    case .unauthorized: return nil
+    case .paused: return Self.blocked(by: "paused", "\(effect): it is paused. \(Self.resume(schedule))")
+    case .inactive: return Self.blocked(by: "coordinator", "\(effect): \(inactivity)")
+    case .unfinishedRun:
       guard let run = registry.runs.unfinishedRuns(of: schedule.name).min() else { return nil }
       let count = schedule.definition.options.allowsOverlap ? "\(Trigger.maxUnfinishedRuns) runs are" : "a run is"
-      var finding = blocked(
-        tick, by: run.text, "\(count) unfinished. `ignareo why \(run.text)` explains it, and `ignareo cancel` ends it")
+      var finding = Self.blocked(
+        by: run.text,
+        "\(effect): \(count) unfinished. `ignareo why \(run.text)` explains it, and `ignareo cancel` ends it")
       finding.run = run
       return finding
-    case .missed(let tick):
-      let fix =
-        schedule.isPaused
-        ? "it is paused. \(Self.resume(schedule))"
-        : "it could not start within \(schedule.definition.options.catchUpSeconds) s. Submit the batch by hand if it "
-          + "is needed, or raise --catch-up"
-      return Finding(cause: .blockedSchedule, predicate: "has missed its run of \(tick.text): \(fix)")
     }
   }
 
@@ -105,7 +113,7 @@ struct ScheduleHealth {
 
   /// A run that is not in memory is loaded, and a later call reports it.
   private func failures(of schedule: ScheduleRecord) -> Finding? {
-    guard let run = registry.runs.latestFinishedRun(of: schedule.name) else { return nil }
+    guard let run = registry.runs.latestFinishedRun(of: schedule.name, at: starter.clock()) else { return nil }
     if schedule.latestOutcome?.run != run.id {
       registry.find(run.id) { schedule.latestOutcome = $0?.outcome.map { (run.id, $0.progress.counts) } }
     }

@@ -8,9 +8,8 @@ enum SampleTick {
   /// A valid time that no input contains.
   private static let text = "0987-06-05T04:32:19.876Z"
 
-  /// `-d` and `--data-urlencode` turn a form's placeholders into `{{NAME|url}}`. A time needs no encoding there.
   static func inserted(into json: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-    replacing("{{$tick|url}}", with: text, in: replacing(Tick.placeholder, with: text, in: json))
+    Tick.spellings.reduce(json) { replacing($1, with: text, in: $0) }
   }
 
   /// Inserts the time into what flags define, but only with `--schedule`. Otherwise `$tick` is the name of a column.

@@ -17,7 +17,7 @@ import Testing
       let node = try coordinator.node("n1")
       let created = try await coordinator.define(at: "00:00:30")
       #expect(created["next_at"]?.string == "2100-01-01T00:01:00.000Z" && created["blocked_by"]?.isNull == true)
-      for time in ["00:00:59", "00:01:00", "00:01:30", "00:07:10", "00:01:10"] {
+      for time in ["00:00:59", "00:01:00", "00:01:30", "00:07:10", "00:01:10", "00:07:20"] {
         try await coordinator.finishRuns(at: time)
       }
       #expect(node.arguments == ["2100-01-01T00:01:00.000Z", "2100-01-01T00:07:00.000Z"])
@@ -59,6 +59,31 @@ import Testing
       try await coordinator.define(overlapping, at: "00:02:40", status: 200)
       try await coordinator.advance(to: "00:03:00")
       #expect(try await coordinator.ticks() == ["00:03", "00:02", "00:01"])
+    }
+  }
+
+  @Test("a missed tick names the run that still blocks the schedule") func missedBehindRun() async throws {
+    try await TestCoordinator.run { coordinator in
+      try coordinator.node("n1", types: [])
+      let hourly = Self.body(#"{"tasks":[{"task":"echo"}]}"#, #""every_s":3600,"catch_up_s":60"#)
+      try await coordinator.define(hourly, at: "00:00:00")
+      for time in ["01:00:00", "02:30:00"] { try await coordinator.advance(to: time) }
+      let run = try await coordinator.runs()[0]
+      #expect(try await coordinator.blockedBy() == run)
+      let warnings = try await coordinator.scheduleWarnings()
+      #expect(warnings.map { $0.contains("has missed") && $0.contains("ignareo why \(run)") } == [true])
+    }
+  }
+
+  @Test("a run under a clock that was ahead hides no later run") func earlyRun() async throws {
+    try await TestCoordinator.run { coordinator in
+      let node = try coordinator.node("n1")
+      try await coordinator.define(Self.body(#"{"tasks":[{"task":"echo","args":"{{$tick|url}}"}]}"#), at: "00:00:00")
+      for time in ["09:00:00", "00:01:00", "00:02:00"] { try await coordinator.finishRuns(at: time) }
+      #expect(try await coordinator.ticks() == ["00:02", "00:01", "09:00"])
+      try await coordinator.finishRuns(at: "09:00:30")
+      #expect(try await coordinator.ticks() == ["09:00", "00:02", "00:01"])
+      #expect(node.arguments.first == "2100-01-01T09:00:00.000Z")
     }
   }
 

@@ -29,7 +29,7 @@ struct ScheduleRenderer {
     object.member("blocked_by", findings.first?.blockedBy.map(JSONValue.string) ?? .null)
     object.member("problems", findings.map { Redactor().text($0.message(about: schedule)) })
     object.array("runs") { array in
-      for run in registry.runs[schedule.name].suffix(Self.maxListedRuns).reversed() {
+      for run in registry.runs.newestFirst(of: schedule.name, at: starter.clock()).prefix(Self.maxListedRuns) {
         array.object {
           $0.member("tick", run.tick.rfc3339)
           $0.member("batch", run.id.text)
