@@ -23,6 +23,7 @@ struct Ledger: Sendable {
   var outliers: OutlierDetector
   /// The nodes that are barred from some kinds of task, because they keep failing them.
   var suspensions = SuspensionTable()
+  var failingTypes = FailingTypes()
   /// The stores that have failed on each node. Tasks that save to such a store avoid that node.
   var failedStores = FailedStores()
   /// Work that is deferred until the end of the current input.

@@ -138,7 +138,9 @@ package struct Scheduler: Sendable {
   private mutating func fireTimers() {
     while let timer = ledger.timers.popExpired(at: ledger.now) {
       switch timer {
-      case .scheduled(let batch, let kind): Deadlines.fire(kind, of: batch, &ledger)
+      case .scheduled(let batch, let kind):
+        Deadlines.fire(kind, of: batch, &ledger)
+        if kind == .retry { planner.expectRetries() }
       case .cancelling(let batch): if ledger.batches.contains(batch) { BatchControl.cancelSlice(of: batch, &ledger) }
       case .abandoning(let batch): if ledger.batches.isActive(batch) { abandon(batch, isTimer: true) }
       case .withheld(let batch):

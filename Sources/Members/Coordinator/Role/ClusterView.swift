@@ -46,8 +46,8 @@ final class ClusterView: @unchecked Sendable {
         var diagnoses: [String: NodeDiagnosis] = Dictionary(minimumCapacity: members.count)
         for node in scheduler.ejectedNodes { diagnoses[node.name, default: NodeDiagnosis()].ejection = node.cause }
         for node in scheduler.impairedNodes { diagnoses[node.name, default: NodeDiagnosis()].impairment = node.problem }
-        for (name, text) in scheduler.declinedPrograms {
-          diagnoses[name, default: NodeDiagnosis()].programLoadFailure = text
+        for (name, text) in scheduler.taskWarnings {
+          diagnoses[name, default: NodeDiagnosis()].taskWarning = text
         }
         // The nodes whose tasks may still turn out to be lost.
         let unsettled = dispatcher.query { $0.unsettledNodes }

@@ -22,9 +22,9 @@ package struct NodeDiagnosis: Sendable {
   package var ejection: String?
   /// A reason why the node fails tasks, with the remedy. Failures that led to an ejection are in `ejection` instead.
   package var impairment: String?
-  /// The reason why the node cannot load a user's program (code submitted with the tasks, such as a Python script),
-  /// with the remedy. Other nodes may still be able to run the program.
-  package var programLoadFailure: String?
+  /// Why some tasks fail on the node, with the remedy, if that is no error. For example, it cannot start a worker, or
+  /// load a Python script that was submitted with the tasks.
+  package var taskWarning: String?
   /// The reason why gossip with the node fails although it responds over HTTP, with the remedy.
   package var gossipFailure: String?
   /// The number of tasks from batches (sets of tasks submitted to a coordinator) whose outcome is unknown because the
@@ -58,7 +58,7 @@ package struct NodeDiagnosis: Sendable {
     }
     let errors = member.isAliveOrSuspect ? [ejectionText, impairment].compactMap(\.self) : []
     let warnings =
-      [programLoadFailure, gossipFailure, Self.udpText(member, observer), member.isAliveOrSuspect ? clockText : nil]
+      [taskWarning, gossipFailure, Self.udpText(member, observer), member.isAliveOrSuspect ? clockText : nil]
       .compactMap(\.self)
       + (resources.map(Self.shortages) ?? [])
     let text = (errors + warnings).joined(separator: ". Also, ")

@@ -11,12 +11,12 @@ import Testing
     farm.breakNodes("c", with: .declining)
     let batch = farm.submit(200)
     farm.pass(.seconds(5))
-    let warnings = farm.driver.scheduler.declinedPrograms
+    let warnings = farm.driver.scheduler.taskWarnings
     #expect(Array(warnings.keys) == ["c"] && warnings["c"]?.contains("\(batch.text) (internal: no database)") == true)
     farm.finish(batch)
     #expect(farm.counts(batch)?.ok == 200 && farm.driver.ends[batch]?.values.allSatisfy { $0[0].attempts == 1 } == true)
     #expect(farm.attempts(on: "c", of: batch).count <= 8 && farm.driver.impairments.isEmpty)
-    #expect(farm.driver.scheduler.declinedPrograms.isEmpty && farm.driver.scheduler.countersAreConsistent())
+    #expect(farm.driver.scheduler.taskWarnings.isEmpty && farm.driver.scheduler.countersAreConsistent())
   }
 
   @Test("other batches of the same type still use a node that declines one batch")
@@ -35,7 +35,7 @@ import Testing
     farm.run = { _ in .declining }
     let batch = farm.submit(300)
     farm.pass(.milliseconds(10))
-    #expect(farm.driver.ended[batch] == nil && farm.driver.scheduler.declinedPrograms.isEmpty)
+    #expect(farm.driver.ended[batch] == nil && farm.driver.scheduler.taskWarnings.isEmpty)
     farm.finish(batch)
     #expect(farm.counts(batch)?.error == 300 && farm.attempts.count <= 300 + 4 * (nodes - 1))
     #expect(farm.driver.now < .zero + .seconds(1))
@@ -105,7 +105,7 @@ import Testing
     let declined = farm.attempts(on: "c", of: batch).count
     farm.run = { $0.node == "c" ? Farm.Run(duration: .seconds(3_600)) : .good }
     farm.pass(.seconds(3))
-    #expect(farm.attempts(on: "c", of: batch).count == declined + 2 && farm.driver.scheduler.declinedPrograms.isEmpty)
+    #expect(farm.attempts(on: "c", of: batch).count == declined + 2 && farm.driver.scheduler.taskWarnings.isEmpty)
   }
 
   @Test("a declined task waits for a suspended node rather than fail")

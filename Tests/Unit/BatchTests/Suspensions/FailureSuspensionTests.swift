@@ -75,6 +75,57 @@ import Testing
     #expect(farm.counts(batch)?.ok == 300)
   }
 
+  @Test("the retries of a lone task visit the other nodes first")
+  func loneTask() {
+    var farm = Farm()
+    farm.breakNodes("a", "b")
+    let batch = farm.complete(1, attempts: 3)
+    #expect(farm.counts(batch)?.ok == 1 && farm.attempts.map(\.node) == ["a", "b", "c"])
+  }
+
+  @Test("the retries of one bad task suspend no node, even if no other node is free")
+  func oneBadTask() {
+    var farm = Farm(slots: 1)
+    farm.run = { Farm.Run(duration: .seconds($0.node == "a" ? 0.3 : 600)) }
+    _ = farm.submit(3)
+    farm.pass(.seconds(1))
+    farm.run = { _ in .failing() }
+    let bad = farm.complete(1, attempts: 6)
+    farm.breakNodes()
+    let good = farm.submit(2)
+    farm.pass(.seconds(0.9))
+    #expect(farm.attempts(on: "a", of: bad).count == 6 && farm.counts(good)?.ok == 2)
+  }
+
+  @Test("a broken node that may not be suspended has a warning until it succeeds")
+  func secondBrokenNode() {
+    var farm = Farm()
+    farm.breakNodes("b", "c", with: .failing(after: .milliseconds(100)))
+    farm.complete(300)
+    let warnings = farm.driver.scheduler.taskWarnings
+    #expect(farm.problems.count == 1 && Set(farm.problems.keys).union(warnings.keys) == ["b", "c"])
+    #expect(warnings.values.map { $0.contains("It still gets them") } == [true])
+    farm.breakNodes()
+    farm.complete(30)
+    #expect(farm.driver.scheduler.taskWarnings.isEmpty)
+  }
+
+  @Test("a node that cannot start a worker has a warning until a success or a restart", arguments: [false, true])
+  func workerStart(restarts: Bool) {
+    var farm = Farm()
+    var unstarted = Farm.Run.failing(.workerCrashed, lacking: "interpreter")
+    unstarted.error?.mayHaveActed = false
+    farm.breakNodes("c", with: unstarted)
+    let batch = farm.complete(30)
+    #expect(farm.counts(batch)?.ok == 30 && farm.problems.isEmpty)
+    #expect(farm.driver.scheduler.taskWarnings.mapValues { $0.contains("no interpreter") } == ["c": true])
+    farm.breakNodes()
+    farm.start("c", process: restarts ? 2 : 1)
+    #expect(farm.driver.scheduler.taskWarnings.isEmpty == restarts)
+    farm.complete(30)
+    #expect(farm.driver.scheduler.taskWarnings.isEmpty)
+  }
+
   @Test("the delay between probes is capped at five minutes")
   func longestDelay() {
     var farm = Farm()

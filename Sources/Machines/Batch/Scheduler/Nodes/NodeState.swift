@@ -50,6 +50,8 @@ struct NodeState: Sendable {
   /// The number of attempts that have ended since `measuredSince`.
   private var endedSince = 0
 
+  /// When a task without a host or key last failed here in a way for which the node may be to blame.
+  var failedAt: Instant?
   /// State for finding tasks that crash the node.
   var crashes: CrashHistory
   /// State for delaying a small shard until the node has credit for a larger one.

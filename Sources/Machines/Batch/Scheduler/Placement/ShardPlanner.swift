@@ -12,14 +12,15 @@ import Messages
 /// - Relief is work stealing from overloaded homes.
 /// - A node's reserve is the part of its credit that large batches must leave to small ones.
 struct ShardPlanner: Sendable {
-  /// Orders nodes by descending credit, and then by their position in the input.
+  /// Orders nodes by their latest failure, then by descending credit, and then by their position in the input.
   private struct Candidate: Comparable {
+    let failedAt: Instant
     let credit: Int
     let order: Int
     let node: NodeID
 
     static func < (left: Candidate, right: Candidate) -> Bool {
-      (right.credit, left.order) < (left.credit, right.order)
+      (left.failedAt, right.credit, left.order) < (right.failedAt, left.credit, right.order)
     }
   }
 
@@ -34,6 +35,8 @@ struct ShardPlanner: Sendable {
   private var postponed = NodeSet()
   /// Whether the current pass visits all nodes, as it does when tasks arrive, and not only those that gained credit.
   private var isServingAll = false
+  /// Whether the backoff of a retry has ended since the last dispatch.
+  private var hasRetries = false
   /// How many more shards the current input may send.
   private var shardsLeft = 0
   /// The batches for which the current input has sent a shard.
@@ -51,6 +54,10 @@ struct ShardPlanner: Sendable {
   mutating func route(_ ledger: inout Ledger) { router.run(&ledger) }
 
   mutating func resumeRouting() { router.resumeBacklog() }
+
+  /// Makes the next dispatch serve the nodes last on which a task has failed most recently. A lane cannot route single
+  /// tasks, and a lone task would otherwise spend all its attempts on the same node.
+  mutating func expectRetries() { hasRetries = true }
 
   mutating func resumeDispatch(_ ledger: inout Ledger) { ledger.agenda.touch(exchange(&postponed, with: NodeSet())) }
 
@@ -70,6 +77,7 @@ struct ShardPlanner: Sendable {
       serveTouched(&ledger)
     }
     if postponed.isEmpty, !shares.isEmpty { shares = [:] }
+    hasRetries = false
     return exchange(&servedBatches, with: [])
   }
 
@@ -92,18 +100,20 @@ struct ShardPlanner: Sendable {
     }
   }
 
-  /// Sends shards to the nodes, always to the one with the most credit, until none can be served or `shardsLeft` is 0.
+  /// Sends shards to the nodes, always to the first `Candidate`, until none can be served or `shardsLeft` is 0.
   private mutating func serve(_ nodes: [NodeID], _ ledger: inout Ledger) {
     var candidates = MinHeap<Candidate>()
     for (order, node) in nodes.enumerated() where ledger.nodes[node].acceptsShards(at: ledger.now) {
       guard case let credit = ledger.nodes[node].credit, credit >= ledger.nodes[node].linger.awaitedCredit else {
         continue
       }
-      candidates.insert(Candidate(credit: credit, order: order, node: node))
+      let failedAt = hasRetries ? ledger.nodes[node].failedAt ?? .zero : .zero
+      candidates.insert(Candidate(failedAt: failedAt, credit: credit, order: order, node: node))
     }
     while shardsLeft > 0, !router.queues.isEmpty, let next = candidates.removeFirst() {
       guard serve(next.node, &ledger) else { continue }
-      candidates.insert(Candidate(credit: ledger.nodes[next.node].credit, order: next.order, node: next.node))
+      let credit = ledger.nodes[next.node].credit
+      candidates.insert(Candidate(failedAt: next.failedAt, credit: credit, order: next.order, node: next.node))
     }
   }
 

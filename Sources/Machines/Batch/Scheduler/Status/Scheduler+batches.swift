@@ -137,9 +137,15 @@ extension Scheduler {
     ledger.nodes.ids.lazy.map { ImpairedNode($0, ledger) }.filter { !$0.problem.isEmpty }
   }
 
+  /// Warnings by node name, for nodes that fail some tasks without being impaired.
+  package var taskWarnings: [String: String] {
+    let failing = ledger.failingTypes.warnings.map { (ledger.nodes[$0.node].name, $0.text) }
+    return declinedPrograms.merging(failing) { "\($0). Also, \($1)" }
+  }
+
   /// Warnings by node name, for nodes that cannot load the uploaded Python program of a running batch. A program that
   /// fails to load on every node causes no warning.
-  package var declinedPrograms: [String: String] {
+  private var declinedPrograms: [String: String] {
     // A suspension with a batch keeps that batch's tasks off a node that cannot load its program. It is unanimous if no
     // node is left that might load the program.
     let declines = ledger.suspensions.all { $0.scope.batch != nil && !ledger.suspensions.isUnanimous($0.scope) }

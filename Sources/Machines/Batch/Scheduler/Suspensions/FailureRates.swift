@@ -10,6 +10,8 @@ struct FailureRates: Sendable {
     fileprivate(set) var since = Instant.distantFuture
     /// The duration of the longest failed attempt.
     fileprivate(set) var longest = Duration.zero
+    /// The first tasks of the streak. Their retries do not extend it, or one bad task would suspend its node.
+    fileprivate var firstTasks: [TypedAttempt.Task] = []
   }
 
   private struct History: Sendable {
@@ -66,10 +68,16 @@ struct FailureRates: Sendable {
 
   mutating func endStreak(of node: NodeID) { if streak(of: node).length > 0 { recordSuccess(on: node) } }
 
-  mutating func recordFailure(on node: NodeID, dispatchedAt: Instant, lasting duration: Duration) {
-    let old = streak(of: node)
-    let new = Streak(length: old.length + 1, since: min(old.since, dispatchedAt), longest: max(old.longest, duration))
-    append(isFailure: true, new, to: node)
+  mutating func recordFailure(_ attempt: TypedAttempt, dispatchedAt: Instant) {
+    var streak = streak(of: attempt.node)
+    if streak.length < SuspensionLimits.failuresToSuspend {
+      guard !streak.firstTasks.contains(attempt.task) else { return }
+      streak.firstTasks.append(attempt.task)
+    }
+    streak.length += 1
+    streak.since = min(streak.since, dispatchedAt)
+    streak.longest = max(streak.longest, attempt.duration)
+    append(isFailure: true, streak, to: attempt.node)
   }
 
   mutating func remove(_ node: NodeID) { sumOfRates -= histories.removeValue(forKey: node)?.rate ?? 0 }

@@ -35,7 +35,7 @@ struct Suspender: Sendable {
   @inline(__always) func evidence(in result: AttemptResult, of shard: ShardID, _ ledger: borrowing Ledger)
     -> TypedAttempt?
   {
-    if case .ok = result.outcome, rates.isEmpty, ledger.suspensions.isEmpty { return nil }
+    if case .ok = result.outcome, rates.isEmpty, ledger.suspensions.isEmpty, ledger.failingTypes.isEmpty { return nil }
     return suspendsNodes ? TypedAttempt(result, of: shard, ledger) : nil
   }
 
@@ -48,7 +48,7 @@ struct Suspender: Sendable {
       let rate = rates[attempt.constraint]?.rate(ofPeersOf: attempt.node, busyPeers: attempt.busyPeers(ledger))
       return rate ?? 0 < SuspensionLimits.commonFailureRate
     case .decline: return Declines.shouldRetryElsewhere(attempt, ledger)
-    case .success, .inconclusive: return false
+    case .success, .workerStartFailure, .inconclusive: return false
     }
   }
 
@@ -60,10 +60,13 @@ struct Suspender: Sendable {
     case .success:
       rates[attempt.constraint]?.recordSuccess(on: attempt.node)
       restoreAndResetStreak(attempt.node, for: attempt.scope, &ledger)
+      if !ledger.failingTypes.isEmpty { ledger.failingTypes.remove(attempt.constraint.type, on: attempt.node) }
       if !awaitingPeerSuccess.isEmpty { recordPeerSuccess(attempt, &ledger) }
     case .failure(let error):
       SuspensionControl.recordFailure(attempt.scope, by: attempt, error, &ledger)
       if attempt.scope != .http { recordFailure(attempt, error, &ledger) }
+    case .workerStartFailure(let error):
+      ledger.failingTypes.record(.workerStart, error, of: attempt.constraint.type, on: attempt.node)
     case .decline, .inconclusive: break
     }
   }
@@ -97,16 +100,22 @@ struct Suspender: Sendable {
     let constraint = attempt.constraint
     let nodes = ledger.nodes[attempt.type].nodes.count
     let busyPeers = attempt.busyPeers(ledger)
+    ledger.failingTypes.remove(constraint.type, on: node)
     guard nodes > 1 else { return }
-    rates[constraint, default: FailureRates()]
-      .recordFailure(on: node, dispatchedAt: ledger.shards[attempt.shard].sentAt, lasting: attempt.duration)
+    ledger.nodes[node].failedAt = ledger.now
+    rates[constraint, default: FailureRates()].recordFailure(attempt, dispatchedAt: ledger.shards[attempt.shard].sentAt)
     guard let rates = rates[constraint] else { return }
     for peer in ledger.suspensions.all(for: scope)
     where peer.constraint == constraint && !rates.isOutlier(peer.node, busyPeers: busyPeers) {
       restore(peer.node, for: scope, &ledger)
     }
-    guard rates.isOutlier(node, busyPeers: busyPeers), maySuspend(node, for: scope, among: nodes, ledger) else {
-      return
+    guard rates.isOutlier(node, busyPeers: busyPeers), !ledger.suspensions.contains(node, for: scope) else { return }
+    guard maySuspend(node, for: scope, among: nodes, ledger) else {
+      // A proven suspension shows that such tasks succeed on some node.
+      guard ledger.suspensions.all(for: scope).contains(where: { $0.isProven && $0.constraint == constraint }) else {
+        return
+      }
+      return ledger.failingTypes.record(.tooManySuspended, error, of: constraint.type, on: node)
     }
     let streak = rates.streak(of: node)
     let failure = FailureSummary(error, longest: streak.longest)
@@ -152,6 +161,7 @@ struct Suspender: Sendable {
   /// Clears the node's failure history and suspensions when it restarts or leaves. A restart usually follows a repair.
   mutating func forget(_ node: NodeID, _ ledger: inout Ledger) {
     for constraint in rates.keys { rates[constraint]?.remove(node) }
+    ledger.failingTypes.remove(node)
     for suspension in ledger.suspensions.all(where: { $0.node == node }) {
       restore(node, for: suspension.scope, &ledger)
     }

@@ -10,10 +10,18 @@ struct TypedAttempt: Sendable {
     case failure(AttemptError)
     /// The node could not load the task's uploaded program.
     case decline(AttemptError)
+    /// The node could not start a worker process for the task.
+    case workerStartFailure(AttemptError)
     /// The task itself caused the failure, or another mechanism handles it.
     case inconclusive
   }
 
+  struct Task: Equatable, Sendable {
+    let batch: UUIDv7
+    let index: Int
+  }
+
+  let task: Task
   let shard: ShardID
   let node: NodeID
   let type: TypeID
@@ -31,6 +39,7 @@ struct TypedAttempt: Sendable {
     guard result.isComplete,
       let scope = SuspensionScope(of: type, ledger.target(of: result.index, in: batch), ledger.nodes)
     else { return nil }
+    task = Task(batch: ledger.batches[batch].id, index: result.index)
     self.shard = shard
     node = ledger.shards[shard].node
     self.scope = scope
@@ -49,9 +58,10 @@ struct TypedAttempt: Sendable {
 
   private static func outcome(of error: AttemptError, in scope: SuspensionScope) -> Outcome {
     if error.isDecline { return .decline(error) }
+    if error.isWorkerStartFailure { return .workerStartFailure(error) }
     if error.code == .httpStatus || scope == .http && (error.isResponse || error.hadResponse) { return .success }
     let isCausedByTask = error.code == .badArguments || error.code == .tooLarge || error.code == .assertion
-    return isCausedByTask || error.isWorkerStartFailure || error.pausesBatch ? .inconclusive : .failure(error)
+    return isCausedByTask || error.pausesBatch ? .inconclusive : .failure(error)
   }
 }
 
