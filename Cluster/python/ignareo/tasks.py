@@ -72,6 +72,8 @@ PLAIN = Kind("")
 CRAWL = Kind("", is_crawl=True)
 BUILT_IN_TYPES = ("http", "flow", "echo", "sleep", "fail")
 to_json = values.Encoder(is_exact=False).dump
+declaring_files: dict[str, set[str]] = {}
+"""By a task type's name, the files that have a `@task` of that name. Guarded by: the GIL."""
 
 
 @overload
@@ -89,7 +91,10 @@ def task(function: F | None = None, /, *, name: str | None = None, **fields: Any
         checked_name(name)
 
     def declare(function: F) -> F:
-        setattr(function, MARK, Declaration(checked_name(name or plain_name(function)), fields))
+        declared = Declaration(checked_name(name or plain_name(function)), fields)
+        setattr(function, MARK, declared)
+        if code := getattr(inspect.unwrap(function), "__code__", None):
+            declaring_files.setdefault(declared.name, set()).add(os.path.realpath(code.co_filename))
         return function
 
     return declare if function is None else declare(function)

@@ -74,6 +74,14 @@ def test_only_a_task_type_by_name_can_request_a_secret(url):
     call(url, "DELETE", f"/queues/{jobs.name}")
 
 
+def test_two_functions_of_one_name_warn_once(url, jobs, tmp_path):
+    module = "import ignareo\n@ignareo.task\ndef send(): pass\n"
+    write_files(tmp_path, {"mail.py": module, "sms.py": module})
+    program = f"import ignareo, mail, sms\njobs = ignareo.Queue({jobs.name!r}, {url!r})\n"
+    done = python(tmp_path, "-c", program + "jobs.put(sms.send), jobs.put(mail.send)")
+    assert done.stderr.count("sms.py each have a task 'send'") == 1, done.stderr
+
+
 def test_put_takes_what_submit_takes(jobs):
     price = Price("tea", Decimal("1.50"))
     ids = [jobs.put(identity, price), jobs.put(partial(add, 1), c=3), jobs.put("sleep", seconds=0), jobs.put("echo")]

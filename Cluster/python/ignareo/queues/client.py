@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from ignareo import tasks
 from ignareo.connection import Body, Refusal
 from ignareo.errors import ClusterError
 from ignareo.futures import log
@@ -23,6 +24,7 @@ class QueueClient:
         self._lines = lines
         self._segments: set[str] = set()
         self._missing_types: set[str] = set()
+        self._ambiguous_types: set[str] = set()
 
     def call(
         self,
@@ -50,9 +52,9 @@ class QueueClient:
         title = f"{refusal.problem['title']}: " if {"title", "detail"} <= refusal.problem.keys() else ""
         return f"queue {self.name!r}: {title}{refusal}"
 
-    def add(self, tasks: bytes, key: str) -> tuple[str, int]:
+    def add(self, lines: bytes, key: str) -> tuple[str, int]:
         """Returns the batch id of the tasks' segment, and the index of the first one."""
-        receipt = require(self.call("POST", f"{self.path}/tasks", tasks, key=key), "batch", "first_index")
+        receipt = require(self.call("POST", f"{self.path}/tasks", lines, key=key), "batch", "first_index")
         self._remember(receipt["batch"])
         for name in set(receipt.get("missing_task_types", ())) - self._missing_types:
             self._missing_types.add(name)
@@ -63,6 +65,16 @@ class QueueClient:
                 name,
             )
         return receipt["batch"], receipt["first_index"]
+
+    def check_name(self, name: str) -> None:
+        """A node knows a function only by its name, so it would run the other one without an error."""
+        files = tasks.declaring_files.get(name, ())
+        if len(files) > 1 and name not in self._ambiguous_types:
+            self._ambiguous_types.add(name)
+            log.warning(
+                "a job of queue %r may run another function: %s each have a task %r; rename one with @task(name=…)",
+                *(self.name, " and ".join(sorted(files)), name),
+            )
 
     def has_segment(self, batch: str, patience: float) -> bool:
         """Raises `Refusal` if the coordinator has no such batch."""

@@ -151,6 +151,7 @@ class Queue:
             lines.append(task + b"\n")
         if not lines:
             return []
+        self._client.check_name(kind.name)
         batch, first = self._send(b"".join(lines))
         return [job_id(batch, index) for index in range(first, first + len(lines))]
 
