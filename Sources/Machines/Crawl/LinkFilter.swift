@@ -59,7 +59,8 @@ package struct LinkFilter: Sendable {
     children.add(resolver.link(to: url), step, meta: CrawlChildren.meta(depth: 0, referrer: nil))
   }
 
-  /// Adds the sitemaps that a site's robots.txt names, or else `/sitemap.xml`.
+  /// Adds the sitemaps that a site's robots.txt names, or else `/sitemap.xml`, which at a preview is under the
+  /// site's own path.
   ///
   /// - Parameter isPublic: whether the site has a public address.
   package mutating func start(sitemaps: [String], of origin: String, isPublic: Bool) {
@@ -67,7 +68,8 @@ package struct LinkFilter: Sendable {
     let meta = CrawlChildren.meta(depth: 0, referrer: sitemaps.isEmpty ? nil : robots)
     var next = CrawlStep(.sitemap, crawl: plan.id)
     next.isOfPublicSite = isPublic
-    for link in resolver.resolve(sitemaps.isEmpty ? ["/sitemap.xml"] : sitemaps, against: ParsedURL(origin)) {
+    let conventional = (plan.options.preview?.start.directory ?? "") + "/sitemap.xml"
+    for link in resolver.resolve(sitemaps.isEmpty ? [conventional] : sitemaps, against: ParsedURL(origin)) {
       add(sitemap: link, next, meta: meta, obeysRobots: sitemaps.isEmpty)
     }
   }

@@ -1,7 +1,7 @@
 import HTTP
 import XML
 
-/// A sitemap or sitemap index (sitemaps.org): XML or a URL on each line, possibly gzipped.
+/// A sitemap or sitemap index (sitemaps.org): XML, a feed or a URL on each line, possibly gzipped.
 package struct Sitemap: Sendable {
   package struct Invalid: Error { package let message: String }
 
@@ -24,11 +24,16 @@ package struct Sitemap: Sendable {
     var scanner = SitemapScanner()
     var locations = [String]()
     do throws(XMLError) {
-      scanner.append(Array(text))
-      while let entry = try scanner.next() {
-        if !entry.isEmpty { locations.append(String(decoding: entry, as: UTF8.self)) }
+      let document = Array(text)
+      if let links = try FeedLinks.of(document) {
+        locations = links
+      } else {
+        scanner.append(document)
+        while let entry = try scanner.next() {
+          if !entry.isEmpty { locations.append(String(decoding: entry, as: UTF8.self)) }
+        }
+        try scanner.end()
       }
-      try scanner.end()
     } catch { throw Invalid(message: error.message) }
     isIndex = scanner.isIndex
     self.locations = locations

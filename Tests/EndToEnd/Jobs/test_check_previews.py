@@ -72,6 +72,36 @@ def test_a_working_link_to_another_application_under_the_public_url_fails_no_che
         assert (done.returncode, advice.startswith("warning: ")) == (0, True), done.stderr
 
 
+@pytest.mark.parametrize(
+    ("home", "advice"),
+    [
+        ("<img src=https://www.docs.example/gone.png>", "use https://www.docs.example in --public-url"),
+        (
+            "<link rel=canonical href=http://localhost:4000/><a href=http://localhost:4000/gone/></a>",
+            "build the site for https://docs.example/",
+        ),
+    ],
+)
+def test_a_site_that_was_built_for_another_address_does_not_pass(home, advice):
+    build({"index.html": home, "faq.html": "<link rel=canonical href=http://localhost:4000/faq.html>"})
+    flags = "--internal-only", "--public-url", "https://docs.example/", "--fail-if", "warnings>0"
+    done, _ = check_directory(*flags)
+    assert (done.returncode, done.stderr.count(advice)) == (1, 1), done.stderr
+    assert check_directory(*flags, "--exclude", "/gone")[0].returncode == 0
+
+
+def test_a_preview_under_a_path_has_its_sitemap_there():
+    public = "https://docs.example/blog/"
+    feed = f"<rss><channel><item><link>{public}orphan</link></item></channel></rss>"
+    site = site_of(
+        {"/blog/": html("home"), "/blog/sitemap.xml": (200, feed), "/blog/orphan": page("//docs.example/blog/x")}
+    )
+    flags = "--check-links", "--internal-only", "--sitemap", "--public-url", public, "--report", "dead.csv"
+    done = ignareo("crawl", f"{site.url}/blog/", *flags)
+    assert (done.returncode, [row["link"] for row in table("dead.csv")]) == (1, [f"{public}x"]), done.stderr
+    assert "/sitemap.xml" not in site.paths()
+
+
 def test_a_site_that_is_served_under_another_path_than_expected_gets_advice():
     public = "https://docs.example/manual/"
     home = f"<link rel=canonical href={public}><a href=/manual/></a>"

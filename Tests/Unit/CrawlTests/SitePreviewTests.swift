@@ -23,6 +23,9 @@ import Testing
     ("https://a.example/docs/../blog/", "https://a.example/blog/"),
     ("http://a.example/docs/x", "http://a.example/docs/x"),
     ("https://a.example.org/docs/x", "https://a.example.org/docs/x"),
+    ("//a.example/docs/x", "http://p.test/x"),
+    ("//b.example/x", "https://b.example/x"),
+    ("//p.test/x", "http://p.test/x"),
     ("/docs/x", "http://p.test/x"),
     ("docs/x", "http://p.test/docs/x"),
     ("/guide/", "http://p.test/guide/"),
@@ -54,6 +57,16 @@ import Testing
       #expect(target(href, on: root, preview) == root + "x")
     }
     for href in ["/blog/", "../blog/"] { #expect(target(href, on: root, preview) == "https://a.example/blog/") }
+  }
+
+  @Test(arguments: [
+    ("http://a.example/docs/x", true), ("https://www.a.example/docs/", true), ("http://localhost:4000/x", true),
+    ("https://a.example/docs/x", false), ("http://127.0.0.1:4000/x", false), ("http://localhost:3000/", false),
+    ("http://a.example/blog/", false), ("https://a.example:8443/docs/", false), ("https://b.a.example/docs/", false),
+  ])
+  func anotherSpellingOfTheSiteIsRecognized(link: String, isMisspelled: Bool) throws {
+    let preview = try preview("http://127.0.0.1:4000/", "https://a.example/docs/")
+    #expect(try preview.isMisspelled(#require(ParsedURL(link))) == isMisspelled)
   }
 
   // MARK: Evidence for a missing public URL

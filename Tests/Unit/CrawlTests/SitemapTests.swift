@@ -11,7 +11,17 @@ struct SitemapTests {
     #expect(lines.locations == ["http://a.example/1", "HTTP://a.example/2"])
   }
 
-  @Test(arguments: ["<html></html>", "<!DOCTYPE html><p>", "<urlset><url>", "Not found"])
+  @Test(arguments: [
+    "<rss><channel><link>/</link><item><link>/a</link></item><item><link><![CDATA[/b]]></link></item></channel></rss>",
+    "<feed><link href='/'/><entry><link rel='edit' href='/x'/><link href='/a'/><source><link href='/y'/></source>"
+      + "</entry><entry><link rel='alternate' href='/b'/></entry></feed>",
+  ])
+  func aFeedListsItsEntries(text: String) throws {
+    let feed = try Sitemap(Array(text.utf8))
+    #expect(feed.locations == ["/a", "/b"] && !feed.isIndex)
+  }
+
+  @Test(arguments: ["<rss><item>", "<html></html>", "<!DOCTYPE html><p>", "<urlset><url>", "Not found"])
   func anythingElseIsRefused(text: String) {
     #expect(throws: Sitemap.Invalid.self) { try Sitemap(Array(text.utf8)) }
   }

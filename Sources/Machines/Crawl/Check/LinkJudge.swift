@@ -1,4 +1,4 @@
-import HTTP
+package import HTTP
 package import JSON
 import Messages
 package import Pattern
@@ -67,6 +67,14 @@ package struct LinkJudge {
       findings.append(Finding(link: absolute, problem: problem))
     }
     return page.firstOmittedLink.map(omitting) ?? findings
+  }
+
+  /// Returns the page's first link for which `SitePreview.isMisspelled` holds, unless it is excluded.
+  package func misspelledLink(in page: LinkEvidence) -> ParsedURL? {
+    guard let preview, preview.publicURL != nil else { return nil }
+    return page.links.lazy.filter { $0.href.contains("//") }
+      .compactMap { ResolvedLink($0.href, base: preview.start.url, preview: preview)?.url.withoutCredentials }
+      .first { preview.isMisspelled($0) && !isExcluded(CrawlURL($0)) }
   }
 
   /// Whether a task has reported on the URL, or on one that counts as the same page.

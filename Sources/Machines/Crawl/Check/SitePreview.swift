@@ -8,10 +8,12 @@ package final class SitePreview: Sendable {
   /// The origin of a directory's pages. No DNS name ends in `.invalid` (RFC 6761).
   package static let directoryOrigin = "http://site.invalid"
 
+  private static let loopbackNames = ["localhost", "127.0.0.1", "0.0.0.0", "[::1]"]
+
   /// Whether the site is a directory, which the node serves without a socket.
   package let isDirectory: Bool
   package let start: URLPrefix
-  private let publicURL: URLPrefix?
+  package let publicURL: URLPrefix?
 
   /// A preview server.
   package init(start: ParsedURL, publicURL: ParsedURL) {
@@ -77,6 +79,23 @@ package final class SitePreview: Sendable {
     return publicURL.remainder(of: location).map { $0.count <= 1 } == true
   }
 
+  /// Whether the URL looks like one of the site's own, but is not checked at the preview. It differs from the public URL
+  /// in its scheme or `www`, or names the preview's port by another loopback name.
+  package func isMisspelled(_ url: ParsedURL) -> Bool {
+    guard let publicURL, url.isHTTP, !url.hasSameOrigin(as: start.url), !url.hasSameOrigin(as: publicURL.url) else {
+      return false
+    }
+    if [url, start.url].allSatisfy({ Self.loopbackNames.contains($0.host) }) { return url.port == start.url.port }
+    return url.host.trimmingPrefix("www.") == publicURL.url.host.trimmingPrefix("www.")
+      && url.port == publicURL.url.port && publicURL.remainder(of: url) != nil
+  }
+
+  /// Gives a link such as `//docs.example/a` the scheme that it will have on the public site.
+  fileprivate func withPublicScheme(_ url: ParsedURL, written href: String) -> ParsedURL {
+    guard let publicURL, href.hasPrefix("//"), !url.hasSameOrigin(as: start.url) else { return url }
+    return ParsedURL(href, base: publicURL.url) ?? url
+  }
+
   /// Returns the public URL of a link that resolves to the preview's origin, if its path is not the preview's own.
   fileprivate func publicForm(of url: ParsedURL, written href: String) -> ParsedURL? {
     guard let publicURL, url.hasSameOrigin(as: start.url) else { return nil }
@@ -112,7 +131,7 @@ package struct ResolvedLink {
   package init?(_ href: String, base: ParsedURL?, preview: SitePreview?) {
     guard let parsed = ParsedURL(href, base: base) else { return nil }
     let moved = preview?.publicForm(of: parsed, written: href)
-    url = moved ?? parsed
+    url = moved ?? preview?.withPublicScheme(parsed, written: href) ?? parsed
     target = preview?.target(of: url) ?? url
     leavesDirectory = moved != nil && preview?.isDirectory == true
   }

@@ -93,7 +93,7 @@ final class LinkAudit: JobReporter, @unchecked Sendable {
       try collectFindings(into: &summary) { _ in }
     }
     findings.notices += warnedVerdicts.compactMap(summary.warning)
-    if let watch, let notice = watch.notice(hasDeadLinks: summary.dead > 0) {
+    if previewWatch?.doubtsPublicURL != true, let watch, let notice = watch.notice(hasDeadLinks: summary.dead > 0) {
       if watch.mayFail { findings.notices.append(notice) } else { findings.advisories.append(notice) }
     }
     findings.notices += previewWatch?.warnings ?? []
@@ -110,6 +110,7 @@ final class LinkAudit: JobReporter, @unchecked Sendable {
       guard let entry = JSONValue(trusted: line).elements, let page = entry[0].string else { continue }
       let links = LinkEvidence(json: entry[2], reading: .links)
       watch?.examine(page, depth: entry[1].int ?? 0, links, judge)
+      previewWatch?.examine(page, links, judge)
       let findings = judge.findings(in: links)
       summary.add(findings, on: page)
       for finding in findings {

@@ -10,6 +10,8 @@ struct PreviewWatch {
   private var firstUnread: String?
   /// Where the start URL redirects, if that is the site's real root.
   private var root: ParsedURL?
+  /// The first link that seems to lead to the site, but was not checked here.
+  private var misspelled: (link: ParsedURL, page: String)?
 
   init(_ preview: SitePreview) { self.preview = preview }
 
@@ -30,12 +32,28 @@ struct PreviewWatch {
     firstUnread = firstUnread ?? "\(url) (\(cause))"
   }
 
+  mutating func examine(_ page: String, _ links: LinkEvidence, _ judge: LinkJudge) {
+    misspelled = misspelled ?? judge.misspelledLink(in: links).map { ($0, page) }
+  }
+
+  /// Whether `warnings` has one with the code `public_url`.
+  var doubtsPublicURL: Bool { publicURLProblem != nil }
+
   var warnings: [Notice] {
-    if let firstUnread {
-      return [.warning(code: "unread_pages", "\(Quantity.counted(unreadCount, "unread path")), such as \(firstUnread)")]
+    let unread = firstUnread.map { "\(Quantity.counted(unreadCount, "unread path")), such as \($0)" }
+    return [
+      unread.map { .warning(code: "unread_pages", $0) }, publicURLProblem.map { .warning(code: "public_url", $0) },
+    ].compactMap(\.self)
+  }
+
+  private var publicURLProblem: String? {
+    if let root {
+      return "the start URL redirects to \(root), so links under --public-url were looked for in the wrong directory; "
+        + "start there"
     }
-    guard let root else { return [] }
-    let cause = "the start URL redirects to \(root), so links under --public-url were looked for in the wrong directory"
-    return [.warning(code: "public_url", "\(cause); start there")]
+    guard let (link, page) = misspelled else { return nil }
+    let option = link.port == preview.start.url.port && link.port != nil ? "the start URL" : "--public-url"
+    return "\(page) links to \(link), which looks like this site, but was not checked here; use \(link.origin) in "
+      + "\(option), correct such links, or --exclude them"
   }
 }
