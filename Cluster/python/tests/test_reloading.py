@@ -93,5 +93,7 @@ def test_a_module_that_refuses_a_second_version_is_loaded_again_too(tmp_path):
 def test_a_file_with_a_relative_import_is_named_as_a_module(tmp_path):
     write_files(tmp_path, {"shop/__init__.py": "", "shop/tasks.py": "from . import models"})
     command = [sys.executable, "-m", "ignareo", "work", "shop/tasks.py:work"]
-    done = subprocess.run(command, cwd=tmp_path, env=environment(), capture_output=True, text=True, timeout=WAIT_S)
+    done = subprocess.run(
+        command, cwd=tmp_path, env=environment(), capture_output=True, text=True, timeout=WAIT_S, check=False
+    )
     assert (done.returncode, "such as shop.tasks" in done.stderr) == (2, True), done.stderr

@@ -79,8 +79,8 @@ package final class SitePreview: Sendable {
     return publicURL.remainder(of: location).map { $0.count <= 1 } == true
   }
 
-  /// Whether the URL looks like one of the site's own, but is not checked at the preview. It differs from the public URL
-  /// in its scheme or `www`, or names the preview's port by another loopback name.
+  /// Whether the URL looks like one of the site's own, but is not checked at the preview. It differs from the public
+  /// URL in its scheme or `www`, or names the preview's port by another loopback name.
   package func isMisspelled(_ url: ParsedURL) -> Bool {
     guard let publicURL, url.isHTTP, !url.hasSameOrigin(as: start.url), !url.hasSameOrigin(as: publicURL.url) else {
       return false

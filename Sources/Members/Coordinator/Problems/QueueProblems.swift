@@ -81,7 +81,7 @@ struct QueueProblems {
     }
   }
 
-  /// A queue never finishes, so its failures are a problem until somebody has dealt with them.
+  /// A queue never finishes, so its failures are a problem until they are retried or discarded.
   private func failedTaskProblem(of queue: QueueRecord, _ subject: ClusterProblem.Subject) -> ClusterProblem? {
     guard case let count = queue.deadLetterCount, count > 0 else { return nil }
     return ClusterProblem(

@@ -11,7 +11,7 @@ struct FailureRates: Sendable {
     /// The duration of the longest failed attempt.
     fileprivate(set) var longest = Duration.zero
     /// The first tasks of the streak. Their retries do not extend it, or one bad task would suspend its node.
-    fileprivate var firstTasks: [TypedAttempt.Task] = []
+    fileprivate var firstTasks: [TypedAttempt.TaskIdentity] = []
   }
 
   private struct History: Sendable {

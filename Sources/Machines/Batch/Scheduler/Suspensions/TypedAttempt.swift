@@ -16,12 +16,12 @@ struct TypedAttempt: Sendable {
     case inconclusive
   }
 
-  struct Task: Equatable, Sendable {
+  struct TaskIdentity: Equatable, Sendable {
     let batch: UUIDv7
     let index: Int
   }
 
-  let task: Task
+  let task: TaskIdentity
   let shard: ShardID
   let node: NodeID
   let type: TypeID
@@ -39,7 +39,7 @@ struct TypedAttempt: Sendable {
     guard result.isComplete,
       let scope = SuspensionScope(of: type, ledger.target(of: result.index, in: batch), ledger.nodes)
     else { return nil }
-    task = Task(batch: ledger.batches[batch].id, index: result.index)
+    task = TaskIdentity(batch: ledger.batches[batch].id, index: result.index)
     self.shard = shard
     node = ledger.shards[shard].node
     self.scope = scope
