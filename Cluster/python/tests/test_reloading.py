@@ -77,17 +77,19 @@ def test_a_module_that_does_not_import_the_changed_one_keeps_its_state(tmp_path,
         assert until(lambda: (value := ask())[0] == 2 and value)[1] >= 2
 
 
-def test_a_module_that_refuses_a_second_version_is_loaded_again_too(tmp_path):
+def test_a_refused_second_version_advises_a_restart_and_imports_nothing_else_again(tmp_path, capfd):
     files = {
         "job.py": "import models\ndef work():\n    return models.VERSION\n",
-        "models.py": "import base\nassert not base.tables\nbase.tables.append('user')\nVERSION = 1",
-        "base.py": "tables = []",
+        "models.py": "import base\nassert not base.tables, 'twice'\nbase.tables.append('user')\nVERSION = 1",
+        "base.py": "tables = []\nwith open('imports', 'a') as file: file.write('x')",
     }
     write_files(tmp_path, files)
     with worker(tmp_path, "job.py:work") as ask:
         assert ask() == 1
         write_files(tmp_path, {"models.py": files["models.py"].replace("1", "2")})
-        until(lambda: ask() == 2)
+        until(lambda: "twice" in str(ask()))
+    assert "restart the node" in capfd.readouterr().err
+    assert (tmp_path / "imports").read_text() == "x"
 
 
 def test_a_file_with_a_relative_import_is_named_as_a_module(tmp_path):

@@ -9,7 +9,9 @@ package enum FeedLinks {
     var entryDepth: Int?
     /// The text so far of an item's open `link`.
     var text: [UInt8]?
+    var hasBase = false
     while let event = try scanner.next() {
+      if case .start(let tag) = event, !hasBase { hasBase = try tag.attribute("base") != nil }
       switch event {
       case .start(let tag) where scanner.depth == 1: guard tag.isNamed("rss") || tag.isNamed("feed") else { return nil }
       case .start(let tag) where entryDepth == nil:
@@ -25,6 +27,9 @@ package enum FeedLinks {
       }
     }
     try scanner.end()
+    guard !hasBase || links.allSatisfy({ $0.contains("://") }) else {
+      throw XMLError(message: "its links are relative to an xml:base, but a sitemap needs absolute URLs")
+    }
     return links
   }
 }

@@ -23,6 +23,16 @@ import Testing
     #expect(DeadLetter(DeadLetter.item(task: nil, result: line)).taskToRetry(timeout: nil) == nil)
   }
 
+  @Test(
+    "only a task that has timed out gets the queue's changed timeout, and only a longer one",
+    arguments: [("timeout", 5_000, true), ("timeout", 60_000, false), ("internal", 5_000, false)])
+  func changedTimeout(code: String, milliseconds: Int, isChanged: Bool) throws {
+    let result = #"{"status":"error","error":{"code":"\#(code)"},"duration_ms":\#(milliseconds)}"#
+    let letter = DeadLetter(Array(#"{"task":{"task":"echo"},"result":\#(result)}"#.utf8)[...])
+    let retried = try #require(letter.taskToRetry(timeout: .int(20)))
+    #expect(String(decoding: retried.bytes, as: UTF8.self).contains(#""timeout_s":20"#) == isChanged)
+  }
+
   @Test("stored log names and keys keep their format, and a client's names and keys are never parsed as such")
   func spelling() {
     let queue = Self.id(1).text

@@ -21,7 +21,10 @@ struct SitemapTests {
     #expect(feed.locations == ["/a", "/b"] && !feed.isIndex)
   }
 
-  @Test(arguments: ["<rss><item>", "<html></html>", "<!DOCTYPE html><p>", "<urlset><url>", "Not found"])
+  @Test(arguments: [
+    "<feed xml:base='/a/'><entry><link href='b'/></entry></feed>", "<rss><item>", "<html></html>", "<!DOCTYPE html><p>",
+    "<urlset><url>", "Not found",
+  ])
   func anythingElseIsRefused(text: String) {
     #expect(throws: Sitemap.Invalid.self) { try Sitemap(Array(text.utf8)) }
   }

@@ -20,6 +20,7 @@ CHECK_S = 0.05
 """Between the checks of a larger project."""
 TICK_NS = 10_000_000
 """The kernel stamps files with a coarse clock, which is up to this far behind."""
+RESTART = "If the file is right, a library refuses a second version of it, as SQLAlchemy does: restart the node"
 
 
 class _ImportTimes:
@@ -91,22 +92,10 @@ class Watch:
         return outdated | {self._module.__name__}
 
     def _reload(self) -> None:
-        outdated = self._outdated_modules()
-        self._replace(outdated)
-        # A module that keeps its state may refuse a second version, as SQLAlchemy's `Base` does for a table.
-        if self._failure is not None and not isinstance(self._failure, SyntaxError) and self._files().keys() - outdated:
-            self._replace(set(self._files()))
-        if self._failure is None:
-            print(f"{min(self._changed)} has changed: tasks now run the new version", file=sys.stderr)
-            self._changed.clear()
-        else:
-            advice = "if the files are right, a library refuses a second import: restart the node"
-            print(f"{min(self._changed)} has changed, and tasks fail with {self._failure!r}; {advice}", file=sys.stderr)
-        self._track_new_modules()
-
-    def _replace(self, outdated: set[str]) -> None:
         """Whole or not at all."""
-        old = {name: _unregister(name) for name in sorted(outdated, reverse=True) if name in sys.modules}
+        old = {
+            name: _unregister(name) for name in sorted(self._outdated_modules(), reverse=True) if name in sys.modules
+        }
         for path in self._changed:
             # Python's cache of compiled files misses a change within one second.
             with contextlib.suppress(OSError, NotImplementedError):
@@ -119,6 +108,13 @@ class Watch:
             for name in sorted(old):
                 _register(name, old[name])
             self._versions.update({path: _version(path) for path in _files_of(error) - self._versions.keys()})
+            # Importing the other modules again would help too, but would repeat their side effects after any mistake.
+            if not isinstance(error, (SyntaxError, NameError, ImportError)):
+                print(f"{min(self._changed)} has changed, and tasks fail with {error!r}. {RESTART}", file=sys.stderr)
+        else:
+            print(f"{min(self._changed)} has changed: tasks now run the new version", file=sys.stderr)
+            self._changed.clear()
+        self._track_new_modules()
 
 
 def _needed_by(name: str, path: str) -> set[str]:

@@ -33,11 +33,13 @@ package struct DeadLetter: Sendable {
   /// applied, because the task already includes them and they could restore the delay. The deduplication key `once` is
   /// removed, because the retry would otherwise be dropped as a duplicate of the original.
   ///
-  /// - Parameter timeout: the `timeout_s` to which the queue was changed. It replaces a shorter one, under which a task
-  ///   that has timed out could never succeed.
+  /// - Parameter timeout: the `timeout_s` to which the queue was changed. A task that has timed out gets it if it is
+  ///   longer, since the task could otherwise never succeed.
   package func taskToRetry(timeout: JSONValue?) -> TaskSpec? {
     guard var task = task?.setting("delay_s", to: nil).setting("once", to: nil) else { return nil }
-    if let seconds = timeout?.double, task["timeout_s"]?.double ?? 0 < seconds {
+    // Without a timeout of its own, the task had that of its type, which only the attempt's duration shows.
+    let former = task["timeout_s"]?.double ?? (result["duration_ms"]?.double ?? 0) / 1e3
+    if result["error"]?["code"]?.isString("timeout") == true, timeout?.double ?? 0 > former {
       task = task.setting("timeout_s", to: timeout)
     }
     return try? TaskSpec(task)
