@@ -33,7 +33,7 @@ package enum CrawlLimits {
   package static let reportBytes = 16 << 20
 
   /// In a crawl where each input row is a separate site: the longest wait for a `Retry-After` before the first page,
-  /// and the default wait for the end of an outage.
+  /// and the default wait for the end of an outage. A link check of a preview has the same default.
   package static let longestWaitForSite = Duration.seconds(60)
 
   /// The timeout of a request to an external site in a crawl that checks links.

@@ -75,11 +75,12 @@ def test_a_working_link_to_another_application_under_the_public_url_fails_no_che
 @pytest.mark.parametrize(
     ("home", "advice"),
     [
-        ("<img src=https://www.docs.example/gone.png>", "use https://www.docs.example in --public-url"),
+        ("<img src=https://www.docs.example/gone.png>", "pass --public-url https://www.docs.example/,"),
         (
             "<link rel=canonical href=http://localhost:4000/><a href=http://localhost:4000/gone/></a>",
             "build the site for https://docs.example/",
         ),
+        ("<img src=http://localhost:4000/gone.png>", "build the site for https://docs.example/"),
     ],
 )
 def test_a_site_that_was_built_for_another_address_does_not_pass(home, advice):

@@ -56,15 +56,22 @@ package struct PublicURLEvidence {
   }
 
   /// Returns the page's first hyperlink to a page under `publicURL` that the check has missed at the preview.
-  package func missedLink(in page: LinkEvidence, under publicURL: ParsedURL, _ judge: LinkJudge) -> String? {
+  ///
+  /// - Parameter includesAssets: whether an image, script or style sheet counts too.
+  package func missedLink(
+    in page: LinkEvidence, under publicURL: ParsedURL, includesAssets: Bool = false, _ judge: LinkJudge
+  ) -> String? {
     let preview = SitePreview(start: start, publicURL: publicURL)
     let base = page.base.flatMap { ParsedURL($0) }
     // Bounds the total size of the resolved URLs, because a long base URL would multiply the page's size.
     var bytesLeft = 2 * CrawlLimits.childBytes
-    for link in page.links where link.roles.contains(.hyperlink) && bytesLeft > 0 {
+    for link in page.links where bytesLeft > 0 {
+      let isAsset = includesAssets && link.roles.contains(.subresource)
+      guard isAsset || link.roles.contains(.hyperlink) else { continue }
       let parsed = ParsedURL(link.href, base: base)
       bytesLeft -= parsed?.bytes.count ?? CrawlLimits.urlBytes
-      guard let parsed, case let local = preview.target(of: parsed), local != parsed, Self.namesPage(local.pathBytes),
+      guard let parsed, case let local = preview.target(of: parsed), local != parsed,
+        isAsset || Self.namesPage(local.pathBytes),
         let url = CrawlURL(parsed), let target = CrawlURL(local), scope.contains(where: target.hasPrefix),
         !judge.hasRead(url), !judge.isExcluded(url), !judge.isExcluded(target),
         !Self.spellings(of: local).contains(where: judge.hasResult)

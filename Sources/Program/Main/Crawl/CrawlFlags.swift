@@ -111,8 +111,9 @@ enum CrawlFlags {
     let task = task(arguments, url: start.isFile ? nil : "{{url}}")
     let source = try SourcePlan(flags, from: start, task: task, request: request)
     // One site of a file must not stop the others, neither by being down nor by denying access.
+    // A preview server seldom returns, and some look down because they drop the connection for a missing file.
     var limit = RunPlan.defaultLimit
-    if start.isFile { limit.outageTimeout = CrawlLimits.longestWaitForSite }
+    if start.isFile || start.preview != nil { limit.outageTimeout = CrawlLimits.longestWaitForSite }
     var submit = try SubmitPlan(flags, request, source, isJob: isJob, defaultLimit: limit)
     if start.isFile { submit.options.stopAfter = submit.options.stopAfter ?? 0 }
     if !submit.detach { submit.summaryBy = submit.summaryBy ?? "value.status" }

@@ -52,8 +52,12 @@ struct PreviewWatch {
         + "start there"
     }
     guard let (link, page) = misspelled else { return nil }
-    let option = link.port == preview.start.url.port && link.port != nil ? "the start URL" : "--public-url"
-    return "\(page) links to \(link), which looks like this site, but was not checked here; use \(link.origin) in "
-      + "\(option), correct such links, or --exclude them"
+    let isAtPreview = link.port != nil && link.port == preview.start.url.port
+    let fix =
+      isAtPreview
+      ? "start at \(link.origin)\(preview.start.url.path)"
+      : "pass --public-url \(link.origin)\(preview.publicURL?.url.path ?? "/")"
+    return "\(page) links to \(link), which looks like this site, but was not checked here; \(fix), correct such "
+      + "links, or --exclude them"
   }
 }

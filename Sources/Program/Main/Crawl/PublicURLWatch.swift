@@ -49,7 +49,8 @@ struct PublicURLWatch {
     guard missed == nil, judge.isComplete, urlsLeft > 0, depth < maxDepth, let publicURL else {
       return
     }
-    missed = evidence.missedLink(in: links, under: publicURL, judge).map { ($0, page, publicURL) }
+    missed = evidence.missedLink(in: links, under: publicURL, includesAssets: given != nil, judge)
+      .map { ($0, page, publicURL) }
   }
 
   func notice(hasDeadLinks: Bool) -> Notice? {
@@ -59,7 +60,7 @@ struct PublicURLWatch {
       return .info("if the site was built for \(publicURL), as its canonical links say, \(advice(publicURL))")
     }
     let cause =
-      "\(page) links to \(link), which was not read here, although the canonical links make it a page of this site"
+      "\(page) links to \(link), which was not read here, although the canonical links make it part of this site"
     let fix = "if it is not, --exclude it; to check such pages, \(advice(publicURL))"
     return .warning(code: "public_url", "\(cause); \(fix)")
   }
