@@ -69,7 +69,7 @@ class Coordinator:
         secure: str | None = None,
     ) -> None:
         folder = secure or os.environ.get("IGNAREO_SECURE")
-        self._ca = ca or os.environ.get("IGNAREO_CA") or (str(Path(folder, "authorities.pem")) if folder else None)
+        self.ca = ca or os.environ.get("IGNAREO_CA") or (str(Path(folder, "authorities.pem")) if folder else None)
         token = token or os.environ.get("IGNAREO_TOKEN") or (folder and token_in(folder))
         self._token = token.strip() if token else None
         given = url or os.environ.get("IGNAREO_COORDINATOR") or DEFAULT_URL.removeprefix("http://")
@@ -88,18 +88,18 @@ class Coordinator:
 
     def _create_context(self) -> ssl.SSLContext:
         try:
-            return ssl.create_default_context(cafile=self._ca)
+            return ssl.create_default_context(cafile=self.ca)
         except FileNotFoundError as error:
             # OpenSSL does not name the file.
             reason = "the CA bundle is missing; check secure= or ca="
-            raise FileNotFoundError(error.errno, reason, self._ca) from None
+            raise FileNotFoundError(error.errno, reason, self.ca) from None
 
     def environment(self) -> dict[str, str]:
         """The variables with which a command reaches the same cluster."""
         return {
             "IGNAREO_COORDINATOR": ",".join(self._urls),
             "IGNAREO_TOKEN": self._token or "",
-            "IGNAREO_CA": os.fspath(self._ca or ""),
+            "IGNAREO_CA": os.fspath(self.ca or ""),
         }
 
     def _with_scheme(self, url: str) -> str:
@@ -107,7 +107,7 @@ class Coordinator:
             is_local = url.rpartition("@")[2].startswith(("127.", "localhost", "[::1]"))
             # As the commands take it: a token or password must not go over a network in the clear.
             has_secret = self._token or "@" in url
-            url = f"{'https' if self._ca or (has_secret and not is_local) else 'http'}://{url}"
+            url = f"{'https' if self.ca or (has_secret and not is_local) else 'http'}://{url}"
         return url
 
     @staticmethod
@@ -141,7 +141,7 @@ class Coordinator:
             return not source.is_https and not self._token
         is_upgrade = not source.is_https and source.host == target.host
         # The system's CAs sign for any host, so only the cluster's own CA shows that the target may see the token.
-        return not self._token or bool(self._ca) or is_upgrade
+        return not self._token or bool(self.ca) or is_upgrade
 
     def record_interruption(self, address: Address) -> None:
         """Its response broke off, so the next call begins with another one."""

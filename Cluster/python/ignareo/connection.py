@@ -51,7 +51,7 @@ class Refusal(ClusterError):
         if not problem and status in PROXY_ERRORS:
             text = PROXY_ERRORS[status]
         elif status in (401, 403) and "IGNAREO_TOKEN" not in text and "--secure" not in text:
-            text += " (the token is read from the environment variable IGNAREO_TOKEN)"
+            text += " (the token is that of token=, or else of IGNAREO_TOKEN, or else of secure= or IGNAREO_SECURE)"
         super().__init__(text)
         self.status = status
         self.problem = problem
@@ -325,9 +325,10 @@ class Line:
         if isinstance(cause, Refusal):
             return f"the coordinator at {url} is not accepting requests: {cause}"
         if isinstance(cause, ssl.SSLCertVerificationError):
+            trusted = self._coordinator.ca or "the system"
             return (
-                f"the certificate of {url} is not trusted: {cause.verify_message}; set SSL_CERT_FILE "
-                "to your CA certificate file"
+                f"the certificate of {url} is not trusted by {trusted}: {cause.verify_message}; pass its CA's file "
+                "as ca=, or the cluster's directory as secure="
             )
         advice = f"; {self._advice}" if len(self._coordinator.listed) == 1 else ""
         return f"no coordinator responds at {url} ({cause}){advice}"

@@ -58,6 +58,8 @@ class Unreachable(ClusterError, ConnectionError):
 class QueueFull(ClusterError):
     """The queue has used its storage, and has accepted none of the call's tasks."""
 
+    code = "full"
+
 
 class NoSuchJob(ClusterError):
     """The id is not that of a job which the queue still has."""

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 from conftest import PROGRAM, environment
 
-from ignareo import Cluster, ClusterError, fetch
+from ignareo import Cluster, ClusterError, Queue, fetch
 
 
 @pytest.fixture(scope="module")
@@ -38,6 +38,20 @@ def test_a_folder_opens_a_locked_cluster(locked):
     folder, address = locked
     with Cluster(address, secure=str(folder)) as cluster:
         assert list(cluster.map("echo", range(3))) == [0, 1, 2]
+
+
+def test_a_wrong_ca_names_its_file_and_the_argument(locked, tmp_path):
+    subprocess.run([PROGRAM, "certs", "init", tmp_path / "other"], check=True, capture_output=True, env=environment())
+    with pytest.raises(ClusterError, match=r"not trusted by .*/other/authorities\.pem: .* as ca="):
+        Queue("q", locked[1], secure=str(tmp_path / "other"), timeout=0).create()
+
+
+def test_doctor_says_what_a_wrong_token_keeps_it_from_checking(locked):
+    folder, address = locked
+    command = [PROGRAM, "doctor", "--json", "--coordinator", address, "--ca", folder / "authorities.pem"]
+    done = subprocess.run(command, check=False, capture_output=True, env=environment(IGNAREO_TOKEN="wrong"))
+    [check] = [check for check in json.loads(done.stdout)["checks"] if check["name"] == "cluster"]
+    assert (check["ok"], "token" in check["way_out"]) == (True, True), check
 
 
 def test_a_token_with_too_small_a_role_is_told_so(locked):

@@ -282,6 +282,24 @@ def test_a_schedule_is_listed_paused_resumed_and_dropped(cluster):
     assert (done.returncode, "No such schedule" in done.stderr) == (1, True), done.stderr
 
 
+def test_a_schedule_that_was_paused_for_its_secrets_warns_until_it_is_resumed(cluster):
+    main = cluster(nodes=0)
+    ok("submit", *WITH_SECRET, *NIGHTLY, "--coordinator", main.url, env=SECRET)
+
+    def blocked_by():
+        return json.loads(main.call("/schedules/nightly")[1])["blocked_by"]
+
+    os.rename("data/secrets", "hidden")
+    main.restart_coordinator()
+    assert blocked_by() == "secrets"
+    ok("submit", *WITH_SECRET, *NIGHTLY, "--coordinator", main.url, env=SECRET)
+    assert blocked_by() == "secrets"
+    main.restart_coordinator()
+    assert blocked_by() == "secrets"
+    ok("schedule", "nightly", "resume", "--coordinator", main.url)
+    assert blocked_by() is None
+
+
 def test_a_restored_schedule_is_in_doubt_and_resumes_only_with_its_secrets(cluster):
     cluster = cluster(nodes=0)
     env = {"IGNAREO_COORDINATOR": cluster.url}

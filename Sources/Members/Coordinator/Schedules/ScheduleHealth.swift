@@ -62,6 +62,10 @@ struct ScheduleHealth {
     guard missing.isEmpty else {
       return Self.blocked(by: "secrets", "is paused, because its secrets are not stored. \(resume)")
     }
+    // The pause outlasts its cause, such as a standby with another key.
+    if schedule.batch.stopReason ?? schedule.batch.restoredStopReason != nil {
+      return Self.blocked(by: "secrets", "is paused, because its secrets were missing for a while. \(resume)")
+    }
     guard !starter.isAuthorized(schedule) else { return nil }
     return Self.blocked(
       by: "token",

@@ -78,7 +78,11 @@ enum ClusterHealth {
   private static func nodes(_ client: ClusterClient) async -> [Diagnosis] {
     let response: JSONValue
     do throws(Failure) { response = try await client.poll("/nodes") } catch {
-      return error.status == .unreachable ? [.failed("cluster", "no active coordinator was reached", error.text)] : []
+      guard error.status != .unreachable else {
+        return [.failed("cluster", "no active coordinator was reached", error.text)]
+      }
+      // This is only advice, because a probe without a token may rely on the exit status.
+      return [.advice("cluster", "its nodes and problems were not checked", error.text)]
     }
     let problems = NodeGroup.withProblems(in: response).map { group -> Diagnosis in
       let finding = "\(group.names) \(group.members.count == 1 ? "has" : "have") a problem"
