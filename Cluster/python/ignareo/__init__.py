@@ -51,7 +51,7 @@ __all__ = [
     "killall",
     "task",
 ]
-__version__ = "0.6.0"
+__version__ = "0.7.0"
 
 _CLIENT = {
     "AddedResult": "futures",
