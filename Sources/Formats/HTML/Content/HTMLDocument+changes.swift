@@ -1,7 +1,7 @@
 /// The parts of a page that are compared with an earlier version to detect changes. Each is computed in linear time.
 extension HTMLDocument {
-  /// The visible text without the page's footers. Sites often show in a footer when the page was generated, which would
-  /// make every response look changed.
+  /// The page's text, hidden or not, without its footers. Sites often show in a footer when the page was generated,
+  /// which would make every response look changed.
   ///
   /// A footer inside an `article` belongs to the article and may contain real content such as a price, so it is kept.
   /// Only the `time` elements in that footer are omitted, because they often show a relative time such as "2 hours
