@@ -97,6 +97,11 @@ extension JSONWriter {
   package mutating func member(_ name: StaticString, _ value: Double) { double(value, named: name.bytes) }
   package mutating func member(_ name: StaticString, _ value: JSONValue) { self.value(value, named: name.bytes) }
   package mutating func member(_ name: StaticString, raw value: ArraySlice<UInt8>) { raw(value, named: name.bytes) }
+
+  /// Writes a string, which must be valid UTF-8.
+  package mutating func member(_ name: StaticString, utf8 value: UnsafeBufferPointer<UInt8>) {
+    string(utf8: value, named: name.bytes)
+  }
 }
 
 extension JSONValue {

@@ -64,14 +64,17 @@ package struct JSONWriter: Sendable {
 
   mutating func string(_ value: String, named name: Name?) {
     var value = value
-    value.withUTF8 { utf8 in
-      if StringScan.endOfPlainText(utf8.span, from: 0, isUTF8: true) == utf8.count {
-        return write(named: name, capacity: utf8.count + 2) { $0.append(quoted: utf8) }
-      }
-      write(named: name, capacity: 1) { $0.append(ASCII.quote) }
-      StringScan.escape(utf8, into: &bytes)
-      bytes.append(ASCII.quote)
+    value.withUTF8 { string(utf8: $0, named: name) }
+  }
+
+  @inline(__always)
+  mutating func string(utf8: UnsafeBufferPointer<UInt8>, named name: Name?) {
+    if StringScan.endOfPlainText(utf8.span, from: 0, isUTF8: true) == utf8.count {
+      return write(named: name, capacity: utf8.count + 2) { $0.append(quoted: utf8) }
     }
+    write(named: name, capacity: 1) { $0.append(ASCII.quote) }
+    StringScan.escape(utf8, into: &bytes)
+    bytes.append(ASCII.quote)
   }
 
   /// Writes `value` as a string of lowercase hexadecimal digits without leading zeros.

@@ -8,15 +8,23 @@ package struct Timestamp: Comparable, Hashable, Sendable {
 
   /// The time in RFC 3339 format, in UTC with milliseconds: `2026-01-31T23:59:59.125Z`.
   package var rfc3339: String {
+    var text = ""
+    withRFC3339 { text = String(decoding: $0, as: UTF8.self) }
+    return text
+  }
+
+  /// Calls `body` with the bytes of `rfc3339`. Every task's result has a time, and a string of that length would
+  /// allocate.
+  package func withRFC3339(_ body: (UnsafeBufferPointer<UInt8>) -> Void) {
     let (days, rest) = CalendarDay.divide(milliseconds, by: 86_400_000)
     let date = CalendarDay(daysSince1970: days)
     let seconds = rest / 1000
     let fraction = rest % 1000
-    // A year outside 0 to 9999 has no RFC 3339 form. Return only the date, as unpadded `year-month-day`.
-    guard (0...9_999).contains(date.year) else { return "\(date.year)-\(date.month)-\(date.day)" }
-    // Write the digits directly into the string's buffer. This property is read for every task result that the cluster
-    // produces, and string concatenation is ten times slower.
-    return String(unsafeUninitializedCapacity: 24) { text in
+    // A year outside 0 to 9999 has no RFC 3339 form. It gets only the date, as unpadded `year-month-day`.
+    guard (0...9_999).contains(date.year) else {
+      return Array("\(date.year)-\(date.month)-\(date.day)".utf8).withUnsafeBufferPointer(body)
+    }
+    withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 24) { text in
       var end = 0
       func appendDigits(_ value: Int64, _ width: Int, _ separator: Unicode.Scalar) {
         var rest = value
@@ -34,7 +42,7 @@ package struct Timestamp: Comparable, Hashable, Sendable {
       appendDigits(seconds / 60 % 60, 2, ":")
       appendDigits(seconds % 60, 2, ".")
       appendDigits(fraction, 3, "Z")
-      return end
+      body(UnsafeBufferPointer(rebasing: text[..<end]))
     }
   }
 }

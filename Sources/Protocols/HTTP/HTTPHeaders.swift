@@ -165,7 +165,8 @@ package struct HTTPHeaders: Sendable {
 
 extension HTTPHeaders: ExpressibleByDictionaryLiteral {
   package init(dictionaryLiteral fields: (String, String)...) {
-    self.fields.reserveCapacity(fields.count + 2)
+    // Every request starts with an empty literal, which must not allocate.
+    if !fields.isEmpty { self.fields.reserveCapacity(fields.count + 2) }
     for (name, value) in fields { add(name, value) }
   }
 }

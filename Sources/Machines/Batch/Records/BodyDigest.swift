@@ -12,14 +12,14 @@ package struct BodyDigest: Equatable {
   package mutating func update(_ bytes: ArraySlice<UInt8>) {
     var first = value.first
     var second = value.second
-    var count = value.count
-    for byte in bytes {
+    let span = bytes.span
+    for offset in span.indices {
+      let byte = UInt64(span[offset])
       // The first half is 64-bit FNV-1a. The second half is an independent multiply-xorshift hash.
-      first = (first ^ UInt64(byte)) &* 0x0000_0100_0000_01b3
-      second = (second &+ UInt64(byte) &+ 1) &* 0x9fb2_1c65_1e98_df25
+      first = (first ^ byte) &* 0x0000_0100_0000_01b3
+      second = (second &+ byte &+ 1) &* 0x9fb2_1c65_1e98_df25
       second ^= second >> 29
-      count &+= 1
     }
-    value = BatchManifest.Digest(first: first, second: second, count: count)
+    value = BatchManifest.Digest(first: first, second: second, count: value.count + span.count)
   }
 }

@@ -26,7 +26,7 @@ package enum TaskResult {
       writeDetail(outcome.detail, into: &$0)
       if let node = outcome.node { $0.member("node", node) }
       $0.member("attempts", outcome.attempts)
-      if outcome.node != nil { $0.member("started_at", start(of: outcome, created).rfc3339) }
+      if outcome.node != nil { writeStart(start(of: outcome, created), into: &$0) }
       if outcome.arrivalMilliseconds > 0 { $0.member("arrival_ms", Int(outcome.arrivalMilliseconds)) }
       $0.member("queued_ms", rounded(outcome.queuedMilliseconds))
       $0.member("duration_ms", rounded(outcome.durationMilliseconds))
@@ -85,6 +85,10 @@ package enum TaskResult {
   /// Rounds milliseconds to whole microseconds, because the clocks are no more precise than that.
   package static func rounded(_ milliseconds: Double) -> Double {
     milliseconds.isFinite ? (max(0, milliseconds) * 1_000).rounded() / 1_000 : 0
+  }
+
+  private static func writeStart(_ time: Timestamp, into writer: inout JSONWriter) {
+    time.withRFC3339 { writer.member("started_at", utf8: $0) }
   }
 
   private static func writeDetail(_ detail: TaskEnd.Detail, into writer: inout JSONWriter) {

@@ -92,7 +92,11 @@ package struct LeaseTable: Sendable {
   /// A sample of the keys for which a node may be a `SilentHolder`.
   package func keysOfQuietNodes(at now: Instant, upTo count: Int) -> [TaskKey] {
     let quiet = peers.values.filter { !$0.keys.isEmpty && now - $0.lastContactAt >= GateLimits.silenceThreshold }
-    return Array(quiet.sorted { $0.lastContactAt < $1.lastContactAt }.lazy.flatMap(\.keys).prefix(count))
+    var keys: [TaskKey] = []
+    for peer in quiet.sorted(by: { $0.lastContactAt < $1.lastContactAt }) {
+      keys += peer.keys.prefix(count - keys.count)
+    }
+    return keys
   }
 
   /// Opens a session. The node's earlier sessions keep their leases until this one has reported all its state

@@ -27,7 +27,8 @@ struct Fetcher {
   /// A suspended task keeps this function's async frame, so all synchronous work is in functions that are never
   /// inlined.
   func response(to request: FetchRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
-    var outgoing = outgoing(for: request)
+    var outgoing = HTTPClientRequest(request.target.url)
+    prepare(&outgoing, for: request)
     let upload = request.fileBody == nil ? nil : try await attachFiles(of: request, to: &outgoing)
     let response: HTTPClientResponse
     do { response = try await layers(for: request).send(&outgoing, into: sink) } catch {
@@ -38,9 +39,9 @@ struct Fetcher {
     return response
   }
 
+  /// Works in place, because returning the request would copy it.
   @inline(never)
-  private func outgoing(for request: FetchRequest) -> HTTPClientRequest {
-    var outgoing = HTTPClientRequest(request.target.url)
+  private func prepare(_ outgoing: inout HTTPClientRequest, for request: FetchRequest) {
     outgoing.configure(for: request)
     outgoing.cookies = CookieJar()
     outgoing.addressLog = addressLog
@@ -48,7 +49,6 @@ struct Fetcher {
     context.run.shared.pass?.obeysRetryAfter = !request.expected.contains(429) && !request.expected.contains(503)
     context.run.shared.pass?.willFetch(request)
     if request.method == "POST" { checkRedirects(of: request, in: &outgoing) }
-    return outgoing
   }
 
   @inline(never)
