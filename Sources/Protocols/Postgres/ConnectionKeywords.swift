@@ -29,8 +29,25 @@ struct ConnectionKeywords {
     "tcp_user_timeout": nil, "fallback_application_name": nil, "replication": nil,
   ]
 
+  /// The values of unsupported keywords that ask for what this client does anyway, in lower case.
+  private static let impliedValues = [
+    "gssencmode": ["disable"], "sslsni": ["1"], "client_encoding": ["utf8", "utf-8", "unicode"],
+  ]
+
   /// The environment variables that libpq reads but this client does not.
   static let ignoredVariables = (unsupported.values.compactMap(\.self) + ["PGTARGETSESSIONATTRS"]).sorted()
+
+  /// Returns those of `ignoredVariables` that would change what libpq does.
+  static func ignoredVariables(in environment: [String: String]) -> [String] {
+    ignoredVariables.filter { variable in
+      guard let value = environment[variable], !value.isEmpty else { return false }
+      return !unsupported.contains { $0.value == variable && isImplied($0.key, value) }
+    }
+  }
+
+  private static func isImplied(_ keyword: String, _ value: String) -> Bool {
+    impliedValues[keyword]?.contains(value.lowercased()) == true
+  }
 
   private var values: [String: [UInt8]] = [:]
 
@@ -65,6 +82,13 @@ struct ConnectionKeywords {
     for pair in query.split(separator: UInt8(ascii: "&")) {
       let (name, value) = Self.cut(pair, at: "=")
       let keyword = String(decoding: name, as: UTF8.self)
+      let text = String(decoding: PercentEncoding.decoded(value, plusIsSpace: false), as: UTF8.self)
+      if Self.isImplied(keyword, text) { continue }
+      // libpq reads JDBC's `ssl=true` as `sslmode=require`. Here it never lowers a mode that verifies the server.
+      if keyword == "ssl", text == "true" {
+        if self["sslmode"]?.hasPrefix("verify-") != true { values["sslmode"] = Array("require".utf8) }
+        continue
+      }
       guard Self.variables.keys.contains(keyword), name.count < pair.count else {
         let supported = Self.variables.keys.sorted().joined(separator: ", ")
         // Name the parameter in the error only if it is a libpq keyword, because other text may be part of the

@@ -64,9 +64,13 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
 
   /// Parses a connection URL.
   ///
-  /// - Parameter environment: the environment variables. libpq's variables, such as `PGPASSWORD`, supply defaults for
-  ///   parameters that the URL omits.
-  package init(_ text: String, environment: [String: String]) throws(Invalid) {
+  /// - Parameters:
+  ///   - environment: the environment variables. libpq's variables, such as `PGPASSWORD`, supply defaults for
+  ///     parameters that the URL omits.
+  ///   - fileExists: finds libpq's default for `sslrootcert`, which applies only if it exists.
+  package init(
+    _ text: String, environment: [String: String], fileExists: (String) -> Bool = { _ in false }
+  ) throws(Invalid) {
     let keywords = try ConnectionKeywords(url: text, environment: environment)
     hosts = try Self.hosts(keywords["host"] ?? "", ports: keywords["port"] ?? "")
     guard let user = keywords["user"] ?? environment["USER"] else {
@@ -77,10 +81,11 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     password = keywords.bytes("password")
     passwordFile = password.isEmpty ? keywords["passfile"] ?? environment["HOME"].map { "\($0)/.pgpass" } : nil
     options = keywords["options"]
-    ignoredVariables = ConnectionKeywords.ignoredVariables.filter { environment[$0]?.isEmpty == false }
+    ignoredVariables = ConnectionKeywords.ignoredVariables(in: environment)
     applicationName = keywords["application_name"] ?? "ignareo"
     channelBinding = try Self.choice("channel_binding", in: keywords) ?? .prefer
-    (sslMode, rootCertificates) = try Self.tls(keywords)
+    let defaultRoot = environment["HOME"].map { "\($0)/.postgresql/root.crt" }.flatMap { fileExists($0) ? $0 : nil }
+    (sslMode, rootCertificates) = try Self.tls(keywords, defaultRoot: defaultRoot)
     if channelBinding == .require, sslMode == .disable {
       throw Invalid(text: "channel_binding=require needs TLS; remove sslmode=disable")
     }
@@ -121,9 +126,11 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     }.last
   }
 
-  private static func tls(_ keywords: ConnectionKeywords) throws(Invalid) -> (SSLMode, RootCertificates?) {
+  private static func tls(_ keywords: ConnectionKeywords, defaultRoot: String?) throws(Invalid) -> (
+    SSLMode, RootCertificates?
+  ) {
     let mode: SSLMode? = try choice("sslmode", in: keywords)
-    switch (keywords["sslrootcert"], mode) {
+    switch (keywords["sslrootcert"] ?? defaultRoot, mode) {
     case ("system", nil), ("system", .verifyFull), (nil, .verifyFull): return (.verifyFull, .system)
     case ("system", _):
       throw Invalid(text: "sslrootcert=system needs sslmode=verify-full, because public CAs sign for anyone")

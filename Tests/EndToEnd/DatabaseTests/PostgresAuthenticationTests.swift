@@ -57,6 +57,12 @@ import Testing
     }
     #expect(throws: PostgresError.self) { try TestClient("\(server.url)?\(ca).missing") }
 
+    let home = server.caFile + ".home"
+    try FileManager.default.createDirectory(atPath: "\(home)/.postgresql", withIntermediateDirectories: true)
+    try FileManager.default.copyItem(atPath: otherCA, toPath: "\(home)/.postgresql/root.crt")
+    let distrusting = try TestClient("\(server.url)?ssl=true", environment: ["HOME": home])
+    #expect(try await distrusting.failure().message.contains(".postgresql/root.crt"))
+
     let large = [UInt8](repeating: 7, count: 8 << 20)
     let echo = try await TestClient(server.url).run([.init("SELECT $1::bytea", [.bytes([large[...]])])])
     #expect(echo.rows.first?.bytes(0)?.count == large.count)

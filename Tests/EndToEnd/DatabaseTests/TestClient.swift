@@ -10,7 +10,7 @@ final class TestClient: Sendable {
 
   init(_ url: String, environment: [String: String] = [:]) throws {
     loop = try EventLoop.start(name: "postgres")
-    client = try PostgresClient(PostgresURL(url, environment: environment), on: loop)
+    client = try PostgresClient(PostgresURL(url, environment: environment) { Directory.exists($0) }, on: loop)
   }
 
   deinit {

@@ -15,10 +15,11 @@ from proxy import Proxy
 ECHO = [{"task": "echo", "args": 1}]
 
 
-def refusal(journal, password=PASSWORD):
+def refusal(journal, password=PASSWORD, **variables):
     """What a coordinator prints that must not start."""
     addresses = ["--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0"]
-    done = ignareo("coordinator", "--journal", journal, "--data", "refused", *addresses, env={"PGPASSWORD": password})
+    environment = {"PGPASSWORD": password, **variables}
+    done = ignareo("coordinator", "--journal", journal, "--data", "refused", *addresses, env=environment)
     assert (done.returncode in (1, 2), done.stdout) == (True, ""), done
     assert password not in done.stderr
     return done.stderr

@@ -1,5 +1,6 @@
 """libpq's settings take effect, or the coordinator says that they do not."""
 
+import os
 import signal
 
 import pytest
@@ -20,6 +21,12 @@ def test_pgoptions_selects_the_schema_and_ignored_variables_are_named(group, ser
     active.submit(ECHO)
     assert server.sql(SCHEMAS, name) == "jobs"
     assert "PGSERVICE, PGSSLCERT" in active.log
+
+
+def test_the_default_of_sslrootcert_is_read(group):
+    os.mkdir(".postgresql")
+    write(".postgresql/root.crt", ["no certificate"])
+    assert f"{os.getcwd()}/.postgresql/root.crt" in refusal(group.journal + "?sslmode=require", HOME=os.getcwd())
 
 
 def test_a_journal_in_public_is_not_abandoned(group, server, name):

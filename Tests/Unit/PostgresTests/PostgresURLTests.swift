@@ -53,11 +53,32 @@ import Testing
     arguments: [
       ("", .prefer, nil), ("sslmode=require", .require, nil), ("sslmode=verify-full", .verifyFull, .system),
       ("sslrootcert=system", .verifyFull, .system), ("sslmode=require&sslrootcert=ca", .require, .file("ca")),
-      ("sslmode=disable&sslrootcert=ca", .disable, nil),
+      ("sslmode=disable&sslrootcert=ca", .disable, nil), ("ssl=true", .require, nil),
+      ("sslmode=disable&ssl=true", .require, nil), ("sslmode=verify-full&ssl=true", .verifyFull, .system),
+      ("gssencmode=disable&sslsni=1&client_encoding=UTF8", .prefer, nil),
     ] as [(String, PostgresURL.SSLMode, PostgresURL.RootCertificates?)])
   func verification(query: String, mode: PostgresURL.SSLMode, roots: PostgresURL.RootCertificates?) throws {
     let url = try parse("postgres://u@h/d?\(query)")
     #expect(url.sslMode == mode && url.rootCertificates == roots)
+  }
+
+  @Test("an existing ~/.postgresql/root.crt is the default of sslrootcert")
+  func defaultRoot() throws {
+    func roots(_ query: String, home: String = "/h") throws -> PostgresURL.RootCertificates? {
+      try PostgresURL("postgres://u@h?\(query)", environment: ["HOME": home]) { $0 == "/h/.postgresql/root.crt" }
+        .rootCertificates
+    }
+    for query in ["", "sslmode=require", "ssl=true", "sslmode=verify-ca", "sslmode=verify-full"] {
+      #expect(try roots(query) == .file("/h/.postgresql/root.crt"), "\(query)")
+    }
+    #expect(try roots("sslrootcert=ca") == .file("ca") && roots("sslrootcert=system") == .system)
+    #expect(try roots("sslmode=disable") == nil && roots("sslmode=require", home: "/other") == nil)
+  }
+
+  @Test("a variable that asks for what the client does anyway is not reported as ignored")
+  func ignoredVariables() throws {
+    let environment = ["PGGSSENCMODE": "disable", "PGCLIENTENCODING": "UTF8", "PGSSLSNI": "0"]
+    #expect(try parse("postgres://u@h", environment).ignoredVariables == ["PGSSLSNI"])
   }
 
   @Test(
@@ -68,7 +89,8 @@ import Testing
       ("postgres://u:1/?secret@h/d", "unsupported parameter"), ("postgres://u@h:0", "65535"),
       ("postgres://u@[::1", "IPv6"), ("postgres://u@h?sslmode=yes", "verify-full"),
       ("postgres://u@h?option=-c", "sslrootcert"), ("postgres://u@h?sslkey=secret", "parameter, sslkey;"),
-      ("postgres://u%00x@h", "NUL"),
+      ("postgres://u%00x@h", "NUL"), ("postgres://u@h?gssencmode=require", "parameter, gssencmode;"),
+      ("postgres://u@h?client_encoding=latin1", "client_encoding"), ("postgres://u@h?ssl=false", "sslmode"),
       ("postgres://u@h?sslmode=verify-ca", "sslrootcert=FILE"), ("postgres://u@%2Frun", "Unix sockets"),
       ("postgres://u@h?sslmode=require&sslrootcert=system", "verify-full"),
       ("postgres://u@h?sslmode=disable&channel_binding=require", "needs TLS"),

@@ -143,7 +143,9 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
     guard let failure = error?.tls else {
       return fail(PostgresError(message: "connection lost: \(error?.description ?? "closed by the server")"))
     }
-    let hint = failure.certificate == .server ? "; check sslrootcert and the host name in the URL" : ""
+    // The file may be the default, which the user has never named.
+    let file = if case .file(let path) = url.rootCertificates { " (\(path))" } else { "" }
+    let hint = failure.certificate == .server ? "; check sslrootcert\(file) and the host name in the URL" : ""
     fail(PostgresError(message: "TLS: \(failure.text)\(hint)"), mayDependOnTLS: true)
   }
 }

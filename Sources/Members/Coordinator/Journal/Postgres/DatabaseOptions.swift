@@ -1,4 +1,6 @@
 package import Flags
+import Glibc
+import Loop
 import Postgres
 
 /// Selects a database and a journal in it: `--journal postgres://…` and the related flags.
@@ -23,7 +25,13 @@ package struct DatabaseOptions: Sendable {
   package init(url text: String, flags: ScannedFlags) throws(UsageError) {
     var environment: [String: String] = [:]
     for variable in PostgresURL.variables { environment[variable] = FlagScanner.environment(variable) }
-    do throws(PostgresURL.Invalid) { url = try PostgresURL(text, environment: environment) } catch {
+    // libpq finds its files also in a service or container without HOME.
+    if environment["HOME", default: ""].isEmpty {
+      environment["HOME"] = getpwuid(geteuid()).map { String(cString: $0.pointee.pw_dir) }
+    }
+    do throws(PostgresURL.Invalid) {
+      url = try PostgresURL(text, environment: environment) { Directory.exists($0) }
+    } catch {
       // Avoid `flags.error`, because it would quote the password.
       throw UsageError(origin: "flag --journal", reason: error.text)
     }
