@@ -40,9 +40,8 @@ package enum OriginPolicy {
   }
 
   /// Throws an error with status 403 if the request comes from a browser and is addressed to a host that is not
-  /// allowed. Clients other than browsers may use any host name. A host that `Authority` cannot parse also passes.
-  /// Without this check, DNS rebinding would make the browser treat an attacker's page as same-origin and let the page
-  /// read every response.
+  /// allowed, or that `Authority` cannot parse. Clients other than browsers may use any host name. Without this check,
+  /// DNS rebinding would make the browser treat an attacker's page as same-origin and let the page read every response.
   ///
   /// A request counts as coming from a browser if its `User-Agent` starts with `Mozilla/` or it has a `Sec-Fetch-`
   /// field. Either test alone would miss some requests. Some browsers let scripts change `User-Agent`. Scripts cannot
@@ -51,10 +50,15 @@ package enum OriginPolicy {
   ///
   /// - Parameter allowedHosts: this server's host names, in lowercase. IP addresses and `localhost` are always allowed.
   package static func checkHost(_ head: HTTPRequestHead, allowedHosts: Set<String>) throws(HTTPError) {
-    guard isFromBrowser(head.headers), let requestAuthority = head.authority,
-      let target = Authority(requestAuthority, defaultPort: 80),
-      !isAllowedHost(target, allowedHosts)
-    else { return }
+    guard isFromBrowser(head.headers), let requestAuthority = head.authority else { return }
+    // Browsers resolve more names than `Authority` accepts, such as `a$b.example`.
+    guard let target = Authority(requestAuthority, defaultPort: 80) else {
+      throw HTTPError(
+        status: 403,
+        reason: "\(requestAuthority) is not a valid host name (DNS rebinding protection); "
+          + "use an IP address or this machine's host name")
+    }
+    guard !isAllowedHost(target, allowedHosts) else { return }
     throw HTTPError(
       status: 403,
       reason: "\(target.host) is not an allowed host name for this server (DNS rebinding protection); "

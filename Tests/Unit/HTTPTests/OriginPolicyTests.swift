@@ -84,6 +84,16 @@ struct OriginPolicyTests {
     if let refusal { #expect(refusal.status == 403 && refusal.reason.contains("--allow-host page.example")) }
   }
 
+  @Test("only a browser is refused for a Host that cannot be parsed", arguments: ["a$b.example", "a+b.example:55555"])
+  func unparsedHost(host: String) throws {
+    func check(_ agent: String) throws {
+      let head = try head("GET /batches HTTP/1.1\r\nHost: \(host)\r\nUser-Agent: \(agent)\r\n\r\n")
+      try OriginPolicy.checkHost(head, allowedHosts: [])
+    }
+    #expect(#expect(throws: HTTPError.self) { try check("Mozilla/5.0 (X11)") }?.status == 403)
+    try check("curl/8.5.0")
+  }
+
   @Test(
     "a Sec-Fetch- field marks a browser, whatever its User-Agent says",
     arguments: [("Sec-Fetch-Site", false), ("sec-fetch-mode", false), ("Sec-Fetc", true), ("X-Sec-Fetch-Site", true)])
