@@ -60,9 +60,9 @@ struct Driver {
       case .nodeRestored: break
       case .keyPaused(let pause): pauses.append(pause)
       case .batchEnded(let id, let progress): ended[id] = progress
-      case .batchAutoPaused(let id, let reason):
+      case .batchAutoPaused(let id, let cause):
         stopped.append(id)
-        stopReasons.append(reason)
+        stopReasons.append(cause.reason)
       case .wake(let at): wakeAt = at
       case .ignored(let reason): ignored.append(reason)
       }

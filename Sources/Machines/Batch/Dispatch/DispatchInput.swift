@@ -91,7 +91,7 @@ extension DispatchMachine {
     /// Record that a node went down while running tasks, so that the loss still counts after a coordinator restart.
     case nodeLost(NodeLossReport)
     /// The batch was paused for this reason, and must stay paused after a restart.
-    case stopped(UUIDv7, reason: String)
+    case stopped(UUIDv7, StopCause)
     /// Every task of the batch has its result.
     case batchEnded(UUIDv7, BatchProgress)
 

@@ -231,7 +231,7 @@ package struct DispatchMachine: Sendable {
     case .dropShard(let id): if transfers.removeValue(forKey: id) != nil { effects.append(.abortRequest(id)) }
     case .attemptFailed(let attempt):
       effects.append(.attemptFailed(attempt, reportedBy: transfers[attempt.shard]?.wireID))
-    case .batchAutoPaused(let id, let reason): effects.append(.stopped(id, reason: reason))
+    case .batchAutoPaused(let id, let cause): effects.append(.stopped(id, cause))
     case .nodeLost(let loss): effects.append(.nodeLost(loss))
     case .nodeEjected(let node): effects.append(.log(.ejected(node)))
     case .nodeImpaired(let node): effects.append(.log(.impaired(node)))

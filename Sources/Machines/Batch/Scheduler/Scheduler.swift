@@ -310,9 +310,9 @@ package struct Scheduler: Sendable {
     guard ledger.shards.contains(shard) else { return ledger.effects.append(.ignored(.unknownShard)) }
     let batch = ledger.shards[shard].batch
     let node = ledger.shards[shard].node
-    if let reason = settlement.settle(results, of: shard, &suspender, &ledger), !ledger.batches[batch].isPaused {
+    if let cause = settlement.settle(results, of: shard, &suspender, &ledger), !ledger.batches[batch].isPaused {
       setPaused(true, batch)
-      ledger.effects.append(.batchAutoPaused(ledger.batches[batch].id, reason: reason))
+      ledger.effects.append(.batchAutoPaused(ledger.batches[batch].id, cause))
     }
     // A node sends no acknowledgement for a shard that finishes before the acknowledgement is due, so the shard's last
     // result counts as the acknowledgement.

@@ -35,7 +35,7 @@ extension Scheduler {
     /// A node has a new problem, but stays in service.
     indirect case nodeImpaired(ImpairedNode)
     /// The scheduler has paused a batch on its own initiative.
-    case batchAutoPaused(UUIDv7, reason: String)
+    indirect case batchAutoPaused(UUIDv7, StopCause)
     /// Every task of the batch has a result, and the scheduler has removed the batch.
     indirect case batchEnded(UUIDv7, BatchProgress)
     /// Deliver `Input.wake` at this time. The scheduler requests any later wakeup after that input.

@@ -69,7 +69,7 @@ final class BatchRenderer {
       if !retries.isEmpty { $0.member("retried_as", retries.map(\.text)) }
       $0.member("state", BatchDocument.state(of: batch))
       $0.member("open", batch.isOpen)
-      if progress.isPaused, batch.outcome == nil { $0.member("paused", true) }
+      if progress.isPaused, batch.outcome == nil, !batch.awaitsStopReason { $0.member("paused", true) }
       if batch.outcome == nil { $0.member("stop_reason", ifPresent: batch.shownStopReason) }
       // The batch is paused because another coordinator may already have run some of its tasks.
       $0.member("in_doubt", ifPresent: batch.pendingDoubt?.cause.rawValue)

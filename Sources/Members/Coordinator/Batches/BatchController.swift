@@ -1,6 +1,7 @@
 import Batch
 import Clockwork
 import Gate
+import JSON
 import Loop
 import Messages
 
@@ -9,6 +10,8 @@ import Messages
 ///
 /// Guarded by: the loop's thread.
 final class BatchController {
+  private static let unknownStopReason = "a task has failed in a way that affects the whole batch"
+
   private let registry: BatchRegistry
   /// Sends overrides (a batch's changed priority and rate limits) to the nodes that enforce rate limits.
   private let leases: LeaseBroker
@@ -26,13 +29,42 @@ final class BatchController {
   }
 
   /// Records that the coordinator itself, not a client, has paused the batch.
+  ///
+  /// - Parameter reason: a text without credentials.
   func recordStop(of batch: BatchRecord, _ reason: String) {
-    let reason = Redactor().text(reason)
+    logStop(of: batch, reason)
+    store(reason, in: batch)
+    markStopped(batch)
+  }
+
+  /// Records that a task's failure has paused the batch. The pause applies at once, and its reason follows when it has
+  /// been redacted, for which the task is read from the journal.
+  func recordStop(of batch: BatchRecord, _ cause: StopCause) {
+    batch.awaitsStopReason = true
+    batch.journal.append(.suspended(true, reason: Self.unknownStopReason), commits: true)
+    markStopped(batch)
+    let document = JSONValue.object { $0.member("message", cause.reason) }
+    ResultRedaction([(cause.task, document)], of: batch, on: loop) { [self] redacted in
+      let reason = redacted?.first?["message"]?.string ?? Self.unknownStopReason
+      logStop(of: batch, reason)
+      guard exchange(&batch.awaitsStopReason, with: false) else { return }
+      store(reason, in: batch)
+      batch.notifyFollowers()
+    }.run()
+  }
+
+  private func logStop(of batch: BatchRecord, _ reason: String) {
     // A schedule that is paused is logged as a problem, with its name.
     if batch.manifest.schedule == nil { log.warning("batch_stopped", ["batch": batch.id.text, "reason": reason]) }
+  }
+
+  private func store(_ reason: String, in batch: BatchRecord) {
     batch.journal.append(.suspended(true, reason: reason), commits: true)
-    batch.lastKnownProgress.isPaused = true
     batch.stopReason = reason
+  }
+
+  private func markStopped(_ batch: BatchRecord) {
+    batch.lastKnownProgress.isPaused = true
     batch.marks.add(Mark(at: loop.now, kind: .paused))
     batch.notifyFollowers()
     registry.queues?.batchStopped(batch.id)
@@ -60,6 +92,7 @@ final class BatchController {
     if let isPaused {
       batch.lastKnownProgress.isPaused = isPaused
       batch.stopReason = nil
+      batch.awaitsStopReason = false
       batch.restoredStopReason = nil
       batch.marks.add(Mark(at: loop.now, kind: isPaused ? .paused : .resumed))
     }

@@ -68,6 +68,9 @@ final class BatchRecord {
   var lastShardError: String?
   /// Why this coordinator paused the batch.
   var stopReason: String?
+  /// Whether `stopReason` is still being redacted. Meanwhile the API does not report the pause, which a client would
+  /// take for a user's.
+  var awaitsStopReason = false
   /// Why an earlier coordinator paused the batch. It is not reported as `stop_reason`, because a client that reruns its
   /// job would see that field and give up.
   var restoredStopReason: String?

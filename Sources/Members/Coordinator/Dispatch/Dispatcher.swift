@@ -337,12 +337,13 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
       if let batch = ends.first.flatMap({ registry[$0.batch] }) { keeper.store(ends, of: batch) }
     case .attemptFailed(let attempt, let shard):
       if let batch = registry[attempt.batch] { keeper.recordFailedAttempt(attempt, reportedBy: shard, of: batch) }
-    case .stopped(let id, let reason): if let batch = registry[id] { controller.recordStop(of: batch, reason) }
+    case .stopped(let id, let cause): if let batch = registry[id] { controller.recordStop(of: batch, cause) }
     case .nodeLost(let loss): registry[loss.batch]?.recordNodeLoss(loss)
     case .paused(let pause): registry[pause.batch]?.recordPause(pause)
     case .batchEnded(let id, let progress):
       guard let batch = registry[id] else { return }
       batch.lastKnownProgress = progress
+      batch.awaitsStopReason = false
       keeper.end(batch, progress.adding(retried: batch.retriedBefore))
     case .read(let shard): transport.read(shard)
     case .recordIntent(let shard, let wireID, let indexes): transport.recordIntent(shard, wireID, indexes)

@@ -22,7 +22,7 @@ struct Pause {
   static func problems(among loads: [(batch: BatchRecord, load: BatchLoad)], _ secrets: SecretStore)
     -> [ClusterProblem]
   {
-    let paused = loads.filter { $0.batch.isPaused && !$0.load.isCancelled }
+    let paused = loads.filter { $0.batch.isPaused && !$0.batch.awaitsStopReason && !$0.load.isCancelled }
     var pauses: [UUIDv7: Pause] = Dictionary(minimumCapacity: paused.count)
     for (batch, load) in paused {
       pauses[batch.manifest.queue?.queue ?? batch.id, default: Pause(batch)].add(batch, waiting: load.counts.waiting)
@@ -45,7 +45,9 @@ struct Pause {
   }
 
   /// Why this or an earlier coordinator paused the batch. Nil if a user paused it.
-  private static func reason(of batch: BatchRecord) -> String? { batch.shownStopReason ?? batch.restoredStopReason }
+  private static func reason(of batch: BatchRecord) -> String? {
+    batch.shownStopReason ?? batch.restoredStopReason.map(withoutResponse)
+  }
 
   private func problem(_ secrets: SecretStore) -> ClusterProblem {
     let reason = Self.reason(of: representative)
@@ -54,7 +56,7 @@ struct Pause {
       .paused, reason == nil ? .warning : .error, of: subject, key: label.owner, tasks: tasks,
       message: message(reason, missingSecrets: secrets.missingNames(for: representative))
     ) {
-      $0.member("text", ifPresent: reason.map(Self.withoutResponse))
+      $0.member("text", ifPresent: reason)
       $0.member("in_doubt", ifPresent: representative.pendingDoubt?.cause.rawValue)
       if case let missing = secrets.missingNames(for: representative), !missing.isEmpty {
         $0.member("secrets", missing)
@@ -65,7 +67,7 @@ struct Pause {
   private func message(_ reason: String?, missingSecrets: [String]) -> String {
     let name = label.queue.map { "queue \($0)" } ?? "batch \(label.id.text)"
     let finding = "\(name) is paused with \(tasks.counted("waiting task"))"
-    let explained = reason.map { "\(finding): \(Self.withoutResponse($0))" } ?? finding
+    let explained = reason.map { "\(finding): \($0)" } ?? finding
     let secrets = missingSecrets.map { "--secret \($0)" }
     // For a doubt, the reason already includes the commands that resolve it.
     guard representative.pendingDoubt == nil else {
@@ -77,8 +79,8 @@ struct Pause {
     return "\(advice), with the old secrets unless you add new values, as in `--secret \(name)`"
   }
 
-  /// Removes the quoted server response from `reason`. A server that rejects a credential may echo it, and it cannot be
-  /// redacted without the task that contains it.
+  /// Removes the quoted server response from a stored reason. In a journal that 0.7.0 or an earlier release has
+  /// written, the response is unredacted, and may echo a credential.
   private static func withoutResponse(_ reason: String) -> String {
     // The reason has the form `…: 'RESPONSE'; expected …`.
     guard let start = reason.firstRange(of: ": '"), let end = reason.ranges(of: "'; expected").last else {

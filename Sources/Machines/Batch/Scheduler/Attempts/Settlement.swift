@@ -63,12 +63,10 @@ struct Settlement: Sendable {
 
   /// Handles the attempt results that a node has sent for a shard.
   ///
-  /// - Returns: the reason to pause the shard's batch; nil if the batch continues.
+  /// - Returns: why to pause the shard's batch; nil if the batch continues.
   mutating func settle(
     _ results: [AttemptResult], of shard: ShardID, _ suspender: inout Suspender, _ ledger: inout Ledger
-  )
-    -> String?
-  {
+  ) -> StopCause? {
     let batch = ledger.shards[shard].batch
     let node = ledger.shards[shard].node
     var attempts = 0
@@ -116,7 +114,7 @@ struct Settlement: Sendable {
       ledger.nodes[node].attemptsEnded(attempts, roundTrip: roundTrip, at: ledger.now)
     }
     ledger.agenda.touch(node)
-    return stopRules.takeReason()
+    return stopRules.takeCause()
   }
 
   /// Applies the outcome of one attempt to its task, which then ends or is queued to run again.

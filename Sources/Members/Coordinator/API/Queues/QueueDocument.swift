@@ -59,7 +59,9 @@ struct QueueDocument {
     object.member("owner", ifPresent: queue.owner)
     // Whether the queue retains results until a consumer acknowledges them.
     object.member("hold", queue.chain.holdsResults)
-    if unfinished.contains(where: \.isPaused) { object.member("paused", true) }
+    if unfinished.contains(where: \.isPaused), !unfinished.contains(where: \.awaitsStopReason) {
+      object.member("paused", true)
+    }
     object.member("stop_reason", ifPresent: unfinished.lazy.compactMap(\.shownStopReason).first)
     // A segment is in doubt, and paused, if another coordinator may already have run some of its tasks.
     object.member("in_doubt", ifPresent: unfinished.lazy.compactMap(\.pendingDoubt).first?.cause.rawValue)
