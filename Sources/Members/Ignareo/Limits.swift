@@ -213,6 +213,11 @@ package enum Limits {
   /// Limits on a worker's log output: the size of a line, and the lines per second. Excess output is only counted.
   static let workerLogLineBytes = 2_048
   static let maxWorkerLogLinesPerSecond = 100
+  /// How much of a worker's line is kept until its secrets have been masked.
+  static let workerRawLineBytes = workerLogLineBytes + SecretMask.lookaheadBytes
+  /// A worker process that has received this many distinct secrets, or this many bytes of them, is replaced.
+  static let maxWorkerSecrets = 1_024
+  static let maxWorkerSecretBytes = 256 << 10
 
   /// How often a draining node checks whether clients have read the last responses.
   package static let drainPoll = Duration.milliseconds(10)

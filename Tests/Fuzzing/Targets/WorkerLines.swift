@@ -16,7 +16,7 @@ func fuzzWorkerLines(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
       requirePause(failure.retryAfter)
       if let diagnostics = failure.diagnostics { requireJSON(diagnostics[...]) }
     case .stillRunning(_, let diagnostics): if let diagnostics { requireJSON(diagnostics[...]) }
-    case .log(_, let text): require(text.utf8.count <= Limits.workerLogLineBytes + 6, "a log line is not cut")
+    case .log(_, let text): require(text.utf8.count <= Limits.workerRawLineBytes + 3, "a log line is not cut")
     case .permit(let message): check(message)
     case .hello, .invalid: break
     }

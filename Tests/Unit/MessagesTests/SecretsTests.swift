@@ -15,6 +15,17 @@ import Testing
     #expect(texts == ["x " + Self.secret, "s3%2Fcr%22t%20%2B%C3%A9%26key", "{{$secret.A}}"])
   }
 
+  @Test("an excerpt shows no part of a secret, wherever it is cut")
+  func excerpt() {
+    let masks = [SecretMask([Self.secret]), SecretMask(["key!!"])]
+    let text = "xx s3%2fcr%22t+%2b%c3%a9%26key!! yy"
+    for limit in 0...text.utf8.count {
+      let shown = masks.excerpt(of: text.utf8, limit: limit)
+      #expect(shown.allSatisfy("xy …".contains) && shown.hasSuffix("…") == (limit < text.utf8.count), "\(shown)")
+    }
+    #expect(masks.excerpt(of: text.utf8, limit: 100) == "xx … yy")
+  }
+
   @Test(
     "no error or description contains a secret's value",
     arguments: ["{{$secret.B}}", "{{$secret.A|trim}}", "{{$secret.A"])

@@ -19,7 +19,8 @@ from ignareo.worker.channel import Channel
 
 VALUE_BYTES = 64 << 20
 """What a task may return; a node ends a worker that writes a longer line."""
-LINE_CHARACTERS = 2_048
+# The node logs less, but needs the rest to recognize a secret that its own cut would split.
+LINE_CHARACTERS = 6_144
 
 
 class Cancelled(BaseException):

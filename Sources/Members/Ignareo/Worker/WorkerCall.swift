@@ -53,7 +53,7 @@ final class WorkerCall: @unchecked Sendable {
   var onPermitWait: ((Bool) -> Void)?
   /// Identifies the task in the log. Nil unless a coordinator sent the task.
   var origin: (batch: String, index: UInt32)?
-  /// The secrets to redact from the task's output.
+  /// The secrets that the arguments may contain.
   var masks: [SecretMask] = []
   /// The uploaded Python program to run. Nil unless the call is submitted to `PythonPrograms`.
   var program: PythonProgram?
@@ -115,9 +115,6 @@ final class WorkerCall: @unchecked Sendable {
     gateContext = context
     if case .held(_, let process, _) = state { process.permits.change(id, to: context) }
   }
-
-  /// Returns a line of the task's output with its secrets redacted.
-  func masked(_ line: String) -> String { masks.reduce(line) { $1.text($0, mayBeTruncated: true) } }
 
   /// Records a cancellation or timeout. A waiting or parked call is unchanged, because the pool finishes it directly.
   func markStopped() {

@@ -8,7 +8,7 @@ enum WorkerMessage {
   case response(id: Int, Result<WorkerSuccess, TaskFailure>)
   /// The process reports that it is ready, and which features it supports.
   case hello(WorkerHello)
-  /// A line that a task has printed.
+  /// The start of a line that a task has printed.
   case log(id: Int, String)
   /// A reply to the node's request to cancel a task, saying that the task cannot be stopped yet. The bytes are JSON
   /// with the task's traceback, in the format of `TaskFailure.diagnostics`.
@@ -71,9 +71,7 @@ enum WorkerMessage {
   /// Parses a `log` or `running` message. Returns nil for any other line.
   private static func progress(of id: Int, _ line: JSONValue) -> WorkerMessage? {
     if let text = line["log"]?.string {
-      let isTruncated = text.utf8.count > Limits.workerLogLineBytes
-      return .log(
-        id: id, String(decoding: text.utf8.prefix(Limits.workerLogLineBytes), as: UTF8.self) + (isTruncated ? "…" : ""))
+      return .log(id: id, String(decoding: text.utf8.prefix(Limits.workerRawLineBytes), as: UTF8.self))
     }
     return line["running"]?.bool == true ? .stillRunning(id: id, diagnostics(in: line)) : nil
   }

@@ -1,8 +1,8 @@
 internal import JSON
 internal import Loop
 
-/// Forwards everything that a worker process prints, except its responses, to the node's log line by line. Lines over
-/// the rate limit are dropped, and only their count is logged.
+/// Forwards everything that a worker process prints, except its responses, to the node's log line by line, with its
+/// secrets masked. Lines over the rate limit are dropped, and only their count is logged.
 ///
 /// Guarded by: the thread of the worker pool's loop.
 final class WorkerOutputLogger: @unchecked Sendable {
@@ -12,11 +12,11 @@ final class WorkerOutputLogger: @unchecked Sendable {
   private let loop: EventLoop
   private let log: Log
   private var pid: Int32 = 0
-  private var lines = TruncatingLineSplitter(limit: Limits.workerLogLineBytes)
+  private var lines = TruncatingLineSplitter(limit: Limits.workerRawLineBytes)
   private var rateLimiter: LogRateLimiter
   private var summaryTimer: LoopTimer?
-  /// The last line of the process's standard error, which usually explains a crash.
-  private(set) var lastLine = ""
+  private var lastLine = ""
+  var secrets = ReceivedSecrets()
 
   init(_ specification: WorkerSpecification, number: Int, loop: EventLoop, log: Log) {
     worker = specification.name
@@ -27,23 +27,28 @@ final class WorkerOutputLogger: @unchecked Sendable {
   }
 
   /// Call this when a new child process starts.
-  func begin(pid: Int32) {
-    self.pid = pid
-    lastLine = ""
-  }
+  func begin(pid: Int32) { self.pid = pid }
 
   /// Logs a chunk of the process's standard error.
   func receiveStandardError(_ bytes: Span<UInt8>) { lines.feed(bytes) { logLine($0) } }
 
   /// Call this when the process has exited. Logs any unterminated last line and the count of dropped lines.
-  func end() {
+  ///
+  /// - Returns: the last line of the process's standard error, which usually explains a crash.
+  func end() -> String {
     lines.finish { logLine($0) }
     logDroppedCount()
+    defer {
+      lastLine = ""
+      secrets = ReceivedSecrets()
+    }
+    return secrets.excerpt(of: lastLine.utf8)
   }
 
   private func logLine(_ line: String) {
     lastLine = line
     guard mayLog() else { return }
+    let line = secrets.excerpt(of: line.utf8)
     log.relay("worker_says", ["worker": worker, "number": "\(number)", "pid": "\(pid)", "line": line])
   }
 
@@ -51,6 +56,7 @@ final class WorkerOutputLogger: @unchecked Sendable {
   func relay(_ line: String, of call: WorkerCall) {
     guard let (batch, index) = call.origin else { return logLine(line) }
     guard mayLog() else { return }
+    let line = secrets.excerpt(of: line.utf8)
     log.relay(
       "worker_says",
       ["worker": worker, "number": "\(number)", "pid": "\(pid)", "batch": batch, "task": "\(index)", "line": line])
@@ -58,18 +64,17 @@ final class WorkerOutputLogger: @unchecked Sendable {
 
   func relayTraceback(of failure: TaskFailure, of call: WorkerCall) {
     guard let json = failure.diagnostics, let text = JSONValue(trusted: json[...])["traceback"]?.string else { return }
-    for line in text.split(separator: "\n") { relay(call.masked(String(line)), of: call) }
+    for line in text.split(separator: "\n") { relay(String(line), of: call) }
   }
 
   /// Warns about a line of standard output that is not a valid response.
   func ignore(_ line: ArraySlice<UInt8>, because reason: String) {
     guard mayLog() else { return }
-    let isTruncated = line.count > Limits.workerLogLineBytes
-    let text = String(decoding: line.prefix(Limits.workerLogLineBytes), as: UTF8.self) + (isTruncated ? "…" : "")
     log.warning(
       "worker_output_ignored",
       [
-        "worker": worker, "number": "\(number)", "pid": "\(pid)", "cause": reason, "line": text,
+        "worker": worker, "number": "\(number)", "pid": "\(pid)", "cause": secrets.excerpt(of: reason.utf8),
+        "line": secrets.excerpt(of: line),
         "way_out": "write only responses to standard output, one per line; write everything else to standard error",
       ])
   }

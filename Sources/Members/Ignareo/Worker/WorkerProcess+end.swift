@@ -16,12 +16,13 @@ extension WorkerProcess {
   }
 
   private func handleExit(_ child: ChildProcess, _ termination: ProcessTermination) {
-    outputLogger.end()
+    let hadTooManySecrets = outputLogger.secrets.isFull
+    let lastLine = outputLogger.end()
     cancels.removeAll()
     permits.releaseAll()
     let calls = inFlight.takeAll(readBytes: child.writtenBytes - child.unreadBytes)
     let previousState = state
-    let report = WorkerExitReport(specification.name, number, child.pid, termination, outputLogger.lastLine)
+    let report = WorkerExitReport(specification.name, number, child.pid, termination, lastLine)
     if case .awaitingExit(_, let timer) = previousState { timer.cancel() }
     pool.processDidExit()
     for call in calls.read { call.finish(outcomeOfLostCall(call, report, previousState)) }
@@ -30,7 +31,7 @@ extension WorkerProcess {
     // browsers, which would accumulate with each timeout. `mark` is the inherited environment variable that identifies
     // them.
     if previousState.cause != nil || termination.wasSignaled { pool.terminateStrays(of: mark) }
-    restartOrClose(after: previousState, report, lostCallCount: calls.read.count)
+    restartOrClose(after: previousState, report, hadTooManySecrets: hadTooManySecrets, lostCallCount: calls.read.count)
     pool.dispatchQueuedCalls()
   }
 
@@ -58,15 +59,18 @@ extension WorkerProcess {
     }
   }
 
-  private func restartOrClose(after previousState: State, _ report: WorkerExitReport, lostCallCount: Int) {
+  private func restartOrClose(
+    after previousState: State, _ report: WorkerExitReport, hadTooManySecrets: Bool, lostCallCount: Int
+  ) {
+    let overflow = hadTooManySecrets ? "it had received too many secrets to mask" : nil
     if pool.isClosing || isRetired {
       let closing = specification.startsOnDemand ? "it is idle, or the node is stopping" : "the node is stopping"
-      logExit(
-        report, because: isRetired ? "it ran a task that could not be stopped" : closing, lostCallCount: lostCallCount)
+      let reason = isRetired ? overflow ?? "it ran a task that could not be stopped" : closing
+      logExit(report, because: reason, lostCallCount: lostCallCount)
       state = .closed
       pool.removeClosedProcesses()
     } else if case .stop? = previousState.cause {
-      logExit(report, because: "one of its tasks was cancelled or timed out", lostCallCount: lostCallCount)
+      logExit(report, because: overflow ?? "one of its tasks was cancelled or timed out", lostCallCount: lostCallCount)
       start()
     } else {
       backOff(after: report.summary(previousState.cause), lostCallCount: lostCallCount)

@@ -64,12 +64,11 @@ extension WorkerProcess {
     case .permit(let message): permits.handle(message, owner: permitOwner)
     case .log(let id, let text):
       guard let call = inFlight[id] else { return }
-      let line = call.masked(text)
-      call.output.append(line)
-      outputLogger.relay(line, of: call)
+      call.output.append(outputLogger.secrets.excerpt(of: text.utf8))
+      outputLogger.relay(text, of: call)
     case .stillRunning(let id, let diagnostics):
       guard let call = inFlight[id], call.isStopped else { return }
-      call.diagnostics = diagnostics
+      call.diagnostics = outputLogger.secrets.masking(diagnostics: diagnostics)
       abandon(call)
     case .response(let id, let result):
       // A stopped call is abandoned (finished without a response) if the process cannot cancel it. Its late response
@@ -84,7 +83,7 @@ extension WorkerProcess {
       backoff.recordResponse()
       pool.processDidRespond()
       call.source = hello?.source
-      switch result {
+      switch result.mapError(outputLogger.secrets.masking) {
       case .success(var success):
         // The value is a slice, so it keeps its whole buffer alive. A short line shares that buffer with other lines,
         // and a long line may consist mostly of added tasks. Copy the value if it is smaller than 64 KiB.

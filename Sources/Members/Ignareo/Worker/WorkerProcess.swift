@@ -101,6 +101,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   var hasCapacity: Bool {
     guard case .up(let child) = state, afterParsing == nil, !stopsAfterParsing, !isLoading else { return false }
     return inFlight.count + cancels.abandonedCount < specification.tasksPerProcess && !child.isCongested
+      && !outputLogger.secrets.isFull
   }
 
   /// Whether the process starts on demand and has not sent its `WorkerHello` yet. It gets no calls until then.
@@ -204,6 +205,12 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
       bytes += writer.bytes
     }
     inFlight.add(call, id: id, lineEnd: child.writtenBytes)
+    for mask in call.masks { outputLogger.secrets.add(mask) }
+    guard outputLogger.secrets.isFull else { return }
+    // Deferred, because the pool is dispatching, and starting the replacement would reenter that.
+    pool.loop.execute { [self, pool] in
+      if outputLogger.secrets.isFull, inFlight.count > 0 { pool.retire(self) }
+    }
   }
 
   private func reply(_ reply: PermitReply, to permit: Int) {
@@ -246,10 +253,10 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   }
 
   /// Call this when a call has ended. Dispatches queued calls, and terminates the process if it runs only abandoned
-  /// calls, which could not be stopped.
+  /// calls, which could not be stopped, or can take no more secrets.
   func slotFreed() {
     // `hasOverdue` means that a cancelled task is still running after its grace period.
-    if inFlight.count == 0, isRetired || cancels.hasOverdue { terminate(.stop) }
+    if inFlight.count == 0, isRetired || cancels.hasOverdue || outputLogger.secrets.isFull { terminate(.stop) }
     pool.dispatchQueuedCalls()
   }
 

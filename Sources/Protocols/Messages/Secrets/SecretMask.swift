@@ -11,6 +11,10 @@ package struct SecretMask: Sendable, Equatable {
   /// The minimum length of a secret whose Base64 forms are searched for. `basicAuthMatcher` covers shorter secrets.
   private static let minBase64Length = 8
 
+  /// How far past its limit `excerpt` reads, to recognize a secret that the cut would split.
+  package static let lookaheadBytes = 4 << 10
+
+  package let secrets: [String]
   /// The literal, percent-encoded, JSON-escaped and Base64 forms of the secrets, longest first.
   private let encodings: [[UInt8]]
   /// The matchers that find a secret, or one of its Base64 forms, with any of its characters escaped.
@@ -34,6 +38,7 @@ package struct SecretMask: Sendable, Equatable {
     func escape(_ text: String) -> String {
       String(decoding: JSONValue.string(text).bytes.dropFirst().dropLast(), as: UTF8.self)
     }
+    self.secrets = secrets.sorted()
     basicAuthMatcher = BasicAuthMatcher(secrets.filter { (1..<Self.minBase64Length).contains($0.utf8.count) })
     let secrets = secrets.filter { $0.utf8.count >= Self.minLength }
     let texts = Set(secrets.flatMap { Self.base64Encodings(of: $0) + [$0, PercentEncoding.encoded($0), escape($0)] })
@@ -71,10 +76,20 @@ package struct SecretMask: Sendable, Equatable {
   private func masking(
     _ text: String, _ escapedSecretMatchers: [EscapedSecretMatcher], mayBeTruncated: Bool,
     basicAuthMatcher: BasicAuthMatcher?
-  )
-    -> String
-  {
+  ) -> String {
     let bytes = Array(text.utf8)
+    let ranges = ranges(in: bytes, escapedSecretMatchers, mayBeTruncated: mayBeTruncated, basicAuthMatcher)
+    return ranges.isEmpty ? text : Redactor.masking(ranges, in: bytes)
+  }
+
+  fileprivate func ranges(inTruncated bytes: [UInt8]) -> [Range<Int>] {
+    ranges(in: bytes, escapedSecretMatchers, mayBeTruncated: true, basicAuthMatcher)
+  }
+
+  private func ranges(
+    in bytes: [UInt8], _ escapedSecretMatchers: [EscapedSecretMatcher], mayBeTruncated: Bool,
+    _ basicAuthMatcher: BasicAuthMatcher?
+  ) -> [Range<Int>] {
     var ranges = escapedSecretMatchers.flatMap { $0.ranges(in: bytes) } + (basicAuthMatcher?.ranges(in: bytes) ?? [])
     for encoding in encodings {
       let needle = mayBeTruncated ? Array(encoding.prefix(Self.minLength)) : encoding
@@ -86,7 +101,7 @@ package struct SecretMask: Sendable, Equatable {
         offset = isMatch ? end : start + 1
       }
     }
-    return ranges.isEmpty ? text : Redactor.masking(ranges, in: bytes)
+    return ranges
   }
 
   /// Masks secrets in the strings and member names of a JSON value. A number that contains a secret becomes a string.
@@ -113,5 +128,18 @@ package struct SecretMask: Sendable, Equatable {
       // Each Base64 character holds 6 bits. Drop the characters that hold bits from before or after the secret.
       return String(Base64.encode(bytes).prefix(bytes.count * 8 / 6).dropFirst((shift * 8 + 5) / 6))
     }
+  }
+}
+
+extension [SecretMask] {
+  /// Returns the first `limit` bytes of a text with the secrets masked. They are located before the text is cut, because
+  /// a part of one may be unrecognizable. A cut text ends with an ellipsis, by which `Redactor` finds a credential's
+  /// prefix.
+  package func excerpt(of text: some Collection<UInt8>, limit: Int) -> String {
+    let searched = [UInt8](text.prefix(limit + SecretMask.lookaheadBytes))
+    let shown = [UInt8](searched.prefix(limit))
+    var ranges = flatMap { $0.ranges(inTruncated: searched) }.filter { $0.lowerBound < limit }
+    if searched.count > limit, !ranges.contains(where: { $0.upperBound >= limit }) { ranges.append(limit..<limit) }
+    return Redactor.masking(ranges.map { $0.clamped(to: shown.indices) }, in: shown)
   }
 }
