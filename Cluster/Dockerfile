@@ -24,7 +24,8 @@ COPY --from=build /ignareo /usr/local/bin/ignareo
 USER 10001
 WORKDIR /var/lib/ignareo
 VOLUME /var/lib/ignareo
-# A container has an address of its own: both roles listen on all of it, on the same ports.
+# A container has an address of its own: both roles listen on all of it, on the same ports. So a member needs
+# credentials, or IGNAREO_INSECURE=true.
 ENV IGNAREO_HTTP=0.0.0.0:55555 IGNAREO_GOSSIP=0.0.0.0:7946
 EXPOSE 55555 7946 7946/udp
 # Docker may give each container a proxy, which could not reach the member.

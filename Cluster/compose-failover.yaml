@@ -6,6 +6,8 @@
 x-coordinator: &coordinator
   image: ignareo
   environment:
+    # The members have no credentials, so the coordinators' ports are published only on loopback.
+    IGNAREO_INSECURE: "true"
     IGNAREO_JOURNAL: postgres://ignareo@database/ignareo
     IGNAREO_JOURNAL_NAME: main
     IGNAREO_JOURNAL_KEY_FILE: /etc/ignareo/journal/key
@@ -43,7 +45,6 @@ services:
   coordinator-1:
     <<: *coordinator
     command: [coordinator, --name, coordinator-1]
-    # For this machine alone: any client that reaches the port may submit.
     ports: ["127.0.0.1:55555:55555"]
 
   coordinator-2:
@@ -54,6 +55,7 @@ services:
   node:
     image: ignareo
     command: [node, --join, "coordinator-1:7946,coordinator-2:7946"]
+    environment: {IGNAREO_INSECURE: "true"}
     depends_on: [coordinator-1, coordinator-2]
     deploy:
       replicas: 3

@@ -1,5 +1,6 @@
 # A coordinator and nodes, as many as you like. From the checkout's top directory:
 #   docker compose -f Cluster/compose.yaml up --scale node=5
+# The members have no credentials, so the coordinator's port is published only on loopback.
 services:
   coordinator:
     image: ignareo
@@ -7,7 +8,7 @@ services:
       context: ..
       dockerfile: Cluster/Dockerfile
     command: [coordinator, --name, coordinator]
-    # For this machine alone: any client that reaches the port may submit.
+    environment: {IGNAREO_INSECURE: "true"}
     ports: ["127.0.0.1:55555:55555"]
     volumes: ["data:/var/lib/ignareo"]
     restart: unless-stopped
@@ -17,6 +18,7 @@ services:
   node:
     image: ignareo
     command: [node, --join, "coordinator:7946"]
+    environment: {IGNAREO_INSECURE: "true"}
     depends_on: [coordinator]
     deploy:
       replicas: 3

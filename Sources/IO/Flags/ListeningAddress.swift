@@ -47,7 +47,7 @@ package enum ListeningAddress {
   private static let bindTimeout = Duration.seconds(300)
   private static let retryInterval = Duration.milliseconds(200)
 
-  /// Calls the `bind` closure and returns its result.
+  /// Calls the `bind` closure with `address`, and returns its result.
   ///
   /// If the port is in Linux's ephemeral port range, an outgoing connection may be using it as its source port. In that
   /// case, this function retries for up to `bindTimeout`. It fails immediately if another socket is listening on the
@@ -55,14 +55,15 @@ package enum ListeningAddress {
   ///
   /// - Parameter includingUDP: whether the port is also needed for UDP.
   package static func bind<Bound>(
-    _ authority: Authority, flag: String, includingUDP: Bool = false, on loop: EventLoop, log: Log,
-    _ bind: () throws(LoopError) -> Bound
+    _ address: SocketAddress, flag: String, includingUDP: Bool = false, on loop: EventLoop, log: Log,
+    _ bind: (SocketAddress) throws(LoopError) -> Bound
   ) async throws(StartError) -> Bound {
+    let authority = Authority(host: address.ip, port: address.port)
     let deadline = loop.now + bindTimeout
     var isLogged = false
     while true {
       let failure: LoopError
-      do throws(LoopError) { return try bind() } catch { failure = error }
+      do throws(LoopError) { return try bind(address) } catch { failure = error }
       guard failure.code == .addressInUse, authority.port != 0, loop.now < deadline,
         await isHeldByOutgoingConnection(authority.port, includingUDP, on: loop)
       else { throw StartError(flag: flag, authority: authority, because: failure) }

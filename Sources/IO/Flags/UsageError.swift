@@ -1,4 +1,4 @@
-/// An invalid command line or environment variable, with a one-line message that names the flag and the problem.
+/// An invalid command line or environment variable, with a message that names the flag and the problem.
 package struct UsageError: Error, Equatable, CustomStringConvertible {
   /// The status that the program exits with after printing `text` to standard error.
   package static let exitStatus: Int32 = 2

@@ -19,6 +19,11 @@ package enum LocalAddresses {
     }
   }
 
+  /// Returns whether a connection to `address` stays on this machine.
+  package static func contain(_ address: SocketAddress) -> Bool {
+    address.isLoopback || address.isUnspecified || all.contains { $0.address.ipBytes == address.ipBytes }
+  }
+
   /// Returns the source address that the routing table selects for `peer`, or nil if there is no route or no socket can
   /// be opened. It connects a UDP socket to find out, which sends nothing.
   package static func sourceAddress(toward peer: SocketAddress) -> SocketAddress? {

@@ -9,11 +9,13 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
   /// Whether this address stands for a Unix domain socket that only this process can use; see `inProcess(port:)`.
   private(set) var isInProcess = false
 
+  package static func loopback(port: UInt16) -> SocketAddress { SocketAddress(ipBytes: [127, 0, 0, 1], port: port)! }
+
   /// Returns an address that only this process can use; even other processes of the same user are rejected. It prints
   /// as 127.0.0.1, but is an abstract Unix domain socket whose listener checks each peer's PID. `port` is not a TCP
   /// port: it only distinguishes one in-process address from another.
   package static func inProcess(port: UInt16) -> SocketAddress {
-    var address = SocketAddress(ipBytes: [127, 0, 0, 1], port: port)!
+    var address = loopback(port: port)
     address.isInProcess = true
     return address
   }

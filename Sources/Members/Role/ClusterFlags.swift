@@ -25,31 +25,36 @@ package enum ClusterFlags {
   /// The maximum length in bytes of the gossip label, which separates clusters. Each gossip packet carries the label
   /// and encodes its length in one byte.
   private static let maxLabelBytes = 255
+  /// A seed is usually a coordinator.
+  private static let seedPort = MemberPort.gossip.defaultAddress(for: .coordinator).port
   /// Port 0 lets the kernel pick a free port.
   private static let listenAddress = FlagParser.value(
     "HOST:PORT", expecting: "HOST:PORT, such as 127.0.0.1:7946, [::1]:7946 or 0.0.0.0:0"
   ) { Authority($0) }
 
   package static func declarations(for role: MemberRole) -> [AnyFlag] {
-    let defaults = ClusterOptions(role: role)
+    func defaultText(_ port: MemberPort) -> String {
+      "default \(port.defaultAddress(for: role))" + (role == .node ? ", or the address that reaches --join" : "")
+    }
     return [
       Flag("name", .value("NAME"), "the member's name (default: host name and gossip port)", env: .read),
-      Flag("http", .value("HOST:PORT"), "HTTP API listen address (default \(defaults.http))", env: .read),
-      Flag(
-        "gossip", .value("HOST:PORT"), "gossip listen address, UDP and TCP (default \(defaults.membership.gossip))",
-        env: .read),
+      Flag("http", .value("HOST:PORT"), "HTTP API listen address (\(defaultText(.http)))", env: .read),
+      Flag("gossip", .value("HOST:PORT"), "gossip listen address, UDP and TCP (\(defaultText(.gossip)))", env: .read),
       Flag(
         "advertise", .value("HOST[:PORT]"), "host and gossip port for other members (default: the bound ones)",
         env: .read),
       Flag(
         "advertise-http", .value("HOST[:PORT]"), "HTTP address for other members, such as a mapped port", env: .read),
-      Flag("join", .list("HOST:PORT"), "seed members to join; a host name expands to all its addresses", env: .read),
+      Flag(
+        "join", .list("HOST[:PORT]"), "seed members (default port \(seedPort)); a name expands to all its addresses",
+        env: .read),
       Flag("profile", .value("lan|wan|local"), "gossip timing profile (default lan)", env: .read),
       Flag("gossip-key-file", .value("FILE"), "base64 keys, one per line: the first encrypts, all decrypt", env: .read),
       Flag("gossip-label", .value("LABEL"), "isolates clusters: gossip with another label is ignored", env: .read),
       Flag("gossip-compression", .boolean, "compress outgoing gossip; all members accept both forms", env: .read),
       Flag("allow-host", .list("NAME"), "extra Host name that browsers may use, such as a proxy's", env: .read),
       Flag("secure", .value("DIR"), "enable mTLS and tokens with a directory from `ignareo certs issue`", env: .read),
+      Flag("insecure", .boolean, "allow listening beyond loopback without credentials", env: .read),
       Flag("tls-cert", .value("FILE"), "TLS certificate chain (PEM)", env: .read),
       Flag("tls-key", .value("FILE"), "the certificate's private key", env: .read),
       Flag("tls-client-ca", .value("FILE"), "CA bundle for verifying peer certificates (mTLS)", env: .read),
@@ -68,16 +73,18 @@ package enum ClusterFlags {
   }
 
   package static func options(from flags: ScannedFlags, role: MemberRole) throws(UsageError) -> ClusterOptions {
-    var options = ClusterOptions(role: role)
+    var options = ClusterOptions()
     options.membership.name = try flags["name", .value("NAME", parse: checked(name:))]
-    options.http = try flags["http", listenAddress] ?? options.http
-    options.membership.gossip = try flags["gossip", listenAddress] ?? options.membership.gossip
+    options.http = try flags["http", listenAddress]
+    options.gossip = try flags["gossip", listenAddress]
+    options.membership.gossipHostName = options.gossip.flatMap { $0.hostIsIPAddress ? nil : $0.host }
+    options.isInsecure = flags.has("insecure")
     if let gossip = try flags["advertise", advertiseAddress] {
       options.membership.advertise = gossip.host
       options.membership.advertisedPort = gossip.port == 0 ? nil : gossip.port
     }
     options.membership.advertisedHTTP = try flags["advertise-http", advertiseAddress]
-    options.membership.join = try flags["join", .list("HOST:PORT") { try $0.map(seed) }]
+    options.membership.join = try flags["join", .list("HOST[:PORT]") { try $0.map(seed) }]
     options.membership.profile = try flags["profile", .choice(of: GossipProfile.self)] ?? options.membership.profile
     if let path = flags.text("gossip-key-file") {
       guard !path.isEmpty else { throw flags.error("gossip-key-file", "needs a file") }
@@ -90,10 +97,7 @@ package enum ClusterFlags {
     try readResources(flags, into: &options)
     // A member that authenticates its clients also guards against SSRF: its tasks may not connect to local or
     // cluster-internal addresses.
-    options.targets.deniesLocalTargets = options.credentials.tokens != nil || options.credentials.caBundle != nil
-    options.membership.isSecured =
-      options.targets.deniesLocalTargets && options.credentials.certificate != nil
-      && options.membership.gossipKeyFile != nil
+    options.targets.deniesLocalTargets = options.credentials.authenticatesClients
     options.logLevel = try flags["log-level", .choice(of: ClusterOptions.LogLevel.self)] ?? options.logLevel
     options.logFormat = try flags["log-format", .choice(of: ClusterOptions.LogFormat.self)] ?? options.logFormat
     options.drainTimeout = try flags["drain-timeout", .seconds] ?? options.drainTimeout
@@ -158,8 +162,8 @@ package enum ClusterFlags {
   }
 
   private static func seed(_ text: String) throws -> Authority {
-    if let authority = Authority(text), authority.port != 0 { return authority }
-    throw UsageError("'\(text)' is not HOST:PORT with a port from 1 to 65535, such as node-1.example:7946")
+    if let authority = Authority(text, defaultPort: seedPort), authority.port != 0 { return authority }
+    throw UsageError("'\(text)' is not HOST or HOST:PORT, such as host-1, 10.0.0.2:7947 or [fd00::1]")
   }
 
   private static func checked(host: String) throws -> String {

@@ -26,9 +26,13 @@ package struct ClusterOptions: Sendable {
     var format: Log.Format { self == .text ? .text : .json }
   }
 
-  package var membership: MembershipOptions
-  /// The listen address of the HTTP API; port 0 picks a free port.
-  package var http: Authority
+  package var membership = MembershipOptions()
+  /// The listen addresses of the HTTP API and of gossip. Port 0 picks a free port, and nil leaves the choice to
+  /// `MemberAddresses`.
+  package var http: Authority?
+  package var gossip: Authority?
+  /// Whether a port may leave loopback without credentials (`--insecure`).
+  package var isInsecure = false
   /// Additional host names that browsers may use in the `Host` header.
   package var allowedHosts: [String] = []
   /// The credential files for TLS and tokens. If there are none, the API is unauthenticated.
@@ -45,14 +49,24 @@ package struct ClusterOptions: Sendable {
   /// and the coordinator waits for the results of the tasks that are not safe to run twice (non-repeatable tasks).
   package var grace: Duration = .seconds(60)
 
-  /// Creates the default options for `role`.
-  package init(role: MemberRole) {
-    membership = MembershipOptions(role: role)
-    http = Authority(host: "127.0.0.1", port: role == .node ? 55568 : 55555)
+  package init() {}
+
+  /// Whether both ports have all their credentials.
+  var isSecured: Bool { MemberPort.allCases.allSatisfy { missingCredentials(of: $0) == nil } }
+
+  /// Names the flags that `port` still needs to be safe beyond loopback; nil if it has them.
+  func missingCredentials(of port: MemberPort) -> String? {
+    guard port == .http else { return membership.gossipKeyFile == nil ? "--gossip-key-file" : nil }
+    return switch (credentials.certificate != nil, credentials.authenticatesClients) {
+    case (true, true): nil
+    case (true, false): "--token-file or --tls-client-ca"
+    case (false, true): "--tls-cert"
+    case (false, false): "--tls-cert, and also --token-file or --tls-client-ca"
+    }
   }
 
   /// The host names by which clients may address this member: its listen, advertised and allowed hosts.
   package var hostNames: [String] {
-    [http.host, membership.advertise, membership.advertisedHTTP?.host].compactMap { $0 } + allowedHosts
+    [http?.host, membership.advertise, membership.advertisedHTTP?.host].compactMap { $0 } + allowedHosts
   }
 }

@@ -53,9 +53,8 @@ package final class RoleLifecycle: @unchecked Sendable {
   package let loop: EventLoop
   package let log: Log
   package let credentials: MemberCredentials
-  /// The SSRF guard, which restricts the destinations of the requests that tasks make; nil if there are no
-  /// restrictions.
-  package let targetGuard: TargetGuard?
+  /// The SSRF guard, which restricts the destinations of the requests that tasks make.
+  package let targetGuard: TargetGuard
   private var state = State.starting(mustStop: false)
   /// The Swift task that starts the role. Startup can take minutes, so a stop request cancels this task instead of
   /// waiting for it.
@@ -64,9 +63,8 @@ package final class RoleLifecycle: @unchecked Sendable {
   private var stopSignals = StopSignals()
   /// Reaps orphaned processes that were reparented to this one, so that they do not remain zombies.
   private var orphanReaper: OrphanReaper?
-  /// The timer for the next update of the SSRF guard's list of member addresses.
-  private var targetGuardUpdateTimer: LoopTimer?
-  private var listenAddresses: [SocketAddress] = []
+  /// Set before the role's `start` function runs.
+  private var resolvedAddresses: MemberAddresses?
   /// Terminates the process immediately with the given exit status, without cleanup.
   private let exitImmediately: (Int32) -> Void
   /// Announces that the member is ready. By default it prints the line to standard output.
@@ -84,7 +82,7 @@ package final class RoleLifecycle: @unchecked Sendable {
     self.announceReady = announceReady ?? { $0.write(log: log) }
     self.exitImmediately = exitImmediately
     self.credentials = MemberCredentials(options.credentials, credentials, role: role, on: loop, log: log)
-    targetGuard = options.targets.isEmpty ? nil : TargetGuard(options.targets)
+    targetGuard = TargetGuard(options.targets)
   }
 
   /// Runs a role on the calling thread until it stops.
@@ -139,7 +137,12 @@ package final class RoleLifecycle: @unchecked Sendable {
       }
       orphanReaper = OrphanReaper(on: loop)
       self.startupTask = loop.spawn { [self] in
-        do { started(try await start(self)) } catch { failed(error) }
+        do {
+          let addresses = try await MemberAddresses(resolving: options, role: role, on: loop, log: log)
+          try Exposure.check(addresses, of: options, role: role)
+          resolvedAddresses = addresses
+          started(try await start(self))
+        } catch { failed(error) }
       }
     }
     loop.run()
@@ -147,15 +150,28 @@ package final class RoleLifecycle: @unchecked Sendable {
     preconditionFailure("the loop of a \(role) stopped in state \(state)")
   }
 
-  /// Resolves the `--http` address and calls `bind` with it. Returns the bound address.
+  private var addresses: MemberAddresses {
+    guard let resolvedAddresses else { preconditionFailure("a \(role) needs its addresses before it has started") }
+    return resolvedAddresses
+  }
+
+  /// Whether the API is unauthenticated and listens beyond loopback.
+  package var isExposedUnauthenticated: Bool { !credentials.requiresAuthentication && !addresses.http.isLoopback }
+
+  /// Calls `bind` with the address of the HTTP API. Returns the bound address.
   package func listen(
     _ bind: (SocketAddress) throws(LoopError) -> SocketAddress
   ) async throws(StartError) -> SocketAddress {
-    let address = try await ListeningAddress.resolve(
-      options.http, flag: "--http", isSecured: options.membership.isSecured, on: loop, log: log)
-    return try await ListeningAddress.bind(options.http, flag: "--http", on: loop, log: log) { () throws(LoopError) in
-      try bind(address)
-    }
+    try await ListeningAddress.bind(addresses.http, flag: MemberPort.http.flag, on: loop, log: log, bind)
+  }
+
+  /// Binds the gossip port and starts to join the cluster. For the parameters, see `Membership.start`.
+  package func join(
+    http: SocketAddress, tags: [String: String] = [:], dataDirectory: String? = nil
+  ) async throws(StartError) -> Membership {
+    try await Membership.start(
+      options.membership, role: role, http: http, gossip: addresses.gossip, tags: tags, dataDirectory: dataDirectory,
+      on: loop, log: log)
   }
 
   /// Starts a drain, as SIGTERM does; used by `POST /drain`. Idempotent and safe to call from any thread.
@@ -178,9 +194,9 @@ package final class RoleLifecycle: @unchecked Sendable {
       ReadyLine(
         role: role, name: membership.name, http: http.description, gossip: membership.boundAddress.description))
     logLimits()
-    warnIfInsecure(running)
-    recordListenAddresses([http, membership.boundAddress])
-    watchMembers(membership)
+    if isExposedUnauthenticated { membership.updateMeta { $0.isUnauthenticated = true } }
+    watchCoordinators(membership)
+    TargetGuardUpdater.start(targetGuard, membership, http: http, on: loop)
     log.info(
       "ready",
       [
@@ -191,58 +207,12 @@ package final class RoleLifecycle: @unchecked Sendable {
     if mustStop { stop(because: "signal") }
   }
 
-  /// Returns whether the API is unauthenticated and bound to a non-loopback address.
-  package func isExposedUnauthenticated(at http: SocketAddress) -> Bool {
-    !credentials.requiresAuthentication && !http.isLoopback
-  }
-
-  private func warnIfInsecure(_ running: Running) {
-    if credentials.requiresAuthentication, !credentials.usesTLS, !running.http.isLoopback {
-      log.warning(
-        "tokens_in_the_clear",
-        [
-          "http": "\(running.http)", "effect": "anyone on the network path can read the tokens",
-          "way_out": "--tls-cert and --tls-key",
-        ])
-    }
-    guard isExposedUnauthenticated(at: running.http) else { return }
-    running.membership.updateMeta { $0.isUnauthenticated = true }
-    log.warning(
-      "open_door",
-      [
-        "http": "\(running.http)",
-        "effect": "anyone who can reach it can submit tasks, read all results and drain members",
-        "way_out": "`ignareo certs init DIR`, `ignareo certs issue NAME`, then --secure DIR/NAME on each member",
-      ])
-  }
-
-  /// Observes the member list for two purposes: to keep the SSRF guard's list of member addresses current, and to
-  /// record in `credentials` which members are coordinators. A client with a coordinator's certificate is granted more
-  /// access.
-  private func watchMembers(_ membership: Membership) {
+  /// Records in `credentials` which members are coordinators, because a client with a coordinator's certificate is
+  /// granted more access.
+  private func watchCoordinators(_ membership: Membership) {
     credentials.attach(to: membership)
     for member in membership.members { credentials.recordIfCoordinator(member) }
-    updateTargetGuard(membership)
-    membership.observe { [self, weak membership] _, member in
-      credentials.recordIfCoordinator(member)
-      // Coalesce the updates, since thousands of members may change at once.
-      guard let membership, targetGuard != nil, targetGuardUpdateTimer?.isPending != true else { return }
-      targetGuardUpdateTimer = loop.schedule(after: .milliseconds(100)) { [weak self, weak membership] in
-        if let self, let membership { updateTargetGuard(membership) }
-      }
-    }
-  }
-
-  /// Records this member's listen addresses, so that the SSRF guard can deny tasks access to them. The member list is
-  /// not enough: with a wildcard address or a mapped port, a member listens on addresses that it does not advertise.
-  private func recordListenAddresses(_ bound: [SocketAddress]) {
-    listenAddresses = bound.flatMap { address in
-      address.isUnspecified ? LocalAddresses.all.map { $0.address.with(port: address.port) } : [address]
-    }
-  }
-
-  private func updateTargetGuard(_ membership: Membership) {
-    targetGuard?.update(members: Set(membership.members.flatMap(\.listenAddresses) + listenAddresses))
+    membership.observe { [credentials] _, member in credentials.recordIfCoordinator(member) }
   }
 
   /// The lowest open file limit that causes no warning. Below it, file descriptors would run out before any other

@@ -36,6 +36,7 @@ class Member:
             addresses = ["--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0"]
         else:
             addresses = ["--http", "0.0.0.0:55555", "--gossip", "0.0.0.0:7946", "--advertise", machine.address]
+            addresses.append("--insecure")
         self.command = [*machine.prefix, PROGRAM, role, "--name", name, *addresses, *flags]
         self.start()
 

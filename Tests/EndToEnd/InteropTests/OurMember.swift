@@ -16,9 +16,8 @@ struct OurMember: Sendable {
   static func start(
     _ name: String, join: Authority?, keyFile: String?, compresses: Bool, label: String
   ) async throws -> OurMember {
-    var options = MembershipOptions(role: .node)
+    var options = MembershipOptions()
     options.name = name
-    options.gossip = Authority(host: "127.0.0.1", port: 0)
     options.join = join.map { [$0] } ?? []
     options.profile = .local
     options.gossipKeyFile = keyFile
@@ -29,7 +28,8 @@ struct OurMember: Sendable {
     let log = Log(level: .debug, format: .text) { lines.append($0) }
     let started = loop.spawn { [options] in
       try await Membership.start(
-        options, role: .node, http: SocketAddress(ip: "127.0.0.1", port: 55568)!, on: loop, log: log)
+        options, role: .node, http: SocketAddress(ip: "127.0.0.1", port: 55568)!, gossip: .loopback(port: 0), on: loop,
+        log: log)
     }
     return OurMember(loop: loop, membership: try await started.value, lines: lines)
   }

@@ -30,33 +30,18 @@ def call(member, path, body=None, method=None):
     return status, json.loads(text) if text.startswith("{") else text
 
 
-def test_the_readmes_secured_cluster_forms_with_debians_hosts_file(processes):
-    hosts = debian_hosts(processes, 3)
-    ignareo("certs", "init", "cluster")
-    ignareo("certs", "issue", "host-1", "node-*")
-    flags = "--secure cluster/host-1 --http host-1:55555 --gossip host-1:7946"
-    processes.member("coordinator", *flags.split(), on=hosts[0].enter)
-    for n in 2, 3:
-        flags = f"--secure cluster/node-any --http host-{n}:55568 --gossip host-{n}:7947 --join host-1:7946"
-        processes.member("node", *flags.split(), "--name", f"node-{n}", "--tag", f"n={n}", on=hosts[n - 1].enter)
-    client = ["--secure", "cluster", "--coordinator", "host-1:55555"]
-    write("tasks.ndjson", [json.dumps({**ECHO, "where": {"n": n}}) for n in "23"])
-    done = results(hosts[1].run(PROGRAM, "submit", "-o", "-", "tasks.ndjson", *client))
-    assert [(result["status"], result["node"]) for result in done] == [("ok", "node-2"), ("ok", "node-3")]
-    listing = hosts[0].run(PROGRAM, "nodes", *client)
-    assert all(address in listing for address in ("10.9.0.1:7946", "10.9.0.2:7947", "10.9.0.3:7947"))
-
-
 def test_an_unauthenticated_member_stays_on_loopback_and_warns(processes):
     (host,) = debian_hosts(processes, 1)
-    ready = processes.member("coordinator", "--http", "host-1:55555", "--gossip", "host-1:7946", on=host.enter)
+    flags = "--insecure --http host-1:55555 --gossip host-1:7946"
+    ready = processes.member("coordinator", *flags.split(), on=host.enter)
     assert (ready["http"], ready["gossip"]) == ("127.0.1.1:55555", "127.0.1.1:7946")
     assert pathlib.Path("log").read_text().count("listening_on_loopback") == 2
 
     processes.member("node", "--http", "localhost:0", on=host.enter, log="quiet")
     assert "listening_on_loopback" not in pathlib.Path("quiet").read_text()
 
-    processes.member("node", "--gossip", "0.0.0.0:7947", "--advertise", "host-1", on=host.enter, log="wildcard")
+    flags = "--insecure --gossip 0.0.0.0:7947 --advertise host-1"
+    processes.member("node", *flags.split(), on=host.enter, log="wildcard")
     until(lambda: "advertised_gossip=10.9.0.1:7947" in pathlib.Path("wildcard").read_text())
 
 
@@ -74,7 +59,7 @@ def test_an_unauthenticated_member_stays_on_loopback_and_warns(processes):
 def test_a_member_warns_when_it_advertises_a_name_of_loopback(processes, flags, warns):
     (host,) = debian_hosts(processes, 1)
     host.shell("echo 127.0.0.1 alias >> /etc/hosts")
-    processes.member("node", *flags.split(), on=host.enter)
+    processes.member("node", "--insecure", *flags.split(), on=host.enter)
     until(lambda: "advertised_gossip=" in pathlib.Path("log").read_text())
     assert ("advertising_loopback" in pathlib.Path("log").read_text()) == warns
 

@@ -53,9 +53,10 @@ class TwoHosts:
         self.second.shell("ip route add 10.9.1.0/24 via 10.9.0.1")
         write("nginx.conf", [CONFIGURATION])
         processes.start([*self.first.enter, "sh", "-c", f"echo; exec {NGINX} -p . -c nginx.conf -e stderr"])
-        processes.member("coordinator", "--http", "10.9.0.1:55555", "--gossip", "10.9.0.1:7946", on=self.first.enter)
+        flags = "--insecure --http 10.9.0.1:55555 --gossip 10.9.0.1:7946"
+        processes.member("coordinator", *flags.split(), on=self.first.enter)
         for name, host, number in ("a", self.first, 1), ("b", self.first, 1), ("c", self.second, 2):
-            flags = f"--name {name} --tag is={name} --http 10.9.0.{number}:0 --gossip 10.9.0.{number}:0"
+            flags = f"--insecure --name {name} --tag is={name} --http 10.9.0.{number}:0 --gossip 10.9.0.{number}:0"
             processes.member("node", *flags.split(), "--join", "10.9.0.1:7946", on=host.enter)
         until(pathlib.Path("nginx.pid").exists)
         self.run([json.dumps({"task": "echo", "where": {"is": name}}) for name in "abc"])

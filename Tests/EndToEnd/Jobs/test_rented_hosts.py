@@ -57,7 +57,7 @@ class Client:
 def test_nodes_whose_firewall_admits_only_the_coordinator_keep_their_tasks(processes):
     main, rented = debian_hosts(processes, 2)
     rented.shell(FIREWALL)
-    common = ["--profile", "local"]
+    common = ["--profile", "local", "--insecure"]
     processes.member("coordinator", "--http", "10.9.0.1:55555", "--gossip", "10.9.0.1:7946", *common, on=main.enter)
     for number in range(8):
         flags = f"--name n{number} --capacity 2 --http 10.9.0.2:0 --gossip 10.9.0.2:795{number} --join 10.9.0.1:7946"
@@ -92,7 +92,8 @@ def test_a_member_on_all_interfaces_advertises_its_route_to_the_cluster(processe
         host.shell(f"ip link add {interface} up type veth; ip addr add {address} dev {interface}")
 
     def advertised(*flags):
-        ready = processes.member("node", "--http", "0.0.0.0:0", "--gossip", "0.0.0.0:0", *flags, on=host.enter)
+        wildcards = ["--insecure", "--http", "0.0.0.0:0", "--gossip", "0.0.0.0:0"]
+        ready = processes.member("node", *wildcards, *flags, on=host.enter)
         node = json.loads(host.run("curl", "-s", f"127.0.0.1:{ready['http'].split(':')[1]}/nodes"))["nodes"][0]
         assert node["http"].split(":")[0] == node["gossip"].split(":")[0]
         return node["gossip"].split(":")[0]
@@ -123,9 +124,9 @@ def behind_nat(processes):
 
 def test_a_node_behind_nat_has_a_problem_also_while_it_is_dead(processes, behind_nat):
     main, laptop = behind_nat
-    flags = "--profile local --http 10.9.0.1:55555 --gossip 10.9.0.1:7946"
+    flags = "--insecure --profile local --http 10.9.0.1:55555 --gossip 10.9.0.1:7946"
     processes.member("coordinator", *flags.split(), on=main.enter)
-    flags = "--profile local --name laptop --http 0.0.0.0:55568 --gossip 0.0.0.0:7947 --join 10.9.0.1:7946"
+    flags = "--insecure --profile local --name laptop --http 0.0.0.0:55568 --gossip 0.0.0.0:7947 --join 10.9.0.1"
     processes.member("node", *flags.split(), on=laptop.enter)
     client = Client(main, "--coordinator", "10.9.0.1:55555")
     batch = client.run("submit", "--task", "echo", "--detach").stdout.strip()

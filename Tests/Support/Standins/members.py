@@ -175,6 +175,9 @@ def start(command: list[str]) -> int:
     host = os.environ.get("STANDINS_HOST", "")
     if host:
         end_all(place, lambda member: member["host"] == host)
+        if command[1] == "node":
+            # All hosts share one network here, so a node would find its seed on its own machine.
+            os.environ.update(IGNAREO_HTTP=f"{host}:55568", IGNAREO_GOSSIP=f"{host}:7947")
         command = ["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', host, *command]
     process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, start_new_session=True)
     member = {"host": host, "page": os.environ["STANDINS_PAGE"]}

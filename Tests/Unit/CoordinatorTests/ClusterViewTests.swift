@@ -14,9 +14,8 @@ import Testing
 /// A coordinator and fake nodes that find each other by real gossip.
 @Suite(.timeLimit(.minutes(2))) struct ClusterViewTests {
   private static func options(_ role: MemberRole, _ name: String, join: Authority?) -> MembershipOptions {
-    var options = MembershipOptions(role: role)
+    var options = MembershipOptions()
     options.name = name
-    options.gossip = Authority(host: "127.0.0.1", port: 0)
     options.profile = .local
     options.join = join.map { [$0] } ?? []
     return options
@@ -34,7 +33,8 @@ import Testing
       let service = CoordinatorService(loop: loop, journal: journal, log: .silent, keep: .standard)
       let http = try service.listen(SocketAddress(ip: "127.0.0.1", port: 0)!)
       let own = try await Membership.start(
-        options(.coordinator, "c1", join: nil), role: .coordinator, http: http, on: loop, log: .silent)
+        options(.coordinator, "c1", join: nil), role: .coordinator, http: http, gossip: .loopback(port: 0), on: loop,
+        log: .silent)
       let view = ClusterView(service: service, membership: own)
       service.serve(
         view.apiEnvironment, term: .transient(identity: "c1", now: WallClock.now, token: 1), raiseEpoch: { $1(nil) })
@@ -44,7 +44,8 @@ import Testing
         let node = try FakeNode(loop, name: name, capacity: 10, types: types, behaving)
         let address = SocketAddress(ip: "127.0.0.1", port: node.authority.port)!
         let member = try await Membership.start(
-          options(.node, name, join: seed), role: .node, http: address, on: loop, log: .silent)
+          options(.node, name, join: seed), role: .node, http: address, gossip: .loopback(port: 0), on: loop,
+          log: .silent)
         nodes.append((node, member))
       }
       let client = CoordinatorTestClient(loop, http)

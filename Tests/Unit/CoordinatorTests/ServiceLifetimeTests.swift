@@ -33,11 +33,11 @@ import Testing
       directory.remove()
     }
     let leaked = try await loop.spawn { () async throws -> [String] in
-      var options = MembershipOptions(role: .coordinator)
+      var options = MembershipOptions()
       options.name = "c1"
-      options.gossip = Authority(host: "127.0.0.1", port: 0)
       let address = SocketAddress(ip: "127.0.0.1", port: 0)!
-      let membership = try await Membership.start(options, role: .coordinator, http: address, on: loop, log: .silent)
+      let membership = try await Membership.start(
+        options, role: .coordinator, http: address, gossip: .loopback(port: 0), on: loop, log: .silent)
       defer { membership.close() }
       let watched = try await Self.serve(in: directory.path, at: address, membership)
       for _ in 0..<2_000 where watched.contains(where: { $0.object != nil }) {

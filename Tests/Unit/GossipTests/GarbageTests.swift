@@ -65,9 +65,8 @@ import Testing
       ("HTTP", Array("GET / HTTP/1.1\r\n\r\n".utf8), "unknown_type"), ("half a message", [6, 0x83], "truncated"),
     ] as [(String, [UInt8], String)])
   func streams(_ what: String, _ bytes: [UInt8], _ reason: String) async throws {
-    var options = MembershipOptions(role: .node)
+    var options = MembershipOptions()
     options.name = "a"
-    options.gossip = Authority(host: "127.0.0.1", port: 0)
     // The LAN profile's ten-second stream timeout lets the bytes arrive in time on a busy machine.
     options.profile = .lan
     let party = try await Party.start(options)
@@ -81,9 +80,8 @@ import Testing
 
   @Test("stalled streams beyond the stream limit do not prevent a member from joining")
   func membersComeFirst() async throws {
-    var options = MembershipOptions(role: .node)
+    var options = MembershipOptions()
     options.name = "a"
-    options.gossip = Authority(host: "127.0.0.1", port: 0)
     // The LAN profile lets streams stall for ten seconds.
     options.profile = .lan
     let party = try await Party.start(options)

@@ -112,9 +112,8 @@ import Testing
       ),
     ] as [(String, [UInt8], String)])
   func lyingStream(_ what: String, _ bytes: [UInt8], _ reason: String) async throws {
-    var options = MembershipOptions(role: .node)
+    var options = MembershipOptions()
     options.name = "a"
-    options.gossip = Authority(host: "127.0.0.1", port: 0)
     options.profile = .lan
     let party = try await Party.start(options)
     let stranger = try await Stranger.connect(to: party)

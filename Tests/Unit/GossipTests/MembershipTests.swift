@@ -65,11 +65,10 @@ import Testing
     // The seed is not running yet, so the member starts without detecting a conflict.
     let twin = try await Party.start("a", join: [gossip])
     #expect(await twin.on { $0.nameConflict } == nil)
-    var options = MembershipOptions(role: .node)
+    var options = MembershipOptions()
     options.name = "a"
-    options.gossip = gossip
     options.profile = .local
-    let holder = try await Party.start(options)
+    let holder = try await Party.start(options, at: gossip)
     // The member at the seed address started later, so it is the one that loses the name.
     let membership = holder.membership
     try await holder.waits("says that its name is taken") { _ in
@@ -104,11 +103,10 @@ import Testing
     let early = try await Party.start("early", join: [address])
     #expect(early.lines.text.contains("join_unreachable"))
     #expect(early.lines.text.contains("\(address)"))
-    var options = MembershipOptions(role: .node)
+    var options = MembershipOptions()
     options.name = "late"
-    options.gossip = address
     options.profile = .local
-    let late = try await Party.start(options)
+    let late = try await Party.start(options, at: address)
     try await early.sees("early", "late")
     await early.kill()
     await late.kill()
@@ -125,20 +123,20 @@ import Testing
 
   @Test("members form a cluster over IPv6")
   func version6() async throws {
-    var options = MembershipOptions(role: .node)
+    var options = MembershipOptions()
     options.name = "a"
-    options.gossip = Authority(host: "::1", port: 0)
+    let address = Authority(host: "::1", port: 0)
     options.profile = .local
     let first: Party
     do {
-      first = try await Party.start(options)
+      first = try await Party.start(options, at: address)
     } catch let error as StartError where error.text.contains("--gossip needs an address of this machine") {
       // This machine does not support IPv6.
       return
     }
     options.name = "b"
     options.join = [first.gossip]
-    let second = try await Party.start(options)
+    let second = try await Party.start(options, at: address)
     try await second.sees("a", "b")
     #expect(await second.members().map(\.gossip.ip) == ["::1", "::1"])
     await first.kill()
@@ -159,12 +157,11 @@ import Testing
     let parties = try await withThrowingTaskGroup { [addresses] group in
       for place in names.indices {
         group.addTask {
-          var options = MembershipOptions(role: .node)
+          var options = MembershipOptions()
           options.name = names[place]
-          options.gossip = addresses[place]
           options.profile = .local
           options.join = joined == "everybody" ? addresses : next[place].map { addresses[$0] }
-          return try await Party.start(options)
+          return try await Party.start(options, at: addresses[place])
         }
       }
       return try await group.reduce(into: [Party]()) { $0.append($1) }
@@ -181,12 +178,11 @@ import Testing
     for party in [first, second, third] { try await party.sees("a", "b", "c") }
     let gossip = first.gossip
     await first.kill()
-    var options = MembershipOptions(role: .node)
+    var options = MembershipOptions()
     options.name = "a"
-    options.gossip = gossip
     options.profile = .local
     let since = await second.members().first { $0.name == "a" }?.since
-    let again = try await Party.start(options)
+    let again = try await Party.start(options, at: gossip)
     for party in [again, second, third] { try await party.sees("a", "b", "c") }
     // The member was never declared dead, but its peers still detect the restart.
     try await second.waits("its new life is seen") { _ in second.lines.text.contains("member_restarted name=a") }
@@ -198,10 +194,8 @@ import Testing
   @Test("a port in use is a startup error that gives the address, the cause and the remedy")
   func portInUse() async throws {
     let first = try await Party.start("a")
-    var options = MembershipOptions(role: .node)
-    options.gossip = first.gossip
     do {
-      _ = try await Party.start(options)
+      _ = try await Party.start(MembershipOptions(), at: first.gossip)
       Issue.record("the second one started")
     } catch let error as StartError {
       let text = error.text.lowercased()
@@ -213,9 +207,9 @@ import Testing
 
   @Test("the default name ends with the gossip port, and a wildcard bind address is not advertised")
   func defaults() async throws {
-    var options = MembershipOptions(role: .node)
-    options.gossip = Authority(host: "0.0.0.0", port: 0)
-    let party = try await Party.start(options)
+    var options = MembershipOptions()
+    let wildcard = Authority(host: "0.0.0.0", port: 0)
+    let party = try await Party.start(options, at: wildcard)
     let membership = party.membership
     #expect(membership.name.hasSuffix("-\(membership.boundAddress.port)"))
     #expect(membership.boundAddress.isUnspecified && !membership.address.isUnspecified)
@@ -223,7 +217,7 @@ import Testing
     #expect(party.lines.text.contains("http_not_reachable") == !membership.address.isLoopback)
     await party.kill()
     options.advertise = "127.0.0.1"
-    let advertising = try await Party.start(options)
+    let advertising = try await Party.start(options, at: wildcard)
     #expect(advertising.membership.address.ip == "127.0.0.1")
     await advertising.kill()
   }

@@ -15,11 +15,10 @@ struct Party: Sendable {
   var gossip: Authority { Authority(host: membership.boundAddress.ip, port: membership.boundAddress.port) }
 
   static func options(
-    _ name: String, join: [Authority] = [], keyFile: String? = nil, role: MemberRole = .node
+    _ name: String, join: [Authority] = [], keyFile: String? = nil
   ) -> MembershipOptions {
-    var options = MembershipOptions(role: role)
+    var options = MembershipOptions()
     options.name = name
-    options.gossip = Authority(host: "127.0.0.1", port: 0)
     options.join = join
     options.profile = .local
     options.gossipKeyFile = keyFile
@@ -30,21 +29,23 @@ struct Party: Sendable {
     _ name: String, join: [Authority] = [], keyFile: String? = nil, role: MemberRole = .node,
     tags: [String: String] = [:], http: SocketAddress? = nil
   ) async throws -> Party {
-    let options = options(name, join: join, keyFile: keyFile, role: role)
+    let options = options(name, join: join, keyFile: keyFile)
     return try await start(options, role: role, tags: tags, http: http)
   }
 
   static func start(
-    _ options: MembershipOptions, role: MemberRole = .node, tags: [String: String] = [:],
+    _ options: MembershipOptions, at gossip: Authority = Authority(host: "127.0.0.1", port: 0),
+    role: MemberRole = .node, tags: [String: String] = [:],
     http: SocketAddress? = nil, dataDirectory: String? = nil
   ) async throws -> Party {
     let loop = try EventLoop.start(name: options.name ?? "member")
     let lines = LogLines()
     let log = Log(level: .debug, format: .text) { lines.append($0) }
     let http = try #require(http ?? SocketAddress(ip: "127.0.0.1", port: 55568))
+    let address = try #require(SocketAddress(ip: gossip.host, port: gossip.port))
     let start = loop.spawn {
       try await Membership.start(
-        options, role: role, http: http, tags: tags, dataDirectory: dataDirectory, on: loop, log: log)
+        options, role: role, http: http, gossip: address, tags: tags, dataDirectory: dataDirectory, on: loop, log: log)
     }
     do {
       return Party(loop: loop, membership: try await start.value, lines: lines)

@@ -15,9 +15,8 @@ import Testing
 
   /// Starts a coordinator without seeds, which can join only through the peers file in its data directory.
   private func remembering(_ name: String, in directory: String) async throws -> Party {
-    var options = MembershipOptions(role: .coordinator)
+    var options = MembershipOptions()
     options.name = name
-    options.gossip = Authority(host: "127.0.0.1", port: 0)
     options.profile = .local
     return try await Party.start(options, role: .coordinator, dataDirectory: directory)
   }

@@ -29,7 +29,7 @@ private func runRole(_ body: @escaping @Sendable () -> Int32) async throws -> In
 private func configuration() -> NodeConfiguration {
   var configuration = NodeConfiguration()
   configuration.cluster.http = Authority(host: "127.0.0.1", port: 0)
-  configuration.cluster.membership.gossip = Authority(host: "127.0.0.1", port: 0)
+  configuration.cluster.gossip = Authority(host: "127.0.0.1", port: 0)
   configuration.cluster.membership.profile = .local
   configuration.cluster.logLevel = .error
   configuration.loops = 2

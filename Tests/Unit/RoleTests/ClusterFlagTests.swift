@@ -25,14 +25,19 @@ import Testing
   @Test("a node and a coordinator have the documented defaults")
   func defaults() throws {
     let node = try options([])
-    #expect(node.http == Authority(host: "127.0.0.1", port: 55568))
-    #expect(node.membership.gossip == Authority(host: "127.0.0.1", port: 7947))
+    #expect(node.http == nil && node.gossip == nil && !node.isInsecure)
+    #expect(MemberPort.allCases.map { "\($0.defaultAddress(for: .node))" } == ["127.0.0.1:55568", "127.0.0.1:7947"])
     #expect(
       node.membership.profile == .lan && node.drainTimeout == .seconds(30) && node.membership.join.isEmpty
         && node.membership.name == nil)
     #expect(node.logLevel == .info && node.logFormat == .text)
-    let coordinator = ClusterOptions(role: .coordinator)
-    #expect(coordinator.http.port == 55555 && coordinator.membership.gossip.port == 7946)
+    #expect(MemberPort.allCases.map { $0.defaultAddress(for: .coordinator).port } == [55555, 7946])
+  }
+
+  @Test("a seed's port defaults to a coordinator's")
+  func seedPort() throws {
+    let seeds = try options(["--join", "host-1,10.0.0.1,[::1]"]).membership.join
+    #expect(seeds.map(\.description) == ["host-1:7946", "10.0.0.1:7946", "[::1]:7946"])
   }
 
   @Test("--flag=value, --flag value, comma-separated lists and repeated flags are parsed")
@@ -86,12 +91,12 @@ import Testing
         "flag --gossip: 'h:65536' is not HOST:PORT, such as 127.0.0.1:7946, [::1]:7946 or 0.0.0.0:0"
       ),
       (
-        ["--join", "a:1,b"],
-        "flag --join: 'b' is not HOST:PORT with a port from 1 to 65535, such as node-1.example:7946"
+        ["--join", "a:1,b:"],
+        "flag --join: 'b:' is not HOST or HOST:PORT, such as host-1, 10.0.0.2:7947 or [fd00::1]"
       ),
       (
         ["--join", "a:0"],
-        "flag --join: 'a:0' is not HOST:PORT with a port from 1 to 65535, such as node-1.example:7946"
+        "flag --join: 'a:0' is not HOST or HOST:PORT, such as host-1, 10.0.0.2:7947 or [fd00::1]"
       ),
       (["--profile", "moon"], "flag --profile: 'moon' is not one of lan, wan, local"),
       (["--drain-timeout", "-1"], "flag --drain-timeout: '-1' is not a number of seconds, such as 30 or 0.5"),

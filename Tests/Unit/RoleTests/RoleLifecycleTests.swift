@@ -19,17 +19,17 @@ import Testing
   }
 
   private static func options(drainTimeout: Duration = .seconds(30)) -> ClusterOptions {
-    var options = ClusterOptions(role: .node)
+    var options = ClusterOptions()
+    options.gossip = Authority(host: "127.0.0.1", port: 0)
     options.drainTimeout = drainTimeout
     options.membership = member("n")
     return options
   }
 
   private static func member(_ name: String) -> MembershipOptions {
-    var options = MembershipOptions(role: .node)
+    var options = MembershipOptions()
     options.name = name
     options.profile = .local
-    options.gossip = Authority(host: "127.0.0.1", port: 0)
     return options
   }
 
@@ -65,8 +65,7 @@ import Testing
     _ lifecycle: RoleLifecycle, _ events: EventLog, drain: @escaping @Sendable () async -> Void = {}
   ) async throws -> RoleLifecycle.Running {
     let http = SocketAddress(ip: "127.0.0.1", port: 55568)!
-    let membership = try await Membership.start(
-      lifecycle.options.membership, role: .node, http: http, on: lifecycle.loop, log: lifecycle.log)
+    let membership = try await lifecycle.join(http: http)
     return RoleLifecycle.Running(
       membership: membership, http: http,
       drain: {
@@ -146,6 +145,18 @@ import Testing
     #expect(events.all.contains("cancelled"))
   }
 
+  @Test("a member that would be exposed without credentials exits with status 2 before its role starts")
+  func exposed() async throws {
+    let events = EventLog()
+    var options = Self.options()
+    options.http = Authority(host: "0.0.0.0", port: 0)
+    let status = try await run(options, events) { lifecycle in
+      events.record("started")
+      return try await Self.serve(lifecycle, events)
+    }
+    #expect(status == 2 && events.all.isEmpty)
+  }
+
   @Test("a failed startup exits with the error's status and prints no ready line")
   func failedStart() async throws {
     let events = EventLog()
@@ -165,7 +176,8 @@ private struct Witness: Sendable {
     self.loop = loop
     membership = try await loop.spawn {
       try await Membership.start(
-        options, role: .node, http: SocketAddress(ip: "127.0.0.1", port: 55568)!, on: loop, log: .silent)
+        options, role: .node, http: SocketAddress(ip: "127.0.0.1", port: 55568)!, gossip: .loopback(port: 0), on: loop,
+        log: .silent)
     }.value
   }
 

@@ -3,6 +3,8 @@ import HTTP
 /// The fixed limits, sizes and intervals of `HTTPClient`. The client runs each request on one of two engines: its
 /// built-in HTTP/1.1 implementation or libcurl.
 package enum ClientLimits {
+  /// How much of a URL an error message quotes.
+  static let quotedURLBytes = 200
   // MARK: Messages
 
   /// The maximum size of a response's status line and headers, interim (1xx) responses included.

@@ -165,17 +165,19 @@ package final class HTTPClient: @unchecked Sendable {
       transfer.request.addressLog?.recordRefusal()
       return PrivateAddresses.denialMessage
     }
-    return transfer.request.isClusterInternal ? nil : configuration.targetGuard?.denial(of: route)
+    guard !transfer.request.isClusterInternal else { return nil }
+    return configuration.targetGuard.denial(of: route, after: transfer.redirects)
   }
 
-  /// Returns the reason why a transfer must not connect to `address`, or nil if it may. `host` is the target or the
-  /// proxy that the address belongs to. The check in `denial(of:for:)` is not enough, because DNS may have returned
-  /// other addresses since the hop started.
-  func denial(of host: String, at address: SocketAddress, for transfer: HTTPTransfer) -> String? {
+  /// Returns the reason why a transfer must not connect to `address`, or nil if it may. The address belongs to
+  /// `route.dialed`. The check in `denial(of:for:)` is not enough, because DNS may have returned other addresses since
+  /// the hop started.
+  func denial(ofDialing address: SocketAddress, on route: Route, for transfer: HTTPTransfer) -> String? {
     if transfer.request.forbidsPrivateAddresses, transfer.request.proxy == nil, PrivateAddresses.contain(address) {
       transfer.request.addressLog?.recordRefusal()
       return PrivateAddresses.denialMessage
     }
-    return transfer.request.isClusterInternal ? nil : configuration.targetGuard?.denial(of: host, at: address)
+    guard !transfer.request.isClusterInternal else { return nil }
+    return configuration.targetGuard.denial(ofDialing: address, on: route, after: transfer.redirects)
   }
 }

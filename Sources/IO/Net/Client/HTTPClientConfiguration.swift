@@ -36,8 +36,8 @@ package struct HTTPClientConfiguration: Sendable {
   /// The path of a PEM bundle of trusted CA certificates; nil if there is no bundle.
   package var caFile = CAFileCache.systemBundlePath
 
-  /// The SSRF protection that restricts where requests may go. If nil, all targets are allowed.
-  package var targetGuard: TargetGuard?
+  /// The SSRF protection that restricts where requests may go.
+  package var targetGuard = TargetGuard()
 
   /// Whether cleartext HTTP/1.1 requests go to a listener in this process, over a Unix domain socket, instead of to the
   /// URL's host. See `SocketAddress.inProcess`.

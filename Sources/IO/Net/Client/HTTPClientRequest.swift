@@ -1,5 +1,6 @@
 package import Clockwork
 package import HTTP
+import Messages
 
 /// An HTTP request with its options: timeouts, size limits, redirects, proxy and TLS. `HTTPClient` runs it as a
 /// transfer (`HTTPTransfer`), which covers the request and its redirects.
@@ -199,10 +200,11 @@ package struct HTTPClientRequest: Sendable {
     return method == "HEAD" ? "HEAD has no body" : nil
   }
 
-  /// The method and at most 200 characters of the URL. The URL's query and fragment are omitted, and everything before
-  /// an `@` is replaced with "…" to hide credentials.
-  var redactedSummary: String {
-    let text = url.prefix { $0 != "?" && $0 != "#" }.prefix(200)
-    return "\(method) \(text.lastIndex(of: "@").map { "…" + text[$0...] } ?? text)"
+  /// The method and the start of the URL, for error messages. The query and the fragment are omitted, and `secrets` and
+  /// everything before an `@` are replaced with "…".
+  func summary(masking secrets: [SecretMask]) -> String {
+    let text = url.prefix { $0 != "?" && $0 != "#" }
+    let shown = text.lastIndex(of: "@").map { Redactor.mask + text[$0...] } ?? text
+    return "\(method) \(secrets.excerpt(of: shown.utf8, limit: ClientLimits.quotedURLBytes))"
   }
 }

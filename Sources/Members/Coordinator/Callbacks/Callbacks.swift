@@ -64,9 +64,9 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   private(set) var failedTotal = 0
   private(set) var callsFailedTotal = 0
 
-  /// - Parameter targets: restricts the addresses that may be called (SSRF protection). Nil allows all.
+  /// - Parameter targets: restricts the addresses that may be called (SSRF protection).
   init(
-    rules: CallbackRules, targets: TargetGuard?, renderer: BatchRenderer, fencing: Fencing, journal: Journal,
+    rules: CallbackRules, targets: TargetGuard, renderer: BatchRenderer, fencing: Fencing, journal: Journal,
     loop: EventLoop, log: Log
   ) {
     self.rules = rules

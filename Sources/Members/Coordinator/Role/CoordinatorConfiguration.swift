@@ -18,7 +18,7 @@ package struct CoordinatorConfiguration: Sendable {
   package var callbackSecretFile: String?
 
   /// Creates a configuration with the documented defaults.
-  package init(cluster: ClusterOptions = ClusterOptions(role: .coordinator)) {
+  package init(cluster: ClusterOptions = ClusterOptions()) {
     self.cluster = cluster
     dataDirectory = "ignareo-data"
     journal = .files

@@ -64,10 +64,8 @@ package enum CoordinatorRole {
       let contents = try await BlockingCall.run("journal-open", on: lifecycle.loop) { opening.readBatches() }
       service.restore(contents)
     }
-    let membership = try await Membership.start(
-      lifecycle.options.membership, role: .coordinator, http: http, dataDirectory: configuration.dataDirectory,
-      on: lifecycle.loop, log: lifecycle.log)
-    service.isExposedUnauthenticated = lifecycle.isExposedUnauthenticated(at: http)
+    let membership = try await lifecycle.join(http: http, dataDirectory: configuration.dataDirectory)
+    service.isExposedUnauthenticated = lifecycle.isExposedUnauthenticated
     let view = ClusterView(service: service, membership: membership)
     service.serve(
       view.apiEnvironment, term: try await beginTerm(opening, membership.name, lifecycle),

@@ -70,7 +70,8 @@ final class CoordinatorService: @unchecked Sendable {
 
   init(
     loop: EventLoop, journal: Journal, log: Log, keep: Retention, callbacks rules: CallbackRules = CallbackRules(),
-    memory: Int = .max, requestBuilder: MemberRequestBuilder = MemberRequestBuilder(), targets: TargetGuard? = nil,
+    memory: Int = .max, requestBuilder: MemberRequestBuilder = MemberRequestBuilder(),
+    targets: TargetGuard = TargetGuard(),
     secrets vault: (any SecretVault)? = nil, directory: JournalDirectory? = nil, isEmbedded: Bool = false
   ) {
     loop.assertCurrent()

@@ -69,10 +69,7 @@ final class GroupMember: @unchecked Sendable {
     }
     try await database.create(identity: "\(options.name)-\(FencedWriter.makeToken())")
     try await checkSetup()
-    let membership = try await Membership.start(
-      lifecycle.options.membership, role: .coordinator, http: http, dataDirectory: configuration.dataDirectory,
-      on: loop,
-      log: log)
+    let membership = try await lifecycle.join(http: http, dataDirectory: configuration.dataDirectory)
     let address =
       membership.meta.http.map { lifecycle.credentials.url(of: membership.name, at: $0) } ?? "http://\(http)"
     let candidate = Candidate(database, follower, address: address, keyID: options.key?.id, on: loop)
@@ -231,7 +228,7 @@ final class GroupMember: @unchecked Sendable {
       }
       server.take()?.close()
       _ = try service.listen(http, names: configuration.cluster.hostNames, securedBy: lifecycle.credentials)
-      service.isExposedUnauthenticated = lifecycle.isExposedUnauthenticated(at: http)
+      service.isExposedUnauthenticated = lifecycle.isExposedUnauthenticated
       service.restore(succession.contents)
       let view = ClusterView(service: service, membership: membership, journalID: head.groupID)
       view.groupMetrics = api.groupMetrics

@@ -31,10 +31,9 @@ struct AdvertisedHost {
     guard let advertise = options.advertise else {
       // If `--gossip` is this machine's name and resolves to loopback, `ListeningAddress.resolve` may have replaced it
       // with the wildcard address. That is the case if `listening` is a wildcard although `--gossip` is a name.
-      let isWildcardForOwnName = listening.isUnspecified && !options.gossip.hostIsIPAddress
       host = nil
-      if isWildcardForOwnName {
-        candidates = await Self.addresses(forOwnName: options.gossip.host, options, on: loop)
+      if listening.isUnspecified, let name = options.gossipHostName {
+        candidates = await Self.addresses(forOwnName: name, options, on: loop)
       } else {
         candidates =
           listening.isUnspecified

@@ -10,16 +10,17 @@ extension Membership {
   ///
   /// - Parameters:
   ///   - http: the bound address of this process's HTTP API, from which the advertised HTTP address is derived.
+  ///   - gossip: the address to bind, for both UDP and TCP. Port 0 picks a port that is free for both.
   ///   - tags: this member's tags, shown at `/nodes`.
   ///   - dataDirectory: the directory in which peers are saved for rejoining after a restart; nil saves none.
   /// - Throws: if the port is in use, a flag is invalid, the key file cannot be read, or another member has the name.
   package static func start(
-    _ options: MembershipOptions, role: MemberRole, http: SocketAddress, tags: [String: String] = [:],
-    dataDirectory: String? = nil, on loop: EventLoop, log: Log
+    _ options: MembershipOptions, role: MemberRole, http: SocketAddress, gossip: SocketAddress,
+    tags: [String: String] = [:], dataDirectory: String? = nil, on loop: EventLoop, log: Log
   ) async throws(StartError) -> Membership {
     let deadline = loop.now + GossipLimits.predecessorTimeout
     while true {
-      let membership = try await bind(options, role: role, http: http, tags: tags, on: loop, log: log)
+      let membership = try await bind(options, role: role, http: http, gossip: gossip, tags: tags, on: loop, log: log)
       let outcome = await membership.begin(joining: options.join, savingPeersIn: dataDirectory)
       guard case .nameTaken(let other) = outcome else { return membership }
       // A killed process keeps its name until the cluster declares it dead. A member saves only other members as peers.
@@ -41,8 +42,8 @@ extension Membership {
 
   /// Reads the gossip keys, binds the gossip port and creates the `Membership`, which has not sent anything yet.
   private static func bind(
-    _ options: MembershipOptions, role: MemberRole, http: SocketAddress, tags: [String: String], on loop: EventLoop,
-    log: Log
+    _ options: MembershipOptions, role: MemberRole, http: SocketAddress, gossip: SocketAddress, tags: [String: String],
+    on loop: EventLoop, log: Log
   ) async throws(StartError) -> Membership {
     let keyring: Keyring?
     do throws(UsageError) {
@@ -59,18 +60,14 @@ extension Membership {
       overheadBytes: Envelope.overheadBytes(isEncrypted: keyring != nil, label: label))
     let envelope = Envelope(
       keyring: keyring, label: label, compresses: options.compressesGossip, maxPayloadBytes: configuration.payloadBytes)
-    let address = try await ListeningAddress.resolve(
-      options.gossip, flag: "--gossip", isSecured: options.isSecured, on: loop, log: log)
-    let host = try await AdvertisedHost(options, listening: address, on: loop, log: log)
+    let host = try await AdvertisedHost(options, listening: gossip, on: loop, log: log)
     // The relay forwards incoming messages to the `Membership`, which can be created only after the transport.
     let arrivals = ArrivalRelay()
     let transport = GossipTransport(
       loop: loop, envelope: envelope, timeout: configuration.streamTimeout, log: log
     ) { arrivals.membership?.receive($0) }
-    let bound = try await ListeningAddress.bind(
-      options.gossip, flag: "--gossip", includingUDP: true, on: loop, log: log
-    ) {
-      () throws(LoopError) in try transport.bind(address)
+    let bound = try await ListeningAddress.bind(gossip, flag: "--gossip", includingUDP: true, on: loop, log: log) {
+      address throws(LoopError) in try transport.bind(address)
     }
     do throws(StartError) {
       // The port is bound now. Do not `await` until the `Membership` is created: packets that arrive before then are

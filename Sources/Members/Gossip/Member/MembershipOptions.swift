@@ -8,8 +8,8 @@ package struct MembershipOptions: Sendable {
   /// The pattern of member names that this member's certificate allows, with a single `*`, such as `node-*`. If `name`
   /// is nil, the member's name is this pattern with the derived name in place of the `*`.
   package var namePattern = "*"
-  /// The address that gossip listens on, for both UDP and TCP. Port 0 picks a port that is free for both.
-  package var gossip: Authority
+  /// The host of `--gossip`, if it is a name.
+  package var gossipHostName: String?
   /// The host that other members connect to (`--advertise`). If nil, the bound address is advertised, or one of this
   /// machine's addresses if the bound address is a wildcard.
   package var advertise: String?
@@ -18,8 +18,6 @@ package struct MembershipOptions: Sendable {
   package var advertisedPort: UInt16?
   /// The advertise address of the HTTP API; port 0 stands for the bound port. Nil derives the address automatically.
   package var advertisedHTTP: Authority?
-  /// Whether all of these are configured: gossip encryption, TLS on the API, and client authentication on the API.
-  package var isSecured = false
   /// The gossip addresses of the seed members to join through (`--join`).
   package var join: [Authority] = []
   /// The kind of network that the gossip timings are tuned for.
@@ -35,8 +33,5 @@ package struct MembershipOptions: Sendable {
   /// Whether outgoing gossip is compressed. Compressed incoming gossip is always accepted.
   package var compressesGossip = false
 
-  /// Creates the default options of a role.
-  package init(role: MemberRole) {
-    gossip = Authority(host: "127.0.0.1", port: role == .node ? 7947 : 7946)
-  }
+  package init() {}
 }

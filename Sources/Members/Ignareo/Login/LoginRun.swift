@@ -45,7 +45,7 @@ package final class LoginRun: @unchecked Sendable {
     types.add(FlowTask.type(purpose: .login(checksLanding: checksLanding)) { [self] in session = $0 })
     task.forEachMember { fields.parseMember($0, $1) }
     let checkedTask = try CheckedTask(fields, bytes: task.bytes.count, types: types, secrets: ShardSecrets(secrets))
-    if let rules = node?.cluster.targets, !rules.isEmpty { http.targetGuard = TargetGuard(rules) }
+    if let rules = node?.cluster.targets { http.targetGuard = TargetGuard(rules) }
     let log = Log(level: .error, format: .text)
     let runner = LoopRunner(loop: loop, types: types, log: log, http: http)
     defer { runner.close() }

@@ -17,11 +17,10 @@ package final class EmbeddedNode: Sendable {
   package init(_ configuration: NodeConfiguration, port: UInt16, on loop: EventLoop, log: Log) throws {
     var types = TaskTypes.builtIn
     try types.addTypes(of: configuration)
-    let rules = configuration.cluster.targets
     service = NodeService(
       loops: try NodeRole.loops(configuration.loops, first: loop), capacity: configuration.capacity, types: types,
       connectionsPerHost: configuration.connectionsPerHost, memory: configuration.cluster.memory,
-      targets: rules.isEmpty ? nil : TargetGuard(rules), stores: configuration.stores,
+      targets: TargetGuard(configuration.cluster.targets), stores: configuration.stores,
       attemptLog: configuration.attemptLog, checkedSite: configuration.checkedSite, log: log)
     _ = try service.listen(.inProcess(port: port))
     // The endpoints for cluster membership respond with 404, because this node is not in a cluster.

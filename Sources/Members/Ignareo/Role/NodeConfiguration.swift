@@ -44,7 +44,7 @@ package struct NodeConfiguration: Sendable {
   package var checkedSite: CheckedSite?
 
   /// Creates a configuration with the documented defaults.
-  package init(cluster: ClusterOptions = ClusterOptions(role: .node)) {
+  package init(cluster: ClusterOptions = ClusterOptions()) {
     self.cluster = cluster
     loops = Self.cores
     capacity = Self.defaultCapacity(loops: loops, memory: cluster.memory)
@@ -76,7 +76,7 @@ package struct NodeConfiguration: Sendable {
     connectionsPerHost = try flags[.connectionsPerHost] ?? connectionsPerHost
     tags = Dictionary(try flags[.tag].map { ($0.key, $0.value) }) { _, last in last }
     workers = try WorkerFlags.specifications(from: flags, existing: types)
-    try meta(http: cluster.http).checkFits()
+    try meta(http: cluster.http ?? MemberPort.http.defaultAddress(for: .node)).checkFits()
   }
 
   private static func defaultCapacity(loops: Int, memory: Int) -> Int {

@@ -37,9 +37,7 @@ package enum NodeRole {
         http = try await lifecycle.listen { address throws(LoopError) in
           try service.listen(address, names: configuration.cluster.hostNames, securedBy: lifecycle.credentials)
         }
-        membership = try await Membership.start(
-          lifecycle.options.membership, role: .node, http: http, tags: configuration.tags, on: lifecycle.loop,
-          log: lifecycle.log)
+        membership = try await lifecycle.join(http: http, tags: configuration.tags)
       } catch {
         guard Task.isCancelled else { throw error }
         // A drain has interrupted the start. A program that embeds the node keeps running, so the port, threads and
@@ -47,7 +45,7 @@ package enum NodeRole {
         await lifecycle.loop.spawn { await service.close() }.value
         throw error
       }
-      service.isExposedUnauthenticated = lifecycle.isExposedUnauthenticated(at: http)
+      service.isExposedUnauthenticated = lifecycle.isExposedUnauthenticated
       serve(service, membership, resources, lifecycle)
       started(Node(name: membership.name, httpAddress: http.description, lifecycle: lifecycle))
       return RoleLifecycle.Running(

@@ -42,7 +42,7 @@ package final class NodeService: @unchecked Sendable {
   ///   - stores: the directories and S3 buckets that tasks may save files to or upload files from.
   package convenience init(
     loops: [EventLoop], capacity: Int, types: TaskTypes, connectionsPerHost: Int = Limits.connectionsPerHost,
-    memory: Int = .max, grace: Duration? = nil, targets: TargetGuard? = nil, stores: Stores = Stores(),
+    memory: Int = .max, grace: Duration? = nil, targets: TargetGuard = TargetGuard(), stores: Stores = Stores(),
     attemptLog: AttemptLog? = nil, checkedSite: CheckedSite? = nil, log: Log
   ) {
     var shards = ShardRegistry.Bounds(grace: grace ?? Limits.shardGrace)
@@ -55,7 +55,7 @@ package final class NodeService: @unchecked Sendable {
   /// - Parameter shards: the time and size limits for retaining coordinators' shards and their results.
   init(
     loops: [EventLoop], capacity: Int, types: TaskTypes, connectionsPerHost: Int = Limits.connectionsPerHost,
-    memory: Int = .max, shards: ShardRegistry.Bounds, targets: TargetGuard? = nil, stores: Stores = Stores(),
+    memory: Int = .max, shards: ShardRegistry.Bounds, targets: TargetGuard = TargetGuard(), stores: Stores = Stores(),
     attemptLog: AttemptLog? = nil, checkedSite: CheckedSite? = nil, log: Log
   ) {
     self.connectionsPerHost = connectionsPerHost

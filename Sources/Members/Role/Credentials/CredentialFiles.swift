@@ -35,6 +35,7 @@ package struct CredentialFiles: Sendable, Equatable {
   }
 
   package var isEmpty: Bool { certificate == nil && tokens == nil }
+  var authenticatesClients: Bool { tokens != nil || caBundle != nil }
   /// The files that other users on the machine must not be able to read.
   var secrets: [String] { [key, tokens].compactMap(\.self) }
 }

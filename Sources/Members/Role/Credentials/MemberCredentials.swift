@@ -57,7 +57,7 @@ package final class MemberCredentials: @unchecked Sendable {
 
   /// Whether the API requires a token or a client certificate.
   package var requiresAuthentication: Bool { authenticator != nil }
-  var usesTLS: Bool { loaded.tls != nil }
+  private var usesTLS: Bool { loaded.tls != nil }
 
   /// Returns the URL at which clients reach this member, given its `name` and its HTTP address `authority`. With TLS,
   /// clients verify the URL's host against the certificate. So if the certificate does not list `authority.host`, the

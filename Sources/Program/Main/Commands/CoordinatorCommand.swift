@@ -4,7 +4,7 @@ import Coordinator
 extension Command {
   static let coordinator = Command(
     "coordinator", "", "starts a coordinator, which accepts batches, schedules tasks and stores results",
-    examples: ["ignareo coordinator --http 10.0.0.1:55555 --gossip 10.0.0.1:7946"],
+    examples: ["ignareo coordinator --secure lock --http host-1:55555 --gossip host-1:7946"],
     details: """
       Prints one line on standard output when it is ready: {"event":"ready","role":"coordinator","name":…,"http":…}
       SIGTERM or SIGINT: accepts no new batches, waits for the running ones, leaves the cluster, exits 0.

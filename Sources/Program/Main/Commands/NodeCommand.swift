@@ -5,7 +5,7 @@ import Ignareo
 extension Command {
   static let node = Command(
     "node", "", "starts a node, which joins the cluster through gossip and runs tasks",
-    examples: ["ignareo node --http 10.0.0.7:55568 --gossip 10.0.0.7:7947 --join 10.0.0.1:7946"],
+    examples: ["ignareo node --secure lock --join host-1"],
     details: """
       Prints one line on standard output when it is ready: {"event":"ready","role":"node","name":…,"http":…}
       SIGTERM or SIGINT drains the node: it accepts no new tasks, finishes running ones, leaves the cluster and exits \

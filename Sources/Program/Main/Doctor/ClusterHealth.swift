@@ -141,7 +141,7 @@ enum ClusterHealth {
     let coordinator = response["nodes"]?.elements?.first { node in
       node["role"]?.string == "coordinator" && node["state"]?.string == "alive"
     }
-    let secureFlag = isSecured ? " --secure NODE-DIR" : ""
+    let secureFlag = isSecured ? " --secure NODE-DIR" : coordinator?["open"]?.bool == true ? " --insecure" : ""
     return "ignareo node --join \(coordinator?["gossip"]?.string ?? "HOST:PORT")\(secureFlag)"
   }
 }

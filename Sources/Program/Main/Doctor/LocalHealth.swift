@@ -8,8 +8,8 @@ import Role
 /// checks take the kernel's values as parameters, so that tests can supply their own.
 enum LocalHealth {
   /// The default gossip and HTTP ports of coordinators and nodes.
-  static let ports = [MemberRole.coordinator, .node].map { ClusterOptions(role: $0) }
-    .flatMap { [$0.membership.gossip.port, $0.http.port] }.map(Int.init).sorted()
+  static let ports = [MemberRole.coordinator, .node]
+    .flatMap { role in MemberPort.allCases.map { Int($0.defaultAddress(for: role).port) } }.sorted()
 
   static func diagnoses(data: String) -> [Diagnosis] {
     [

@@ -79,7 +79,7 @@ final class Lab: @unchecked Sendable {
     // Fixed ports are safe, because each machine has its own network namespace.
     let program = try Program(
       [nodes[name] == nil ? "coordinator" : "node", "--name", name, "--profile", "local"]
-        + ["--http", "0.0.0.0:55555", "--gossip", "0.0.0.0:7946", "--advertise", host.address]
+        + ["--http", "0.0.0.0:55555", "--gossip", "0.0.0.0:7946", "--advertise", host.address, "--insecure"]
         + join + (nodes[name] ?? []) + (grace[name].map { ["--grace", "\($0)"] } ?? []),
       on: host, environment: nodes[name] == nil ? ["IGNAREO_DATA": path("data-\(name)")] : [:])
     programs[name] = program

@@ -45,6 +45,13 @@ final class CurlExchange {
     startedAt = hop.startedAt
   }
 
+  /// The address that libcurl is connected to.
+  var peer: SocketAddress? {
+    if let relay { return relay.peer }
+    guard let easy = handle?.easy, let ip = shim_get_pointer(easy, CURLINFO_PRIMARY_IP) else { return nil }
+    return SocketAddress(ip: String(cString: ip.assumingMemoryBound(to: CChar.self)), port: route.dialed.port)
+  }
+
   /// The client's shared libcurl state: the multi handle, the pool of easy handles and the DNS cache.
   private var engine: CurlEngine { transfer.client.curl }
 
@@ -104,7 +111,7 @@ final class CurlExchange {
     let start = UnsafeRawPointer(address) + MemoryLayout<curl_sockaddr>.offset(of: \.addr)!
     let bytes = UnsafeRawBufferPointer(start: start, count: Int(address.pointee.addrlen))
     guard let dialed = SocketAddress(sockaddrBytes: bytes),
-      let denial = transfer.client.denial(of: route.dialed.host, at: dialed, for: transfer)
+      let denial = transfer.client.denial(ofDialing: dialed, on: route, for: transfer)
     else { return true }
     dialError = .denied(denial)
     return false

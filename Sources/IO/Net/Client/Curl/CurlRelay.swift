@@ -43,6 +43,8 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
 
   /// The connection to the server; nil once the whole response has been received.
   private var upstream: HTTP1Connection?
+  /// The address that `upstream` is connected to.
+  let peer: SocketAddress
   /// The timing of the request up to the handover, as measured by the built-in engine.
   let timing: HTTPClientTiming
   /// Whether the response began before the server had the whole request body. The rest of that body is not sent.
@@ -51,6 +53,7 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
 
   init(from upstream: HTTP1Connection, timing: HTTPClientTiming, on loop: EventLoop) throws(LoopError) {
     self.upstream = upstream
+    peer = upstream.peer
     self.timing = timing
     let listener = try InProcessListener(on: loop) { [unowned self] in didAccept($0) }
     state = .waiting(listener, bytes: [], closesAfterFlush: false)

@@ -70,6 +70,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   private var requestedAt = Instant.zero
   private var firstByteAt = Instant.zero
 
+  var peer: SocketAddress { tcp.peer }
+
   /// - Parameter peerOrigin: the client's state for the host and port that `tcp` is connected to: the server or its
   ///   proxy.
   init(

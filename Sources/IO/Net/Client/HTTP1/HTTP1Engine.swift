@@ -96,7 +96,8 @@ final class HTTP1Engine {
   /// `HTTPClient.denial`).
   func addresses(of origin: Origin, for transfer: HTTPTransfer) -> [SocketAddress] {
     if configuration.isInProcess { return [.inProcess(port: origin.port)] }
-    return origin.addresses.all.filter { transfer.client.denial(of: origin.host, at: $0, for: transfer) == nil }
+    guard let route = transfer.hop?.route else { return [] }
+    return origin.addresses.all.filter { transfer.client.denial(ofDialing: $0, on: route, for: transfer) == nil }
   }
 
   func close() {

@@ -23,10 +23,7 @@ enum PrivateAddresses {
   /// private.
   static func scope(of route: Route) -> AddressScope {
     let target = route.target
-    guard route.proxy == nil else {
-      let literal = SocketAddress(ip: String(target.host.prefix { $0 != "%" }), port: target.port)
-      return literal.map(contain) ?? TargetRules.isLocal(host: target.host) ? .private : .public
-    }
+    guard route.proxy == nil else { return target.presumedAddress.map(contain) == true ? .private : .public }
     let count = target.addresses.all.count(where: contain)
     return count == 0 ? .public : count == target.addresses.all.count ? .private : .mixed
   }

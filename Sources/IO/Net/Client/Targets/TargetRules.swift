@@ -38,7 +38,7 @@ package struct TargetRules: Sendable, Equatable {
   package init() {}
 
   /// Whether the rules deny nothing. This can be true even if `allowed` has entries.
-  package var isEmpty: Bool { denied.isEmpty && !deniesLocalTargets }
+  var isEmpty: Bool { denied.isEmpty && !deniesLocalTargets }
 
   /// Returns whether the address is loopback, unspecified, link-local or a cloud metadata endpoint.
   static func isLocal(_ address: SocketAddress) -> Bool {
@@ -47,6 +47,11 @@ package struct TargetRules: Sendable, Equatable {
 
   static func isLocal(host: String) -> Bool {
     localHosts.contains { Pattern.host($0).matches(host.withoutTrailingDot) }
+  }
+
+  /// Returns whether an allow rule names the host or its address.
+  func allows(_ host: String, at address: SocketAddress) -> Bool {
+    allowed.contains { $0.matches(address.effectiveAddress) || $0.matches(host.withoutTrailingDot) }
   }
 
   /// Returns the reason why `host` must not be reached at `address`, or nil if it may.

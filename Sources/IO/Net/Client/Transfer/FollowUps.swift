@@ -54,10 +54,11 @@ struct FollowUps {
   private mutating func follow(
     _ redirect: Redirect.Response, _ request: HTTPClientRequest, _ secrets: [SecretMask]
   ) throws(Failure) -> HTTPClientRequest {
+    var location: String { redirect.redactedLocation(masking: secrets) }
     guard redirectCount < request.maxRedirects else {
       throw Failure(
         code: .tooManyRedirects,
-        message: "more than \(request.maxRedirects) redirects, the last to \"\(redirect.redactedLocation)\""
+        message: "more than \(request.maxRedirects) redirects, the last to \"\(location)\""
       )
     }
     let url: WebURL
@@ -66,7 +67,7 @@ struct FollowUps {
     } catch {
       throw Failure(
         code: .badURL,
-        message: "the server redirects to \"\(redirect.redactedLocation)\", which is not a valid URL: \(error.text)")
+        message: "the server redirects to \"\(location)\", which is not a valid URL: \(error.text)")
     }
     switch Redirect.follow(request, status: redirect.status, to: url, secrets: secrets) {
     case .methodChangeRefused(let message): throw Failure(code: .badRequest, message: message)
@@ -78,7 +79,7 @@ struct FollowUps {
       throw Failure(
         code: .badRequest,
         message: "the server redirects with status \(redirect.status) to another origin, which must not receive the "
-          + "credentials in the body; if you trust \"\(redirect.redactedLocation)\", use that URL")
+          + "credentials in the body; if you trust \"\(location)\", use that URL")
     case .request(var next):
       if next.cookies != nil { CookieField.removeOverriddenCookies(&next.headers, setBy: redirect.headers) }
       redirectCount += 1

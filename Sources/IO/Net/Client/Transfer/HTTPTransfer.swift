@@ -1,6 +1,7 @@
 import Clockwork
 import HTTP
 import Loop
+import Messages
 
 /// An `HTTPClient` request in progress. It consists of one or more `Hop`s: the original request, and one for each
 /// redirect or authentication retry. The transfer feeds events to `TransferStateMachine` and performs the actions that
@@ -34,6 +35,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   @exclusivity(unchecked) private var machine: TransferStateMachine
   /// Decides whether a response needs another hop (`isPending`), and builds that hop's request.
   @exclusivity(unchecked) private var followUps = FollowUps()
+  @exclusivity(unchecked) private(set) var redirects = RedirectTrail()
   @exclusivity(unchecked) private var owner = TransferOwner.none
   @exclusivity(unchecked) private var observer: (any TransferObserver)?
   /// The head of the final response, that is, the one that causes no redirect or authentication retry.
@@ -188,7 +190,10 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     hop.didReceive(head)
     // Cookies are stored from redirect responses too, which is how login pages usually set them.
     request.cookies?.storeCookies(head.headers, from: hop.route.cookieOrigin(request.url))
-    if head.status >= 300 { followUps.inspect(head, of: request) }
+    if head.status >= 300 {
+      followUps.inspect(head, of: request)
+      if followUps.isRedirect { redirects.append(hop.serverAddress) }
+    }
     let callbacks: TransferOwner.Callbacks? = if case .streaming(let callbacks) = owner { callbacks } else { nil }
     if !followUps.isPending { self.head = head }
     let body = ResponseBody(of: self, destination: bodyDestination(head), stream: callbacks?.onBody)
@@ -428,8 +433,9 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   ) -> HTTPClientError? {
     if machine.isActive {
       let host = hop?.route.description ?? ""
+      let subject = host.isEmpty ? request.summary(masking: observer?.masks ?? []) : host
       failure = HTTPClientError(
-        code, host: host, "\(host.isEmpty ? request.redactedSummary : host): \(message)",
+        code, host: host, "\(subject): \(message)",
         isKnownUnprocessed: !machine.mayHaveBeenProcessed && hop?.isSent != true, certificate: certificate,
         response: head.map { HTTPClientError.Response(status: $0.status, url: $0.url) })
       handle(.abort)

@@ -59,6 +59,17 @@ final class Hop {
     }
   }
 
+  /// The address of the server that is responding. It comes from the connection, because the addresses of the host's
+  /// name may have changed since that was opened (DNS rebinding).
+  var serverAddress: SocketAddress? {
+    guard route.proxy == nil else { return route.target.presumedAddress }
+    return switch stage {
+    case .connection(let connection): connection.peer
+    case .curl(let exchange): exchange.peer
+    case .none, .lookup, .slotQueue, .poolQueue, .dial: nil
+    }
+  }
+
   /// Whether the response is complete, but the server has not yet received the whole request body.
   var awaitsDelivery: Bool { if case .connection(let connection) = stage { connection.awaitsDelivery } else { false } }
 

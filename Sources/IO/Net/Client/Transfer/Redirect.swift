@@ -26,15 +26,15 @@ enum Redirect {
       headers = head.headers
     }
 
-    /// The location for use in error messages, truncated to 200 bytes. Parts that may be secret are hidden: the query
-    /// and the fragment are removed, and the userinfo is replaced with "…".
-    var redactedLocation: String {
-      let shown = location.prefix { $0 != UInt8(ascii: "?") && $0 != UInt8(ascii: "#") }.prefix(200)
+    /// The start of the location, for error messages. Parts that may be secret are hidden: the query and the fragment
+    /// are removed, and the userinfo and `secrets` are replaced with "…".
+    func redactedLocation(masking secrets: [SecretMask]) -> String {
+      var shown = location.prefix { $0 != UInt8(ascii: "?") && $0 != UInt8(ascii: "#") }
       let host = shown.firstRange(of: Array("//".utf8)).map { shown[$0.upperBound...] } ?? []
-      guard let at = host.prefix(while: { $0 != UInt8(ascii: "/") }).lastIndex(of: UInt8(ascii: "@")) else {
-        return String(decoding: shown, as: UTF8.self)
+      if let at = host.prefix(while: { $0 != UInt8(ascii: "/") }).lastIndex(of: UInt8(ascii: "@")) {
+        shown.replaceSubrange(host.startIndex..<at, with: Redactor.mask.utf8)
       }
-      return String(decoding: shown[..<host.startIndex] + Array("…".utf8) + shown[at...], as: UTF8.self)
+      return secrets.excerpt(of: shown, limit: ClientLimits.quotedURLBytes)
     }
   }
 

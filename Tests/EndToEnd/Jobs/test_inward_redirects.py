@@ -1,0 +1,67 @@
+"""A site's redirect leads neither to a member nor, from another address, to this machine."""
+
+import json
+import pathlib
+import subprocess
+import sys
+
+import pytest
+from harness import PROGRAM, Site, ignareo, post, results, until, write
+
+# Redirects to the URL in the query. It is also a proxy that responds itself.
+SERVER = """
+import http.server
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        print(self.headers["Host"], file=open("requests", "a"))
+        target = self.path.partition("?")[2]
+        self.send_response(307 if target else 200)
+        self.send_header("Location", target)
+        self.end_headers()
+server = http.server.ThreadingHTTPServer(("0.0.0.0", 80), Handler)
+print(flush=True)
+server.serve_forever()
+"""
+
+
+def test_a_redirect_reaches_no_member_but_a_tasks_own_url_does(cluster):
+    members = cluster()
+    site = Site(lambda request: (307, "", {"Location": request.path[1:]}))
+    members.call("/queues/next", {}, method="PUT")
+    node, port = members.nodes[0], members.nodes[0].split(":")[1]
+    targets = [f"{node}/drain", f"localhost:{port}/drain", f"0.0.0.0:{port}/drain", f"{members.url[7:]}/batches"]
+    tasks = [post(f"{site.url}/http://{target}") for target in targets]
+    tasks.append(post(f"{members.url}/queues/next/tasks", json=[{"task": "echo"}]))
+    *redirected, direct = results(
+        ignareo("submit", write("tasks.ndjson", tasks), "-o", "-", "--coordinator", members.url).stdout
+    )
+    assert direct["status"] == "ok"
+    for error in (result["error"] for result in redirected):
+        assert (error["code"], error["may_have_executed"]) == ("forbidden_target", True)
+        assert "--allow-target" in error["message"]
+    assert len(site.requests) == len(targets)
+
+    members.call("/batches", {"tasks": [{"task": "echo"}], "callback_url": f"{site.url}/http://{node}/drain"})
+    until(lambda: "it responded with 307" in pathlib.Path("log").read_text())
+    assert "draining" not in pathlib.Path("log").read_text()
+
+
+@pytest.mark.parametrize("arguments", [{}, {"proxy": "http://127.0.0.1:80"}])
+def test_a_job_follows_no_redirect_from_another_address_to_this_machine(processes, arguments):
+    host = processes.machine("--net")
+    write("hosts", ["203.0.113.1 shop.test", "10.1.2.3 wiki.test", "127.0.0.1 localhost app.localhost"])
+    host.shell("mount --bind hosts /etc/hosts; ip link set lo up")
+    host.shell("for address in 203.0.113.1 10.1.2.3; do ip addr add $address dev lo; done")
+    processes.start([*host.enter, sys.executable, "-c", SERVER], stderr=subprocess.DEVNULL)
+
+    def run(chain, flags=""):
+        log = pathlib.Path(write("requests", []))
+        write("tasks.ndjson", [post("?".join(f"http://{name}/" for name in chain.split()), **arguments)])
+        (result,) = results(host.shell(f"{PROGRAM} run tasks.ndjson {flags} 2> messages || true"))
+        return result.get("error", {}).get("code"), " ".join(log.read_text().split())
+
+    assert run("shop.test app.localhost") == ("forbidden_target", "shop.test")
+    assert run("wiki.test 127.0.0.2") == ("forbidden_target", "wiki.test")
+    assert run("shop.test app.localhost", "--allow-target app.localhost") == (None, "shop.test app.localhost")
+    for chain in "shop.test wiki.test", "localhost 127.0.0.2", "localhost shop.test localhost":
+        assert run(chain) == (None, chain)
