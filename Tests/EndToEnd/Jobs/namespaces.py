@@ -25,10 +25,9 @@ class Processes:
         assert select.select([process.stdout], [], [], TIMEOUT_S)[0]
         return process, process.stdout.readline()
 
-    def member(self, *words, on=(), log="log"):
+    def member(self, *words, on=(), log="log", defaults=("--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0")):
         """Returns its ready line. `on` is a command prefix, such as a machine's `enter`."""
         with open(log, "a") as file:
-            defaults = ["--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0"]
             _, line = self.start([*on, PROGRAM, words[0], *defaults, *words[1:]], stderr=file)
         return json.loads(line)
 

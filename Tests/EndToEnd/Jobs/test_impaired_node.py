@@ -36,7 +36,8 @@ nft add rule inet broken input tcp sport 8080 tcp flags '&' psh == psh drop
 WORKER = """
 import json, os, sys, time
 for line in sys.stdin:
-    reply = {"error": {"message": "cannot connect to the database"}}
+    key = (json.loads(line)["args"] or {}).get("api_key", "")
+    reply = {"error": {"message": f"cannot connect to the database with {key}"}}
     if os.path.exists(sys.argv[1]):
         time.sleep(0.1)
         reply = {"value": None}
@@ -139,12 +140,15 @@ def test_tasks_leave_a_worker_that_fails_at_once_and_return_after_its_repair(clu
     write("database-a", [])
     write("database-b", [])
     run([{"task": "w", "where": {"is": name}} for name in "aabbcc"])
-    done, batch = run([{"task": "w"}] * 160)
+    done, batch = run([{"task": "w", "args": {"api_key": "made-up-key"}}] * 160)
     failed = [result["node"] for result in done if result["status"] != "ok"]
     assert set(failed) == {"c"}
     assert len(failed) <= 16
     problem = json.loads(members.call("/nodes/c")[1])["problem"]
-    assert "its 'w' tasks fail, but succeed on other nodes (internal: cannot connect to the database)" in problem
+    assert "its 'w' tasks fail, but succeed on other nodes (internal: cannot connect to the database with …)" in problem
+    log = pathlib.Path("log").read_text()
+    assert "node_impaired" in log
+    assert "made-up-key" not in log + members.call("/problems")[1]
     (group,) = json.loads(members.call(f"/batches/{batch}/errors")[1])["groups"]
     assert group["suspect_node"] == "c"
 

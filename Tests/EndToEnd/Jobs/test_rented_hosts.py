@@ -158,7 +158,7 @@ def test_the_guides_wireguard_recipe_connects_a_node_behind_nat(processes, behin
         for name, command in commands[2:4]:
             hosts[name].shell(f"{command} >> wg.log 2>&1")
         for (name, command), credentials in zip(commands[4:], ["cluster/host-1", "cluster/node-any"], strict=True):
-            processes.member(*command.replace("lock", credentials).split()[1:], on=hosts[name].enter)
+            processes.member(*command.replace("lock", credentials).split()[1:], on=hosts[name].enter, defaults=())
         client = Client(hosts["host-1"], "--secure", "cluster", "--coordinator", "host-1:55555")
         (result,) = results(client.run("submit", "--task", "echo", "-o", "-").stdout)
         (node,) = client.nodes().values()

@@ -38,6 +38,14 @@ final class ResultRedaction: @unchecked Sendable {
     }
   }
 
+  /// Redacts a text that quotes one task's error.
+  convenience init(
+    message: String, ofTask task: Int, in batch: BatchRecord, on loop: EventLoop, done: @escaping (String?) -> Void
+  ) {
+    let document = JSONValue.object { $0.member("message", message) }
+    self.init([(task, document)], of: batch, on: loop) { done($0?.first?["message"]?.string) }
+  }
+
   func run() {
     guard !pending.isEmpty else { return done(redacted) }
     // The average size of a task: the length of the batch's task log divided by its number of tasks.

@@ -1,7 +1,6 @@
 import Batch
 import Clockwork
 import Gate
-import JSON
 import Loop
 import Messages
 
@@ -43,9 +42,8 @@ final class BatchController {
     batch.awaitsStopReason = true
     batch.journal.append(.suspended(true, reason: Self.unknownStopReason), commits: true)
     markStopped(batch)
-    let document = JSONValue.object { $0.member("message", cause.reason) }
-    ResultRedaction([(cause.task, document)], of: batch, on: loop) { [self] redacted in
-      let reason = redacted?.first?["message"]?.string ?? Self.unknownStopReason
+    ResultRedaction(message: cause.reason, ofTask: cause.task, in: batch, on: loop) { [self] redacted in
+      let reason = redacted ?? Self.unknownStopReason
       logStop(of: batch, reason)
       guard exchange(&batch.awaitsStopReason, with: false) else { return }
       store(reason, in: batch)

@@ -24,6 +24,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   /// Whether the coordinator is shutting down. The result streams of idle batches then end, and their clients
   /// reconnect.
   private(set) var isDraining = false
+  let findings: FindingRedaction
 
   private let registry: BatchRegistry
   private let keeper: ResultKeeper
@@ -62,6 +63,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     self.transport = transport
     self.loop = loop
     self.log = log
+    findings = FindingRedaction(registry: registry, on: loop)
     fencing.delegate = self
     transport.dispatcher = self
     keeper.onStored = { [weak self] in self?.checkCapacity() }
@@ -180,6 +182,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   private func forget(_ name: String) {
     nodes.authorities[name] = nil
     refusals[name] = nil
+    findings.forget(node: name)
     transport.forget(node: name)
     leases.feed(.nodeGone(name))
     fencing.forget(name)
@@ -381,7 +384,8 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     // An ejected node gets no tasks at all. An impaired node fails some kinds of tasks, and still gets the others.
     case .ejected(let node):
       log.warning("node_ejected", ["node": node.name, "cause": node.cause, "effect": "its tasks run on other nodes"])
-    case .impaired(let node): log.warning("node_impaired", ["node": node.name, "problem": node.problem])
+    case .impaired(let node):
+      findings.redact(node) { [log] in log.warning("node_impaired", ["node": node.name, "problem": $0]) }
     case .restored(let node): log.info("node_restored", ["node": node])
     case .ignored(let reason): log.debug("input_ignored", ["why": "\(reason)"])
     }

@@ -50,8 +50,13 @@ struct MemberProblems {
 
   /// Returns the problems that `init` collected, plus those of the nodes that the scheduler finds unhealthy.
   ///
-  /// - Parameter unreachable: the nodes that gossip, but do not respond over HTTP.
-  func all(with scheduler: borrowing Scheduler, unreachable: [(name: String, cause: String)]) -> [ClusterProblem] {
+  /// - Parameters:
+  ///   - impaired: the redacted problems of the scheduler's impaired nodes.
+  ///   - unreachable: the nodes that gossip, but do not respond over HTTP.
+  func all(
+    with scheduler: borrowing Scheduler, impaired: [(node: String, text: String)],
+    unreachable: [(name: String, cause: String)]
+  ) -> [ClusterProblem] {
     let slowOrSuspect = scheduler.unresponsiveNodes
     let tasks = Dictionary(slowOrSuspect.map { ($0.name, $0.tasks) }, uniquingKeysWith: +)
     var listedNames: Set<String> = []
@@ -64,7 +69,7 @@ struct MemberProblems {
     for node in slowOrSuspect { add(node.name, node.availability == .slow ? .slow : .suspect) }
     for node in unreachable { add(node.name, .unreachable, node.cause) }
     for node in scheduler.ejectedNodes { add(node.name, .ejected, node.cause) }
-    for node in scheduler.impairedNodes { add(node.name, .impaired, node.problem) }
+    for (name, text) in impaired { add(name, .impaired, text) }
     for (name, problem) in reportedProblems {
       add(name, problem.severity == .error ? .impaired : .degraded, problem.text)
     }

@@ -57,8 +57,10 @@ final class ProblemWatch {
     defer { refreshDurations.record(MonotonicClock.now - start) }
     let report = makeReport?()
     if let report { members = MemberProblems(report, hasDatabase: hasDatabase, at: WallClock.now) }
+    let impaired = dispatcher.findings.impairments(in: dispatcher.scheduler)
     let problems = [
-      storageProblems(), members.all(with: dispatcher.scheduler, unreachable: nodes.findings.unreachable),
+      storageProblems(),
+      members.all(with: dispatcher.scheduler, impaired: impaired, unreachable: nodes.findings.unreachable),
       queues.all(at: now), schedules.problems, tasks.all(at: now), limits.all(at: now),
     ]
     for problem in list.update(Array(problems.joined()), at: now, WallClock.now) {

@@ -45,8 +45,10 @@ final class ClusterView: @unchecked Sendable {
         let scheduler = dispatcher.scheduler
         var diagnoses: [String: NodeDiagnosis] = Dictionary(minimumCapacity: members.count)
         for node in scheduler.ejectedNodes { diagnoses[node.name, default: NodeDiagnosis()].ejection = node.cause }
-        for node in scheduler.impairedNodes { diagnoses[node.name, default: NodeDiagnosis()].impairment = node.problem }
-        for (name, text) in scheduler.taskWarnings {
+        for (name, text) in dispatcher.findings.impairments(in: scheduler) {
+          diagnoses[name, default: NodeDiagnosis()].impairment = text
+        }
+        for (name, text) in dispatcher.findings.warnings(in: scheduler) {
           diagnoses[name, default: NodeDiagnosis()].taskWarning = text
         }
         // The nodes whose tasks may still turn out to be lost.

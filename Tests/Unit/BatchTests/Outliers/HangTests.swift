@@ -109,7 +109,7 @@ import Testing
     fleet.run(Array(own.dropLast()) + own.dropLast())
     let nodes = fleet.driver.scheduler.impairedNodes
     #expect(nodes.map(\.name) == (hosts == 5 ? ["c"] : []) && fleet.driver.impairments == nodes.map(\.name))
-    #expect(nodes.allSatisfy { $0.problem.contains("(timeout: shop.test: no route)") })
+    #expect(nodes.allSatisfy { $0.problem.text.contains("(timeout: shop.test: no route)") })
     fleet.breakNodes()
     fleet.driver.pass(.seconds(5))
     let batch = fleet.run([own[hosts]])
@@ -160,7 +160,7 @@ import Testing
     var fleet = Fleet()
     fleet.breakNodes("b", "c", with: Self.hang())
     fleet.run(Fleet.hosts(0..<90))
-    let problems = fleet.driver.scheduler.impairedNodes.map(\.problem)
+    let problems = fleet.driver.scheduler.impairedNodes.map(\.problem.text)
     #expect(problems.count == 2 && problems.count { $0.contains("It is suspended") } == 1)
   }
 }

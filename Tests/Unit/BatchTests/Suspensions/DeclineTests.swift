@@ -12,7 +12,9 @@ import Testing
     let batch = farm.submit(200)
     farm.pass(.seconds(5))
     let warnings = farm.driver.scheduler.taskWarnings
-    #expect(Array(warnings.keys) == ["c"] && warnings["c"]?.contains("\(batch.text) (internal: no database)") == true)
+    #expect(Array(warnings.keys) == ["c"])
+    #expect(warnings["c"]?.text.contains("\(batch.text) (internal: no database)") == true)
+    #expect(warnings["c"]?.quotes.map { "\($0.batch.text) \($0.text)" } == ["\(batch.text) internal: no database"])
     farm.finish(batch)
     #expect(farm.counts(batch)?.ok == 200 && farm.driver.ends[batch]?.values.allSatisfy { $0[0].attempts == 1 } == true)
     #expect(farm.attempts(on: "c", of: batch).count <= 8 && farm.driver.impairments.isEmpty)

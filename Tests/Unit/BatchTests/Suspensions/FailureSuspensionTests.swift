@@ -104,7 +104,7 @@ import Testing
     farm.complete(300)
     let warnings = farm.driver.scheduler.taskWarnings
     #expect(farm.problems.count == 1 && Set(farm.problems.keys).union(warnings.keys) == ["b", "c"])
-    #expect(warnings.values.map { $0.contains("It still gets them") } == [true])
+    #expect(warnings.values.map { $0.text.contains("It still gets them") && $0.quotes.count == 1 } == [true])
     farm.breakNodes()
     farm.complete(30)
     #expect(farm.driver.scheduler.taskWarnings.isEmpty)
@@ -118,7 +118,7 @@ import Testing
     farm.breakNodes("c", with: unstarted)
     let batch = farm.complete(30)
     #expect(farm.counts(batch)?.ok == 30 && farm.problems.isEmpty)
-    #expect(farm.driver.scheduler.taskWarnings.mapValues { $0.contains("no interpreter") } == ["c": true])
+    #expect(farm.driver.scheduler.taskWarnings.mapValues { $0.text.contains("no interpreter") } == ["c": true])
     farm.breakNodes()
     farm.start("c", process: restarts ? 2 : 1)
     #expect(farm.driver.scheduler.taskWarnings.isEmpty == restarts)

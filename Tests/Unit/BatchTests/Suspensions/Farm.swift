@@ -60,7 +60,7 @@ struct Farm {
   }
 
   var problems: [String: String] {
-    Dictionary(uniqueKeysWithValues: driver.scheduler.impairedNodes.map { ($0.name, $0.problem) })
+    Dictionary(uniqueKeysWithValues: driver.scheduler.impairedNodes.map { ($0.name, $0.problem.text) })
   }
 
   func counts(_ batch: UUIDv7) -> TaskCounts? { driver.ended[batch]?.counts }

@@ -24,7 +24,7 @@ import Testing
   private static func problems(_ members: ClusterMember..., hasDatabase: Bool = false) -> [String] {
     let report = NodesReport(members: members, loads: [:])
     return MemberProblems(report, hasDatabase: hasDatabase, at: Timestamp(milliseconds: 100 * 86_400_000))
-      .all(with: Scheduler(seed: 1), unreachable: [])
+      .all(with: Scheduler(seed: 1), impaired: [], unreachable: [])
       .map { "\($0.cause.kind) \($0.severity.name) \($0.subject.text)" }.sorted()
   }
 

@@ -59,8 +59,11 @@ extension AttemptError {
   var cause: String {
     let message = message
     let end = ["; ", " (", "\n"].compactMap { message.firstRange(of: $0)?.lowerBound }.min()
-    let text = message[..<(end ?? message.endIndex)].prefix(SchedulerLimits.maxCauseCharacters)
-    guard let name = code?.rawValue, !text.contains("\(name): ") else { return String(text) }
+    let whole = message[..<(end ?? message.endIndex)]
+    let start = whole.prefix(SchedulerLimits.maxCauseCharacters)
+    // By the ellipsis, `Redactor` recognizes a credential that is cut.
+    let text = start.endIndex < whole.endIndex ? "\(start)…" : String(start)
+    guard let name = code?.rawValue, !text.contains("\(name): ") else { return text }
     return "\(name): \(text)"
   }
 

@@ -4,22 +4,28 @@ package import Messages
 /// tasks that succeed on other nodes. Unlike an `EjectedNode`, it still gets other tasks.
 package struct ImpairedNode: Sendable {
   package let name: String
-  /// Describes what is wrong and how to fix it. Empty for a healthy node.
-  package let problem: String
+  /// Its text is empty for a healthy node.
+  package let problem: NodeFinding
   /// The error codes of the failures for which the node is proven broken and suspended.
   package let codes: [ErrorCode]
 
   init(_ node: NodeID, _ ledger: borrowing Ledger) {
     let proven = ledger.suspensions.all { $0.node == node && $0.isProven }
     let stores = ledger.failedStores.active(on: node, at: ledger.now).map {
-      "the store '\($0.store)' failed: \($0.message). Downloads avoid this node for a minute after each failure"
+      NodeFinding(
+        "the store '\($0.store)' failed: \($0.message). Downloads avoid this node for a minute after each failure")
     }
-    var problems = stores + proven.filter { $0.scope != .http }.map(Self.problem(withFailures:))
+    var problems =
+      stores
+      + proven.filter { $0.scope != .http }.map {
+        NodeFinding(Self.problem(withFailures: $0), quoting: $0.failure.quote)
+      }
     if let hangs = ledger.outliers.hangs(of: node) ?? proven.first(where: { $0.scope == .http })?.failure {
-      problems.append(Self.problem(withHangs: hangs, isSuspended: ledger.suspensions.contains(node, for: .http)))
+      let isSuspended = ledger.suspensions.contains(node, for: .http)
+      problems.append(NodeFinding(Self.problem(withHangs: hangs, isSuspended: isSuspended)))
     }
     name = ledger.nodes[node].name
-    problem = problems.joined(separator: ". Also, ")
+    problem = NodeFinding(joining: problems)
     codes = proven.compactMap(\.failure.code)
   }
 

@@ -134,26 +134,28 @@ extension Scheduler {
 
   /// The nodes that have a problem but are still in service.
   package var impairedNodes: [ImpairedNode] {
-    ledger.nodes.ids.lazy.map { ImpairedNode($0, ledger) }.filter { !$0.problem.isEmpty }
+    ledger.nodes.ids.lazy.map { ImpairedNode($0, ledger) }.filter { !$0.problem.text.isEmpty }
   }
 
   /// Warnings by node name, for nodes that fail some tasks without being impaired.
-  package var taskWarnings: [String: String] {
-    let failing = ledger.failingTypes.warnings.map { (ledger.nodes[$0.node].name, $0.text) }
-    return declinedPrograms.merging(failing) { "\($0). Also, \($1)" }
+  package var taskWarnings: [String: NodeFinding] {
+    let failing = ledger.failingTypes.warnings.map { (ledger.nodes[$0.node].name, $0.finding) }
+    return declinedPrograms.merging(failing) { NodeFinding(joining: [$0, $1]) }
   }
 
   /// Warnings by node name, for nodes that cannot load the uploaded Python program of a running batch. A program that
   /// fails to load on every node causes no warning.
-  private var declinedPrograms: [String: String] {
+  private var declinedPrograms: [String: NodeFinding] {
     // A suspension with a batch keeps that batch's tasks off a node that cannot load its program. It is unanimous if no
     // node is left that might load the program.
     let declines = ledger.suspensions.all { $0.scope.batch != nil && !ledger.suspensions.isUnanimous($0.scope) }
     return Dictionary(grouping: declines) { ledger.nodes[$0.node].name }.compactMapValues { declines in
       guard let first = declines.first, let batch = first.scope.batch else { return nil }
       let others = declines.count > 1 ? " and of \(declines.count - 1) more" : ""
-      return "it cannot load the Python program of batch \(ledger.batches[batch].id.text)\(others) "
+      let text =
+        "it cannot load the Python program of batch \(ledger.batches[batch].id.text)\(others) "
         + "(\(first.failure.cause)), so those tasks run on other nodes. Install the same packages as on the client"
+      return NodeFinding(text, quoting: first.failure.quote)
     }
   }
 

@@ -23,7 +23,7 @@ enum Declines {
   /// Handles a declined attempt by suspending its node for the batch's program.
   static func record(_ attempt: TypedAttempt, _ error: AttemptError, _ ledger: inout Ledger) {
     let node = attempt.node
-    let failure = FailureSummary(error, longest: attempt.duration)
+    let failure = FailureSummary(error, of: attempt.task, longest: attempt.duration)
     guard let program = program(of: attempt, ledger), ledger.nodes[attempt.type].nodes.count > 1,
       canSuspend(node, for: program, ledger)
     else { return }

@@ -10,19 +10,21 @@ struct FailingTypes: Sendable {
     case tooManySuspended
   }
 
-  private var failures: [NodeID: [String: (reason: Reason, cause: String)]] = [:]
+  private var failures: [NodeID: [String: NodeFinding]] = [:]
 
   var isEmpty: Bool { failures.isEmpty }
 
   /// What is wrong with each node, and how to fix it.
-  var warnings: [(node: NodeID, text: String)] {
-    failures.flatMap { node, types in
-      types.sorted { $0.key < $1.key }.map { (node, Self.warning(about: $0.key, $0.value.reason, $0.value.cause)) }
-    }
+  var warnings: [(node: NodeID, finding: NodeFinding)] {
+    failures.flatMap { node, types in types.sorted { $0.key < $1.key }.map { (node, $0.value) } }
   }
 
-  mutating func record(_ reason: Reason, _ error: AttemptError, of type: String, on node: NodeID) {
-    failures[node, default: [:]][type] = (reason, error.cause)
+  mutating func record(_ reason: Reason, _ error: AttemptError, of attempt: TypedAttempt) {
+    let type = attempt.constraint.type
+    let cause = error.cause
+    // A worker that could not start has not seen the task.
+    let quote = reason == .workerStart ? nil : NodeFinding.Quote(cause, of: attempt.task)
+    failures[attempt.node, default: [:]][type] = NodeFinding(Self.warning(about: type, reason, cause), quoting: quote)
   }
 
   mutating func remove(_ type: String, on node: NodeID) {

@@ -66,7 +66,7 @@ struct Suspender: Sendable {
       SuspensionControl.recordFailure(attempt.scope, by: attempt, error, &ledger)
       if attempt.scope != .http { recordFailure(attempt, error, &ledger) }
     case .workerStartFailure(let error):
-      ledger.failingTypes.record(.workerStart, error, of: attempt.constraint.type, on: attempt.node)
+      ledger.failingTypes.record(.workerStart, error, of: attempt)
     case .decline, .inconclusive: break
     }
   }
@@ -115,10 +115,10 @@ struct Suspender: Sendable {
       guard ledger.suspensions.all(for: scope).contains(where: { $0.isProven && $0.constraint == constraint }) else {
         return
       }
-      return ledger.failingTypes.record(.tooManySuspended, error, of: constraint.type, on: node)
+      return ledger.failingTypes.record(.tooManySuspended, error, of: attempt)
     }
     let streak = rates.streak(of: node)
-    let failure = FailureSummary(error, longest: streak.longest)
+    let failure = FailureSummary(error, of: attempt.task, longest: streak.longest)
     suspend(
       Suspension(of: node, for: scope, among: constraint, failure, watchedSince: streak.since, at: ledger.now), &ledger)
   }

@@ -109,8 +109,8 @@ struct Suspension: Sendable {
     return probeFailedAt.map { dispatchedAt <= $0 } == true && markProven()
   }
 
-  mutating func recordFailure(_ error: AttemptError, lasting duration: Duration) {
-    failure = FailureSummary(error, longest: max(failure.longest, duration))
+  mutating func recordFailure(_ error: AttemptError, of attempt: TypedAttempt) {
+    failure = FailureSummary(error, of: attempt.task, longest: max(failure.longest, attempt.duration))
   }
 
   /// Sets `isProven`, and returns true if it was not set before.
@@ -122,12 +122,14 @@ struct FailureSummary: Sendable {
   let code: ErrorCode?
   /// The error code and the start of the error message. See `AttemptError.cause`.
   let cause: String
+  /// `cause` with the task whose credentials it may echo. Nil if the failure is a request's that got no response.
+  let quote: NodeFinding.Quote?
   let longest: Duration
 
-  init(_ error: AttemptError, longest: Duration) {
+  init(_ error: AttemptError, of task: TypedAttempt.TaskIdentity? = nil, longest: Duration) {
     code = error.code
     cause = error.cause
+    quote = task.map { NodeFinding.Quote(error.cause, of: $0) }
     self.longest = longest
   }
-
 }

@@ -30,7 +30,7 @@ enum SuspensionControl {
     // An `http` suspension is for hangs (sent requests without a response), so other failures do not confirm it.
     let isSameKind = scope != .http || error.isHang
     if isSameKind {
-      ledger.suspensions.update(attempt.node, for: scope) { $0.recordFailure(error, lasting: attempt.duration) }
+      ledger.suspensions.update(attempt.node, for: scope) { $0.recordFailure(error, of: attempt) }
     }
     guard suspension.probe == attempt.shard else { return }
     // A failed probe is evidence against the node only if no other task of the scope is still running there
