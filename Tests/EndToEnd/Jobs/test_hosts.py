@@ -14,7 +14,7 @@ import threading
 import time
 
 import pytest
-from harness import PROGRAM, TIMEOUT_S, ignareo, results, until, write
+from harness import TIMEOUT_S, ignareo, results, until, write
 from namespaces import debian_hosts
 
 ECHO = {"task": "echo"}

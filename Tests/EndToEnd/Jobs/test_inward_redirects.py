@@ -1,6 +1,5 @@
 """A site's redirect leads neither to a member nor, from another address, to this machine."""
 
-import json
 import pathlib
 import subprocess
 import sys

@@ -169,8 +169,8 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     loop.execute { [self] in withExtendedLifetime(self) { process.start() } }
   }
 
-  /// Replaces a process that runs a task that cannot be stopped, or that can take no more secrets. If too many processes
-  /// are already retired, the process stays in service until one of those exits.
+  /// Replaces a process that runs a task that cannot be stopped, or that can take no more secrets. If too many
+  /// processes are already retired, the process stays in service until one of those exits.
   func retire(_ process: WorkerProcess) {
     guard !isClosing, retired.count < Limits.maxRetiringProcesses,
       let slot = processes.firstIndex(where: { $0 === process })

@@ -132,9 +132,9 @@ package struct SecretMask: Sendable, Equatable {
 }
 
 extension [SecretMask] {
-  /// Returns the first `limit` bytes of a text with the secrets masked. They are located before the text is cut, because
-  /// a part of one may be unrecognizable. A cut text ends with an ellipsis, by which `Redactor` finds a credential's
-  /// prefix.
+  /// Returns the first `limit` bytes of a text with the secrets masked. They are located before the text is cut,
+  /// because a part of one may be unrecognizable. A cut text ends with an ellipsis, by which `Redactor` finds a
+  /// credential's prefix.
   package func excerpt(of text: some Collection<UInt8>, limit: Int) -> String {
     let searched = [UInt8](text.prefix(limit + SecretMask.lookaheadBytes))
     let shown = [UInt8](searched.prefix(limit))
