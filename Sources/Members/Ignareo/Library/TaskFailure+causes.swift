@@ -26,7 +26,7 @@ extension TaskFailure {
     var failure = self
     failure.message = mask.text(message, mayBeTruncated: true)
     failure.pointer = pointer.map { mask.text($0) }
-    failure.diagnostics = diagnostics.map { Array(mask.value(JSONValue(trusted: $0[...])).bytes) }
+    failure.diagnostics = diagnostics.map { Array(mask.value(JSONValue(trusted: $0[...]), mayBeTruncated: true).bytes) }
     failure.responseText = responseText.map { mask.text($0, mayBeTruncated: true) }
     if let answer { failure.answer = Answer(url: mask.text(answer.url, mayBeTruncated: true), status: answer.status) }
     return failure

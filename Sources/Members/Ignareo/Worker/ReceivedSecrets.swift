@@ -3,6 +3,9 @@ internal import Messages
 
 /// The secrets that one worker process has received. The process may print any of them until it exits, also while it
 /// runs another user's task, so all its output is masked with all of them.
+///
+/// In a task's result, only whole secrets are masked here. If a prefix were masked too, a user could make the worker
+/// echo guesses, and so learn another user's secret byte by byte.
 struct ReceivedSecrets {
   /// A shorter line of a secret, such as `},` in a JSON key file, would match ordinary text.
   private static let minLineBytes = 8
@@ -26,8 +29,13 @@ struct ReceivedSecrets {
     masks.append(SecretMask(new + lines))
   }
 
-  /// Returns a line of output as it may be shown: masked, and then cut to the length of a log line.
-  func excerpt(of line: some Collection<UInt8>) -> String { masks.excerpt(of: line, limit: Limits.workerLogLineBytes) }
+  /// Returns a line of output for the node's log: masked, and then cut. The worker may have cut it already.
+  func logLine(_ line: some Collection<UInt8>) -> String {
+    masks.excerpt(of: line, limit: Limits.workerLogLineBytes, mayBeTruncated: true)
+  }
+
+  /// Returns a line of output for a task's result: masked, and then cut.
+  func resultLine(_ line: String) -> String { masks.excerpt(of: line.utf8, limit: Limits.workerLogLineBytes) }
 
   func masking(_ failure: TaskFailure) -> TaskFailure {
     guard !masks.isEmpty else { return failure }
@@ -39,12 +47,6 @@ struct ReceivedSecrets {
 
   /// - Parameter diagnostics: JSON in the format of `TaskFailure.diagnostics`.
   func masking(diagnostics: [UInt8]?) -> [UInt8]? {
-    guard let diagnostics, !masks.isEmpty else { return diagnostics }
-    let masked = JSONValue(trusted: diagnostics[...]).mapChildren { _, member in
-      // The worker may have cut an entry of the traceback inside a secret, which only `excerpt` recognizes.
-      member.string.map { .string(masks.excerpt(of: $0.utf8, limit: $0.utf8.count)) }
-        ?? masks.reduce(member) { $1.value($0) }
-    }
-    return Array(masked.bytes)
+    diagnostics.map { Array(masks.reduce(JSONValue(trusted: $0[...])) { $1.value($0) }.bytes) }
   }
 }

@@ -116,6 +116,9 @@ final class WorkerCall: @unchecked Sendable {
     if case .held(_, let process, _) = state { process.permits.change(id, to: context) }
   }
 
+  /// Returns a line of the task's output with its secrets redacted.
+  func masked(_ line: String) -> String { masks.reduce(line) { $1.text($0, mayBeTruncated: true) } }
+
   /// Records a cancellation or timeout. A waiting or parked call is unchanged, because the pool finishes it directly.
   func markStopped() {
     switch state {

@@ -42,13 +42,13 @@ final class WorkerOutputLogger: @unchecked Sendable {
       lastLine = ""
       secrets = ReceivedSecrets()
     }
-    return secrets.excerpt(of: lastLine.utf8)
+    return secrets.resultLine(lastLine)
   }
 
   private func logLine(_ line: String) {
     lastLine = line
     guard mayLog() else { return }
-    let line = secrets.excerpt(of: line.utf8)
+    let line = secrets.logLine(line.utf8)
     log.relay("worker_says", ["worker": worker, "number": "\(number)", "pid": "\(pid)", "line": line])
   }
 
@@ -56,7 +56,7 @@ final class WorkerOutputLogger: @unchecked Sendable {
   func relay(_ line: String, of call: WorkerCall) {
     guard let (batch, index) = call.origin else { return logLine(line) }
     guard mayLog() else { return }
-    let line = secrets.excerpt(of: line.utf8)
+    let line = secrets.logLine(line.utf8)
     log.relay(
       "worker_says",
       ["worker": worker, "number": "\(number)", "pid": "\(pid)", "batch": batch, "task": "\(index)", "line": line])
@@ -73,8 +73,8 @@ final class WorkerOutputLogger: @unchecked Sendable {
     log.warning(
       "worker_output_ignored",
       [
-        "worker": worker, "number": "\(number)", "pid": "\(pid)", "cause": secrets.excerpt(of: reason.utf8),
-        "line": secrets.excerpt(of: line),
+        "worker": worker, "number": "\(number)", "pid": "\(pid)", "cause": secrets.logLine(reason.utf8),
+        "line": secrets.logLine(line),
         "way_out": "write only responses to standard output, one per line; write everything else to standard error",
       ])
   }

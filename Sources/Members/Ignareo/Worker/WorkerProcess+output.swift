@@ -64,7 +64,7 @@ extension WorkerProcess {
     case .permit(let message): permits.handle(message, owner: permitOwner)
     case .log(let id, let text):
       guard let call = inFlight[id] else { return }
-      call.output.append(outputLogger.secrets.excerpt(of: text.utf8))
+      call.output.append(call.masked(outputLogger.secrets.resultLine(text)))
       outputLogger.relay(text, of: call)
     case .stillRunning(let id, let diagnostics):
       guard let call = inFlight[id], call.isStopped else { return }

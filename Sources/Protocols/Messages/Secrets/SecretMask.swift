@@ -82,8 +82,8 @@ package struct SecretMask: Sendable, Equatable {
     return ranges.isEmpty ? text : Redactor.masking(ranges, in: bytes)
   }
 
-  fileprivate func ranges(inTruncated bytes: [UInt8]) -> [Range<Int>] {
-    ranges(in: bytes, escapedSecretMatchers, mayBeTruncated: true, basicAuthMatcher)
+  fileprivate func ranges(in bytes: [UInt8], mayBeTruncated: Bool) -> [Range<Int>] {
+    ranges(in: bytes, escapedSecretMatchers, mayBeTruncated: mayBeTruncated, basicAuthMatcher)
   }
 
   private func ranges(
@@ -105,14 +105,21 @@ package struct SecretMask: Sendable, Equatable {
   }
 
   /// Masks secrets in the strings and member names of a JSON value. A number that contains a secret becomes a string.
-  package func value(_ value: JSONValue) -> JSONValue {
-    guard prefilterPatterns.contains(where: { value.bytes.firstMatch(of: $0) != nil }) else { return value }
+  ///
+  /// - Parameter mayBeTruncated: as for `text`, for each string.
+  package func value(_ value: JSONValue, mayBeTruncated: Bool = false) -> JSONValue {
+    guard mayBeTruncated || prefilterPatterns.contains(where: { value.bytes.firstMatch(of: $0) != nil }) else {
+      return value
+    }
     switch value.kind {
-    case .object: return .object { object in value.forEachMember { object.member(text($0.string), self.value($1)) } }
-    case .array: return value.mapChildren { self.value($1) }
+    case .object:
+      return .object { object in
+        value.forEachMember { object.member(text($0.string), self.value($1, mayBeTruncated: mayBeTruncated)) }
+      }
+    case .array: return value.mapChildren { self.value($1, mayBeTruncated: mayBeTruncated) }
     case .string, .number:
       let original = value.string ?? value.text
-      let masked = text(original)
+      let masked = text(original, mayBeTruncated: mayBeTruncated)
       return masked == original ? value : .string(masked)
     case .bool, .null: return value
     }
@@ -135,10 +142,12 @@ extension [SecretMask] {
   /// Returns the first `limit` bytes of a text with the secrets masked. They are located before the text is cut,
   /// because a part of one may be unrecognizable. A cut text ends with an ellipsis, by which `Redactor` finds a
   /// credential's prefix.
-  package func excerpt(of text: some Collection<UInt8>, limit: Int) -> String {
+  ///
+  /// - Parameter mayBeTruncated: as for `SecretMask.text`.
+  package func excerpt(of text: some Collection<UInt8>, limit: Int, mayBeTruncated: Bool = false) -> String {
     let searched = [UInt8](text.prefix(limit + SecretMask.lookaheadBytes))
     let shown = [UInt8](searched.prefix(limit))
-    var ranges = flatMap { $0.ranges(inTruncated: searched) }.filter { $0.lowerBound < limit }
+    var ranges = flatMap { $0.ranges(in: searched, mayBeTruncated: mayBeTruncated) }.filter { $0.lowerBound < limit }
     if searched.count > limit, !ranges.contains(where: { $0.upperBound >= limit }) { ranges.append(limit..<limit) }
     return Redactor.masking(ranges.map { $0.clamped(to: shown.indices) }, in: shown)
   }

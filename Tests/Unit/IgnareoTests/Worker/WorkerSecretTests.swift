@@ -17,7 +17,9 @@ private let leakyWorker = """
       if how == 'log': answer(task, log='<' + key + '>')
       if how == 'crash': sys.exit('<' + key + '>')
       if how == 'hang': continue
-      if how == 'fail': answer(task, error={'message': '<' + key + '>', 'traceback': 'in f(' + key[:-3] + '…'})
+      if how == 'fail': answer(task, error={'message': '<' + key + '>', 'traceback': 'in f(' + key + ')'})
+      elif how == 'halve':
+          answer(task, error={'message': key[:9], 'traceback': key[:9] + '…', 'exception': {'text': key[:9]}})
       else: answer(task, value=os.getpid())
   """
 
@@ -40,7 +42,7 @@ struct WorkerSecretTests {
     "a secret is masked in the log, also after its task has ended",
     arguments: [
       ("stderr", "worker_says", "<…>"), ("stdout", "worker_output_ignored", "<…>"), ("log", "worker_says", "<…>"),
-      ("fail", "worker_says", "in f(……"), ("crash", "worker_says", "<…>"),
+      ("fail", "worker_says", "in f(…)"), ("crash", "worker_says", "<…>"),
       ("cut", "worker_says", String(repeating: "x", count: 2_030) + "…"),
     ])
   func log(how: String, event: String, line: String) async throws {
@@ -51,6 +53,18 @@ struct WorkerSecretTests {
       #expect((failure?.message.hasSuffix("<…>") == true) == ["fail", "crash"].contains(how))
       let diagnostics = String(decoding: failure?.diagnostics ?? [], as: UTF8.self)
       #expect(!(bench.log.text + diagnostics).contains("made"))
+    }
+  }
+
+  @Test("the start of a secret is masked for its own task and in the log, but confirms no other task's guess")
+  func prefix() async throws {
+    try await withWorker(leakyWorker) { bench async throws in
+      let own = try #require(try await bench.pool.end(of: try bench.add(secret: Self.key, how: "halve")).failure)
+      #expect(!(own.message + String(decoding: own.diagnostics ?? [], as: UTF8.self)).contains("made"))
+      let guess = try await bench.run(#"{"key":"made/up/kXX","how":"halve"}"#).failure
+      #expect(guess?.message == "made/up/k")
+      try await bench.event("worker_says", count: 2)
+      #expect(!bench.log.text.contains("made"))
     }
   }
 
